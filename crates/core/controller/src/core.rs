@@ -401,7 +401,7 @@ impl Controller {
             Timer::Attributes => self.connect_attributes(),
             Timer::Dc => self.nobody_decides(),
             Timer::Integration => self.integration_is_late(),
-            Timer::Finalization => self.finalization_is_late(),
+            Timer::Finalization => self.finalization_is_late(now),
             Timer::Delay => self.raise(Signal::Calculate("Transition delay is over")),
             Timer::Return => self.schedule(now),
             Timer::Recheck => self.recheck(now),

@@ -13,11 +13,13 @@ use transition::{ActionIx, Next};
 
 use crate::Controller;
 use crate::core::{Timer, exit};
+use crate::course::Expectation;
 use crate::line::{Line, Stage};
 use crate::manager::Ask;
 use crate::membership::NodeUpdate;
 use crate::note::{add, element, seconds};
 use crate::roster::Join;
+use crate::state::Signal;
 use crate::watchdog;
 
 const SERVICE: &str = "stonith-ng";
@@ -380,6 +382,7 @@ impl Controller {
     /// The CIB says that a node is gone, with all that was known of it.
     fn write_fenced(&mut self, now: Now, name: &str, uuid: &str) {
         let node = uuid.parse::<u32>().ok();
+        let may_be_back = node.is_some_and(|node| self.may_be_back(node));
         if let Some(node) = node {
             self.is_down(node);
         }
@@ -389,6 +392,17 @@ impl Controller {
         self.change(now, Ask::modify("status", &state), format!("Fencing update for {name}"));
         let xpath = format!("//node_state[@uname='{name}']/*");
         self.change(now, Ask::delete(&xpath), format!("Deletion of all state of {name}"));
+        if may_be_back {
+            self.raise(Signal::Newcomer(Some(name.to_owned())));
+        }
+    }
+
+    /// [CTRL-17] Whether a node may have come back faster than the news of its fencing. While the
+    /// plan that fences it goes on, no join ends: who is not joining then has never left.
+    fn may_be_back(&self, node: u32) -> bool {
+        let is_planned = self.course.expects_down(&node.to_string()) == Some(Expectation::Fencing);
+        let joins = (Join::Welcomed..Join::Confirmed).contains(&self.roster.get(node).join);
+        self.is_active(node) && (joins || !is_planned)
     }
 
     /// What was fenced when nobody decided.
@@ -476,7 +490,9 @@ impl Controller {
             }
             self.fencing.pending.push(target.to_owned());
         }
-        self.is_down(node);
+        if !self.is_active(node) {
+            self.is_down(node);
+        }
     }
 
     /// The fencers are to have the same history, if they have not exchanged it by

@@ -25,6 +25,8 @@ pub(crate) struct Round {
     best: Option<Best>,
     /// Nodes whose CIB could not be sent, with the round in which that was.
     failed: BTreeMap<String, i32>,
+    /// Rounds in a row in which the best CIB could not be reached.
+    unreached: u32,
     /// The membership for which nodes were asked, and the newest that was noticed.
     membership: u64,
     noticed: u64,

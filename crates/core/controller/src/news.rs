@@ -51,6 +51,14 @@ impl<'a> Change<'a> {
         Some(Self { operation, path, result })
     }
 
+    /// Every patch modifies the root, for its version: that alone is no reason to read them.
+    fn concerns_options(&self) -> bool {
+        match self.path {
+            "/cib" | "/cib/configuration" => self.operation != "modify",
+            path => path.contains("/crm_config") || path.contains("/alerts"),
+        }
+    }
+
     fn is_of(&self, name: &str) -> bool {
         self.result.is_some_and(|result| result.is(name))
     }
@@ -77,8 +85,7 @@ impl Controller {
             let is = |change: &Change<'_>| change.path.contains(section);
             changes.iter().any(is)
         };
-        let whole = changes.iter().any(|c| matches!(c.path, "/cib" | "/cib/configuration"));
-        if whole || touches("/crm_config") || touches("/alerts") {
+        if changes.iter().any(Change::concerns_options) {
             self.read_options(now);
         }
         if !self.manager.tells_refreshes

@@ -136,9 +136,10 @@ impl Controller {
             return self.log(Level::Warning, text);
         }
         if !self.leaving {
-            let text = format!("Shutting down controller after unexpected request from {from}");
+            // [CTRL-18] An earlier life has asked for it; the next one takes that back.
+            let text =
+                format!("Restarting controller after unexpected shutdown request from {from}");
             self.log(Level::Error, text);
-            self.stays_down = true;
         }
         self.raise(Signal::Stop);
     }

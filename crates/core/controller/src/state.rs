@@ -37,6 +37,8 @@ pub(crate) enum Finalizing {
     Halting,
     /// The best CIB goes to all.
     Syncing,
+    /// It could not be reached; all are asked again in a moment.
+    Unreached,
     /// Nodes are told, and answer.
     Answering,
 }

@@ -2,4 +2,5 @@
 
 mod hostile;
 mod kit;
+mod returns;
 mod rules;

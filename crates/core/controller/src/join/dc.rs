@@ -1,5 +1,7 @@
 //! The DC's side.
 
+use std::time::Duration;
+
 use cib::{CallOptions, Operation};
 use ha_xml::{Document, NodeRef};
 use messages::{Kind, Peer, State as Presence};
@@ -9,6 +11,7 @@ use transition::Next;
 
 use super::{Best, FEATURE_LIMIT, may_join};
 use crate::Controller;
+use crate::core::Timer;
 use crate::manager::{Ask, Purpose, transaction};
 use crate::membership::NodeUpdate;
 use crate::note::{Heading, Note, data, element, system};
@@ -17,6 +20,11 @@ use crate::state::{Finalizing, Signal, State};
 
 /// What is older than our own: no failure of the node that it came from.
 const OLD_DATA: i32 = -205;
+/// Our CIB manager knows no other on that node: "node not found", "no route to host".
+const UNREACHED: [i32; 2] = [-214, -113];
+/// How often and how soon a CIB is asked for again that could not be reached.
+const SYNC_ATTEMPTS: u32 = 30;
+const SYNC_RETRY: Duration = Duration::from_secs(1);
 /// Nodes that a DC has known.
 const KNOWN: &str = "//node_state[@in_ccm]";
 /// Who is older is not told that he may not join: he would not understand it.
@@ -234,15 +242,9 @@ impl Controller {
             return self.log(Level::Debug, format!("Sync'ed CIB for join-{join}, too late"));
         }
         if rc < 0 {
-            let why = ha_types::codes::LegacyCode(rc).text();
-            let level = if rc == OLD_DATA { Level::Warning } else { Level::Error };
-            self.log(level, format!("Could not sync CIB from {from} in join-{join}: {why}"));
-            if rc != OLD_DATA {
-                self.round.failed.insert(from.to_ascii_lowercase(), join);
-            }
-            self.enter(now, State::Integration, "I_ELECTION_DC");
-            return self.offer_all(now);
+            return self.sync_failed(now, from, rc);
         }
+        self.round.unreached = 0;
         self.state = State::Finalizing(Finalizing::Answering);
         let waiting = [Join::Integrated, Join::Nack, Join::NackQuiet];
         let waiting: Vec<u32> = waiting.iter().flat_map(|join| self.roster.at(*join)).collect();
@@ -250,6 +252,29 @@ impl Controller {
             self.answer_request(now, node);
         }
         self.check_join(now);
+    }
+
+    /// [CTRL-16] A CIB that is of no use keeps its node out, for good. One that could not be
+    /// reached does not: its node may be gone, or its manager not yet among the others.
+    fn sync_failed(&mut self, now: Now, from: &str, rc: i32) {
+        let (join, why) = (self.round.id, ha_types::codes::LegacyCode(rc).text());
+        let level = if rc == OLD_DATA { Level::Warning } else { Level::Error };
+        self.log(level, format!("Could not sync CIB from {from} in join-{join}: {why}"));
+        let is_here = self.number_of(from).is_some_and(|node| self.is_active(node));
+        if is_here && UNREACHED.contains(&rc) && self.round.unreached < SYNC_ATTEMPTS {
+            self.round.unreached += 1;
+            self.state = State::Finalizing(Finalizing::Unreached);
+            return self.timers.arm(Timer::Finalization, now.mono + SYNC_RETRY);
+        }
+        if is_here && rc != OLD_DATA {
+            self.round.failed.insert(from.to_ascii_lowercase(), join);
+        }
+        self.begin_anew(now);
+    }
+
+    fn begin_anew(&mut self, now: Now) {
+        self.enter(now, State::Integration, "I_ELECTION_DC");
+        self.offer_all(now);
     }
 
     /// Tells a node whether it may join.
@@ -386,7 +411,10 @@ impl Controller {
         self.raise(Signal::Integrated);
     }
 
-    pub(crate) fn finalization_is_late(&mut self) {
+    pub(crate) fn finalization_is_late(&mut self, now: Now) {
+        if self.state == State::Finalizing(Finalizing::Unreached) {
+            return self.begin_anew(now);
+        }
         let count = self.roster.count(Join::Finalized);
         self.raise(Signal::Elect(format!("{count} nodes failed to confirm join")));
     }

@@ -135,6 +135,8 @@ impl Controller {
             return self.fail(now, Level::Error, text);
         };
         if !std::mem::replace(&mut self.round.joined_before, true) && !self.leaving {
+            // [CTRL-18] The attribute managers may have outlived a controller that wanted to go.
+            self.set_attribute(now, &own, "shutdown", None, false);
             self.set_start_state(now);
         }
         let confirm = self.for_dc(now, "join_confirm", &from).around(state.root());

@@ -71,6 +71,8 @@ pub(super) struct Kit {
     pub(super) silent: BTreeSet<u32>,
     /// The CIB manager does not answer what changes something.
     pub(super) cib_hangs: bool,
+    /// What it answers the next times that a CIB is to go to all; then success.
+    pub(super) syncs: VecDeque<i32>,
     held: Vec<(Conn, String)>,
     /// The scheduler does not answer.
     pub(super) scheduler_hangs: bool,
@@ -134,6 +136,7 @@ impl Kit {
             asked: Vec::new(),
             silent: BTreeSet::new(),
             cib_hangs: false,
+            syncs: VecDeque::new(),
             held: Vec::new(),
             scheduler_hangs: false,
             graphs: VecDeque::new(),
@@ -404,8 +407,10 @@ impl Kit {
             Some("cib_query") => &whole,
             _ => "",
         };
+        let is_sync = attr(text, "cib_op").as_deref() == Some("cib_sync");
+        let rc = if is_sync { self.syncs.pop_front().unwrap_or(0) } else { 0 };
         let reply = format!(
-            "<cib-reply t=\"cib\" cib_callid=\"{call}\" cib_rc=\"0\"><cib_calldata>{data}\
+            "<cib-reply t=\"cib\" cib_callid=\"{call}\" cib_rc=\"{rc}\"><cib_calldata>{data}\
              </cib_calldata></cib-reply>"
         );
         self.tell(conn, &reply);

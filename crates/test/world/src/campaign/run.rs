@@ -31,6 +31,7 @@ const ORACLES: &[&str] = &[
     "race",
     "self-delivery",
     "start",
+    "stays-down",
     "truth",
     "versions",
     "views",

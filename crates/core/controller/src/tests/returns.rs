@@ -1,0 +1,67 @@
+//! Nodes get back into the cluster, whatever came in their way.
+
+use super::kit::{Kit, join_request, message};
+use super::rules::{START, fenced, fencing, last_call};
+use crate::core::exit;
+use crate::roster::Join;
+use crate::state::State;
+
+/// Node 2 has the best CIB, and the CIB manager answers so when it is to go to all.
+fn after_a_sync(rc: i32) -> Kit {
+    let mut kit = Kit::new();
+    kit.silent.insert(2);
+    kit.is_elected();
+    kit.silent.clear();
+    kit.syncs.push_back(rc);
+    kit.hears(2, &join_request(&kit.core.round.id.to_string(), "0\" epoch=\"9\" num_updates=\"1"));
+    kit.pass(2);
+    kit
+}
+
+#[test]
+fn a_cib_that_was_not_reached_keeps_nobody_out() {
+    let refusal = ["join_ack_nack=\"false\""];
+    let kit = after_a_sync(-214);
+    assert_eq!((kit.join_of(2), kit.count("peer", &refusal)), (Join::Confirmed, 0));
+    assert_eq!(kit.core.state, State::Idle);
+}
+
+#[test]
+fn who_is_back_before_the_news_of_its_fencing_joins_anew() {
+    let mut kit = fencing();
+    kit.goes(3);
+    kit.comes(3);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 0));
+    assert_eq!(kit.join_of(3), Join::Confirmed);
+    assert_eq!(kit.count("peer", &START), 0, "the plan was one for a cluster without it");
+}
+
+#[test]
+fn the_wish_of_an_earlier_life_keeps_nobody_down() {
+    let mut kit = Kit::follows();
+    assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\""]), 1);
+    assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\"", "attr_value"]), 0);
+    kit.hears(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
+    kit.pass(60);
+    assert!(kit.exit.is_some_and(|status| status != exit::FATAL), "{:?}", kit.exit);
+}
+
+#[test]
+fn options_are_read_again_when_they_may_have_changed() {
+    for (change, reads) in [
+        ("operation='modify' path='/cib'", 0),
+        ("operation='delete' path='/cib/status/tickets'", 0),
+        ("operation='create' path='/cib/configuration'", 1),
+        ("operation='delete' path='/cib/configuration/alerts'", 1),
+        ("operation='create' path='/cib/configuration/crm_config'", 1),
+    ] {
+        let mut kit = Kit::follows();
+        kit.asked.clear();
+        let news = format!(
+            "<notify t='cib_notify' subt='cib_diff_notify' cib_rc='0'><cib_update_result>\
+             <diff format='2'><change {change}/></diff></cib_update_result></notify>"
+        );
+        kit.event("cib_shm", &news);
+        assert_eq!(kit.count("cib_shm", &["cib_query", "crm_config"]), reads, "{change}");
+    }
+}
