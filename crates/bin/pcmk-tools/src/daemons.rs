@@ -25,6 +25,22 @@ pub(crate) struct Transient<'a> {
     /// Without a value it is to go.
     pub(crate) value: Option<&'a str>,
     pub(crate) set: Option<&'a str>,
+    /// The element of its set, if that is not `instance_attributes`.
+    pub(crate) set_kind: Option<&'a str>,
+    /// Who must have the value before the manager answers: see [`sync_point`].
+    pub(crate) wait: Option<&'a str>,
+}
+
+/// What `--wait=UNTIL` asks of the attribute manager.
+///
+/// # Errors
+/// The message for a word that is not known.
+pub(crate) fn sync_point(until: &str) -> Result<Option<&str>, &'static str> {
+    match until {
+        "no" => Ok(None),
+        "local" | "cluster" => Ok(Some(until)),
+        _ => Err("--wait= must be one of 'no', 'local', 'cluster'"),
+    }
 }
 
 /// Tells the attribute manager a value.
@@ -44,6 +60,8 @@ pub(crate) fn set_transient(tool: &str, attribute: Transient<'_>) -> Result<(), 
             ("attr_value", attribute.value),
             ("attr_host", attribute.node),
             ("attr_set", attribute.set),
+            ("attr_set_type", attribute.set_kind),
+            ("attr_sync_point", attribute.wait),
             ("attr_is_remote", Some(is_remote)),
             ("attr_is_private", Some("0")),
         ],

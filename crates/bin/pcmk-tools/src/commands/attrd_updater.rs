@@ -157,10 +157,7 @@ fn read(given: &Parsed) -> Result<Asked, String> {
                 continue;
             }
             ("wait", value) => {
-                if !["no", "local", "cluster"].contains(&value) {
-                    return Err("--wait= must be one of 'no', 'local', 'cluster'".to_owned());
-                }
-                asked.wait = Some(value.to_owned()).filter(|until| until != "no");
+                asked.wait = crate::daemons::sync_point(value)?.map(str::to_owned);
                 continue;
             }
             _ => continue,

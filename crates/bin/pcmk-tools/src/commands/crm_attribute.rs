@@ -1,7 +1,7 @@
 //! `crm_attribute`: options of the cluster, defaults, and attributes of nodes
 //! and tickets.
 //!
-//! Options, messages and exit statuses are those of Pacemaker 2.1.5.
+//! Options, messages and exit statuses are those of Pacemaker 2.1.5, with what 2.1.9 has more.
 
 use cib_client::CallOptions;
 use ha_types::codes::{ExitCode, ReturnCode};
@@ -67,6 +67,8 @@ const ADDITIONAL: Group = Group {
             "In this section: crm_config, rsc_defaults, op_defaults, tickets",
         ),
         flag("utilization", Some('z'), "What the node offers to resources"),
+        with("wait", Some('W'), "UNTIL", "Return when it is done: no (at once), local, cluster"),
+        flag("score", None, "NAME++ and NAME+=N count up (they always do)"),
         flag("all", Some('a'), "With --list-options: advanced and deprecated ones, too"),
         flag("inhibit-policy-engine", Some('!'), ""),
     ],
@@ -112,6 +114,7 @@ struct Asked {
     pattern: Option<String>,
     set: Option<String>,
     default: Option<String>,
+    wait: Option<String>,
     promotion: bool,
     quiet: bool,
     /// With what is advanced or deprecated.
@@ -159,6 +162,7 @@ fn read(given: &Parsed) -> Asked {
         pattern: None,
         set: None,
         default: None,
+        wait: None,
         promotion: false,
         quiet: false,
         all: false,
@@ -182,6 +186,7 @@ fn read(given: &Parsed) -> Asked {
             "update" | "attr-value" => asked.action = Action::Update(value().unwrap_or_default()),
             "list-options" => asked.action = Action::List(value().unwrap_or_default()),
             "all" => asked.all = true,
+            "wait" => asked.wait = value(),
             "default" => asked.default = value(),
             "lifetime" | "type" => asked.section = value(),
             "node" | "node-uname" => asked.node = value(),
@@ -227,6 +232,7 @@ fn usage(message: &str) -> End {
 
 fn act(asked: &Asked, output: &mut Output) -> Result<(), End> {
     output.set_quiet(asked.quiet);
+    let wait = daemons::sync_point(asked.wait.as_deref().unwrap_or("no")).map_err(usage)?;
     if asked.promotion && asked.name.is_none() {
         return Err(usage(
             "-p/--promotion must be called from an OCF resource agent or with a resource ID specified",
@@ -249,12 +255,7 @@ fn act(asked: &Asked, output: &mut Output) -> Result<(), End> {
     if asked.action == Action::Delete && asked.name.is_none() && asked.pattern.is_none() {
         return Err(usage("Error: must specify attribute name or pattern to delete"));
     }
-    if asked.pattern.is_some() && asked.action != Action::Query && !asked.is_transient() {
-        return Err(usage(
-            "Error: pattern can only be used with query, or with till-reboot update or delete",
-        ));
-    }
-    let done = match by_manager(asked, node.as_ref(), output) {
+    let done = match by_manager(asked, node.as_ref(), wait, output) {
         true => Ok(()),
         false => carry_out(asked, node.as_ref(), &mut cib, output),
     };
@@ -298,7 +299,12 @@ fn local_name() -> String {
 
 /// Transient attributes of the running cluster are set by their manager; when
 /// it cannot be reached, in the CIB all the same.
-fn by_manager(asked: &Asked, node: Option<&(String, nodes::Node)>, output: &mut Output) -> bool {
+fn by_manager(
+    asked: &Asked,
+    node: Option<&(String, nodes::Node)>,
+    wait: Option<&str>,
+    output: &mut Output,
+) -> bool {
     let in_file = ["CIB_file", "CIB_shadow"].iter().any(|name| std::env::var_os(name).is_some());
     let value = match &asked.action {
         Action::Query | Action::List(_) => return false,
@@ -318,6 +324,8 @@ fn by_manager(asked: &Asked, node: Option<&(String, nodes::Node)>, output: &mut 
         is_pattern: asked.pattern.is_some(),
         value,
         set: if value.is_some() { asked.set.as_deref() } else { None },
+        set_kind: asked.set_kind,
+        wait,
     };
     match daemons::set_transient("crm_attribute", attribute) {
         Ok(()) => true,

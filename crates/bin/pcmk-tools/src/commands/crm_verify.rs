@@ -5,8 +5,6 @@
 //! that are none. Where there is a status section, what is said of the cluster is
 //! shown too: the first `-V` shows errors, the second warnings, the third facts.
 
-use std::path::Path;
-
 use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
 use sched_model::report::{Kind, Report, Reports};
@@ -54,7 +52,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         arguments: "",
         summary: "whether the cluster can use a configuration",
         groups: GROUPS,
-        options: &[],
+        options: &[Opt { long: "quiet", short: Some('q'), value: None, help: "The status alone" }],
     };
     let mut started = match tool.start(args) {
         Ok(started) => started,
@@ -62,6 +60,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     };
     let code = match verify(&mut started) {
         Ok(()) => ExitCode::OK,
+        Err((code @ ReturnCode::SCHEMA_VALIDATION, _)) if started.given.has("quiet") => code.exit(),
         Err((code, why)) => tool.fail(code.exit(), &why),
     };
     started.output.finish(code)
@@ -90,7 +89,7 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
         let _ = cib.add_element(root, "status");
     }
     let file = started.given.value("xml-file").filter(|_| !started.given.has("live-check"));
-    let verbosity = started.verbosity();
+    let verbosity = started.verbosity().saturating_sub(started.given.has("quiet").into());
     let is_right = judge(&cib, file, verbosity) && can_be_used(&mut cib);
     let found = if is_right { schedule(&cib, without_status, verbosity) } else { Found::Errors };
     let mut what = match found {
@@ -206,16 +205,16 @@ fn judge(cib: &Document, file: Option<&str>, verbosity: usize) -> bool {
     false
 }
 
-/// As libxml2 tells it: a file by its name, anything else as an entity.
+/// As libxml2 tells it: a file by its name, anything else as an entity; but of ids, which are
+/// not the grammar's business, it names no entity.
 fn told(violation: &Violation, file: Option<&str>) -> String {
     let text = violation.to_string();
-    match (violation.line, file.map(Path::new)) {
-        (Some(line), Some(file)) => {
-            let entity = format!("Entity: line {line}: ");
-            let text = text.strip_prefix(&entity).unwrap_or(&text);
-            format!("{}:{line}: {text}", file.display())
-        }
-        _ => text,
+    let Some(line) = violation.line else { return text };
+    let bare = text.strip_prefix(&format!("Entity: line {line}: ")).unwrap_or(&text);
+    match file {
+        Some(file) => format!("{file}:{line}: {bare}"),
+        None if bare.contains(": validity error : ") => bare.to_owned(),
+        None => text,
     }
 }
 

@@ -112,8 +112,6 @@ const LINES: &[&str] = &[
     "-N n1 -t status -P ^fail-count- -D",
     "-N n1 -t status -P nothing -D",
     "-N n2 -t status -P . -D",
-    "-N n1 -P . -D",
-    "-N n1 -P . -v 1",
     "-P . -n x",
     "-N n1 -p db",
     "-N n1 -p db -v 5",

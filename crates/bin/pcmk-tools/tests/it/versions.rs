@@ -180,3 +180,34 @@ fn what_has_failed_is_not_under_way() {
     let text = seen(&history("p2", &[stopped, failed, pending]), &[]);
     assert!(text.contains("p2\t(ocf:heartbeat:Dummy):\t FAILED n2\n"), "{text}");
 }
+
+#[test]
+fn lasting_attributes_are_changed_by_pattern_and_counted_up() {
+    // 02879048cc; 7aba5c5786; 6f6c542c45
+    let mut place = place();
+    place.set("CIB_file", "cib.xml");
+    for (line, code, printed) in [
+        ("-n rack-a -v 1", 0, ""),
+        ("-n rack-b -v 2 --wait=cluster", 0, ""),
+        ("-P ^rack- -v 5", 0, ""),
+        ("-n rack-b -v value+=2 --score", 0, ""),
+        ("-P ^rack- -G", 0, "5\n7\n"),
+        ("-P ^rack- -D", 0, ""),
+        ("-n rack-a -G", 105, ""),
+        ("-n rack-a -v 1 --wait=ever", 64, ""),
+    ] {
+        let did = place.run("crm_attribute", &words(&format!("-q -N n1 {line}")), "");
+        assert_eq!((did.code, did.out.as_str()), (Some(code), printed), "{line}: {did:?}");
+    }
+}
+
+#[test]
+fn a_quiet_check_has_its_status_alone() {
+    // ca67eaef21
+    let place = place();
+    let wrong = include_str!("simulate.xml").replace("<rsc_ticket ", "<rsc_nonsense ");
+    place.put("cib.xml", &wrong);
+    let did = place.run("crm_verify", &words("--quiet -x cib.xml"), "");
+    assert_eq!(did.code, Some(78));
+    assert!(!did.err.contains("config not valid"), "{did:?}");
+}
