@@ -68,12 +68,15 @@ fn split(agent: &str) -> Result<(&str, &str), String> {
 
 /// A promotion is journalled as the start of `ID@promoted`: that role, unlike
 /// the instance that plays it, is active once. Instances of an anonymous clone are
-/// alike and have the node's name.
+/// alike and have the node's name. What a start or stop has done that was killed, the next
+/// monitor tells.
 fn script(original: &Path) -> String {
     format!(
         r#"#!/bin/sh
 # Journals starts and stops for the lab, then does what {original} does.
+unfinished=/run/lab-unfinished.$OCF_RESOURCE_INSTANCE
 case "$1" in
+monitor) event= role=; [ -s "$unfinished" ] || exec {original} "$@" ;;
 start) event=start role= ;;
 stop) event=stop role= ;;
 promote) event=start role=@promoted ;;
@@ -81,7 +84,7 @@ demote) event=stop role=@promoted ;;
 *) exec {original} "$@" ;;
 esac
 read -r node < /etc/hostname
-if [ $event = stop ] && [ -e {NODE_SHARE}/{DEAF}/$node ]; then exit 0; fi
+if [ "$event" = stop ] && [ -e {NODE_SHARE}/{DEAF}/$node ]; then exit 0; fi
 rsc=${{OCF_RESOURCE_INSTANCE:-unnamed}}
 if [ -n "$role" ]; then
     rsc=${{rsc%%:*}}$role
@@ -91,10 +94,19 @@ fi
 note() {{
     echo "$(date +%s%N) $node $event $1 $rsc" >> {NODE_SHARE}/obs/$node.agents
 }}
-note begin
+if [ -n "$event" ]; then
+    note begin
+    [ -n "$role" ] || echo $event > "$unfinished"
+fi
 {original} "$@"
 rc=$?
-if [ $rc -eq 0 ]; then note ok; else note failed; fi
+: > "$unfinished"
+case $event$rc in
+0) event=start; note ok ;;
+7) event=stop; note ok ;;
+start0 | stop0) note ok ;;
+start* | stop*) note failed ;;
+esac
 exit $rc
 "#,
         original = original.display()

@@ -105,7 +105,12 @@ impl Hub {
         );
         let mut audit = Audit { table, complaints: Vec::new() };
         for node in self.nodes() {
+            let (life, complaints) = (self.leader(node).ok(), audit.complaints.len());
             self.audit_node(node, &mut audit)?;
+            // What is missing of a node that lost its power under our eyes is nobody's mistake.
+            if self.leader(node).ok() != life {
+                audit.complaints.truncate(complaints);
+            }
         }
         Ok(audit)
     }
