@@ -162,6 +162,8 @@ pub struct Controller {
     pub(crate) leaving: bool,
     /// Nobody starts this daemon again before an administrator has helped.
     pub(crate) stays_down: bool,
+    /// It leaves although nobody has let it go.
+    pub(crate) escalated: bool,
     pub(crate) over: bool,
     pub(crate) cluster: Cluster,
     pub(crate) membership: Membership,
@@ -211,6 +213,7 @@ impl Controller {
             dc_level: config.feature_limit,
             leaving: false,
             stays_down: false,
+            escalated: false,
             over: false,
             cluster: Cluster::new(config.cluster.clone()),
             membership: Membership::default(),

@@ -67,7 +67,8 @@ impl Controller {
             }
         }
         self.state = State::Stopping(Stopping::Group);
-        if self.own.is_none() {
+        // [CTRL-34] A good-bye says that nothing runs here any more, which only the DC knows.
+        if self.own.is_none() || self.escalated {
             return self.has_left();
         }
         self.timers.arm(Timer::Exit, now.mono + PATIENCE);

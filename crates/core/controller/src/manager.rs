@@ -202,6 +202,8 @@ impl Controller {
 
     pub(crate) fn manager_connected(&mut self) {
         self.manager.line.stage = Stage::SigningOn;
+        // What the last manager has not acknowledged, this one does not owe.
+        self.manager.subscribing = 0;
         let options = CallOptions::SYNC_CALL.0.to_string();
         let hello = element(
             "cib_command",

@@ -284,6 +284,7 @@ impl Controller {
     /// Nobody has let this node go in time.
     pub(crate) fn escalate(&mut self, now: Now) {
         self.log(Level::Error, "Shutdown Escalation just popped: leaving without permission");
+        self.escalated = !matches!(self.state, State::Stopping(_));
         self.abort(now, Next::Shutdown, "Shutdown Escalation", None);
         self.raise(Signal::Stop);
     }

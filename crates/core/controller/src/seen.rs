@@ -19,8 +19,9 @@ impl Controller {
         let states = states.filter(|state| state.is("node_state") && !is_remote(state));
         let absent = states.filter(|state| self.is_unseen(*state) || is_unknown(cib, *state));
         let told = absent.filter_map(|state| {
-            let is_expected = state.attr("expected").is_some() || mutant::active("CTRL-41/weaken");
-            let expected = (!is_expected).then_some("member");
+            // Who was expected nowhere and was a member all the same may have been arriving.
+            let is_believed = !fences_unseen(cib) && state.attr("expected").is_some();
+            let expected = (!is_believed && !mutant::active("CTRL-41/weaken")).then_some("member");
             Some(self.unseen(state.xml_id()?, state.attr("uname")?, expected))
         });
         told.collect()

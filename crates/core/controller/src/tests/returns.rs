@@ -1,5 +1,7 @@
 //! Nodes get back into the cluster, whatever came in their way.
 
+use sansio::edge::Input;
+
 use super::kit::{Kit, join_request, message};
 use super::rules::{START, fenced, fencing, last_call};
 use crate::core::exit;
@@ -44,6 +46,15 @@ fn the_wish_of_an_earlier_life_keeps_nobody_down() {
     kit.hears(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
     kit.pass(60);
     assert!(kit.exit.is_some_and(|status| status != exit::FATAL), "{:?}", kit.exit);
+}
+
+#[test]
+fn who_was_not_let_go_says_no_good_bye() {
+    let mut kit = Kit::follows();
+    kit.input(Input::Stop);
+    kit.core.escalate(kit.now);
+    kit.run();
+    assert_eq!(kit.exit, Some(0), "it does not wait to be out of the group");
 }
 
 #[test]

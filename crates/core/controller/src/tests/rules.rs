@@ -252,6 +252,7 @@ fn who_is_absent_and_did_not_leave_in_order_is_fenced() {
     let (there, gone) = ("in_ccm=\"5\" crmd=\"5\"", "in_ccm=\"0\" crmd=\"0\" join=\"down\"");
     for (id, state, more, is_told) in [
         (4, there, "", true),
+        (4, there, "expected=\"down\"", true),
         (4, there, "remote_node=\"true\"", false),
         (2, there, "expected=\"member\"", false),
         (4, gone, "", true),
