@@ -11,7 +11,7 @@ use pcmk_ipc::{Client, Error};
 const WAIT: Duration = Duration::from_secs(30);
 const ENOTCONN: ReturnCode = ReturnCode(107);
 const ECONNREFUSED: ReturnCode = ReturnCode(111);
-const ECONNRESET: ReturnCode = ReturnCode(104);
+pub(crate) const ECONNRESET: ReturnCode = ReturnCode(104);
 const EAGAIN: ReturnCode = ReturnCode(11);
 
 /// An attribute of a node that lasts until the node leaves the cluster.

@@ -256,6 +256,9 @@ impl Asker {
 /// Says why there is no answer.
 fn said(silence: &Silence, output: &mut Output) -> ReturnCode {
     output.error(&silence.text);
+    if silence.code == crate::daemons::ECONNRESET && silence.text.contains(Whom::Dc.label()) {
+        output.error("error: Lost connection to controller");
+    }
     silence.code
 }
 

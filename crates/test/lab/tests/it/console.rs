@@ -237,15 +237,18 @@ fn terminals_go(lab: &Lab, program: &str) {
         let ended = || lab.run_in(1, &["pidof", "crm_mon"]).is_err();
         wait_for(&format!("no crm_mon whose terminal is {name}"), PATIENCE, ended);
     }
-    run(lab, "crm_resource -r db -p op_sleep -v 8 && crm_resource --wait -t 60");
+    run(lab, "crm_resource -r db -p op_sleep -v 3 && crm_resource --wait -t 60");
     let tool = program.replace("crm_mon", "crm_resource");
     let waits = || lab.run_in(1, &["pidof", "crm_resource"]).is_ok();
     for (tool, line) in
         [("crm_resource", "--wait"), (&*tool, "--wait"), (&*tool, "--restart -r db")]
     {
-        run(lab, "crm_resource -r db -p fake -v $(date +%N)");
+        run(lab, "crm_resource -r db -p state -v /run/db-$(date +%N)");
         let gone = Terminal::open(lab, "waits", &format!("{tool} {line}"));
         wait_for("somebody who waits", PATIENCE, waits);
+        if tool != "crm_resource" {
+            gone.shows("s: waiting for db");
+        }
         gone.tmux("kill-server");
         wait_for(&format!("the end of {tool} {line}"), Duration::from_secs(3), || !waits());
         run(lab, "crm_resource --wait -t 60");

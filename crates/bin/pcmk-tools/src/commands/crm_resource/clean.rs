@@ -41,7 +41,7 @@ impl<'a> Cleaner<'a> {
         let controller = match Place::without_shadow() {
             Place::File(_) => None,
             Place::Live => Some(Controller::connect(TOOL).map_err(|code| {
-                let why = format!("Error connecting to controller: {}", code.text());
+                let why = format!("Error connecting to the controller: {}", code.text());
                 End::failed(code.exit(), why)
             })?),
         };

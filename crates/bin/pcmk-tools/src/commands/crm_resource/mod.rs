@@ -22,6 +22,7 @@ mod scene;
 mod show;
 mod template;
 mod units;
+mod waiting;
 
 use ha_types::codes::ExitCode;
 use local_agents::Installed;

@@ -10,13 +10,12 @@ use scheduler::{Plan, Telling};
 
 use super::options::Asked;
 use super::scene::{Scene, open_cib, query, read};
+use super::waiting::Waiting;
 use super::{End, change, place};
 use crate::commands::crm_simulate::outcome;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
 
-/// Between looks at the cluster.
-const LOOK: Duration = Duration::from_secs(2);
 /// How long is waited for a cluster where nothing else is said.
 const LONG: Duration = Duration::from_secs(3600);
 const ETIME: ReturnCode = ReturnCode(62);
@@ -35,13 +34,15 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
     let given = u64::try_from(asked.timeout_ms).ok().filter(|ms| *ms > 0);
     let end = Instant::now() + given.map_or(LONG, Duration::from_millis);
     let mut warned = asked.quiet;
+    let mut waiting = Waiting::begin(asked.quiet);
+    let mut was_busy = false;
     loop {
         let document = query(&mut cib).map_err(|code| {
             let (text, number) = (code.text(), code.0);
             output.error(&format!("Could not obtain the current CIB: {text} ({number})"));
             refused(code)
         })?;
-        let is_under_way = has_operations_under_way(document.root());
+        let mut left = at_work(document.root());
         let cluster = read(document)?;
         if !warned && cluster.options.raw("dc-version", "") != crate::common::dc_version() {
             output.info("warning: wait option may not work properly in mixed-version cluster");
@@ -49,21 +50,29 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
         }
         let plan = Plan::make(cluster, Telling::default());
         let pending = pending_actions(&plan);
-        if pending.is_empty() && !is_under_way {
+        left.extend(pending.iter().rev().map(|(_, action)| action.clone()));
+        let is_late = Instant::now() >= end;
+        // What the last action has caused, a score or a fail count, comes a moment after its end.
+        if left.is_empty() && (!was_busy || is_late) {
             return Ok(ExitCode::OK);
         }
-        if Instant::now() + LOOK > end {
+        if is_late {
             output.info("Pending actions:");
-            pending.iter().for_each(|action| output.info(&format!("\t{action}")));
+            for (number, action) in pending {
+                output.info(&format!("\tAction {number}: {action}"));
+            }
             return Err(refused(ETIME));
         }
-        std::thread::sleep(LOOK);
+        was_busy = !left.is_empty();
+        waiting.pause(&left);
     }
 }
 
-fn has_operations_under_way(cib: NodeRef<'_>) -> bool {
+/// The resources on which agents are at work.
+fn at_work(cib: NodeRef<'_>) -> Vec<String> {
     let status = cib.child("status").into_iter().flat_map(NodeRef::descendants);
-    status.filter(|element| element.is("lrm_resource")).any(is_under_way)
+    let busy = status.filter(|element| element.is("lrm_resource") && is_under_way(*element));
+    busy.map(|resource| resource.xml_id().unwrap_or_default().to_owned()).collect()
 }
 
 /// Whether an agent is at work on a resource. What is written when a recurring action is asked
@@ -81,8 +90,8 @@ fn is_under_way(resource: NodeRef<'_>) -> bool {
     entries().filter(is_open).any(|asked| !is_over(asked))
 }
 
-/// Actions that the cluster has still to run.
-fn pending_actions(plan: &Plan) -> Vec<String> {
+/// Actions that the cluster has still to run, with their numbers.
+fn pending_actions(plan: &Plan) -> Vec<(usize, String)> {
     let cluster = plan.cluster();
     let actions = cluster.actions.latest_first().enumerate();
     let pending = actions.filter_map(|(at, action)| {
@@ -93,7 +102,7 @@ fn pending_actions(plan: &Plan) -> Vec<String> {
             && !action.task.eq_ignore_ascii_case("notify");
         let node = action.node.map(|node| format!("\ton {}", cluster[node].name));
         let number = cluster.actions.len() - at;
-        waits.then(|| format!("Action {number}: {}{}", action.key, node.unwrap_or_default()))
+        waits.then(|| (number, format!("{}{}", action.key, node.unwrap_or_default())))
     });
     pending.collect()
 }
@@ -300,12 +309,13 @@ impl Restart<'_> {
     ) -> Result<(), ReturnCode> {
         let given = u64::try_from(self.asked.timeout_ms).ok().filter(|ms| *ms > 0);
         let end = given.map(|ms| Instant::now() + Duration::from_millis(ms));
+        let mut waiting = Waiting::begin(self.asked.quiet);
         while !left.is_empty() {
             let before = left.len();
             let step = Instant::now() + self.longest_stop(&left);
             let end = end.unwrap_or(step);
             while !left.is_empty() && Instant::now() < end {
-                std::thread::sleep(LOOK);
+                waiting.pause(&left);
                 left = look(self)?;
             }
             if before == left.len() || (given.is_some() && !left.is_empty()) {
@@ -352,7 +362,7 @@ mod tests {
         };
         let entries: String = entries.iter().map(entry).collect();
         let cib = format!("<cib><status><lrm_resource>{entries}</lrm_resource></status></cib>");
-        has_operations_under_way(Document::parse(cib.as_bytes()).unwrap().root())
+        !at_work(Document::parse(cib.as_bytes()).unwrap().root()).is_empty()
     }
 
     #[test]
