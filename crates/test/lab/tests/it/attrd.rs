@@ -5,21 +5,13 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, Spec};
 
-use crate::support::{assert_passed, light, long, options, scenario, tree, wait_for};
+use crate::site::Site;
+use crate::support::{light, long, on_ours, tree, wait_for};
 
 const ALL: &str = "all:pacemaker-attrd=ours";
 const TWO: &str = "n1:pacemaker-attrd=ours,n2:pacemaker-attrd=ours";
 const ONE: &str = "n1:pacemaker-attrd=ours";
 const PATIENCE: Duration = Duration::from_secs(60);
-
-fn on_ours(file: &str, mix: &str, ours: usize) {
-    let mut options = options();
-    options.mix = Mix::parse(mix).unwrap();
-    options.dist = Some(tree());
-    let outcome = lab::run_file(&scenario(file), &options).unwrap();
-    assert_passed(&outcome);
-    assert_eq!(outcome.table.matches(" ours ").count(), ours, "{}", outcome.table);
-}
 
 #[test]
 fn services_move_as_our_attributes_say() {
@@ -98,11 +90,25 @@ fn values_on(mix: &str) {
 }
 
 #[test]
+fn who_waits_for_the_cluster_finds_his_value_everywhere() {
+    let _machine = lab::layout::MachineLock::acquire().unwrap();
+    let site = Site::start("ours");
+    let set = "crm_attribute --node n1 --lifetime reboot --name mood --wait=cluster --update";
+    say(&site.lab, 3, "kill -STOP $(pidof pacemaker-attrd)");
+    let waited = say(&site.lab, 1, &format!("timeout 1 {set} grim; echo $?"));
+    say(&site.lab, 3, "kill -CONT $(pidof pacemaker-attrd)");
+    assert_eq!(waited, "124", "one node did not have it");
+    site.print(&format!("{set} good"));
+    assert!(say(&site.lab, 3, "attrd_updater -Q -N n1 -n mood").ends_with("value=\"good\""));
+}
+
+#[test]
 fn values_agree_while_managers_die() {
     if long() {
         values_on("reference");
         values_on(ALL);
         values_on(ONE);
+        values_on(&format!("{ALL},all:pacemakerd=ours"));
     }
     values_on(TWO);
 }

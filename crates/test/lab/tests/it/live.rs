@@ -5,58 +5,21 @@
 //! in any run; the others only by hand, as the cluster has to come to rest after each
 //! (`LIVE_LINES=crm_ticket` has those alone in which that stands).
 
-use std::process::Stdio;
 use std::sync::Mutex;
-use std::time::Duration;
 
+use lab::Kind;
 use lab::layout::MachineLock;
-use lab::{Kind, Lab, Mix, Spec};
 
-use crate::support::{long, program, require, tree, wait_for};
+use crate::site::{Did, PATH, PATIENCE, Site, difference};
+use crate::support::{long, require, wait_for};
 
 const SITE: &str = include_str!("../live/site.xml");
 const LINES: &str = include_str!("../live/lines.txt");
-const PATIENCE: Duration = Duration::from_secs(120);
-/// Where Debian's tools are.
-const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-
-/// What a line did: its status, what it printed and said, and the cluster afterwards.
-type Did = [String; 4];
-
-/// The cluster in which both are asked.
-struct Site {
-    lab: Lab,
-    /// Where our tools are, before Debian's.
-    ours: String,
-}
 
 impl Site {
-    /// Runs a line with the tools of that path.
-    fn run(&self, path: &str, line: &str) -> [String; 3] {
-        let words = ["env", &format!("PATH={path}"), "timeout", "60", "sh", "-c", line];
-        let mut command = self.lab.command_in(1, &words.map(String::from)).unwrap();
-        let output = command.stdin(Stdio::null()).output().unwrap();
-        let text = |bytes: &[u8]| comparable(&String::from_utf8_lossy(bytes));
-        [format!("{:?}", output.status.code()), text(&output.stdout), text(&output.stderr)]
-    }
-
-    fn wait_until_online(&self) {
-        let online = || {
-            let [_, printed, _] = self.run(PATH, "crm_mon -1 && crm_node -l && stonith_admin -L");
-            printed.contains("Online: [ n1 n2 n3 ]") && printed.contains("1 n1 member")
-        };
-        wait_for("all nodes online", PATIENCE, online);
-    }
-
-    fn print(&self, line: &str) -> String {
-        let [status, printed, said] = self.run(PATH, line);
-        assert_eq!(status, "Some(0)", "{line}: {said}");
-        printed
-    }
-
     /// What tools can change, when all that follows has happened.
     fn state(&self) -> String {
-        self.print("crm_resource --wait --timeout=60");
+        self.rest();
         // A set of attributes stays when its last one is gone.
         let attributes = "cibadmin -Q -A //transient_attributes | sort | grep -v '<instance.*/>'";
         self.print(&format!("cibadmin -Q -o configuration; {attributes}"))
@@ -75,100 +38,9 @@ impl Site {
     }
 }
 
-/// Of what is said, what both say alike: without times, numbers of the moment, usage
-/// (which are our own words), and where 2.1.9 says another thing than Debian's 2.1.5.
-pub(crate) fn comparable(text: &str) -> String {
-    let mut lines = Vec::new();
-    for line in text.lines() {
-        let line = line.trim_end();
-        // Of the help everybody has his own words.
-        if line.starts_with("Usage:") || line.starts_with("cibadmin - ") {
-            lines.push("Usage".to_owned());
-            break;
-        }
-        // 5cc11bb6be: `crm_node -p` ends without a blank, as above. b4121ef374: the state
-        // of pacemakerd is behind the stack, and the time has the node.
-        let is_moved = ["Status of pacemakerd:", "<li>Status of pacemakerd:", "<pacemakerd "];
-        // Replies come when they come; 2.1.9 warns of a DC of another version.
-        let is_chance = ["... got reply", "Waiting for ", "warning: wait option may not work"];
-        if is_moved.iter().chain(&is_chance).any(|start| line.trim_start().starts_with(start)) {
-            continue;
-        }
-        let page = "<span> (</span><span>Pacemaker is running</span><span>)</span>";
-        let line = line.replace(" (Pacemaker is running)", "").replace(page, "");
-        let line = line.replace(" pacemakerd-state=\"running\"", "");
-        // 25f5eaa35a: there are patterns, too.
-        let line = line.replace("--name or --pattern argument", "--name argument");
-        lines.push(without_moments(&line));
-    }
-    lines.join("\n").trim_end().to_owned()
-}
-
-/// Masks what is another at each run.
-fn without_moments(line: &str) -> String {
-    // The node is new in b4121ef374.
-    for head in ["Last updated:", "Last change:", "<last_update "] {
-        if let Some(start) = line.find(head) {
-            return line[..start + head.len()].to_owned();
-        }
-    }
-    const ATTRIBUTES: &[&str] = &[
-        "last_updated",
-        "execution-date",
-        "time",
-        "epoch",
-        "num_updates",
-        "cib-last-written",
-        "update-client",
-        "update-origin",
-        "last-rc-change",
-        "exec-time",
-        "queue-time",
-        "call",
-        "end",
-        "version",
-        "api-version",
-        "completed",
-    ];
-    let mut line = line.to_owned();
-    for name in ATTRIBUTES {
-        line = masked(&line, &format!(" {name}=\""), "\"");
-    }
-    if line.contains(" name=\"last-failure-") {
-        line = masked(&line, " value=\"", "\"");
-    }
-    for (before, after) in
-        [("last-lrm-refresh\" value=\"", "\""), ("exec=", "ms"), ("queue=", "ms")]
-    {
-        line = masked(&line, before, after);
-    }
-    // 2.1.9 has fractions of seconds.
-    line = masked(&line, "last-failed='", "'");
-    line = masked(&masked(&line, "last-granted='", "'"), "last-granted=\"", "\"");
-    masked(&masked(&line, " at 20", "Z"), " until: 20", "Z")
-}
-
-/// The text without what stands between the two.
-fn masked(line: &str, before: &str, after: &str) -> String {
-    let mut parts = line.split(before);
-    let mut text = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let rest = part.find(after).map_or("", |end| &part[end..]);
-        text = text + before + rest;
-    }
-    text
-}
-
 /// A running cluster of three nodes with these daemons, and the configuration of the lines.
 fn site(mix: &str) -> Site {
-    let mut spec = Spec::new(3);
-    spec.mix = Mix::parse(mix).unwrap();
-    let ours = format!("{0}/usr/sbin:{0}/usr/bin:{PATH}", tree().display());
-    spec.dist = Some(tree());
-    let lab = Lab::start(program(), None, spec).unwrap();
-    lab.start_stack(&[1, 2, 3]).unwrap();
-    let site = Site { lab, ours };
-    site.wait_until_online();
+    let site = Site::start(mix);
     std::fs::write(site.lab.dir().share().join("site.xml"), SITE).unwrap();
     site.print(&format!("cibadmin -M -c -x {}/site.xml", lab::NODE_SHARE));
     site
@@ -218,10 +90,7 @@ fn differences_of(site: &Site, next: impl Fn() -> Option<&'static str>) -> Vec<S
         if theirs != ours {
             (theirs, ours) = both();
         }
-        if theirs != ours {
-            let differ = theirs.iter().zip(&ours).filter(|(theirs, ours)| theirs != ours);
-            let lines = differ.map(|(theirs, ours)| format!("Debian's: {theirs}\nours: {ours}"));
-            let difference = format!("## {line}\n{}", lines.collect::<Vec<_>>().join("\n"));
+        if let Some(difference) = difference(line, &theirs, &ours) {
             // Said at once: a run with all lines takes long.
             eprintln!("{difference}");
             found.push(difference);
@@ -271,6 +140,7 @@ fn tools_whose_daemon_vanishes_say_so_and_end() {
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();
     let site = site("ours,all:tools=reference");
+    site.print("crm_attribute --name stonith-enabled --update false");
     let ask = |path: &str, daemon: &str, line: &str| {
         site.wait_until_online();
         let freeze =
@@ -278,9 +148,11 @@ fn tools_whose_daemon_vanishes_say_so_and_end() {
         let end = "{ sleep 1; kill -9 $p; } >/dev/null 2>&1 &";
         site.run(path, &format!("{freeze}; {end} timeout 20 {line}"))
     };
+    let mut found = Vec::new();
     for (daemon, line) in UNANSWERED {
         let (theirs, ours) = (ask(PATH, daemon, line), ask(&site.ours, daemon, line));
-        assert_eq!(theirs, ours, "Debian's, then ours: {line} without {daemon}");
+        found.extend(difference(&format!("{line} without {daemon}"), &theirs, &ours));
         assert_ne!(ours[0], "Some(124)", "{line} hangs without {daemon}");
     }
+    assert!(found.is_empty(), "{} lines differ\n{}", found.len(), found.join("\n\n"));
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::{Lab, Spec};
 
-use crate::live::comparable;
+use crate::site::comparable;
 use crate::support::{light, tree, wait_for};
 
 const PATIENCE: Duration = Duration::from_secs(90);

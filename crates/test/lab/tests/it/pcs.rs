@@ -102,6 +102,8 @@ fn made_by_pcs(mix: &str, transport: &str) {
     site.online(1, "n1 n2 n3");
     site.runs("dummy");
 
+    history(&site, mix);
+
     site.ok(1, "pcs cluster node remove n3");
     site.online(1, "n1 n2");
     let (left, _) = site.said(3, "ls /etc/corosync/corosync.conf /var/lib/pacemaker/cib/cib.xml");
@@ -117,6 +119,18 @@ fn made_by_pcs(mix: &str, transport: &str) {
     for node in [1, 2] {
         assert_eq!(site.units(node, "is-active"), "inactive inactive ");
         assert_eq!(site.said(node, "ls /var/lib/pacemaker/cib").0, "");
+    }
+}
+
+/// crmsh 4.4 finds transitions only in what our `crm_report` collects.
+fn history(site: &Site, mix: &str) {
+    let info = site.ok(1, "crm history info");
+    assert!(info.contains("Nodes: ") && info.contains("dummy"), "{info}");
+    if mix == "ours" {
+        site.ok(1, "crm_report --from '1 hour ago' --dest /root/what");
+        let ask = r"printf 'source /root/what.tar.bz2\npeinputs v\nresource dummy\n' | crm history";
+        let told = site.ok(1, ask);
+        assert!(told.contains("pe-input-") && told.contains("dummy_start_0"), "{told}");
     }
 }
 

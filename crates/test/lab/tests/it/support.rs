@@ -71,13 +71,20 @@ pub(crate) fn assert_passed(outcome: &Outcome) {
     );
 }
 
-/// Runs a scenario on a mix in which so many programs are ours, as the table must say.
-pub(crate) fn on_ours(file: &str, mix: &str, ours: usize) {
+/// Runs a scenario on a mix; the lab sees to it that each daemon is what the mix says.
+pub(crate) fn on_mix(file: &str, mix: &str) -> Outcome {
     let mut options = options();
     options.mix = Mix::parse(mix).unwrap();
     options.dist = Some(tree());
+    eprintln!("{file} on {mix}");
     let outcome = lab::run_file(&scenario(file), &options).unwrap();
     assert_passed(&outcome);
+    outcome
+}
+
+/// Runs a scenario on a mix in which so many programs are ours, as the table must say.
+pub(crate) fn on_ours(file: &str, mix: &str, ours: usize) {
+    let outcome = on_mix(file, mix);
     assert_eq!(outcome.table.matches(" ours ").count(), ours, "{}", outcome.table);
 }
 

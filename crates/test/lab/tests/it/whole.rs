@@ -2,19 +2,57 @@
 
 use std::time::Duration;
 
-use lab::mix::DAEMONS;
 use lab::{Mix, Spec};
 
-use crate::support::{assert_passed, light, long, on_ours, options, scenario, tree, wait_for};
+use crate::support::{light, on_mix, tree, wait_for};
 
-/// Runs a scenario with everything of ours on three nodes.
-fn with_all_of_ours(file: &str) {
-    on_ours(file, "ours", 3 * DAEMONS.len());
+/// A test for each file, so that they run side by side and fail one by one.
+macro_rules! on_our_stack {
+    ($($name:ident: $file:literal,)*) => {$(
+        #[test]
+        fn $name() {
+            on_mix($file, "ours");
+        }
+    )*};
 }
 
-#[test]
-fn a_killed_nodes_service_moves_in_a_cluster_of_ours() {
-    with_all_of_ours("03-node-killed.scn");
+on_our_stack! {
+    a_service_starts: "02-service.scn",
+    a_killed_nodes_service_moves: "03-node-killed.scn",
+    a_minority_is_fenced: "04-minority-cut.scn",
+    a_minority_stops_by_itself: "05-minority-no-fencing.scn",
+    all_write: "cib/01-writers.scn",
+    most_nodes_are_lost: "cib/02-most-are-lost.scn",
+    a_cib_manager_is_killed: "cib/03-daemon-killed.scn",
+    each_daemon_is_killed: "daemons/01-killed.scn",
+    nodes_stop_and_start: "daemons/02-stop-and-start.scn",
+    the_dc_is_killed_in_each_state: "daemons/03-dc-in-each-state.scn",
+    daemons_die_at_work: "daemons/04-in-the-middle.scn",
+    who_is_back_in_a_moment_is_not_fenced: "daemons/05-back-in-a-moment.scn",
+    a_cib_is_invalid: "daemons/06-invalid-cib.scn",
+    the_dc_loses_its_power_in_each_state: "daemons/07-dc-without-power.scn",
+    an_executor_stands_still: "daemons/08-executor-stands-still.scn",
+    a_frozen_node_is_fenced: "fence/01-frozen.scn",
+    nodes_are_fenced_by_hand: "fence/02-by-hand.scn",
+    two_nodes_race: "fence/03-two-nodes.scn",
+    fencing_goes_by_levels: "fence/04-levels.scn",
+    a_device_is_banned: "fence/05-banned.scn",
+    a_node_fences_itself: "fence/06-suicide.scn",
+    nodes_stand_by: "sched/01-standby.scn",
+    a_resource_fails: "sched/02-failure.scn",
+    resources_move_and_migrate: "sched/03-moves.scn",
+    each_policy_without_quorum: "sched/04-without-quorum.scn",
+    each_answer_to_a_failure: "sched/05-on-fail.scn",
+    tickets_come_and_go: "sched/06-tickets.scn",
+    the_best_instance_is_promoted: "sched/07-promoted.scn",
+    maintenance_leaves_things_alone: "sched/08-maintenance.scn",
+    clones_follow_their_nodes: "sched/09-clones.scn",
+    starts_and_stops_fail: "sched/10-starts-and-stops-fail.scn",
+    failures_are_forgotten: "sched/11-failures-are-forgotten.scn",
+    parameters_change: "sched/12-parameters.scn",
+    resources_wait_for_their_node: "sched/13-shutdown-lock.scn",
+    pcs_and_crmsh_steer: "tools/01-shells.scn",
+    pcs_moves_a_service: "tools/02-moves.scn",
 }
 
 /// The reference forgets what runs there, and starts it a second time.
@@ -34,49 +72,4 @@ fn a_node_is_not_removed_while_it_runs() {
     lab.order(&["stop", "2"]).unwrap();
     say("crm_node --force --remove n2");
     assert!(!nodes().contains("n2"));
-}
-
-#[test]
-fn pcs_and_crmsh_steer_a_cluster_of_ours() {
-    if long() {
-        assert_passed(&lab::run_file(&scenario("tools/01-shells.scn"), &options()).unwrap());
-    }
-    with_all_of_ours("tools/01-shells.scn");
-}
-
-#[test]
-fn a_cluster_of_ours_survives_what_the_reference_does() {
-    if !long() {
-        return;
-    }
-    let files = [
-        "02-service.scn",
-        "04-minority-cut.scn",
-        "05-minority-no-fencing.scn",
-        "daemons/01-killed.scn",
-        "daemons/02-stop-and-start.scn",
-        "daemons/03-dc-in-each-state.scn",
-        "daemons/04-in-the-middle.scn",
-        "daemons/06-invalid-cib.scn",
-        "daemons/07-dc-without-power.scn",
-        "daemons/05-back-in-a-moment.scn",
-        "daemons/08-executor-stands-still.scn",
-        "sched/01-standby.scn",
-        "sched/02-failure.scn",
-        "sched/03-moves.scn",
-        "sched/04-without-quorum.scn",
-        "sched/05-on-fail.scn",
-        "sched/06-tickets.scn",
-        "sched/07-promoted.scn",
-        "sched/08-maintenance.scn",
-        "sched/09-clones.scn",
-        "sched/10-starts-and-stops-fail.scn",
-        "sched/11-failures-are-forgotten.scn",
-        "sched/12-parameters.scn",
-        "sched/13-shutdown-lock.scn",
-        "tools/02-moves.scn",
-        "cib/01-writers.scn",
-        "cib/02-most-are-lost.scn",
-    ];
-    files.into_iter().for_each(with_all_of_ours);
 }
