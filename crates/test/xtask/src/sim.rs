@@ -15,16 +15,22 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 
 /// Cargo, about to run the simulator; its arguments are to follow. A mutant can
 /// only be switched on where it was compiled in.
-pub(crate) fn command(workspace: &Workspace, args: &[String]) -> Command {
-    let mut command = workspace.cargo();
+fn command(workspace: &Workspace, args: &[String]) -> Command {
     // Who asks for another stack need not build all daemons.
     let whole = args.windows(2).any(|pair| pair == ["--stack", "whole"]);
+    cargo_run(workspace, whole, args.iter().any(|arg| arg.starts_with("--mutant")))
+}
+
+/// The same for a simulator with all stacks and mutants: one build for many campaigns.
+pub(crate) fn complete(workspace: &Workspace) -> Command {
+    cargo_run(workspace, true, true)
+}
+
+fn cargo_run(workspace: &Workspace, whole: bool, mutants: bool) -> Command {
+    let mut command = workspace.cargo();
     let (package, program) = if whole { ("whole", "whole-sim") } else { ("world", "sim") };
     command.args(["run", "--locked", "--release", "--package", package, "--bin", program]);
-    if args
-        .iter()
-        .any(|arg| arg == "--mutants" || arg.starts_with("--mutant=") || arg == "--mutant")
-    {
+    if mutants {
         command.args(["--features", "mutants"]);
     }
     command.arg("--");

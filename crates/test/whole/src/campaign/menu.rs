@@ -5,12 +5,13 @@ use scenario::PowerMode;
 use world::Weather;
 use world::campaign::{Draw, Fault, Loss, Maker, RSC};
 
+use super::moments;
 use crate::{CONTROLLER, Part, Shape};
 
 pub(super) const SECOND: u64 = 1_000_000_000;
 const MILLI: u64 = 1_000_000;
 /// The longest call of an agent that is well.
-const QUICK_AGENT: u64 = 200 * MILLI;
+pub(super) const QUICK_AGENT: u64 = 200 * MILLI;
 
 /// The states in which a controller decides, or may be about to.
 pub const DECIDES: [&str; 6] = [
@@ -29,8 +30,12 @@ pub(super) fn of(shape: &Shape) -> Vec<Draw> {
         Part::Migrating => Some(migrate),
         Part::Group | Part::Clone | Part::Promotable => None,
     });
-    MENU.iter().copied().chain(own).collect()
+    MENU.iter().chain(moments::ALL).copied().chain(own).collect()
 }
+
+/// What administrators do to a healthy cluster.
+pub(super) const ROUTINE: &[Draw] =
+    &[Maker::leave, edit, level, moments::leaves_unprobed, refresh, standby];
 
 const MENU: &[Draw] = &[
     Maker::all_apart,

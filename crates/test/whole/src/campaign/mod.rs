@@ -2,7 +2,10 @@
 //! counts, then everything heals and the cluster must be whole in bounded time.
 
 mod dc;
+mod hunts;
 mod menu;
+mod moments;
+mod routine;
 
 use checkers::Settings;
 use observe::{Node, Observation};
@@ -36,6 +39,8 @@ const TWICE: u64 = 10;
 /// Fencing that failed is tried again when the cluster is looked at anew, failures are
 /// forgotten after a while, and actions that hang end by their timeout.
 const CONVERGE_NS: u64 = 300 * SECOND;
+/// In so many of 1000 clusters nothing fails.
+const ROUTINE_SHARE: u32 = 100;
 /// Sizes of clusters.
 const SIZES: [u32; 7] = [3, 3, 3, 3, 4, 5, 2];
 
@@ -49,27 +54,34 @@ fn shape(plan: &Plan) -> Shape {
     Shape::draw(&mut size_and_rest(plan.seed, None).1, plan.nodes)
 }
 
+fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut Maker, &Shape)) -> Plan {
+    let (nodes, mut rng) = size_and_rest(seed, nodes);
+    let shape = Shape::draw(&mut rng, nodes);
+    let length = rng.range(15, 45) * SECOND;
+    let mut maker = Maker {
+        nodes: (1..=nodes).map(Node).collect(),
+        daemons: DAEMONS.iter().map(|spec| spec.name).filter(|name| *name != CLIENT).collect(),
+        rng,
+        faults: Vec::new(),
+        length,
+    };
+    draw(&mut maker, &shape);
+    let Maker { mut faults, length, .. } = maker;
+    faults.sort_by_key(|timed| timed.at);
+    let (local_bound, heal_at) = (256, length + SECOND);
+    Plan { seed, nodes, of: Of::Other(&Cluster), local_bound, shadow: false, faults, heal_at }
+}
+
 impl Subject for Cluster {
     fn name(&self) -> &'static str {
         "whole"
     }
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
-        let (nodes, mut rng) = size_and_rest(seed, nodes);
-        let shape = Shape::draw(&mut rng, nodes);
-        let length = rng.range(15, 45) * SECOND;
-        let mut maker = Maker {
-            nodes: (1..=nodes).map(Node).collect(),
-            daemons: DAEMONS.iter().map(|spec| spec.name).filter(|name| *name != CLIENT).collect(),
-            rng,
-            faults: Vec::new(),
-            length,
-        };
-        maker.make(&menu::of(&shape));
-        let Maker { mut faults, length, .. } = maker;
-        faults.sort_by_key(|timed| timed.at);
-        let (local_bound, heal_at) = (256, length + SECOND);
-        Plan { seed, nodes, of: Of::Other(&Self), local_bound, shadow: false, faults, heal_at }
+        plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
+            true => maker.make(menu::ROUTINE),
+            false => maker.make(&menu::of(shape)),
+        })
     }
 
     fn shape(&self, plan: &Plan) -> String {
@@ -106,8 +118,8 @@ impl Subject for Cluster {
         }
     }
 
-    fn judge(&self, seen: &[Observation], settings: &Settings) -> Option<String> {
-        dc::two_decide(seen, settings)
+    fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
+        dc::two_decide(seen, settings).or_else(|| routine::needless_fencing(plan, seen))
     }
 
     fn converge_ns(&self, _: &Plan) -> u64 {
@@ -143,9 +155,11 @@ impl Subject for Cluster {
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        let met = |mutant: &&str| !HARDLY_MET.iter().any(|(name, _)| name == mutant);
-        let all = controller::MUTANTS.iter().chain(local_resources::MUTANTS);
-        all.copied().filter(met).collect()
+        hunts::mutants()
+    }
+
+    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+        hunts::plan(mutant, seed)
     }
 }
 
@@ -171,16 +185,6 @@ fn homeless(picture: &Picture, at_rest: Vec<String>) -> Option<String> {
     let rsc = at_rest.into_iter().find(|rsc| picture.holders(rsc).len() != 1)?;
     Some(format!("{rsc} is active on {:?}", picture.holders(&rsc)))
 }
-
-/// Mistakes that whole clusters hardly meet, and why; the controller's own tests find them
-/// (`cargo nextest run -p controller --features controller/mutants`).
-const HARDLY_MET: &[(&str, &str)] = &[
-    ("CTRL-26/remove", "who is fenced has no power any more when he could hear of it"),
-    ("CTRL-26/weaken", "who is fenced has no power any more when he could hear of it"),
-    ("CTRL-30/weaken", "nobody but the DC sends nodes away"),
-    ("CTRL-33/remove", "no node has sbd"),
-    ("CTRL-33/weaken", "no node has sbd"),
-];
 
 /// Every fault that plans can draw, as the world counts it when it takes effect.
 const FAULTS: &[&str] = &[

@@ -62,7 +62,7 @@ pub trait Subject: Sync {
     }
 
     /// What the stack's own rule finds in a run, beyond all checkers.
-    fn judge(&self, _: &[Observation], _: &checkers::Settings) -> Option<String> {
+    fn judge(&self, _: &Plan, _: &[Observation], _: &checkers::Settings) -> Option<String> {
         None
     }
 

@@ -188,7 +188,7 @@ fn live(world: &mut World, plan: &Plan) -> Life {
     let violations = checkers::check(&settings, world.observations());
     let fault = match violations.is_empty() {
         true => {
-            let broken = subject.judge(world.observations(), &settings).map(Fault::Rule);
+            let broken = subject.judge(plan, world.observations(), &settings).map(Fault::Rule);
             broken.or(stuck.map(Fault::Stuck))
         }
         false => Some(Fault::Violation(violations)),

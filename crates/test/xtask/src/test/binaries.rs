@@ -47,6 +47,11 @@ impl Kind {
     }
 }
 
+/// The cores whose own tests hunt their planted mistakes in every run: in whole clusters one
+/// rule often makes up for another.
+pub(super) const FEATURES: &str =
+    "--features=controller/mutants,local-resources/mutants,supervisor/mutants";
+
 /// Builds all of them.
 pub(super) fn build(workspace: &Workspace) -> Result<Vec<Binary>, Failure> {
     println!("--- building the tests");
@@ -54,6 +59,7 @@ pub(super) fn build(workspace: &Workspace) -> Result<Vec<Binary>, Failure> {
         workspace
             .cargo()
             .args(["test", "--locked", "--workspace", "--lib", "--bins", "--tests"])
+            .arg(FEATURES)
             .args(["--no-run", "--message-format=json-render-diagnostics"])
             .stderr(Stdio::inherit()),
     )?;

@@ -27,6 +27,10 @@ const CIB_SEEDS: &str = "100";
 const FENCER: &str = "fencer";
 const FENCER_SEEDS: &str = "1000";
 
+/// All daemons together, and how many seeds CI runs of them.
+const WHOLE: &str = "whole";
+const WHOLE_SEEDS: &str = "200";
+
 /// The folder of scenario files.
 const SCENARIOS: &str = "tests/scenarios";
 
@@ -43,6 +47,7 @@ pub(super) fn simulation(workspace: &Workspace) -> Result<Totals, Failure> {
     totals += campaign(workspace, &words(&cib), seeds_total);
     let fencer = ["--stack", FENCER, "--seeds", FENCER_SEEDS];
     totals += campaign(workspace, &words(&fencer), seeds_total);
+    totals += campaign(workspace, &words(&["--stack", WHOLE, "--seeds", WHOLE_SEEDS]), seeds_total);
     let files = simulated(&workspace.root.join(SCENARIOS))?;
     let mut args = Vec::new();
     for file in &files {
@@ -54,7 +59,9 @@ pub(super) fn simulation(workspace: &Workspace) -> Result<Totals, Failure> {
     scenarios.failed = files.len().saturating_sub(scenarios.passed);
     totals += scenarios;
     totals += campaign(workspace, &words(&["--mutants"]), mutants_total);
-    totals += campaign(workspace, &words(&["--stack", FENCER, "--mutants"]), mutants_total);
+    for stack in [FENCER, WHOLE] {
+        totals += campaign(workspace, &words(&["--stack", stack, "--mutants"]), mutants_total);
+    }
     Ok(totals)
 }
 
@@ -66,7 +73,7 @@ fn words(args: &[&str]) -> Vec<String> {
 fn campaign(workspace: &Workspace, args: &[String], total: fn(&str) -> Option<Totals>) -> Totals {
     println!("--- sim {}", args.join(" "));
     let mut totals = Totals::default();
-    let end = stream(sim::command(workspace, args).args(args), SILENCE, |line| {
+    let end = stream(sim::complete(workspace).args(args), SILENCE, |line| {
         println!("    {line}");
         totals += total(line).unwrap_or_default();
     });

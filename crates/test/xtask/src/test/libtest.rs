@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::time::{Duration, Instant};
 
-use super::binaries::Binary;
+use super::binaries::{Binary, FEATURES};
 use super::counts_as_failed;
 use super::report::Totals;
 use super::skips::AllowedSkips;
@@ -101,7 +101,7 @@ pub(super) fn run_doc_tests(
 ) -> Result<Totals, Failure> {
     let mut command = workspace.cargo();
     command.args(["test", "--quiet", "--locked", "--workspace", "--doc", "--no-fail-fast"]);
-    command.args(["--", "--format=pretty"]);
+    command.args([FEATURES, "--", "--format=pretty"]);
     let start = Instant::now();
     let (status, transcript) = watch(&mut command, false)?;
     let mut totals = transcript.totals(status, 0);
