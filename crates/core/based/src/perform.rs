@@ -283,7 +283,11 @@ impl Based {
         let code = outcome.code.0;
         let dry = options.has(CallOptions::DRY_RUN);
         if code == 0 && !dry {
-            self.timers.arm(Timer::Digest, now.mono + QUIET);
+            // Who sets the same again and again must not keep copies from being compared.
+            if outcome.changed {
+                self.timers.disarm(Timer::Digest);
+            }
+            self.timers.arm_if_idle(Timer::Digest, now.mono + QUIET);
             if operation == Operation::CommitTransaction {
                 self.share_with_older(now, request);
             }

@@ -23,3 +23,10 @@ fn random_faults_do_no_harm() {
     let missing = never_reached(&Cluster, &summary.counters);
     assert!(count < ENOUGH_TO_REACH_ALL || missing.is_empty(), "never reached: {missing:?}");
 }
+
+/// Administrators who set the same again and again kept the copies from being compared.
+#[test]
+fn copies_that_went_apart_in_a_join_become_equal() {
+    let summary = campaign(&Cluster, 1721, Extent::Seeds(1), None, |_| {});
+    assert_eq!(summary.failed, []);
+}
