@@ -54,7 +54,8 @@ impl LocalResources {
             self.cancel_where(false, |active| active.name() == name);
         }
         let lock_s = wanted.attr("shutdown-lock").and_then(|text| text.parse().ok());
-        let active = Active { op, lock_s: lock_s.unwrap_or(0), ..Active::default() };
+        let active =
+            Active { op, agent: agent.clone(), lock_s: lock_s.unwrap_or(0), ..Active::default() };
         self.link.execute(&mut self.out, active);
     }
 

@@ -132,11 +132,11 @@ impl LocalResources {
         let ordered = self.link.ordered().filter(|_| !mutant::active("LRM-2/weaken"));
         let all = self.active.values().chain(ordered);
         let new = all.filter(|active| !active.is_known && active.op.is_recorded());
-        new.filter_map(|active| {
+        new.map(|active| {
             let mut op = active.op.clone();
             let begun_s = op.begun_s;
             pending(&mut op, begun_s);
-            Some((self.agent(&op.rsc)?.clone(), op))
+            (active.agent.clone(), op)
         })
         .collect()
     }

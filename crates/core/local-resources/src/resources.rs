@@ -102,6 +102,8 @@ pub(crate) enum Registration {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Active {
     pub(crate) op: Op,
+    /// Its agent; the resource may be forgotten before the action ends.
+    pub(crate) agent: Agent,
     /// Since when the resource is kept for this node, in seconds since 1970; 0:
     /// it is not.
     pub(crate) lock_s: i64,

@@ -41,6 +41,15 @@ pub(super) fn joins_hear_of_what_the_executor_has_not_confirmed() {
     assert!(bench.ours.history().to_string().contains("operation=\"promote\""));
 }
 
+#[test]
+fn joins_hear_of_a_start_whose_resource_is_being_forgotten() {
+    let mut bench = Bench::new();
+    bench.order("start", "");
+    bench.describes(AGENT);
+    bench.say("lrm_delete", "crm_resource", None, &action("web", "delete", 0, ""));
+    assert!(bench.ours.history().to_string().contains("operation=\"start\""));
+}
+
 /// What a failed start has left behind is there also when its failure is forgotten.
 #[test]
 fn joins_hear_of_what_failed_last() {
