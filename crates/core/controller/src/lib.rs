@@ -107,6 +107,7 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-44/remove",
     "CTRL-44/weaken",
     "CTRL-45/remove",
+    "CTRL-45/weaken",
 ];
 
 #[cfg(test)]

@@ -102,7 +102,10 @@ impl Promotions {
         let states = cib.child("status").into_iter().flat_map(NodeRef::elements);
         let mut found = Self::default();
         for state in states.filter(|state| state.is("node_state") && is_unattended(*state)) {
-            found.any |= state.attr("expected").is_none() && state.child("lrm").is_none();
+            let expected = state.attr("expected");
+            // Who has lost its controller and is expected is fenced, and that is waited for.
+            let stays = expected.is_none() || (has_controller(state) && expected != Some("down"));
+            found.any |= stays && state.child("lrm").is_none();
             let promoted = resources_of(state).filter(|resource| is_promoted(*resource));
             let ids = promoted.filter_map(|resource| resource.xml_id()?.split(':').next());
             found.known.extend(ids.map(str::to_owned));
@@ -116,9 +119,13 @@ impl Promotions {
     }
 }
 
-/// Whether a member has no controller.
+/// Whether a member has no controller, or one that has not joined.
 fn is_unattended(state: NodeRef<'_>) -> bool {
-    is_member(state) && state.attr("crmd").is_none_or(|since| since == "offline" || since == "0")
+    is_member(state) && (!has_controller(state) || state.attr("join") == Some("down"))
+}
+
+fn has_controller(state: NodeRef<'_>) -> bool {
+    state.attr("crmd").is_some_and(|since| since != "offline" && since != "0")
 }
 
 /// Whether a resource was promoted by the last that was done to it.
@@ -185,7 +192,8 @@ fn believe_no_doubts(input: &mut Document) {
     let looks = resources(input).flat_map(NodeRef::elements).filter(|entry| {
         let is_probe = entry.attr("operation") == Some("monitor") && leaves_doubt(*entry);
         let is_failure = !matches!(entry.attr("rc-code"), Some("0" | "8" | "9" | "193"));
-        is_probe && is_failure && !mutant::active("CTRL-45/remove")
+        let is_missed = mutant::active("CTRL-45/weaken") && entry.attr("rc-code") != Some("1");
+        is_probe && is_failure && !is_missed && !mutant::active("CTRL-45/remove")
     });
     let looks: Vec<_> = looks.map(NodeRef::id).collect();
     for look in looks {
@@ -241,6 +249,7 @@ pub(crate) mod tests {
     pub(crate) fn a_look_that_failed_does_not_say_that_it_ran() {
         for (operation, interval, rc, now) in [
             ("monitor", 0, "1", "7"),
+            ("monitor", 0, "198", "7"),
             ("monitor", 0, "193", "193"),
             ("monitor", 0, "0", "0"),
             ("monitor", 0, "8", "8"),

@@ -2,5 +2,6 @@
 
 mod hostile;
 mod kit;
+mod level;
 mod returns;
 mod rules;

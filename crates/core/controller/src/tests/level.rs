@@ -1,0 +1,67 @@
+//! The feature set that a cluster speaks.
+
+use super::kit::{Kit, message};
+use crate::roster::Join;
+
+#[test]
+fn the_feature_set_is_raised_when_all_nodes_can_follow() {
+    let wish = message("raise_feature_set", "crm_sys_to=\"dc\" crm_sys_from=\"client\"", "");
+    let written = ["cib_modify", "crm_feature_set=\"3.19.6\""];
+    let refused = |kit: &Kit, why: &str| kit.count("peer", &["raise_feature_set", "refused=", why]);
+
+    let mut kit = Kit::decides();
+    kit.core.level = cib::Level::LOWEST;
+    let writes = kit.count("cib_shm", &written);
+    kit.goes(3);
+    kit.hears(2, &wish);
+    assert_eq!(refused(&kit, "n3 takes no part now"), 1, "{:?}", kit.asked.last());
+
+    kit.comes(3);
+    kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
+    assert_eq!(kit.join_of(3), Join::Confirmed);
+    kit.core.roster.entry(3).limit = Some(cib::Level::LOWEST);
+    kit.hears(2, &wish);
+    assert_eq!(refused(&kit, "n3 speaks 3.16.1 at most"), 1);
+    assert_eq!(kit.count("cib_shm", &written), writes);
+
+    kit.core.roster.entry(3).limit = Some(cib::Level::HIGHEST);
+    kit.hears(2, &wish);
+    assert_eq!(kit.count("cib_shm", &written), writes + 1);
+    assert_eq!(kit.count("peer", &["raise_feature_set", "level=\"3.19.6\""]), 1);
+}
+
+#[test]
+fn the_log_names_who_is_too_old_to_join() {
+    let mut kit = Kit::decides();
+    let announce = message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", "");
+    kit.hears(3, &announce);
+    assert_eq!(kit.count("log", &["cannot join"]), 0);
+    kit.hears(3, &announce.replace("version=\"3.19.6\"", "version=\"3.16.1\""));
+    assert_eq!(kit.count("log", &["n3 cannot join", "3.16.1", "Upgrade it"]), 1);
+}
+
+#[test]
+fn all_follow_the_cib_to_a_higher_feature_set() {
+    let news = "<notify t=\"cib_notify\" subt=\"cib_diff_notify\" cib_op=\"cib_modify\" cib_rc=\"0\">\
+         <cib_update_result><diff format=\"2\"><change operation=\"modify\" path=\"/cib\">\
+         <change-list><change-attr name=\"crm_feature_set\" operation=\"set\" value=\"3.19.6\"/>\
+         </change-list><change-result><cib crm_feature_set=\"3.19.6\"/></change-result></change>\
+         </diff></cib_update_result></notify>";
+    for mut kit in [Kit::decides(), Kit::follows()] {
+        let offers = kit.count("peer", &["join_offer"]);
+        kit.event("cib_shm", news);
+        assert_eq!(kit.count("peer", &["join_offer"]), offers, "nothing is new");
+        kit.core.level = cib::Level::LOWEST;
+        kit.event("cib_shm", news);
+        assert_eq!(kit.core.level, cib::Level::HIGHEST);
+        let asked = if kit.core.leading { 3 } else { 0 };
+        assert_eq!(kit.count("peer", &["join_offer"]), offers + asked);
+    }
+    // Somebody has written it by hand, and one node would be locked out.
+    let mut kit = Kit::decides();
+    kit.core.level = cib::Level::LOWEST;
+    kit.core.roster.entry(3).limit = Some(cib::Level::LOWEST);
+    kit.event("cib_shm", news);
+    assert_eq!(kit.core.level, cib::Level::LOWEST);
+    assert_eq!(kit.count("cib_shm", &["cib_modify", "crm_feature_set=\"3.16.1\""]), 1);
+}
