@@ -226,12 +226,12 @@ fn simulation_tier(context: &Context<'_>) -> Result<Totals, Failure> {
     campaigns::simulation(context.workspace)
 }
 
-/// Light nodes first: they say the same in less time. Three labs at a time: each waits
+/// Light nodes first: they say the same in less time. Four labs at a time: each waits
 /// for timeouts more than it works.
 fn lab_tier(context: &Context<'_>) -> Result<Totals, Failure> {
     let tree = context.tree()?;
     let light = libtest::Plan {
-        at_a_time: Some(3),
+        at_a_time: Some(4),
         without: Some("full"),
         tree: Some(tree.clone()),
         ..libtest::Plan::default()
