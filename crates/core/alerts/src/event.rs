@@ -25,7 +25,7 @@ pub enum Event<'a> {
     Fencing {
         /// The name of the node.
         node: &'a str,
-        /// `reboot`, `off` or `on`.
+        /// The kind of the fencer's notification, `st_notify_fence`, as in the reference.
         action: &'a str,
         /// The whole story in a sentence.
         description: &'a str,

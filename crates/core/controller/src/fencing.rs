@@ -7,6 +7,7 @@ use std::time::Duration;
 use crm_ipc::Codec;
 use executor::ExecStatus;
 use ha_xml::{Form, NodeRef};
+use messages::Known;
 use sansio::edge::{Channel, Frame, Level, Output};
 use sansio::{Mono, Now, mutant};
 use transition::{ActionIx, Next};
@@ -29,6 +30,8 @@ const RETRY: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(60);
 /// After the fencer has come, histories may differ.
 const HISTORY_AT_START: Duration = Duration::from_secs(30);
+/// A failure of which no more is known.
+const GENERIC: i32 = -201;
 /// A node may be fenced although it is the one that fences.
 const ALLOW_SELF: u32 = 1 << 1;
 const SYNC_CALL: u32 = 1 << 12;
@@ -64,6 +67,8 @@ pub(crate) struct Fencing {
 /// How an operation of the fencer ended.
 struct Outcome {
     ok: bool,
+    /// The same as a legacy return code, for alerts.
+    code: i32,
     status: ExecStatus,
     reason: String,
 }
@@ -76,7 +81,7 @@ impl Outcome {
         };
         let Some(node) = all.find(has) else {
             let reason = "the fencer's message has no result".into();
-            return Self { ok: false, status: ExecStatus::Error, reason };
+            return Self { ok: false, code: GENERIC, status: ExecStatus::Error, reason };
         };
         let number = |name: &str| node.attr(name).and_then(|text| text.trim().parse::<i32>().ok());
         let (rc, status) = match number("rc-code") {
@@ -84,7 +89,9 @@ impl Outcome {
             None => (number("st_rc").unwrap_or(-1), ExecStatus::Done),
         };
         let reason = node.attr("exit-reason").map_or_else(|| status.to_string(), str::to_owned);
-        Self { ok: rc == 0 && status == ExecStatus::Done, status, reason }
+        let ok = rc == 0 && status == ExecStatus::Done;
+        let code = if ok { 0 } else { number("st_rc").filter(|rc| *rc < 0).unwrap_or(GENERIC) };
+        Self { ok, code, status, reason }
     }
 }
 
@@ -307,7 +314,11 @@ impl Controller {
         let Some(number) = late.map(|(number, _)| *number) else { return };
         if let Some(call) = self.fencing.calls.remove(&number) {
             let reason = "Fencer accepted request but did not reply in time".into();
-            self.fenced(now, &call, &Outcome { ok: false, status: ExecStatus::Timeout, reason });
+            self.fenced(
+                now,
+                &call,
+                &Outcome { ok: false, code: GENERIC, status: ExecStatus::Timeout, reason },
+            );
         }
     }
 
@@ -329,6 +340,10 @@ impl Controller {
                 self.unfenced(now, target, &action);
             } else if let Some(place) = &action.header.node {
                 self.write_fenced(now, target, &place.uuid);
+                // [CTRL-37] Promotions may have been held back for what ran there.
+                if !self.unattended.is_empty() {
+                    self.abort(now, Next::Restart, "Unattended node fenced", Some(target));
+                }
             }
             return self.confirm_action(call.at, false);
         }
@@ -393,7 +408,7 @@ impl Controller {
         let xpath = format!("//node_state[@uname='{name}']/*");
         self.change(now, Ask::delete(&xpath), format!("Deletion of all state of {name}"));
         if may_be_back {
-            self.raise(Signal::Newcomer(Some(name.to_owned())));
+            self.raise(Signal::MayBeBack(name.to_owned()));
         }
     }
 
@@ -408,7 +423,7 @@ impl Controller {
     /// What was fenced when nobody decided.
     pub(crate) fn complete_old_fencing(&mut self, now: Now) {
         for name in std::mem::take(&mut self.fencing.pending) {
-            let Some(node) = self.number_of(&name) else { continue };
+            let Some(node) = self.configured_number_of(&name) else { continue };
             let text = format!("Marking {name}, target of a previous stonith action, as clean");
             self.log(Level::Notice, text);
             self.write_fenced(now, &name, &node.to_string());
@@ -429,12 +444,11 @@ impl Controller {
             let description = format!(
                 "Operation {action} of {target} by {by} for {client}@{origin}: {result} (ref={id})"
             );
-            let rc = if outcome.ok { 0 } else { -201 };
             let event = alerts::Event::Fencing {
                 node: &target,
-                action: &action,
+                action: data.name(),
                 description: &description,
-                rc,
+                rc: outcome.code,
             };
             resources.tell_of(now, &event);
         }
@@ -472,7 +486,7 @@ impl Controller {
     }
 
     fn peer_was_fenced(&mut self, now: Now, target: &str, client: &str, by: &str) {
-        let Some(node) = self.number_of(target) else { return };
+        let Some(node) = self.configured_number_of(target) else { return };
         let uuid = node.to_string();
         let is_dc = self.dc.as_deref().is_none_or(|dc| dc.eq_ignore_ascii_case(target));
         if self.leading {
@@ -490,8 +504,14 @@ impl Controller {
             }
             self.fencing.pending.push(target.to_owned());
         }
-        if !self.is_active(node) {
-            self.is_down(node);
+        self.is_down(node);
+    }
+
+    /// A node's number, also where only the CIB still has it: such a one is fenced by hand.
+    fn configured_number_of(&mut self, name: &str) -> Option<u32> {
+        match self.cluster.with_peers(|peers| peers.known(0, Some(name), false))? {
+            Known::Peer(_) => self.number_of(name),
+            Known::Configured(node) => node.uuid.parse().ok(),
         }
     }
 

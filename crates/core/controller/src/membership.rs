@@ -182,6 +182,10 @@ impl Controller {
             if self.leading && standing.vanished && standing.expected.is_none() {
                 self.lost_before_it_joined(now, member.node.0);
             }
+            // No new view follows, by which votes would be counted again.
+            if *reason != Reason::NodeDown {
+                self.check_election();
+            }
         }
     }
 

@@ -88,10 +88,12 @@ impl Controller {
         if changes.iter().any(Change::concerns_options) {
             self.read_options(now);
         }
-        if !self.manager.tells_refreshes
-            && notice.attr("cib_clientname").is_some_and(is_careless)
-            && (touches("/cib/configuration/nodes") || touches("/cib/status"))
-        {
+        // A refresh tells of replacements alone; a node whose state was deleted would be fenced.
+        let concerns_nodes = match self.manager.tells_refreshes {
+            true => touches("/cib/status/node_state"),
+            false => touches("/cib/configuration/nodes") || touches("/cib/status"),
+        };
+        if concerns_nodes && notice.attr("cib_clientname").is_some_and(is_careless) {
             self.replaced(now, true);
         }
         let attributes = changes.iter().find(|c| c.path == "/cib" && c.is_of("cib"));

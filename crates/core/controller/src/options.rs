@@ -65,8 +65,13 @@ impl Options {
             let set = value(names).and_then(|text| interval_ms(text));
             set.map_or(Duration::from_secs(default_s), |ms| Duration::from_millis(ms.into()))
         };
+        // No patience at all would end every join and every shutdown before it began.
+        let limit = |names: &[&str], default_s: u64| match time(names, default_s) {
+            Duration::ZERO => Duration::from_secs(default_s),
+            set => set,
+        };
         let is = |name: &str| value(&[name]).is_some_and(|text| is_true(text));
-        let number = |name: &str| value(&[name]).and_then(|text| text.trim().parse::<u32>().ok());
+        let number = |name: &str| u32::try_from(rules::value::score(value(&[name])?)?).ok();
         let word = |name: &str, words: &[&str]| {
             value(&[name]).is_some_and(|text| words.iter().any(|w| text.eq_ignore_ascii_case(w)))
         };
@@ -75,13 +80,13 @@ impl Options {
         Self {
             dc_deadtime: time(&["dc-deadtime"], 20),
             recheck_interval: time(&["cluster-recheck-interval"], 15 * 60),
-            election_timeout: time(&["election-timeout"], 2 * 60),
-            shutdown_escalation: time(&["shutdown-escalation"], 20 * 60),
-            integration_timeout: time(
+            election_timeout: limit(&["election-timeout"], 2 * 60),
+            shutdown_escalation: limit(&["shutdown-escalation"], 20 * 60),
+            integration_timeout: limit(
                 &["join-integration-timeout", "crmd-integration-timeout"],
                 3 * 60,
             ),
-            finalization_timeout: time(
+            finalization_timeout: limit(
                 &["join-finalization-timeout", "crmd-finalization-timeout"],
                 30 * 60,
             ),

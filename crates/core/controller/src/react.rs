@@ -9,6 +9,8 @@
 //!                                        └──────────────────────── Idle ◀──────────┘
 //! ```
 
+use std::time::Duration;
+
 use local_resources::Standing;
 use sansio::Now;
 use sansio::edge::Level;
@@ -17,6 +19,9 @@ use transition::Next;
 use crate::Controller;
 use crate::core::Timer;
 use crate::state::{Finalizing, Scheduling, Signal, State, Stopping};
+
+/// How long a node that was fenced has to say that it is back; later it joins in a round of its own.
+const FENCED_ANSWERS: Duration = Duration::from_secs(2);
 
 impl Controller {
     pub(crate) fn react(&mut self, now: Now, signal: Signal) {
@@ -32,6 +37,7 @@ impl Controller {
             Signal::Offer(offer) => self.offer_came(now, offer.root(), &cause),
             Signal::Verdict(verdict) => self.verdict_came(now, verdict.root()),
             Signal::Newcomer(name) => self.newcomer(now, name.as_deref(), &cause),
+            Signal::MayBeBack(name) => self.ask_the_fenced(now, &name, &cause),
             Signal::Request(request) => self.request_came(now, request.root(), &cause),
             Signal::Confirm(message) => self.confirm_came(now, message.root(), &cause),
             Signal::Integrated => {
@@ -215,6 +221,14 @@ impl Controller {
         }
         self.enter(now, State::Integration, cause);
         self.offer_new(now, name);
+    }
+
+    /// [CTRL-17] It may as well hang, and what ran there must not wait for that.
+    fn ask_the_fenced(&mut self, now: Now, name: &str, cause: &str) {
+        self.newcomer(now, Some(name), cause);
+        if self.state == State::Integration {
+            self.timers.arm(Timer::Integration, now.mono + FENCED_ANSWERS);
+        }
     }
 
     fn request_came(&mut self, now: Now, request: ha_xml::NodeRef<'_>, cause: &str) {

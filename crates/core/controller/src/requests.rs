@@ -87,11 +87,16 @@ impl Controller {
         };
         self.change(now, ask, format!("Deletion of resource history for {rsc} on {node}"));
         let key = message.attr("transition-key").or_else(|| action.attr("transition-key"));
-        if let Some((id, ..)) = key.and_then(sched_model::key::parse_transition_key)
+        if let Some((id, transition, _, uuid)) =
+            key.and_then(sched_model::key::parse_transition_key)
             && message.attr("crm_sys_from") == Some(system::TRANSITIONER)
         {
             let found = u32::try_from(id).ok().and_then(|id| self.course.walk()?.find(id));
-            if let Some(at) = found {
+            // [CTRL-21] It confirms what we ordered in this plan, and never a fencing.
+            let is_ours = uuid == self.config.uuid && transition == i64::from(self.course.number());
+            let ordered = found.and_then(|at| self.course.action(at));
+            let deletes = ordered.is_some_and(|action| &*action.header.operation == "lrm_delete");
+            if let Some(at) = found.filter(|_| is_ours && deletes) {
                 self.confirm_action(at, false);
             }
             return;

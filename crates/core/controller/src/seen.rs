@@ -113,6 +113,10 @@ impl Promotions {
         found
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.any && self.known.is_empty()
+    }
+
     /// Whether an instance of this clone may be promoted there.
     pub(crate) fn may_include(&self, clone: &str) -> bool {
         self.any || self.known.contains(clone)

@@ -139,6 +139,8 @@ pub(crate) enum Signal {
     Verdict(Document),
     /// A node is new, by name; or somebody is, and it is not known who.
     Newcomer(Option<String>),
+    /// A node was fenced and is there all the same: back already, or cut off from its disks.
+    MayBeBack(String),
     /// A node wants to join.
     Request(Document),
     /// A node has joined and tells of its resources.
@@ -169,7 +171,7 @@ impl Signal {
             Self::Elected => "I_ELECTION_DC",
             Self::Offer(_) => "I_JOIN_OFFER",
             Self::Verdict(_) | Self::Confirm(_) => "I_JOIN_RESULT",
-            Self::Newcomer(_) => "I_NODE_JOIN",
+            Self::Newcomer(_) | Self::MayBeBack(_) => "I_NODE_JOIN",
             Self::Request(_) => "I_JOIN_REQUEST",
             Self::Integrated => "I_INTEGRATED",
             Self::Finalized => "I_FINALIZED",
@@ -186,7 +188,7 @@ impl Signal {
         match self {
             Self::Elect(why) => Some(why),
             Self::Calculate(why) => Some(why),
-            Self::Newcomer(Some(node)) => Some(node),
+            Self::Newcomer(Some(node)) | Self::MayBeBack(node) => Some(node),
             _ => None,
         }
     }

@@ -1,5 +1,6 @@
 //! A controller among daemons and nodes that do as they are told.
 
+mod fenced;
 mod hostile;
 mod kit;
 mod level;

@@ -1,0 +1,74 @@
+//! What follows a fencing, and what must not lead to one.
+
+use sansio::edge::Input;
+
+use super::kit::{Kit, UUID, action, fence, message, plan};
+use super::rules::{START, fenced, fencing, last_call, notice};
+use crate::state::State;
+
+#[test]
+fn what_was_promoted_on_a_fenced_member_is_promoted_elsewhere() {
+    let promote = |after| action(2, "promote", "id=\"db\"", 2, after);
+    let mut kit = Kit::decides();
+    kit.states = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' expected='member'>\
+         <lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op id='db_last_0' operation='promote'/>\
+         </lrm_resource></lrm_resources></lrm></node_state>"
+        .into();
+    kit.plan(&plan(50, &(fence("") + &promote("1"))));
+    kit.states.clear();
+    kit.graphs.push_back(plan(51, &promote("")));
+    kit.event("stonith-ng", &fenced(last_call(&kit), 0));
+    assert_eq!(kit.count("peer", &["operation=\"promote\""]), 1);
+}
+
+#[test]
+fn a_deleted_history_confirms_no_fencing() {
+    let mut kit = fencing();
+    let head = format!("crm_sys_to='crmd' crm_sys_from='tengine' transition-key='1:50:0:{UUID}'");
+    kit.hears(2, &message("lrm_delete", &head, "<crm_event mode='cib' on_node='n3'/>"));
+    assert_eq!(kit.count("peer", &START), 0);
+}
+
+#[test]
+fn who_is_fenced_by_hand_and_hangs_is_not_waited_for() {
+    let mut kit = Kit::decides();
+    kit.silent.insert(2);
+    kit.event("stonith-ng", &notice("n2", 0));
+    kit.pass(3);
+    assert_eq!(kit.core.state, State::Idle);
+}
+
+#[test]
+fn a_node_that_only_the_cib_knows_is_fenced_by_hand() {
+    let mut kit = Kit::decides();
+    let old = messages::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
+    kit.core.cluster.with_peers(|peers| peers.set_configured(&[old]));
+    kit.event("stonith-ng", &notice("n9", 0));
+    assert_eq!(kit.count("cib_shm", &["uname=\"n9\"", "expected=\"down\""]), 1);
+}
+
+#[test]
+fn a_state_that_an_administrator_deleted_is_written_again() {
+    let mut kit = Kit::decides();
+    kit.asked.clear();
+    let news = "<notify t='cib_notify' subt='cib_diff_notify' cib_clientname='cibadmin'>\
+         <cib_update_result><diff format='2'><change operation='delete' \
+         path=\"/cib/status/node_state[@id='2']\"/></diff></cib_update_result></notify>";
+    kit.event("cib_shm", news);
+    assert_eq!(kit.count("cib_shm", &["<node_state id=\"2\"", "join=\"member\""]), 1);
+    assert_eq!(kit.count("pengine", &[]), 0, "not before all have joined again");
+}
+
+#[test]
+fn no_patience_is_the_default_and_attempts_may_be_infinite() {
+    let mut kit = Kit::follows();
+    let options = "<crm_config><cluster_property_set id='s'>\
+         <nvpair id='a' name='shutdown-escalation' value='0'/>\
+         <nvpair id='b' name='stonith-max-attempts' value='INFINITY'/>\
+         </cluster_property_set></crm_config>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.input(Input::Stop);
+    kit.pass(60);
+    assert_eq!((kit.exit, kit.core.options.fencing_max_attempts), (None, 1_000_000));
+}
