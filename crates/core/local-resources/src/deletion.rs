@@ -8,7 +8,7 @@ use sansio::edge::Level;
 use crate::invoke::Held;
 use crate::op::Op;
 use crate::output::{Answer, CibCall, Output};
-use crate::resources::{Asker, LocalResources};
+use crate::resources::{Active, Asker, LocalResources};
 
 /// EINPROGRESS: an action still runs.
 const IN_PROGRESS: i32 = -115;
@@ -64,7 +64,10 @@ impl LocalResources {
     }
 
     pub(crate) fn unregistered(&mut self, now: Now, deletion: Deletion, rc: i32) {
+        let is_busy = self.active.keys().any(|(rsc, _)| *rsc == deletion.rsc);
         match rc {
+            // The news of its end was faster than this answer.
+            IN_PROGRESS if !is_busy => self.deleted(now, deletion, 0),
             IN_PROGRESS => {
                 let text =
                     format!("Deletion of resource '{}' from executor is pending", deletion.rsc);
@@ -77,7 +80,12 @@ impl LocalResources {
 
     /// An action under way has ended, and its resource can go.
     pub(crate) fn finish_deletions(&mut self, now: Now, op: &Op) {
-        if op.interval_ms != 0 {
+        // The first run of a recurring action keeps the executor busy, too.
+        if op.interval_ms != 0 && !op.is_deleted {
+            return;
+        }
+        let is_at_work = |active: &Active| active.op.rsc == op.rsc && active.op.interval_ms == 0;
+        if op.interval_ms != 0 && self.active.values().any(is_at_work) {
             return;
         }
         let all = std::mem::take(&mut self.deletions);
@@ -96,7 +104,7 @@ impl LocalResources {
         if rc == 0 {
             self.finish_late(now, |(op, _, _)| op.rsc == rsc);
             // A resource that is there again has a history of its own.
-            if !self.registered.contains_key(&rsc) {
+            if self.agent(&rsc).is_none() {
                 self.history.remove(&rsc);
                 self.active.retain(|(name, _), _| *name != rsc);
             }
@@ -126,7 +134,9 @@ impl LocalResources {
     }
 
     /// Forgets all, so that the scheduler looks at each resource anew.
-    pub(crate) fn reprobe(&mut self, asker: &Asker) {
+    pub(crate) fn reprobe(&mut self, now: Now, asker: &Asker) {
+        // Written later, they would outlast the history that they belong to.
+        self.finish_late(now, |_| true);
         self.log(Level::Notice, "Forcing the status of all resources to be redetected".to_owned());
         for (rsc, record) in std::mem::take(&mut self.history) {
             // Without its registration a remote node would be no member any more.

@@ -68,7 +68,7 @@ impl LocalResources {
         let operation = action.and_then(|action| action.attr("operation"));
         let wanted = match (task, operation) {
             ("lrm_refresh", _) | (_, Some("probe_complete")) => return,
-            ("reprobe", _) | (_, Some("reprobe")) => return self.reprobe(&asker),
+            ("reprobe", _) | (_, Some("reprobe")) => return self.reprobe(now, &asker),
             ("lrm_fail", _) => Wanted::Fail,
             ("lrm_delete", _) | (_, Some("delete")) => Wanted::Delete,
             (_, Some("cancel")) => Wanted::Cancel,

@@ -34,6 +34,8 @@ impl LocalResources {
         if !op.is_cancelled() && self.is_being_described(&op, agent.as_ref()) {
             return self.late.push((op, agent, active));
         }
+        // Ends of one resource are written in their order.
+        self.finish_late(now, |(earlier, ..)| earlier.rsc == op.rsc);
         self.finish(now, &op, agent, active);
     }
 

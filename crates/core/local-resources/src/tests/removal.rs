@@ -21,6 +21,16 @@ fn a_cleanup_forgets_the_resource_and_has_the_scheduler_look() {
 }
 
 #[test]
+fn a_cleanup_ends_the_first_run_of_a_monitor() {
+    let mut bench = Bench::new().running();
+    bench.order("monitor", "CRM_meta_interval='10000'");
+    bench.say("lrm_delete", "crm_resource", None, &delete());
+    bench.ends(0);
+    let heard = bench.heard();
+    assert!(heard.contains(&format!("cib-delete {HISTORY}")), "{heard:?}");
+}
+
+#[test]
 fn a_resource_that_is_busy_goes_when_it_is_not() {
     let mut bench = Bench::new().running();
     bench.order("stop", "");
