@@ -68,8 +68,10 @@ pub(crate) fn of_environment(given: Option<&str>) -> Option<String> {
         return None;
     }
     let var = |name: &str| std::env::var(name).ok();
-    let host = var("CRM_meta_physical_host");
-    let wants_host = var("CRM_meta_container_attribute_target")
+    // Agents have them with the prefix, as 2.1.9 reads them; 2.1.5 reads them without.
+    let meta = |name: &str| var(&format!("OCF_RESKEY_{name}")).or_else(|| var(name));
+    let host = meta("CRM_meta_physical_host");
+    let wants_host = meta("CRM_meta_container_attribute_target")
         .is_some_and(|target| target.eq_ignore_ascii_case("host"));
     let named =
         if wants_host && host.is_some() { host } else { var("OCF_RESKEY_CRM_meta_on_node") };

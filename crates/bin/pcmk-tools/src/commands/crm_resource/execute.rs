@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use executor::standard::SECRET;
 use executor::standard::{Action, Agent, Standard, ended};
 use executor::{ExecStatus, Outcome, ocf};
 use ha_types::codes::{ExitCode, agent_status_text};
@@ -11,6 +12,7 @@ use sansio::edge::{ChildEvent, Said};
 use super::installed;
 use super::options::{Asked, Given};
 use crate::output::{Format, Output};
+use crate::print::print_error;
 use crate::xml::Element;
 
 /// The resource's name, as it has none.
@@ -92,9 +94,16 @@ fn act(wanted: &Wanted<'_>, format: Format, standard: Standard, name: &str) -> D
     super::options::set(&mut parameters, "CRM_meta_timeout", &timeout_ms.to_string());
     super::options::set(&mut parameters, "crm_feature_set", crate::level::FEATURE_SET);
     let places = places(environment);
-    // Secrets of a resource that does not exist cannot be had: what is given counts.
     let (mut env, secrets) = agent.environment(&places, wanted.rsc.unwrap_or(NAME), &parameters);
-    env.extend(secrets.into_iter().map(|one| (one.variable, executor::standard::SECRET.into())));
+    env.extend(secrets.into_iter().map(|secret| {
+        // Secrets of a resource that does not exist cannot be had: what is given counts.
+        let value = wanted.rsc.map_or(Ok(SECRET.into()), |_| host::secret::read(&secret.file));
+        let value = value.unwrap_or_else(|why| {
+            print_error(&format!("crm_resource: the agent gets '{SECRET}' itself: {why}\n"));
+            SECRET.into()
+        });
+        (secret.variable, String::from_utf8_lossy(&value).into_owned())
+    }));
     let program = agent.programs(&places).into_iter().next().unwrap_or_default();
     let action = standard.action(wanted.action);
     let timeout = u64::try_from(timeout_ms).map_or(Duration::MAX, Duration::from_millis);

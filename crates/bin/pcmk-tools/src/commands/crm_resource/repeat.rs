@@ -16,6 +16,8 @@ use crate::commands::crm_simulate::outcome;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
 
+/// As long as the reference takes to look at a start for the first time.
+const QUICK_FAILURE: Duration = Duration::from_secs(2);
 /// How long is waited for a cluster where nothing else is said.
 const LONG: Duration = Duration::from_secs(3600);
 const ETIME: ReturnCode = ReturnCode(62);
@@ -169,7 +171,10 @@ fn running(cluster: &Cluster, named: RscIdx, host: Option<&str>) -> Option<RscId
     let parent = cluster.uber_parent(named);
     let base = sched_model::key::clone_strip(&cluster[rsc].id);
     let is_instance = |child: &RscIdx| sched_model::key::clone_strip(&cluster[*child].id) == base;
-    let mut instances = cluster[parent].children.iter().copied().filter(is_instance);
+    let children = cluster[parent].children.iter();
+    // An instance, or a member of an instance that is a group.
+    let members = children.clone().flat_map(|child| &cluster[*child].children);
+    let mut instances = children.chain(members).copied().filter(is_instance);
     instances.find(|child| cluster[parent].kind() == Kind::Clone && is_on(cluster, *child, host))
 }
 
@@ -290,6 +295,8 @@ impl Restart<'_> {
         self.output.info(&format!("Waiting for {} resources to start again:", left.len()));
         left.iter().for_each(|id| self.output.info(&format!(" * {id}")));
         let before = before.to_vec();
+        // A start counts from its beginning: one that fails at once must have had the time to.
+        std::thread::sleep(QUICK_FAILURE);
         self.wait_for(left, "Could not complete restart of", move |restart| {
             restart.look("were started")?;
             let left = without(&before, &restart.active(None));
