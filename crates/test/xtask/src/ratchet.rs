@@ -17,6 +17,8 @@ use crate::workspace::Workspace;
 const CASES: &str = "SYSTOLE_SCHEDULER_CASES";
 /// Where the cases lie when nothing else is said, from the root folder.
 const BESIDE: &str = "../shared/reference/scheduler";
+/// Our tools, in the folder of builds.
+const TOOLS: &str = "release/pcmk-tools";
 const WORKERS: usize = 4;
 
 /// What was equal of one case, by name.
@@ -53,7 +55,7 @@ impl Judge {
                 _ => return Err(Failure::new(self.usage)),
             }
         }
-        let (counts, results) = self.judge_cases(workspace, &wanted)?;
+        let (counts, results) = self.judge_cases(workspace, &build(workspace)?, &wanted)?;
         print!("{}", table(&counts, &results, failed || !wanted.is_empty()));
         if !wanted.is_empty() {
             return Ok(());
@@ -72,7 +74,10 @@ impl Judge {
     /// # Errors
     /// No cases, or no build.
     pub(crate) fn tier(&self, workspace: &Workspace) -> Result<Totals, Failure> {
-        let (counts, results) = self.judge_cases(workspace, &[])?;
+        // Alone the tools would be built a second time, with fewer features of their libraries.
+        crate::dist::build(workspace, &["--release"])?;
+        let (counts, results) =
+            self.judge_cases(workspace, &workspace.target().join(TOOLS), &[])?;
         print!("{}", table(&counts, &results, true));
         let ratchet = std::fs::read_to_string(workspace.root.join(self.ratchet));
         let ratchet = ratchet.unwrap_or_default();
@@ -90,11 +95,15 @@ impl Judge {
         Ok(totals)
     }
 
-    fn judge_cases(&self, workspace: &Workspace, wanted: &[String]) -> Result<Judged, Failure> {
+    fn judge_cases(
+        &self,
+        workspace: &Workspace,
+        tools: &Path,
+        wanted: &[String],
+    ) -> Result<Judged, Failure> {
         let folder = folder(workspace)?;
-        let tools = build(workspace)?;
         let cases = cases(&folder, wanted)?;
-        let results = self.judge_all(&tools, &folder, &cases);
+        let results = self.judge_all(tools, &folder, &cases);
         Ok((self.counts(&results), results))
     }
 
@@ -160,7 +169,7 @@ fn build(workspace: &Workspace) -> Result<PathBuf, Failure> {
     let mut cargo = workspace.cargo();
     cargo.args(["build", "--locked", "--release", "--package", "pcmk-tools"]);
     crate::run::run(&mut cargo)?;
-    Ok(workspace.target().join("release/pcmk-tools"))
+    Ok(workspace.target().join(TOOLS))
 }
 
 fn cases(folder: &Path, wanted: &[String]) -> Result<Vec<String>, Failure> {

@@ -68,9 +68,9 @@ pub(super) fn split_in_a_move(maker: &mut Maker, at: u64) {
     maker.add(middle, Fault::Order(source, "standby off".into()));
 }
 
-/// A start fails, and nobody may see to it until failures are forgotten.
+/// A start or a stop fails, and nobody may see to it until failures are forgotten.
 fn failure_rests(maker: &mut Maker, at: u64) {
-    let (source, middle) = in_a_move(maker, at, [1000, 0, 0]);
+    let (source, middle) = in_a_move(maker, at, [1000, 400, 0]);
     maker.add(middle, Fault::Order(source, "maintenance on".into()));
     maker.add(middle, Fault::Order(source, "standby off".into()));
     outlasts(maker, middle + 30 * SECOND, Fault::Order(source, "maintenance off".into()));

@@ -5,7 +5,7 @@ use whole::campaign::Cluster;
 use world::campaign::{Extent, campaign, never_reached};
 
 /// From so many seeds on everything must have occurred.
-const ENOUGH_TO_REACH_ALL: u64 = 100;
+const ENOUGH_TO_REACH_ALL: u64 = 300;
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()

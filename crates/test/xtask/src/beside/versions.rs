@@ -160,7 +160,7 @@ fn sorted_places(text: &str) -> String {
 fn place(line: &str) -> Option<&str> {
     let after =
         |mark: &str, end: char| line.split_once(mark).and_then(|(_, rest)| rest.split(end).next());
-    if line.contains("<ban ") {
+    if line.contains("<ban ") || line.contains("<rsc_location node=") {
         return after(" id=\"", '"');
     }
     if line.contains("\tprevents ") {

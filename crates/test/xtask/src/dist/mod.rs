@@ -114,7 +114,7 @@ pub(crate) fn compare(one: &Path, other: &Path) -> Result<(), Failure> {
 
 /// Builds the packages of all programs in one go, and no other package: what a
 /// test crate switches on must not reach what ships.
-fn build(workspace: &Workspace, profile: &[&str]) -> Result<(), Failure> {
+pub(crate) fn build(workspace: &Workspace, profile: &[&str]) -> Result<(), Failure> {
     run_program(workspace.cargo().args(build_arguments(profile)))
 }
 

@@ -29,7 +29,7 @@ const FENCER_SEEDS: &str = "1000";
 
 /// All daemons together, and how many seeds CI runs of them.
 const WHOLE: &str = "whole";
-const WHOLE_SEEDS: &str = "200";
+const WHOLE_SEEDS: &str = "300";
 
 /// The folder of scenario files.
 const SCENARIOS: &str = "tests/scenarios";
