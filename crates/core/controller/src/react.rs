@@ -168,6 +168,11 @@ impl Controller {
     }
 
     fn offer_came(&mut self, now: Now, offer: ha_xml::NodeRef<'_>, cause: &str) {
+        if self.is_stray(offer) {
+            let from = offer.attr("src").unwrap_or_default();
+            return self
+                .log(Level::Info, format!("Discarding the join offer of {from}: not the DC"));
+        }
         match self.state {
             State::Starting | State::Stopping(_) => return,
             // Who asks does not know that it is being found out who decides.

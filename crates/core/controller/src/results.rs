@@ -8,6 +8,8 @@ use transition::{Action, Kind, Next};
 
 use crate::Controller;
 use crate::note::{add, element, seconds};
+use crate::roster::{Expected, Join};
+use crate::state::{Signal, State};
 
 const PENDING: i32 = -1;
 const CANCELLED: i32 = 1;
@@ -158,6 +160,7 @@ impl Controller {
         let label = format!("Transition {number} action {id} ({} on {})", result.key, result.node);
         let Entry { rc, call, .. } = *result;
         if result.status == INVALID {
+            self.declined_by(result.node);
             return self.log(Level::Info, format!("{label}: Cannot execute now"));
         }
         if rc == target_rc {
@@ -167,6 +170,18 @@ impl Controller {
         }
         self.count_failure(now, result, target_rc, node, false, is_ignored);
         self.log_failure(&label, result, target_rc, "");
+    }
+
+    /// [CTRL-19] Who declines and is not leaving does not take itself for a member: it would
+    /// decline the next plan, too, and the one after.
+    fn declined_by(&mut self, name: &str) {
+        let standing = self.number_of(name).map(|node| self.roster.get(node));
+        if standing
+            .is_some_and(|it| it.join == Join::Confirmed && it.expected == Some(Expected::Member))
+            && self.state == State::Transition
+        {
+            self.raise(Signal::Newcomer(Some(name.to_owned())));
+        }
     }
 
     fn log_failure(&mut self, label: &str, result: &Entry<'_>, target_rc: i32, more: &str) {

@@ -49,14 +49,17 @@ impl Controller {
         true
     }
 
+    /// [CTRL-19] An offer of our own from when we decided, or one of another than the DC that
+    /// has taken us in: nobody would ever answer who followed it.
+    pub(crate) fn is_stray(&self, offer: NodeRef<'_>) -> bool {
+        let from = offer.attr("src").unwrap_or_default();
+        let is_of_another = self.dc.as_deref().is_some_and(|dc| !dc.eq_ignore_ascii_case(from));
+        let is_own = self.own_name().eq_ignore_ascii_case(from);
+        (is_own && !self.leading) || (self.state == State::Member && is_of_another)
+    }
+
     /// A DC asks us to join: it hears the version of our CIB.
     pub(crate) fn offered(&mut self, now: Now, offer: NodeRef<'_>) {
-        let is_own =
-            offer.attr("src").is_some_and(|from| self.own_name().eq_ignore_ascii_case(from));
-        if is_own && !self.leading {
-            let text = "Discarding our own offer - we're no longer the DC";
-            return self.log(Level::Info, text);
-        }
         if !self.follow(now, offer) {
             return;
         }

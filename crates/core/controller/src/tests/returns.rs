@@ -2,7 +2,7 @@
 
 use sansio::edge::Input;
 
-use super::kit::{Kit, join_request, message};
+use super::kit::{Kit, UUID, join_request, message, plan, start};
 use super::rules::{START, fenced, fencing, last_call};
 use crate::core::exit;
 use crate::roster::Join;
@@ -55,6 +55,32 @@ fn who_was_not_let_go_says_no_good_bye() {
     kit.core.escalate(kit.now);
     kit.run();
     assert_eq!(kit.exit, Some(0), "it does not wait to be out of the group");
+}
+
+#[test]
+fn a_member_follows_no_stray_offer() {
+    let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
+    for (from, state) in [(1, State::Member), (3, State::Member), (2, State::Pending)] {
+        let mut kit = Kit::follows();
+        kit.hears(from, &message("join_offer", head, ""));
+        assert_eq!((&kit.core.state, kit.core.dc.as_deref()), (&state, Some("n2")));
+    }
+}
+
+#[test]
+fn who_declines_an_action_is_asked_to_join_anew() {
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, &start(1, 2, "")));
+    kit.asked.clear();
+    let declined = format!(
+        "<lrm_rsc_op operation_key='web1_start_0' on_node='n2' op-status='9' rc-code='1' \
+         transition-key='1:50:0:{UUID}'/>"
+    );
+    let declined = ha_xml::Document::parse(declined.as_bytes()).expect("XML");
+    kit.core.result(kit.now, declined.root(), Some("2"));
+    kit.run();
+    assert_eq!(kit.count("peer", &["join_offer", "crm_host_to=\"n2\""]), 1);
+    assert_eq!(kit.core.state, State::Idle);
 }
 
 #[test]

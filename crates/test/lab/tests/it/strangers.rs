@@ -126,7 +126,7 @@ fn a_stranger_among_the_daemons_does_no_harm() {
     lab.start_stack(&NODES).unwrap();
     let online = || say(1, "crm_mon -1").is_ok_and(|text| text.contains("Online: [ n1 n2 n3 ]"));
     wait_for("three nodes online", PATIENCE, online);
-    say(1, "crm_resource --wait").unwrap();
+    say(1, "crm_resource --wait --timeout=60").unwrap();
     let before = daemons(&lab);
     // Whoever speaks for the node that decides is believed; so the stranger is elsewhere.
     let dc = say(1, "crmadmin -D").unwrap();
@@ -147,7 +147,7 @@ fn a_stranger_among_the_daemons_does_no_harm() {
 
     let dummy = "<primitive id=\"dummy\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\"/>";
     say(2, &format!("cibadmin --create --scope resources --xml-text '{dummy}'")).unwrap();
-    say(2, "crm_resource --wait").unwrap();
+    say(2, "crm_resource --wait --timeout=60").unwrap();
     let runs = || say(3, "crm_resource --locate -r dummy").is_ok_and(|at| at.contains(" on: n"));
     wait_for("a resource that is new", PATIENCE, runs);
     assert_eq!(daemons(&lab), before);
