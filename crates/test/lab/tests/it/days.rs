@@ -92,8 +92,7 @@ fn play(mix: &str, lines: &[Line], on: On) -> Vec<Did> {
         On::Cluster => "",
     };
     let did = |line: &Line| {
-        let command =
-            format!("cd /tmp; export HOME=/tmp PYTHONHASHSEED=0; {setting} {}", line.command);
+        let command = format!("cd /tmp; export HOME=/tmp; {setting} {}", line.command);
         let [status, printed, said] = site.run(PATH, &command);
         if on == On::Cluster {
             site.rest();
