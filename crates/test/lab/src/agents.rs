@@ -100,13 +100,13 @@ if [ -n "$event" ]; then
 fi
 {original} "$@"
 rc=$?
-: > "$unfinished"
 case $event$rc in
 0) event=start; note ok ;;
 7) event=stop; note ok ;;
 start0 | stop0) note ok ;;
 start* | stop*) note failed ;;
 esac
+: > "$unfinished"
 exit $rc
 "#,
         original = original.display()

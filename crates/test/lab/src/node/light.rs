@@ -45,7 +45,7 @@ pub(crate) fn init(dir: &RunDir, node: u32) -> Result<(), String> {
     probe.spawn().map_err(|e| format!("probe: {e}"))?;
     if Path::new(NODE_SHARE).join("autostart").join(format!("n{node}")).exists() {
         let mut stack = background("/var/log/lab-stack.log")?;
-        stack.args(["__stack", "start"]);
+        stack.args(["__stack", "boot"]);
         stack.spawn().map_err(|e| format!("stack: {e}"))?;
     }
     say(SAYS_UP)?;

@@ -24,14 +24,20 @@ pub(crate) const ENVIRONMENT: &[(&str, &str)] = &[
 
 const START: Duration = Duration::from_secs(30);
 const STOP: Duration = Duration::from_secs(120);
+/// No machine is back from its fencing in 50 ms. A light node would be, in time to hear of it,
+/// and a controller of either stack that hears so ends for good.
+const BOOT: Duration = Duration::from_millis(400);
 
-/// One of `start`, `start-corosync`, `start-pacemaker`, `stop`.
+/// One of `start`, `boot`, `start-corosync`, `start-pacemaker`, `stop`.
 pub(crate) fn command(verb: &str) -> Result<(), String> {
     match verb {
-        "start" => {
+        "start" | "boot" => {
             start_corosync()?;
             if Path::new(NODE_SHARE).join(MEMBERSHIP_ONLY).exists() {
                 return Ok(());
+            }
+            if verb == "boot" {
+                std::thread::sleep(BOOT);
             }
             start_pacemaker()
         }
