@@ -161,8 +161,8 @@ impl Controller {
         };
         self.learn_nodes(cib);
         self.unattended = Promotions::unattended(cib);
-        let absent = self.absent(cib);
-        let input = self.as_we_see_it(now, cib, &absent);
+        let (absent, given_up) = (self.absent(cib), self.given_up(cib));
+        let input = self.as_we_see_it(now, cib, &[&absent[..], &given_up].concat());
         let heading = Heading {
             task: "pe_calc",
             to: system::SCHEDULER,
@@ -185,6 +185,9 @@ impl Controller {
             }
         }
         self.write_absent(now, &absent);
+        for state in &given_up {
+            self.change(now, Ask::modify("status", state), "State of a member that stays");
+        }
     }
 
     /// Nodes of the configuration are known also when they have never been seen.

@@ -9,7 +9,9 @@ use sansio::{Now, mutant};
 use crate::Controller;
 use crate::arrivals::keep_arrivals;
 use crate::manager::Ask;
+use crate::membership::NodeUpdate;
 use crate::note::{add, is_true, seconds, set};
+use crate::roster::{Expected, Join};
 
 impl Controller {
     /// The states of nodes of which the CIB tells something else than we know, or nothing.
@@ -35,6 +37,21 @@ impl Controller {
         is_member(state) && !is_seen && !mutant::active("CTRL-41/remove")
     }
 
+    /// The states of members that the CIB expects down: who decided before wrote so, and it came
+    /// after they had joined. Nothing would run there, and nobody would fence them.
+    pub(crate) fn given_up(&self, cib: NodeRef<'_>) -> Vec<Document> {
+        let states = cib.child("status").into_iter().flat_map(NodeRef::elements);
+        let is_given_up = |state: &NodeRef<'_>| {
+            state.attr("join") == Some("member") && state.attr("expected") == Some("down")
+        };
+        let nodes = states.filter(is_given_up).filter_map(|state| state.xml_id()?.parse().ok());
+        let stay = nodes.filter(|node| {
+            let standing = self.roster.get(*node);
+            standing.join == Join::Confirmed && standing.expected == Some(Expected::Member)
+        });
+        stay.filter_map(|node| self.node_state(node, NodeUpdate::ALL)).collect()
+    }
+
     pub(crate) fn write_absent(&mut self, now: Now, absent: &[Document]) {
         for state in absent {
             let name = state.root().attr("uname").unwrap_or_default().to_owned();
@@ -46,7 +63,7 @@ impl Controller {
 
     /// The CIB with what only we know: who decides, whether he may, and whether this
     /// node has a watchdog.
-    pub(crate) fn as_we_see_it(&self, now: Now, cib: NodeRef<'_>, absent: &[Document]) -> Document {
+    pub(crate) fn as_we_see_it(&self, now: Now, cib: NodeRef<'_>, states: &[Document]) -> Document {
         let mut input = Document::from_node(cib);
         let root = input.root().id();
         let own = self.own.as_ref().map_or("", |own| &own.uuid);
@@ -74,7 +91,7 @@ impl Controller {
         for pair in found {
             set(&mut input, pair, "value", watchdog);
         }
-        for state in absent {
+        for state in states {
             correct(&mut input, state.root());
         }
         if !quorate && option(cib, "no-quorum-policy") == Some("freeze") {

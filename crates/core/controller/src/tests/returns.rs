@@ -84,6 +84,17 @@ fn who_declines_an_action_is_asked_to_join_anew() {
 }
 
 #[test]
+fn a_late_word_of_the_last_dc_keeps_no_member_idle() {
+    let mut kit = Kit::decides();
+    kit.asked.clear();
+    kit.states = "<node_state id='2' uname='n2' join='member' expected='down'/>".into();
+    kit.plan(&plan(50, ""));
+    for daemon in ["pengine", "cib_shm"] {
+        assert_eq!(kit.count(daemon, &["uname=\"n2\"", "expected=\"member\""]), 1, "{daemon}");
+    }
+}
+
+#[test]
 fn options_are_read_again_when_they_may_have_changed() {
     for (change, reads) in [
         ("operation='modify' path='/cib'", 0),
