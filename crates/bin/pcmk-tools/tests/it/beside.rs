@@ -5,7 +5,7 @@ use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use cib_client::{Call, CallOptions, Channel, Client};
 use lone_based::{Based, Folder, Setup};
@@ -237,12 +237,16 @@ fn make_primary() {
     assert_eq!(reply.expect("answered").code.0, 0);
 }
 
-/// Without the digits of a time of these years.
+/// With `now` for the time of a ticket that was granted in this hour.
 fn without_time(text: &str) -> String {
-    let mut parts = text.split(" last-granted=\"17");
-    let first = parts.next().unwrap_or_default().to_owned();
-    let cut = |part: &str| part.trim_start_matches(|c: char| c.is_ascii_digit()).to_owned();
-    parts.fold(first, |text, part| text + " last-granted=\"now" + &cut(part))
+    const GRANTED: &str = " last-granted=\"";
+    let now = UNIX_EPOCH.elapsed().expect("after 1970").as_secs();
+    let is_now = |time: &str| time.parse().is_ok_and(|time| now.abs_diff(time) < 3600);
+    let parts = text.split(GRANTED).map(|part| match part.split_once('"') {
+        Some((time, behind)) if is_now(time) => format!("now\"{behind}"),
+        _ => part.to_owned(),
+    });
+    parts.collect::<Vec<_>>().join(GRANTED)
 }
 
 /// Without this attribute.

@@ -2,10 +2,11 @@
 //! either kind: the package `cib-live`.
 
 use std::os::unix::fs::MetadataExt;
+use std::time::{Duration, Instant};
 
 use lone_based::{Mode, Setup};
 
-use crate::beside::{Both, words};
+use crate::beside::{Both, Place, words};
 use crate::cibadmin::CIB;
 
 #[test]
@@ -55,12 +56,23 @@ fn files(both: &Both) -> [Vec<String>; 2] {
     })
 }
 
+/// A daemon serves while a child of it still writes what it has read at its start. The digest
+/// is the last file to get its name.
+fn wait_for_the_first_write(place: &Place) {
+    let end = Instant::now() + Duration::from_secs(60);
+    while !place.cib_files().join("cib.xml.sig").exists() {
+        assert!(Instant::now() < end, "the daemon writes no CIB: {}", place.based().said());
+        std::thread::sleep(Duration::from_millis(5));
+    }
+}
+
 #[test]
 fn the_file_of_the_live_cib_keeps_its_digest_and_archives() {
     let mut both = Both::live(|files| {
         std::fs::write(files.join("cib.xml"), CIB).expect("written");
         Setup::reference(Mode::StandAlone, files)
     });
+    both.0.iter().for_each(wait_for_the_first_write);
     both.set("CIB_file", "/var/lib/pacemaker/cib/cib.xml");
     for line in ["-B", "-M -X '<nvpair id=\"o-2\" value=\"5\"/>'", "-Q", "-D -X '<node id=\"2\"/>'"]
     {
