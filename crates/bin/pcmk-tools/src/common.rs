@@ -1,7 +1,7 @@
 //! What all tools have in common: help, version, and the options of output.
 
 use crate::arguments::{Opt, Parsed, parse};
-use crate::output::{Format, Output, Target};
+use crate::output::Output;
 use crate::xml::Element;
 use ha_types::codes::ExitCode;
 
@@ -138,15 +138,9 @@ impl Tool<'_> {
     }
 
     fn output(&self, given: &Parsed, args: &[String]) -> Result<Output, ExitCode> {
-        let format = given.value("output-as");
-        let cannot = |why: &str| {
-            let format = format.unwrap_or("(null)");
-            self.fail(ExitCode::ERROR, &format!("Error creating output format {format}: {why}"))
-        };
-        let known = Format::named(format.unwrap_or("text"));
-        let known = known.ok_or_else(|| cannot("Unknown output format"))?;
-        let target = Target::open(given.value("output-to")).map_err(|why| cannot(&why))?;
-        Ok(Output::new(known, target, request(self.called, args)))
+        let (format, target) = (given.value("output-as"), given.value("output-to"));
+        Output::open(format, target, request(self.called, args))
+            .map_err(|why| self.fail(ExitCode::ERROR, &why))
     }
 
     fn help(&self, given: &Parsed) -> Option<String> {

@@ -44,9 +44,7 @@ impl Format {
             _ => None,
         }
     }
-}
 
-impl Format {
     /// Its name.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -91,6 +89,23 @@ pub(crate) struct Output {
 }
 
 impl Output {
+    /// By the values of `--output-as` and `--output-to`.
+    ///
+    /// # Errors
+    /// The format is unknown, or the file cannot be written.
+    pub(crate) fn open(
+        format: Option<&str>,
+        target: Option<&str>,
+        request: String,
+    ) -> Result<Self, String> {
+        let name = format.unwrap_or("(null)");
+        let cannot = |why: &str| format!("Error creating output format {name}: {why}");
+        let format = Format::named(format.unwrap_or("text"));
+        let format = format.ok_or_else(|| cannot("Unknown output format"))?;
+        let target = Target::open(target).map_err(|why| cannot(&why))?;
+        Ok(Self::new(format, target, request))
+    }
+
     /// `request` is the command line.
     pub(crate) fn new(format: Format, target: Target, request: String) -> Self {
         let is_newer = format == Format::Xml && api_is_newer();

@@ -1,9 +1,9 @@
 //! `crm_shadow`: copies of the configuration to try things on.
 //!
-//! Options, messages and exit statuses are those of Pacemaker 2.1.5.
+//! Options, messages and exit statuses are those of Pacemaker 2.1.5; the XML output is 2.1.9's.
 
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use cib_client::{Call, CallOptions};
@@ -13,7 +13,9 @@ use ha_xml::{Document, Form};
 
 use crate::cib_source::{ACTIVE, CibSource, Place, shadow_path};
 use crate::getopt::{self, Opt, Said, Value};
+use crate::output::{Format, Output};
 use crate::print::{print, print_error};
+use crate::xml::Element;
 use crate::{changes, common, input, schemas};
 
 const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
@@ -47,6 +49,18 @@ const OPTIONS: &[Opt] = &[
         short: Some('v'),
         value: Value::Needed("SCHEMA"),
         help: "With --create-empty: the schema of the copy",
+    },
+    Opt {
+        long: "output-as",
+        short: None,
+        value: Value::Needed("FORMAT"),
+        help: "Format of the output: text (default), xml",
+    },
+    Opt {
+        long: "output-to",
+        short: None,
+        value: Value::Needed("DEST"),
+        help: "File for the output, or \"-\" for standard output",
     },
 ];
 
@@ -88,10 +102,6 @@ impl Action {
     fn is_of_active(self) -> bool {
         matches!(self, Self::Which | Self::Display | Self::Edit | Self::Diff | Self::File)
     }
-
-    fn needs_cluster(self) -> bool {
-        matches!(self, Self::Diff | Self::Reset | Self::Create | Self::Commit)
-    }
 }
 
 /// The command line.
@@ -100,6 +110,8 @@ struct Asked {
     action: Option<Action>,
     shadow: Option<String>,
     validation: Option<String>,
+    format: Option<String>,
+    destination: Option<String>,
     all: bool,
     force: bool,
     batch: bool,
@@ -108,10 +120,27 @@ struct Asked {
     options: CallOptions,
 }
 
+/// The exit status, and what is said with it.
+type Failure = (ExitCode, String);
+
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
-    match read(called, args).and_then(|asked| act(&asked)) {
-        Ok(()) => ExitCode::OK,
-        Err(code) => code,
+    let asked = match read(called, args) {
+        Ok(asked) => asked,
+        Err(code) => return code,
+    };
+    let request = common::request(called, args);
+    match Output::open(asked.format.as_deref(), asked.destination.as_deref(), request) {
+        Ok(mut output) => {
+            let code = act(&asked, &mut output).unwrap_or_else(|(code, why)| {
+                output.error(&why);
+                code
+            });
+            output.finish(code)
+        }
+        Err(why) => {
+            print_error(&format!("crm_shadow: {why}\n"));
+            ExitCode::ERROR
+        }
     }
 }
 
@@ -139,7 +168,7 @@ fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
                 print(&common::version_text());
                 return Err(ExitCode::OK);
             }
-            _ => asked.option(name, value)?,
+            _ => asked.option(name, value),
         }
     }
     if !line.rest.is_empty() {
@@ -150,11 +179,13 @@ fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
 }
 
 impl Asked {
-    fn option(&mut self, name: &'static str, value: Option<String>) -> Result<(), ExitCode> {
+    fn option(&mut self, name: &'static str, value: Option<String>) {
         match name {
             "all" => self.all = true,
             "batch" => self.batch = true,
             "validate-with" => self.validation = value,
+            "output-as" => self.format = value,
+            "output-to" => self.destination = value,
             "verbose" => self.options = self.options.with(CallOptions::VERBOSE),
             "force" => {
                 self.force = true;
@@ -165,12 +196,8 @@ impl Asked {
                 let is_of_active = self.action.is_some_and(Action::is_of_active);
                 self.shadow = if is_of_active { std::env::var(ACTIVE).ok() } else { value };
                 self.dangerous |= matches!(name, "commit" | "delete");
-                if self.shadow.is_none() {
-                    return Err(fail(ExitCode::NOSUCH, "No active shadow configuration defined"));
-                }
             }
         }
-        Ok(())
     }
 }
 
@@ -187,233 +214,235 @@ fn help() -> String {
     )
 }
 
-fn fail(code: ExitCode, why: &str) -> ExitCode {
-    print_error(&format!("{why}\n"));
-    code
-}
-
 const FORCE: &str = "  To prevent accidental destruction of the cluster, the --force flag is \
                      required in order to proceed.";
 
-fn act(asked: &Asked) -> Result<(), ExitCode> {
-    let missing = || fail(ExitCode::NOSUCH, "No shadow instance provided");
-    let (action, name) = asked.action.zip(asked.shadow.as_deref()).ok_or_else(missing)?;
-    if action == Action::Which {
-        print(&format!("{name}\n"));
-        return Ok(());
-    }
-    check_force(asked, action, name)?;
-    let file = shadow_path(name);
+fn act(asked: &Asked, output: &mut Output) -> Result<ExitCode, Failure> {
+    let missing = |what: &str| (ExitCode::NOSUCH, what.to_owned());
+    let action = asked.action.ok_or_else(|| missing("No shadow instance provided"))?;
+    let name = asked.shadow.as_deref();
+    let name = name.ok_or_else(|| missing("No active shadow configuration defined"))?;
+    let mut shadow = Shadow { asked, action, name, file: shadow_path(name), output };
+    shadow.check_force()?;
     match action {
-        Action::Delete => return delete(name, &file),
+        Action::Which => shadow.show(&format!("{name}\n"), shadow.element()),
         Action::File => {
-            print(&format!("{}\n", file.display()));
+            let file = shadow.file.display().to_string();
+            shadow.show(&format!("{file}\n"), shadow.element().with("file", file));
+        }
+        Action::Display => {
+            let text = shadow.document()?.to_text(Form::FORMATTED);
+            shadow.show(&text, shadow.element().child(Element::new("content").cdata(&text)));
+        }
+        Action::Diff => return shadow.diff(cluster()?),
+        Action::Edit => return shadow.edit(),
+        Action::Create | Action::Reset => shadow.copy(cluster()?)?,
+        Action::CreateEmpty => shadow.create_empty()?,
+        Action::Commit => shadow.commit(cluster()?)?,
+        Action::Delete => shadow.delete()?,
+        Action::Switch => {
+            shadow.check_file()?;
+            shadow.set_up();
+        }
+    }
+    Ok(ExitCode::OK)
+}
+
+fn cluster() -> Result<CibSource, Failure> {
+    CibSource::at(&Place::without_shadow(), "crm_shadow")
+        .map_err(|code| refused("Could not connect to CIB", code))
+}
+
+/// The copy that a command is about.
+struct Shadow<'a> {
+    asked: &'a Asked,
+    action: Action,
+    name: &'a str,
+    file: PathBuf,
+    output: &'a mut Output,
+}
+
+impl Shadow<'_> {
+    fn check_force(&self) -> Result<(), Failure> {
+        let Self { asked, action, name, .. } = *self;
+        if asked.force || action == Action::Which {
             return Ok(());
         }
-        _ => {}
+        let active = std::env::var(ACTIVE).ok();
+        let other = active.filter(|active| !active.eq_ignore_ascii_case(name));
+        let what = match other.filter(|_| !matches!(action, Action::Switch | Action::Create)) {
+            Some(active) => format!(
+                "The supplied shadow instance ({name}) is not the same as the active one \
+                 ({active}).\n"
+            ),
+            None if asked.dangerous => "The supplied command is considered dangerous.".to_owned(),
+            None => return Ok(()),
+        };
+        Err((ExitCode::USAGE, what + FORCE))
     }
-    let mut cluster = None;
-    if action.needs_cluster() {
-        cluster = Some(CibSource::at(&Place::without_shadow(), "crm_shadow").map_err(|code| {
-            let what = format!("Could not connect to CIB: {}", code.text());
-            fail(code.modern().exit(), &what)
-        })?);
-    }
-    check_file(asked, action, name, &file)?;
-    match (action, cluster) {
-        (Action::CreateEmpty, _) => create_empty(asked, name, &file),
-        (Action::Create | Action::Reset, Some(cib)) => copy(asked, action, name, &file, cib),
-        (Action::Diff, Some(cib)) => diff(asked, &file, cib),
-        (Action::Commit, Some(cib)) => commit(asked, name, &file, cib),
-        (Action::Edit, _) => edit(&file),
-        (Action::Display, _) => {
-            print(&document(&file)?.to_text(Form::FORMATTED));
-            Ok(())
+
+    /// A new copy must not be there, any other must.
+    fn check_file(&self) -> Result<(), Failure> {
+        let name = self.name;
+        let is_new = matches!(self.action, Action::Create | Action::CreateEmpty);
+        match std::fs::metadata(&self.file) {
+            Ok(_) if is_new && !self.asked.force => {
+                let what = format!("A shadow instance '{name}' already exists.\n{FORCE}");
+                Err((ExitCode::CANTCREAT, what))
+            }
+            Err(why) if !is_new => Err((ExitCode::NOSUCH, self.cannot("access", &why).1)),
+            _ => Ok(()),
         }
-        _ => {
-            set_up(asked, name, true);
-            Ok(())
+    }
+
+    fn delete(&mut self) -> Result<(), Failure> {
+        self.tear_down();
+        let removed = std::fs::remove_file(&self.file);
+        let failed = removed.err().filter(|why| why.kind() != std::io::ErrorKind::NotFound);
+        failed.map_or(Ok(()), |why| Err(self.cannot("remove", &why)))
+    }
+
+    fn create_empty(&mut self) -> Result<(), Failure> {
+        self.check_file()?;
+        let empty = schemas::empty_cib(0, self.asked.validation.as_deref());
+        let empty = empty.map_err(|why| (ExitCode::SOFTWARE, format!("crm_shadow: {why}")))?;
+        let schema = empty.root().attr("validate-with").unwrap_or_default();
+        self.output.line(&format!("Created new {schema} configuration"));
+        self.write(&empty)
+    }
+
+    fn copy(&mut self, mut cib: CibSource) -> Result<(), Failure> {
+        self.check_file()?;
+        self.write(&self.query(&mut cib, "Could not connect to the CIB manager")?)
+    }
+
+    fn write(&mut self, cib: &Document) -> Result<(), Failure> {
+        let verb = if self.action == Action::Reset { "reset the" } else { "create the" };
+        let written = std::fs::write(&self.file, cib.to_text(Form::FORMATTED));
+        written.map_err(|why| self.cannot(verb, &why))?;
+        self.set_up();
+        Ok(())
+    }
+
+    fn query(&self, cib: &mut CibSource, what: &str) -> Result<Document, Failure> {
+        let reply = cib.call(Call { options: self.asked.options, ..Call::new("cib_query") });
+        match (reply.code, reply.into_output()) {
+            (LegacyCode(0), Some(output)) => Ok(output),
+            (code, _) => Err(refused(what, code)),
         }
     }
-}
 
-fn check_force(asked: &Asked, action: Action, name: &str) -> Result<(), ExitCode> {
-    if asked.force {
-        return Ok(());
+    fn document(&self) -> Result<Document, Failure> {
+        self.check_file()?;
+        input::file(&self.file).map_err(|why| (ExitCode::CONFIG, format!("crm_shadow: {why}")))
     }
-    let active = std::env::var(ACTIVE).ok();
-    let other = active.filter(|active| !active.eq_ignore_ascii_case(name));
-    if let Some(active) = other.filter(|_| !matches!(action, Action::Switch | Action::Create)) {
-        let what = format!(
-            "The supplied shadow instance ({name}) is not the same as the active one ({active}).\n\
-             {FORCE}"
-        );
-        return Err(fail(ExitCode::USAGE, &what));
-    }
-    if asked.dangerous {
-        let what = format!("The supplied command is considered dangerous.{FORCE}");
-        return Err(fail(ExitCode::USAGE, &what));
-    }
-    Ok(())
-}
 
-/// A new copy must not be there, any other must.
-fn check_file(asked: &Asked, action: Action, name: &str, file: &Path) -> Result<(), ExitCode> {
-    let there = std::fs::metadata(file);
-    if matches!(action, Action::Create | Action::CreateEmpty) {
-        if there.is_ok() && !asked.force {
-            let what = format!("A shadow instance '{name}' already exists.\n{FORCE}");
-            return Err(fail(ExitCode::CANTCREAT, &what));
+    /// Its status is that of diff(1).
+    fn diff(&mut self, mut cib: CibSource) -> Result<ExitCode, Failure> {
+        let new = self.document()?;
+        let old = self.query(&mut cib, "Could not query the CIB")?;
+        let Some(patch) = patchset::diff(&old, &new, AttrOrder::Significant) else {
+            self.show("", self.element());
+            return Ok(ExitCode::OK);
+        };
+        let element = Element::new("xml-patchset").cdata(&patch.to_text(Form::FORMATTED));
+        self.show(&changes::described(patch.root(), "  "), self.element().child(element));
+        Ok(ExitCode::ERROR)
+    }
+
+    fn commit(&mut self, mut cib: CibSource) -> Result<(), Failure> {
+        let copy = self.document()?;
+        let mut call = Call { options: self.asked.options, ..Call::new("cib_replace") };
+        if self.asked.all {
+            call.input = Some(copy.root());
+        } else {
+            call.section = Some("configuration");
+            call.input = copy.root().child("configuration");
         }
-        return Ok(());
+        let done = match cib.call(call).code {
+            LegacyCode(0) => cib.finish(),
+            code => Err(code),
+        };
+        if !self.output.is_xml() {
+            self.tear_down();
+        }
+        let what = format!("Could not commit shadow instance '{}' to the CIB", self.name);
+        done.map_err(|code| refused(&what, code))
     }
-    there.map(drop).map_err(|why| {
-        let what = format!("Could not access shadow instance '{name}': {}", of_system(&why).text());
-        fail(ExitCode::NOSUCH, &what)
-    })
-}
 
-fn of_system(why: &std::io::Error) -> ReturnCode {
-    ReturnCode(why.raw_os_error().unwrap_or_default())
-}
-
-fn delete(name: &str, file: &PathBuf) -> Result<(), ExitCode> {
-    let removed = std::fs::remove_file(file);
-    let failed = removed.err().filter(|why| why.kind() != std::io::ErrorKind::NotFound);
-    let failed = failed.map(|why| {
-        let code = of_system(&why);
-        let what = format!("Could not remove shadow instance '{name}': {}", code.text());
-        fail(code.exit(), &what)
-    });
-    tear_down(name);
-    failed.map_or(Ok(()), Err)
-}
-
-fn create_empty(asked: &Asked, name: &str, file: &Path) -> Result<(), ExitCode> {
-    let empty = schemas::empty_cib(0, asked.validation.as_deref());
-    let empty = empty.map_err(|why| fail(ExitCode::SOFTWARE, &format!("crm_shadow: {why}")))?;
-    let schema = empty.root().attr("validate-with").unwrap_or_default();
-    print(&format!("Created new {schema} configuration\n"));
-    write(asked, Action::CreateEmpty, name, file, &empty.to_text(Form::FORMATTED))
-}
-
-fn copy(
-    asked: &Asked,
-    action: Action,
-    name: &str,
-    file: &Path,
-    mut cib: CibSource,
-) -> Result<(), ExitCode> {
-    let what = "Could not connect to the CIB manager";
-    let reply = query(asked, &mut cib, what)?;
-    write(asked, action, name, file, &reply.to_text(Form::FORMATTED))
-}
-
-fn write(
-    asked: &Asked,
-    action: Action,
-    name: &str,
-    file: &Path,
-    text: &str,
-) -> Result<(), ExitCode> {
-    std::fs::write(file, text).map_err(|why| {
-        let code = of_system(&why);
-        let verb = if action == Action::Reset { "reset" } else { "create" };
-        let what = format!("Could not {verb} the shadow instance '{name}': {}", code.text());
-        fail(code.exit(), &what)
-    })?;
-    set_up(asked, name, false);
-    Ok(())
-}
-
-fn query(asked: &Asked, cib: &mut CibSource, what: &str) -> Result<Document, ExitCode> {
-    let reply = cib.call(Call { options: asked.options, ..Call::new("cib_query") });
-    let code = reply.code;
-    match (code, reply.into_output()) {
-        (LegacyCode(0), Some(output)) => Ok(output),
-        (code, _) => Err(fail(code.modern().exit(), &format!("{what}: {}", code.text()))),
+    fn edit(&self) -> Result<ExitCode, Failure> {
+        self.check_file()?;
+        let Ok(editor) = std::env::var("EDITOR") else {
+            return Err((ExitCode::NOT_CONFIGURED, "No value for EDITOR defined".into()));
+        };
+        let why = Command::new(&editor).arg0("--").arg(&self.file).exec();
+        let (file, why) = (self.file.display(), of_system(&why).text());
+        Err((ExitCode::OSFILE, format!("Could not invoke EDITOR ({editor} {file}): {why}")))
     }
-}
 
-fn document(file: &Path) -> Result<Document, ExitCode> {
-    input::file(file).map_err(|why| fail(ExitCode::CONFIG, &format!("crm_shadow: {why}")))
-}
-
-fn diff(asked: &Asked, file: &Path, mut cib: CibSource) -> Result<(), ExitCode> {
-    let new = document(file)?;
-    let old = query(asked, &mut cib, "Could not query the CIB")?;
-    let Some(patch) = patchset::diff(&old, &new, AttrOrder::Significant) else { return Ok(()) };
-    print(&changes::described(patch.root(), "  "));
-    Err(ExitCode::ERROR)
-}
-
-fn commit(asked: &Asked, name: &str, file: &Path, mut cib: CibSource) -> Result<(), ExitCode> {
-    let copy = document(file)?;
-    let mut call = Call { options: asked.options, ..Call::new("cib_replace") };
-    if asked.all {
-        call.input = Some(copy.root());
-    } else {
-        call.section = Some("configuration");
-        call.input = copy.root().child("configuration");
-    }
-    let code = cib.call(call).code;
-    let code = if code == LegacyCode(0) { cib.finish().err().unwrap_or(code) } else { code };
-    let failed = (code != LegacyCode(0)).then(|| {
-        let what = format!("Could not commit shadow instance '{name}' to the CIB: {}", code.text());
-        fail(code.modern().exit(), &what)
-    });
-    tear_down(name);
-    failed.map_or(Ok(()), Err)
-}
-
-fn edit(file: &Path) -> Result<(), ExitCode> {
-    let Ok(editor) = std::env::var("EDITOR") else {
-        return Err(fail(ExitCode::NOT_CONFIGURED, "No value for EDITOR defined"));
-    };
-    let why = Command::new(&editor).arg0("--").arg(file).exec();
-    let (file, why) = (file.display(), of_system(&why).text());
-    Err(fail(ExitCode::OSFILE, &format!("Could not invoke EDITOR ({editor} {file}): {why}")))
-}
-
-fn prompt(name: &str) -> String {
-    format!("shadow[{}] # ", name.chars().take(40).collect::<String>())
-}
-
-/// Becomes a shell that uses the copy, or says how another one will.
-fn set_up(asked: &Asked, name: &str, switched: bool) {
-    print("Setting up shadow instance\n");
-    let prompt = prompt(name);
-    if std::env::var("PS1").is_ok_and(|now| now.eq_ignore_ascii_case(&prompt)) {
-        return;
-    }
-    match std::env::var("SHELL").ok().filter(|_| !asked.batch) {
-        Some(shell) => {
-            print("Type Ctrl-D to exit the crm_shadow shell\n");
+    /// Becomes a shell that uses the copy, or says how another one will.
+    fn set_up(&mut self) {
+        self.output.line("Setting up shadow instance");
+        let (name, prompt) = (self.name, self.prompt());
+        if std::env::var("PS1").is_ok_and(|now| now.eq_ignore_ascii_case(&prompt)) {
+            return;
+        }
+        let is_for_people = !self.asked.batch && self.output.format() == Format::Text;
+        if let Some(shell) = std::env::var("SHELL").ok().filter(|_| is_for_people) {
+            self.output.line("Type Ctrl-D to exit the crm_shadow shell");
             let mut command = Command::new(&shell);
             if shell.contains("bash") {
                 command.args(["--norc", "--noprofile"]);
             }
             let why = command.env("PS1", &prompt).env(ACTIVE, name).exec();
-            print_error(&format!("crm_shadow: {shell}: {why}\n"));
+            self.output.error(&format!("crm_shadow: {shell}: {why}"));
         }
-        None if switched => {
-            print("To switch to the named shadow instance, paste the following into your shell:\n");
-        }
-        None => print(
-            "A new shadow instance was created.  To begin using it paste the following into your \
-             shell:\n",
-        ),
+        let purpose = match self.action {
+            Action::Switch => "To switch to the named shadow instance,",
+            _ => "A new shadow instance was created.  To begin using it",
+        };
+        self.instruct(&format!(
+            "{purpose} paste the following into your shell:\n  CIB_shadow={name} ; export CIB_shadow"
+        ));
     }
-    print(&format!("  CIB_shadow={name} ; export CIB_shadow\n"));
+
+    fn tear_down(&mut self) {
+        if std::env::var("PS1").is_ok_and(|now| now.contains(&self.prompt())) {
+            return self.instruct("Now type Ctrl-D to exit the crm_shadow shell");
+        }
+        self.instruct(
+            "Please remember to unset the CIB_shadow variable by pasting the following into your \
+             shell:\n  unset CIB_shadow",
+        );
+    }
+
+    fn prompt(&self) -> String {
+        format!("shadow[{}] # ", self.name.chars().take(40).collect::<String>())
+    }
+
+    fn element(&self) -> Element {
+        Element::new("shadow").with("instance", self.name)
+    }
+
+    fn instruct(&mut self, text: &str) {
+        self.show(&format!("{text}\n"), Element::new("instruction").text(text));
+    }
+
+    fn show(&mut self, text: &str, element: Element) {
+        self.output.text(text);
+        self.output.element(element);
+    }
+
+    fn cannot(&self, verb: &str, why: &std::io::Error) -> Failure {
+        let code = of_system(why);
+        (code.exit(), format!("Could not {verb} shadow instance '{}': {}", self.name, code.text()))
+    }
 }
 
-fn tear_down(name: &str) {
-    let prompt = prompt(name);
-    if std::env::var("PS1").is_ok_and(|now| now.contains(&prompt)) {
-        return print("Now type Ctrl-D to exit the crm_shadow shell\n");
-    }
-    print(
-        "Please remember to unset the CIB_shadow variable by pasting the following into your \
-         shell:\n  unset CIB_shadow\n",
-    );
+fn refused(what: &str, code: LegacyCode) -> Failure {
+    (code.modern().exit(), format!("{what}: {}", code.text()))
+}
+
+fn of_system(why: &std::io::Error) -> ReturnCode {
+    ReturnCode(why.raw_os_error().unwrap_or_default())
 }

@@ -3,7 +3,8 @@
 //! It checks what the schema says, and what the scheduler says of a configuration
 //! that the schema allows: missing fencing, constraints that name nothing, options
 //! that are none. Where there is a status section, what is said of the cluster is
-//! shown too: the first `-V` shows errors, the second warnings, the third facts.
+//! shown too: the first `-V` shows errors, the second warnings, the third facts. XML has
+//! all that is wrong with the configuration beside its status, as in 2.1.9: pcs reads it there.
 
 use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
@@ -16,6 +17,7 @@ use crate::arguments::{Opt, Parsed};
 use crate::cib_source;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
 use crate::input::Origin;
+use crate::output::Output;
 use crate::print::print_error;
 use crate::reports::tell;
 use crate::schemas::{self, Verdict};
@@ -61,6 +63,10 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let code = match verify(&mut started) {
         Ok(()) => ExitCode::OK,
         Err((code @ ReturnCode::SCHEMA_VALIDATION, _)) if started.given.has("quiet") => code.exit(),
+        Err((code, why)) if started.output.is_xml() => {
+            started.output.error(&why);
+            code.exit()
+        }
         Err((code, why)) => tool.fail(code.exit(), &why),
     };
     started.output.finish(code)
@@ -90,17 +96,51 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     }
     let file = started.given.value("xml-file").filter(|_| !started.given.has("live-check"));
     let verbosity = started.verbosity().saturating_sub(started.given.has("quiet").into());
-    let is_right = judge(&cib, file, verbosity) && can_be_used(&mut cib);
-    let found = if is_right { schedule(&cib, without_status, verbosity) } else { Found::Errors };
+    let findings = &mut Findings { output: &mut started.output, verbosity };
+    let is_right = judge(&cib, file, findings) && can_be_used(&mut cib, findings);
+    let found = if is_right { schedule(&cib, without_status, findings) } else { Found::Errors };
     let mut what = match found {
         Found::Nothing => return Ok(()),
         Found::Errors => "Errors found during check: config not valid".to_string(),
         Found::Warnings => "Warnings found during check: config may not be valid".to_string(),
     };
-    if started.verbosity() == 0 {
+    if started.verbosity() == 0 && !started.output.is_xml() {
         what.push_str("\n-V may provide more details");
     }
     Err((ReturnCode::SCHEMA_VALIDATION, what))
+}
+
+/// Where it is said what is wrong.
+struct Findings<'a> {
+    output: &'a mut Output,
+    verbosity: usize,
+}
+
+impl Findings<'_> {
+    fn say(&mut self, text: &str) {
+        match self.output.is_xml() {
+            true => self.output.error(text),
+            false => print_error(&format!("{text}\n")),
+        }
+    }
+
+    fn report(&mut self, reports: &Reports) {
+        if !self.output.is_xml() {
+            return tell(reports, self.verbosity);
+        }
+        for Report { kind, text, .. } in reports.list() {
+            if matches!(kind, Kind::ConfigError | Kind::ConfigWarning) {
+                self.say(&format!("{}: {text}", kind.severity()));
+            }
+        }
+    }
+
+    /// An error that the reference logs in the function `place`.
+    fn error(&mut self, place: &'static str, text: String) {
+        let reports = Reports::default();
+        reports.config_error(place, text);
+        self.report(&reports);
+    }
 }
 
 /// How bad what the scheduler says is.
@@ -111,8 +151,8 @@ enum Found {
     Errors,
 }
 
-/// What the scheduler says; told as far as `verbosity` goes.
-fn schedule(cib: &Document, without_status: bool, verbosity: usize) -> Found {
+/// What the scheduler says.
+fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -> Found {
     let now = host::now();
     let view = View {
         now: now.wall.0.div_euclid(1_000_000_000),
@@ -127,16 +167,14 @@ fn schedule(cib: &Document, without_status: bool, verbosity: usize) -> Found {
                 "Can't process CIB with feature set '{}' greater than our own '{FEATURE_SET}'",
                 why.feature_set
             );
-            let reports = Reports::default();
-            reports.config_error("cluster_status", text);
-            tell(&reports, verbosity);
+            findings.error("cluster_status", text);
             return Found::Errors;
         }
     };
     let plan =
         if without_status { Plan::check(cluster) } else { Plan::make(cluster, Telling::default()) };
     let reports = &plan.cluster().reports;
-    tell(reports, verbosity);
+    findings.report(reports);
     if reports.have(Kind::ConfigError) {
         Found::Errors
     } else if reports.list().iter().any(is_doubtful) {
@@ -177,31 +215,29 @@ fn read(given: &Parsed) -> Result<Document, Failure> {
 }
 
 /// Whether the document's own schema allows it; says what not.
-fn judge(cib: &Document, file: Option<&str>, verbosity: usize) -> bool {
+fn judge(cib: &Document, file: Option<&str>, findings: &mut Findings<'_>) -> bool {
     match schemas::judge(cib) {
         Verdict::Valid => return true,
         Verdict::Unchecked => {
-            print_error(
+            findings.say(
                 "Schema validation of configuration is disabled (enabling is encouraged and \
-                 prevents common misconfigurations)\n",
+                 prevents common misconfigurations)",
             );
             return true;
         }
         Verdict::UnknownSchema(name) => {
             let newest = schemas::newest().name();
-            print_error(&format!(
-                "crm_verify: the schema '{name}' is not installed; the newest here is {newest}\n"
+            findings.say(&format!(
+                "crm_verify: the schema '{name}' is not installed; the newest here is {newest}"
             ));
         }
         Verdict::Invalid(violations) => {
             for violation in &violations {
-                print_error(&format!("{}\n", told(violation, file)));
+                findings.say(&told(violation, file));
             }
         }
     }
-    if verbosity > 0 {
-        print_error("(main) \terror: CIB did not pass schema validation\n");
-    }
+    findings.error("main", "CIB did not pass schema validation".into());
     false
 }
 
@@ -219,7 +255,7 @@ fn told(violation: &Violation, file: Option<&str>) -> String {
 }
 
 /// Whether it can be brought to the language that the daemons work with.
-fn can_be_used(cib: &mut Document) -> bool {
+fn can_be_used(cib: &mut Document, findings: &mut Findings<'_>) -> bool {
     if cib.root().attr("validate-with").is_none() {
         return true;
     }
@@ -234,11 +270,11 @@ fn can_be_used(cib: &mut Document) -> bool {
         return true;
     }
     if let Err(why) = upgraded {
-        print_error(&format!("crm_verify: {why}\n"));
+        findings.say(&format!("crm_verify: {why}"));
     }
-    print_error(&format!(
+    findings.say(&format!(
         "The cluster will NOT be able to use this configuration.\n\
-         Please manually update the configuration to conform to the {} syntax.\n",
+         Please manually update the configuration to conform to the {} syntax.",
         newest.name()
     ));
     false

@@ -188,6 +188,20 @@ fn what_the_cluster_tells_an_agent() {
     }
 }
 
+/// As in 2.1.9, which reads the variables by the names that agents really get.
+#[test]
+fn an_agent_in_a_container_means_its_host_when_told_so() {
+    for (target, node) in [("host", "n2"), ("container", "n1")] {
+        let mut both = both(CIB);
+        both.set("OCF_RESKEY_CRM_meta_on_node", "n1");
+        both.set("OCF_RESKEY_CRM_meta_physical_host", "n2");
+        both.set("OCF_RESKEY_CRM_meta_container_attribute_target", target);
+        let run = |line: &str| both.0[0].run("crm_attribute", &words(line), "");
+        assert_eq!(run("-l forever -n inside -v 7").code, Some(0));
+        assert_eq!(run(&format!("-l forever -n inside -Gq -N {node}")).out, "7\n");
+    }
+}
+
 fn line(rng: &mut Rng) -> String {
     let mut parts: Vec<&str> = Vec::new();
     let mut add = |rng: &mut Rng, often: usize, of: &[&'static str]| {

@@ -131,3 +131,23 @@ fn a_copy_is_committed_to_a_file() {
     assert_eq!(ours.code, Some(0));
     assert!(ours.files["cib.xml"].contains("uname=\"z\""));
 }
+
+/// As in 2.1.9; Debian's has no such option.
+#[test]
+fn programs_get_xml() {
+    let mut both = both();
+    both.set("CIB_shadow", "d");
+    for (line, code, part) in [
+        ("-w", 0, "<shadow instance=\"d\"/>"),
+        ("-F", 0, "shadow.d\"/>"),
+        ("-p", 0, "<content><![CDATA[<cib "),
+        ("-d", 1, "<xml-patchset><![CDATA[<diff format=\"2\">"),
+        ("-c new", 0, "export CIB_shadow</instruction>"),
+        ("-c new", 73, "<error>A shadow instance 'new' already exists."),
+        ("-f -D new", 0, "unset CIB_shadow</instruction>"),
+    ] {
+        let did = both.0[0].run("crm_shadow", &words(&format!("{line} --output-as=xml")), "");
+        assert_eq!((did.code, did.err.as_str()), (Some(code), ""), "{line}");
+        assert!(did.out.starts_with("<pacemaker-result") && did.out.contains(part), "{}", did.out);
+    }
+}

@@ -44,9 +44,6 @@ const LINES: &[&str] = &[
     "-S saved.xml -x wrong.xml",
     "--save-xml /nonexistent/x -x good.xml",
     "--output-as=xml -x good.xml",
-    "--output-as=xml -x wrong.xml",
-    "--output-as=xml -x nothing.xml",
-    "--output-as=xml",
     "--output-as=none -x wrong.xml",
     "--output-as=text --text-fancy -x wrong.xml",
     "--output-as=html -x good.xml",
@@ -72,6 +69,25 @@ fn every_option() {
         different.extend(both.differ("crm_verify", &words(line), CIB));
     }
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
+}
+
+/// As in 2.1.9. Debian's has the same status, and its findings on standard error.
+#[test]
+fn xml_has_the_findings() {
+    let both = Both::new();
+    both.put("wrong.xml", &CIB.replace("uname=", "unname="));
+    both.put("unfenced.xml", &CIB.replace("stonith-enabled", "maintenance-mode"));
+    for (line, parts) in [
+        ("-x wrong.xml", &["<error>wrong.xml:", "<error>error: CIB did not pass schema"][..]),
+        ("-x unfenced.xml", &["<error>error: Resource start-up disabled", "not valid</error>"]),
+        ("-x nothing.xml", &["<error>Couldn't parse input"]),
+        ("", &["<error>No configuration source"]),
+    ] {
+        let args = words(&format!("--output-as=xml {line}"));
+        let [ours, theirs] = both.each(|place| place.run("crm_verify", &args, ""));
+        assert_eq!((ours.code, ours.err.as_str()), (theirs.code, ""), "{line}");
+        assert!(parts.iter().all(|part| ours.out.contains(part)), "{}", ours.out);
+    }
 }
 
 /// crmsh 4.4 writes `<master>` for `ms`, and commits nothing that crm_verify refuses.
