@@ -96,7 +96,9 @@ fn a_quorum_device_is_shown_and_removed_alike() {
         let removed = Did::of(&node.run(whose, User::Root, "corosync-quorumtool -f", ""));
         assert_eq!((removed.stdout.as_str(), removed.stderr.as_str()), ("", ""));
         assert_eq!(removed.status, Some(0), "{whose:?}");
-        until("the device is gone", || !same(&node, "corosync-quorumtool").stdout.contains("Qdev"));
+        let shown = || Did::of(&node.run(Whose::Debian, User::Root, "corosync-quorumtool", ""));
+        until("the device is gone", || !shown().stdout.contains("Qdev"));
+        same(&node, "corosync-quorumtool");
         drop(client);
     }
 }

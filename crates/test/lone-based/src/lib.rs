@@ -66,6 +66,8 @@ pub struct Based {
     errors: PathBuf,
     /// Its network namespace, as links in /proc name it.
     namespace: Option<PathBuf>,
+    /// Keeps that name from going to a neighbour's namespace when the daemon has ended.
+    pin: Option<std::fs::File>,
 }
 
 impl Based {
@@ -88,7 +90,7 @@ impl Based {
         command.envs(setup.environment.iter().map(|(name, value)| (name, value)));
         command.stdin(Stdio::null()).stdout(Stdio::null());
         let child = command.stderr(std::fs::File::create(&errors)?).spawn()?;
-        let mut based = Self { child, errors, namespace: None };
+        let mut based = Self { child, errors, namespace: None, pin: None };
         based.wait_until_it_serves().map(|()| based)
     }
 
@@ -97,6 +99,8 @@ impl Based {
         loop {
             let namespace = namespace_of(&self.pid().to_string());
             self.namespace = namespace.or(self.namespace.take());
+            let pin = std::fs::File::open(format!("/proc/{}/ns/net", self.pid()));
+            self.pin = pin.ok().or(self.pin.take());
             let said = || std::fs::read_to_string(&self.errors).unwrap_or_default();
             if let Some(status) = self.child.try_wait()? {
                 return Err(io::Error::other(format!("based ended, {status}: {}", said())));
@@ -188,8 +192,16 @@ impl Based {
     ///
     /// # Errors
     /// It does not end within some seconds.
-    pub fn stop(mut self) -> io::Result<ExitStatus> {
+    pub fn stop(self) -> io::Result<ExitStatus> {
         self.signal(Signal::SIGTERM)?;
+        self.wait()
+    }
+
+    /// Waits for one that has been told to end; a second signal would cut that short.
+    ///
+    /// # Errors
+    /// It does not end within some seconds.
+    pub fn wait(mut self) -> io::Result<ExitStatus> {
         let end = Instant::now() + STOP;
         while Instant::now() < end {
             if let Some(status) = self.child.try_wait()? {

@@ -77,6 +77,7 @@ fn a_reload_that_touches_the_protection_is_refused_and_the_node_goes_on() {
         try() {
             echo "== $1"; : >/run/log
             corosync-cfgtool -R; echo "status $?"
+            test $1 = token || wait_until grep -E 'restart needed|Could not open' /run/log
             corosync-cmapctl -g runtime.config.totem.token; grep -h 'reload' /run/log
             cp /run/conf $conf; cp /run/key $key
         }
@@ -113,6 +114,7 @@ fn a_node_with_a_key_shows_what_it_refuses_and_keeps_its_lives_apart() {
             sleep 0.05
         done
         corosync-cmapctl -m stats | grep -c '^stats.crypto'
+        wait_until grep 'not authenticated' /run/log
         cat /run/log
         end
         stat -c 'mode %a' /var/lib/corosync/datagram_start_1

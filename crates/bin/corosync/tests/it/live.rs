@@ -80,7 +80,8 @@ fn resources_are_watched() {
 fn connections_are_counted_and_cleared() {
     let session = r#"
         exec 2>&1
-        (sleep 60 | corosync-quorumtool -m >/dev/null 2>&1) & 
+        (sleep 60 | stdbuf -oL corosync-quorumtool -m >/run/monitor 2>&1) &
+        wait_until grep -F '(local)' /run/monitor
         wait_until sh -c "corosync-cmapctl -m stats | grep service3.*procname.*corosync-quorum"
         corosync-cmapctl -m stats | grep "service3.*[.]responses" | sed 's/.*= //' | grep -q '^[1-9]' && echo counted
         corosync-cmapctl -m stats -s stats.clear.ipc str x
@@ -89,6 +90,7 @@ fn connections_are_counted_and_cleared() {
         kill -STOP $(cat /run/corosync.pid); sleep 2.5; kill -CONT $(cat /run/corosync.pid)
         wait_until sh -c "corosync-cmapctl -m stats | grep schedmiss"
         corosync-cmapctl -m stats | grep -c schedmiss
+        wait_until grep "was not scheduled" /run/log
         grep -c "Corosync main process was not scheduled" /run/log
         corosync-cmapctl -m stats -s stats.clear.schedmiss str x
         corosync-cmapctl -m stats | grep -c schedmiss

@@ -4,7 +4,7 @@ use crate::node::{OURS, in_namespaces, printed};
 
 #[test]
 fn the_log_has_the_sentences_that_tools_read() {
-    let output = in_namespaces(OURS, "cat /run/log");
+    let output = in_namespaces(OURS, "wait_until grep 'ready to provide' /run/log; cat /run/log");
     let log = String::from_utf8_lossy(&output.stdout);
     for sentence in [
         "notice  [MAIN  ] Corosync Cluster Engine",

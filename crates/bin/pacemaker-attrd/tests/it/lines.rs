@@ -48,7 +48,11 @@ const LINES: &[&str] = &[
 fn debians_tools_hear_the_same_of_both() {
     let (theirs, ours) = (Place::new(REFERENCE), Place::new(OURS));
     let mut different = String::new();
-    for line in LINES {
+    for (number, line) in LINES.iter().enumerate() {
+        if line.contains(" -Q") {
+            catch_up(&theirs, number);
+            catch_up(&ours, number);
+        }
         let (theirs, ours) = (theirs.run(line), ours.run(line));
         if theirs != ours {
             different.push_str(&format!("{line}\nDebian's: {theirs}ours:     {ours}"));
@@ -59,5 +63,12 @@ fn debians_tools_hear_the_same_of_both() {
     let last = r#"name="damped" value="5""#;
     wait_for("Debian's last write", || theirs.status().contains(last));
     wait_for("our last write", || ours.status().contains(last));
-    assert_eq!(ours.status(), theirs.status());
+    wait_for("the same status", || ours.status() == theirs.status());
+}
+
+/// An update is acknowledged before it has gone round the ring; they arrive in their order.
+fn catch_up(place: &Place, mark: usize) {
+    place.run(&format!("attrd_updater -n mark -p -U {mark}"));
+    let value = format!("value=\"{mark}\"");
+    wait_for("earlier updates", || place.run("attrd_updater -n mark -Q").contains(&value));
 }

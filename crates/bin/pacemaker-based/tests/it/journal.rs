@@ -3,7 +3,7 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use cib_client::{Call, CallOptions, Channel, Client};
@@ -70,13 +70,14 @@ fn values_in(cib: &Document) -> Vec<u64> {
 /// signal, while they go on. What each of them was acknowledged last.
 fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
     let before = values(based);
-    let told = AtomicU64::new(0);
+    let (told, connected) = (AtomicU64::new(0), AtomicUsize::new(0));
     std::thread::scope(|scope| {
         let write = |writer: usize, mut last: u64| {
-            let told = &told;
+            let (told, connected) = (&told, &connected);
             move || {
                 let written = based.within(|| {
                     let mut client = Client::connect(Channel::Command, "test").expect("it serves");
+                    connected.fetch_add(1, Ordering::Relaxed);
                     while set(&mut client, writer, last + 1) {
                         last += 1;
                         told.fetch_add(1, Ordering::Relaxed);
@@ -92,7 +93,8 @@ fn writers_until(based: &Based, changes: u64, signal: Signal) -> Vec<u64> {
             .map(|(writer, last)| scope.spawn(write(writer, *last)))
             .collect();
         let end = Instant::now() + Duration::from_secs(60);
-        while told.load(Ordering::Relaxed) < changes {
+        while told.load(Ordering::Relaxed) < changes || connected.load(Ordering::Relaxed) < WRITERS
+        {
             assert!(Instant::now() < end, "only {told:?} changes in a minute");
             std::thread::sleep(Duration::from_millis(5));
         }
@@ -148,7 +150,7 @@ fn the_reference_takes_the_files_over_and_gives_them_back() {
     // After a clean stop as they are.
     let based = ours(files);
     let acknowledged = writers_until(&based, 60, Signal::SIGTERM);
-    assert!(based.stop().expect("it ends").success());
+    assert!(based.wait().expect("it ends").success());
     assert!(!has_journal(files));
     let theirs = reference(files);
     let found = values(&theirs);

@@ -236,7 +236,7 @@ fn tell(asked: &Asked) -> Result<(), ReturnCode> {
 
 fn query(asked: &Asked, output: &mut Output) -> Result<(), End> {
     let name = asked.name.as_deref().unwrap_or_default();
-    let node = if asked.all { None } else { node(asked).or_else(|| Some("localhost".to_owned())) };
+    let node = if asked.all { None } else { node(asked) };
     let attributes = [
         ("t", Some("attrd")),
         ("src", Some("attrd_updater")),

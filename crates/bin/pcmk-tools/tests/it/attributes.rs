@@ -91,8 +91,25 @@ fn on_debians_manager() {
         "-n nothing -Q",
         "-n nothing -Q --output-as=xml",
         "-R",
+        "-n both -U here",
+        "-n both -U there -N other",
     ] {
         different.extend(both.differ("attrd_updater", &words(line), ""));
+        both.each(|place| catch_up(place, line));
+    }
+    // Outside of an agent no node means all of them.
+    for did in both.each(|place| place.run("attrd_updater", &words("-n both -Q"), "")) {
+        assert_eq!(did.out.lines().count(), 2, "{did:?}");
     }
     assert!(different.is_empty(), "{different}");
+}
+
+/// An update is acknowledged before it has gone round the ring; they arrive in their order.
+fn catch_up(place: &Place, line: &str) {
+    let run = |line: &str| place.run("attrd_updater", &words(line), "");
+    run(&format!("-n mark -p -U 'after {line}.'"));
+    let end = Instant::now() + Duration::from_secs(30);
+    while !run("-n mark -Q").out.contains(&format!("after {line}.")) {
+        assert!(Instant::now() < end, "no update arrives after {line}");
+    }
 }

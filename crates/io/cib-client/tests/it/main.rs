@@ -138,7 +138,9 @@ fn a_daemon_that_is_gone_is_said_to_be() {
 fn a_daemon_that_ends_leaves_no_process() {
     let folder = Folder::new().expect("a folder");
     let based = Based::start(&Setup::reference(Mode::Cluster, folder.path())).expect("it serves");
-    let namespace = std::fs::read_link(format!("/proc/{}/ns/net", based.pid())).expect("its own");
+    let link = format!("/proc/{}/ns/net", based.pid());
+    let _keeps_its_name = std::fs::File::open(&link).expect("its own");
+    let namespace = std::fs::read_link(link).expect("its own");
     let left = || {
         let processes = std::fs::read_dir("/proc").expect("processes").flatten();
         let of = |entry: std::fs::DirEntry| std::fs::read_link(entry.path().join("ns/net")).ok();

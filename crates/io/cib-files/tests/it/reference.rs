@@ -67,11 +67,21 @@ impl Folder {
             done
             # The file is written behind the start.
             for try in $(seq 100); do grep -q 'Wrote version\\|Disabling CIB' /run/log && break; sleep 0.1; done
-            sleep 0.1
+            # The child that says so has not yet given the files their names.
+            for try in $(seq 600); do pgrep --parent $! >/dev/null || break; sleep 0.05; done
             kill $!; wait $!
             cat /run/cib; printf '\\n--\\n'; cat /run/log";
         let output = Command::new("unshare")
-            .args(["--mount", "--net", "--pid", "--fork", "--kill-child", "bash", "-c", script])
+            .args([
+                "--mount-proc",
+                "--net",
+                "--pid",
+                "--fork",
+                "--kill-child",
+                "bash",
+                "-c",
+                script,
+            ])
             .arg(&self.0)
             .output()
             .expect("unshare: apt install util-linux");

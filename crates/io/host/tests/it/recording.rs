@@ -46,6 +46,7 @@ fn a_run_replays_to_the_same_outputs() {
     let folder = scratch.path().join("rec");
     let daemon = Daemon::start(&[&format!("record={}", scratch.at("rec")), "period=10"]);
     exercise(&daemon);
+    until("a tick", || (daemon.stats().0 > 0).then_some(()));
     stop(daemon);
     let report = play(&folder, 0);
     assert!(report.is_same() && report.missing.is_empty(), "{report:?}");
@@ -131,6 +132,7 @@ fn a_killed_daemon_leaves_a_good_recording_and_the_next_life_goes_on_behind_it()
         // Another thread writes: on a busy machine it may not have begun yet.
         let is_there = || segments(&folder).is_ok_and(|all| all.len() == life);
         until("the segment of this life", || is_there().then_some(()));
+        until("its inputs", || (play(&folder, life - 1).inputs > 50).then_some(()));
         daemon.signal(Signal::SIGKILL);
         daemon.wait();
         assert_eq!(segments(&folder).expect("a recording").len(), life);

@@ -65,11 +65,14 @@ fn a_node_is_not_removed_while_it_runs() {
     lab.start_stack(&[1, 2]).unwrap();
     let say = |line: &str| lab.run_in(1, &["sh", "-c", line]).unwrap();
     let nodes = || say("crm_node --list");
-    wait_for("two members", Duration::from_secs(60), || nodes().matches(" member").count() == 2);
+    // A controller that does not serve yet makes the tool fail.
+    let members = || say("crm_node --list || true").matches(" member").count();
+    wait_for("two members", Duration::from_secs(60), || members() == 2);
     let refused = say("crm_node --force --remove n2 2>&1; echo status $?");
     assert!(refused.contains("is a member") && refused.ends_with("status 107\n"), "{refused}");
-    assert_eq!(nodes().matches(" member").count(), 2);
+    assert_eq!(members(), 2);
     lab.order(&["stop", "2"]).unwrap();
     say("crm_node --force --remove n2");
-    assert!(!nodes().contains("n2"));
+    // The order goes round the ring.
+    wait_for("n2 forgotten", Duration::from_secs(30), || !nodes().contains("n2"));
 }
