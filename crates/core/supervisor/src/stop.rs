@@ -18,8 +18,9 @@ const REMIND: Duration = Duration::from_secs(30);
 const FAREWELL: Duration = Duration::from_secs(2);
 
 const TERMINATE: i32 = 15;
-/// SIGSEGV leaves a core by which can be seen what it was up to.
-const FORCE: i32 = 11;
+/// SIGABRT leaves a core by which can be seen what it was up to. The reference's SIGSEGV would
+/// not end our daemons: Rust's guard of the stack takes the first one, and goes on.
+const FORCE: i32 = 6;
 
 impl Supervisor {
     /// Begins the end, once.

@@ -62,7 +62,7 @@ fn what_does_not_end_is_forced_but_never_the_controller() {
     assert_eq!(machine.alive().len(), 2);
     machine.pass(2_000);
     assert!(machine.alive().is_empty());
-    assert!(machine.log.contains(&"signal 11 to pacemaker-fenced".to_string()));
+    assert!(machine.log.contains(&"signal 6 to pacemaker-fenced".to_string()));
 }
 
 #[test]
