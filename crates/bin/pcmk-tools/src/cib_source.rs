@@ -31,6 +31,18 @@ pub(crate) enum Place {
 }
 
 impl Place {
+    /// Who means another machine's cluster must not get this one's.
+    ///
+    /// # Errors
+    /// `CIB_port` is set; that has been said.
+    pub(crate) fn check(&self, tool: &str) -> Result<(), LegacyCode> {
+        if matches!(self, Self::Live) && std::env::var_os("CIB_port").is_some() {
+            eprintln!("{tool}: CIB_port is set, but other machines' CIBs cannot be reached yet");
+            return Err(ENOTCONN);
+        }
+        Ok(())
+    }
+
     /// As the environment says. A shadow goes before a file.
     pub(crate) fn of_environment() -> Self {
         match shadow::active() {
@@ -83,13 +95,8 @@ impl CibSource {
     /// # Errors
     /// The code that the tool is to tell.
     pub(crate) fn at(place: &Place, tool: &'static str) -> Result<Self, LegacyCode> {
+        place.check(tool)?;
         let kind = match place {
-            Place::Live if std::env::var_os("CIB_port").is_some() => {
-                eprintln!(
-                    "{tool}: CIB_port is set, but other machines' CIBs cannot be reached yet"
-                );
-                return Err(ENOTCONN);
-            }
             Place::Live => {
                 Kind::Live(Client::connect(Channel::Command, tool).map_err(|why| why.code())?)
             }

@@ -34,6 +34,8 @@ mod xml;
 
 use std::process::ExitCode;
 
+use nix::sys::stat::{Mode, umask};
+
 pub(crate) use status::tables;
 
 /// The program: the status that it ends with.
@@ -44,6 +46,9 @@ pub fn main() -> ExitCode {
     if file_name(&called) == "pcmk-tools" && !args.is_empty() {
         called = args.remove(0);
     }
+    // Saved CIBs have the passwords of fence devices: as the reference, none for other users.
+    let private = Mode::from_bits_truncate(0o026);
+    umask(umask(private) | private);
     let name = file_name(&called);
     match commands::find(name) {
         Some(run) => ExitCode::from(run(&called, &args).status()),

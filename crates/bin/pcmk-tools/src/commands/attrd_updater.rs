@@ -34,7 +34,7 @@ const COMMANDS: Group = Group {
     help: "help-command",
     title: "Commands",
     options: &[
-        with("update", 'U', "VALUE", "Set its value; NAME++ and NAME+=N add to a number"),
+        with("update", 'U', "VALUE", "Set its value; value++ and value+=N add to a number"),
         with("update-both", 'B', "VALUE", "Set its value and how long changes wait (-d)"),
         flag("update-delay", Some('Y'), "Set how long changes wait (-d)"),
         flag("query", Some('Q'), "Print its value (default)"),

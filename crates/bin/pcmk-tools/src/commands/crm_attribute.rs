@@ -68,7 +68,7 @@ const ADDITIONAL: Group = Group {
         ),
         flag("utilization", Some('z'), "What the node offers to resources"),
         with("wait", Some('W'), "UNTIL", "Return when it is done: no (at once), local, cluster"),
-        flag("score", None, "NAME++ and NAME+=N count up (they always do)"),
+        flag("score", None, "value++ and value+=N count up (they always do)"),
         flag("all", Some('a'), "With --list-options: advanced and deprecated ones, too"),
         flag("inhibit-policy-engine", Some('!'), ""),
     ],
@@ -254,6 +254,10 @@ fn act(asked: &Asked, output: &mut Output) -> Result<(), End> {
     let node = if asked.is_of_cluster() { None } else { Some(node(asked, &mut cib)?) };
     if asked.action == Action::Delete && asked.name.is_none() && asked.pattern.is_none() {
         return Err(usage("Error: must specify attribute name or pattern to delete"));
+    }
+    // 2.1.5 answers such a question, which does no harm.
+    if asked.name.is_some() && asked.pattern.is_some() && asked.action != Action::Query {
+        return Err(usage("Error: --name and --pattern cannot be used at the same time"));
     }
     let done = match by_manager(asked, node.as_ref(), wait, output) {
         true => Ok(()),

@@ -202,6 +202,14 @@ fn an_agent_in_a_container_means_its_host_when_told_so() {
     }
 }
 
+/// As in 2.1.9, where patterns also change what lasts.
+#[test]
+fn a_name_beside_a_pattern_deletes_nothing() {
+    let did = both(CIB).0[0].run("crm_attribute", &words("-n foo -P .* -D"), "");
+    assert_eq!(did.code, Some(64), "{did:?}");
+    assert!(did.files.values().any(|file| file == CIB));
+}
+
 fn line(rng: &mut Rng) -> String {
     let mut parts: Vec<&str> = Vec::new();
     let mut add = |rng: &mut Rng, often: usize, of: &[&'static str]| {

@@ -2,7 +2,7 @@
 //!
 //! The recorded inputs of the scheduler are `cargo xtask beside`'s.
 
-use crate::beside::{Both, Did, judge, known, words};
+use crate::beside::{Both, Did, Place, Side, judge, known, words};
 
 const CIB: &str = include_str!("simulate.xml");
 const DEBIANS: &str = "/usr/share/pacemaker/api/api-result.rng";
@@ -194,4 +194,27 @@ fn xml_is_as_the_schemas_say() {
             judge(line, DEBIANS, &said);
         }
     }
+}
+
+#[test]
+fn saved_cibs_are_private_and_pages_are_not() {
+    use std::os::unix::fs::MetadataExt;
+
+    for side in crate::beside::SIDES {
+        let mut place = Place::new(side);
+        place.put("cib.xml", crate::cibadmin::CIB);
+        place.set("CIB_file", "cib.xml");
+        place.run("crm_verify", &words("-L -S saved"), "");
+        place.run("crm_mon", &words("-1 --output-as=html --output-to=page"), "");
+        let of_others = |file| place.path().join(file).metadata().expect("written").mode() & 0o7;
+        assert_eq!((of_others("saved"), of_others("page")), (0, 4), "{side:?}");
+    }
+}
+
+#[test]
+fn this_cluster_is_not_shown_for_another_machines() {
+    let mut place = Place::new(Side::Ours);
+    place.set("CIB_port", "1234");
+    let did = place.run("crm_mon", &words("-1"), "");
+    assert!(did.code == Some(102) && did.err.contains("CIB_port is set"), "{did:?}");
 }

@@ -2,12 +2,20 @@
 //!
 //! Source: `crm_mon --external-agent` of Pacemaker 2.1.9.
 
-use std::process::{Child, Command, Stdio};
+use std::collections::BTreeMap;
+use std::ffi::{CString, OsString};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
 
 use executor::ExecStatus;
 use fencer::Verdict;
 use ha_types::codes::agent_status_text;
 use ha_xml::{Document, NodeRef};
+use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, PosixSpawnFlags, posix_spawnp};
+use nix::sys::signal::SigSet;
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::Pid;
 use sched_model::key::parse_op_key;
 
 use super::background::BACKGROUND;
@@ -18,7 +26,7 @@ use crate::print::print_error;
 pub(super) struct Agent {
     program: String,
     recipient: Option<String>,
-    running: Vec<Child>,
+    running: Vec<Pid>,
 }
 
 /// What it is told.
@@ -39,28 +47,51 @@ impl Agent {
         Some(Self { program, recipient, running: Vec::new() })
     }
 
+    /// Some of it have ended.
+    pub(super) fn reap(&mut self) {
+        let runs =
+            |pid: &Pid| waitpid(*pid, Some(WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive);
+        self.running.retain(runs);
+    }
+
     fn tell(&mut self, news: &News) {
-        self.running.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
-        let mut command = Command::new(&self.program);
-        command
-            .stdin(Stdio::null())
-            .env_remove(BACKGROUND)
-            .env("CRM_notify_node", &news.node)
-            .env("CRM_notify_task", &news.task)
-            .env("CRM_notify_desc", &news.text)
-            .env("CRM_notify_rc", news.rc.to_string())
-            .env("CRM_notify_target_rc", news.target_rc.to_string())
-            .env("CRM_notify_status", news.status.to_string());
-        if let Some(rsc) = &news.rsc {
-            command.env("CRM_notify_rsc", rsc);
+        let mut environment: BTreeMap<_, _> =
+            std::env::vars_os().filter(|(name, _)| name != BACKGROUND).collect();
+        for (name, value) in [
+            ("node", Some(news.node.clone())),
+            ("task", Some(news.task.clone())),
+            ("desc", Some(news.text.clone())),
+            ("rc", Some(news.rc.to_string())),
+            ("target_rc", Some(news.target_rc.to_string())),
+            ("status", Some(news.status.to_string())),
+            ("rsc", news.rsc.clone()),
+            ("recipient", self.recipient.clone()),
+        ] {
+            environment
+                .extend(value.map(|value| (format!("CRM_notify_{name}").into(), value.into())));
         }
-        if let Some(recipient) = &self.recipient {
-            command.env("CRM_notify_recipient", recipient);
-        }
-        match command.spawn() {
-            Ok(child) => self.running.push(child),
+        match self.spawn(&environment) {
+            Ok(pid) => self.running.push(pid),
             Err(why) => print_error(&format!("crm_mon: {}: {why}\n", self.program)),
         }
+    }
+
+    /// Not by `Command`, which hands on the signals that we block: nothing could end the program.
+    fn spawn(&self, environment: &BTreeMap<OsString, OsString>) -> io::Result<Pid> {
+        let mut signals = PosixSpawnAttr::init()?;
+        signals.set_sigmask(&SigSet::empty())?;
+        signals.set_sigdefault(&SigSet::all())?;
+        signals.set_flags(
+            PosixSpawnFlags::POSIX_SPAWN_SETSIGMASK | PosixSpawnFlags::POSIX_SPAWN_SETSIGDEF,
+        )?;
+        let (mut files, nothing) =
+            (PosixSpawnFileActions::init()?, std::fs::File::open("/dev/null")?);
+        files.add_dup2(nothing.as_raw_fd(), io::stdin().as_raw_fd())?;
+        let pairs =
+            environment.iter().map(|(name, value)| [name.as_bytes(), value.as_bytes()].join(&b'='));
+        let pairs = pairs.map(CString::new).collect::<Result<Vec<_>, _>>()?;
+        let program = CString::new(self.program.as_str())?;
+        Ok(posix_spawnp(&program, &files, &signals, &[&program], &pairs)?)
     }
 
     /// Tells of the operations in a change of the CIB.

@@ -42,9 +42,14 @@ pub(super) fn follow(settings: &mut Settings, screen: &mut Screen, called: &str)
 
 fn signals() -> nix::Result<SignalFd> {
     let mut wanted = SigSet::empty();
-    for signal in
-        [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP, Signal::SIGTSTP, Signal::SIGWINCH]
-    {
+    for signal in [
+        Signal::SIGINT,
+        Signal::SIGTERM,
+        Signal::SIGHUP,
+        Signal::SIGTSTP,
+        Signal::SIGWINCH,
+        Signal::SIGCHLD,
+    ] {
         wanted.add(signal);
     }
     wanted.thread_block()?;
@@ -244,6 +249,7 @@ impl Follower<'_> {
                 let number = i32::try_from(signal.ssi_signo).unwrap_or(0);
                 match Signal::try_from(number) {
                     Ok(Signal::SIGWINCH) => self.console.iter_mut().for_each(Console::draw),
+                    Ok(Signal::SIGCHLD) => self.agent.iter_mut().for_each(Agent::reap),
                     Ok(Signal::SIGTSTP) => match &mut self.console {
                         Some(console) => console.pause(),
                         None => drop(nix::sys::signal::raise(Signal::SIGSTOP)),

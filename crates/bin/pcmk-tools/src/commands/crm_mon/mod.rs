@@ -53,6 +53,13 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         Ok(settings) => settings,
         Err(refusal) => return refuse(&tool, &given, refusal, request(called, args)),
     };
+    if let Err(code) = place.check(tool.name) {
+        return code.modern().exit();
+    }
+    if settings.format == Format::Html {
+        // A web server reads the page, whatever mask the agent has that starts us.
+        nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o022));
+    }
     let refresh_s = settings.file.is_some().then_some(settings.interval_ms / 1000);
     let head = head(&given, called, refresh_s);
     let mut screen = match Screen::open(&settings, head, request(called, args)) {

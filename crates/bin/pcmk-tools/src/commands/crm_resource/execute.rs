@@ -88,11 +88,11 @@ fn act(wanted: &Wanted<'_>, format: Format, standard: Standard, name: &str) -> D
         ms => ms,
     };
     let mut parameters = wanted.parameters.to_vec();
+    super::options::set(&mut parameters, "CRM_meta_timeout", &timeout_ms.to_string());
+    super::options::set(&mut parameters, "crm_feature_set", crate::level::FEATURE_SET);
     for (name, value) in wanted.overrides {
         super::options::set(&mut parameters, name, value);
     }
-    super::options::set(&mut parameters, "CRM_meta_timeout", &timeout_ms.to_string());
-    super::options::set(&mut parameters, "crm_feature_set", crate::level::FEATURE_SET);
     let places = places(environment);
     let (mut env, secrets) = agent.environment(&places, wanted.rsc.unwrap_or(NAME), &parameters);
     env.extend(secrets.into_iter().map(|secret| {

@@ -12,6 +12,7 @@ use super::options::Asked;
 use super::scene::{Scene, open_cib, query, read};
 use super::waiting::Waiting;
 use super::{End, change, place};
+use crate::cib_source::Place;
 use crate::commands::crm_simulate::outcome;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
@@ -37,7 +38,8 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
     let end = Instant::now() + given.map_or(LONG, Duration::from_millis);
     let mut warned = asked.quiet;
     let mut waiting = Waiting::begin(asked.quiet);
-    let mut was_busy = false;
+    // What the command before this one has ordered may still be on its way to the CIB.
+    let mut was_busy = matches!(Place::of_environment(), Place::Live);
     loop {
         let document = query(&mut cib).map_err(|code| {
             let (text, number) = (code.text(), code.0);
