@@ -34,12 +34,19 @@ Dec 18 12:30:02.566 n1 pacemaker-controld  [24] (controld) \tnotice: Transition 
 Dec 18 13:00:01 n1 pacemakerd [1] (main) info: after
 ";
 
+/// What was in it before it was rotated.
+const OLDER: &str = r#"Dec 18 12:10:00 n1 pacemaker-based [2] info: ++ <nvpair id="a" name="password" value="hidden"/>
+Dec 18 12:11:00 n1 pacemaker-based [2] info: +  /cib/nvpair[@id='f-token']:  @value=also
+"#;
+
 /// A machine with files of its own where a cluster has them; another node is this one again.
 const ROOM: &str = r#"
 mount --make-rprivate / && mount -t tmpfs room /var/lib/pacemaker && mount -t tmpfs room /var/log || exit 9
 mkdir -p /var/lib/pacemaker/cib /var/log/pacemaker
 cp cib.xml /var/lib/pacemaker/cib/cib.xml
 cp log /var/log/pacemaker/pacemaker.log
+gzip <older >/var/log/pacemaker/pacemaker.log.1.gz
+touch -d '2026-12-18 12:11' /var/log/pacemaker/pacemaker.log.1.gz
 printf '#!/bin/sh\nshift\nexec unshare --uts sh -c "hostname n2; $1"\n' >rsh && chmod +x rsh
 hostname n1
 exec sh "$0" "$@"
@@ -48,6 +55,7 @@ exec sh "$0" "$@"
 fn report(folder: &Folder, args: &[&str]) -> Output {
     std::fs::write(folder.path().join("cib.xml"), CIB).expect("written");
     std::fs::write(folder.path().join("log"), LOG).expect("written");
+    std::fs::write(folder.path().join("older"), OLDER).expect("written");
     let mut command = Command::new("unshare");
     command.args(["--mount", "--uts", "--net", "--ipc", "bash", "-c", ROOM, REPORT]);
     command.args(args).current_dir(folder.path()).env("TZ", "UTC").output().expect("unshare runs")
@@ -57,7 +65,7 @@ fn report(folder: &Folder, args: &[&str]) -> Output {
 fn all_nodes_are_in_it_and_no_passwords() {
     let folder = Folder::new().expect("a folder");
     let times = ["-f", "2026-12-18 12:00", "-t", "2026-12-18 13:00"];
-    let more = ["-e", "./rsh", "-p", "token", "-d", "result"];
+    let more = ["--rsh=./rsh", "-dp", "db_passw.* token", "-L", "nowhere", "result"];
     let done = report(&folder, &[&times[..], &more].concat());
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let said = text(&done.stdout) + &text(&done.stderr);
@@ -73,7 +81,9 @@ fn all_nodes_are_in_it_and_no_passwords() {
         assert!(cib.contains("admin") && cib.trim_end().ends_with("</cib>"), "{cib}");
         assert_eq!(file("STOPPED"), format!("{node}\n"));
         let log = file("pacemaker.log");
-        assert_eq!(log.lines().count(), 5, "{log}");
+        assert_eq!(log.lines().count(), 7, "{log}");
+        assert!(log.starts_with("Dec 18 12:10"), "{log}");
+        assert!(!log.contains("hidden") && !log.contains("also"), "{log}");
         assert_eq!(file("analysis.txt").lines().count(), 1);
     }
 }
