@@ -5,13 +5,16 @@ use std::time::Duration;
 
 use crm_ipc::Codec;
 use ha_xml::Form;
+use messages::{Peer, State as Presence};
 use sansio::Now;
 use sansio::edge::{Level, Output};
 
 use crate::Controller;
 use crate::core::{Timer, exit};
 use crate::line::{Line, Stage};
+use crate::manager::Ask;
 use crate::note::{element, set};
+use crate::roster::Expected;
 
 const SERVICE: &str = "attrd";
 const RETRY: Duration = Duration::from_secs(1);
@@ -109,6 +112,26 @@ impl Controller {
             set(&mut update, root, "attr_value", value);
         }
         self.tell_attributes(update.to_text(Form::UNFORMATTED));
+    }
+
+    /// [CTRL-36] A node's controller has ended. Where it is started again, the attribute managers
+    /// have lived on and write nothing anew: without its scores the node would lose its roles.
+    pub(crate) fn attributes_are_unattended(&mut self, now: Now, peer: &Peer, name: &str) {
+        let member = peer.node.filter(|_| peer.state == Some(Presence::Member));
+        let stays = member.filter(|node| {
+            !matches!(self.roster.get(node.0).expected, Some(Expected::Leaving | Expected::Down))
+        });
+        let Some(node) = stays else { return self.forget_attributes(now, name, "") };
+        self.roster.entry(node.0).keeps_attributes = true;
+        // [CTRL-34] By a wish to leave that we have not heard of, nobody would fence it.
+        self.forget_attributes(now, name, "//nvpair[@name='shutdown']");
+    }
+
+    /// Takes a node's transient attributes out of the CIB: all, or what a path `below` them finds.
+    pub(crate) fn forget_attributes(&mut self, now: Now, name: &str, below: &str) {
+        let xpath = format!("//node_state[@uname='{name}']/transient_attributes{below}");
+        let what = format!("Deletion of transient attributes of {name}");
+        self.change(now, Ask::delete(&xpath), what);
     }
 
     /// Failures of a resource on a node are forgotten: all, or those of one action.

@@ -107,6 +107,8 @@ sansio::timers! {
         Dc => "dc",
         /// All should have asked to join.
         Integration => "integration",
+        /// Who was fenced and is there all the same should have asked to join.
+        Fenced => "fenced",
         /// All should have joined.
         Finalization => "finalization",
         /// The next transition may begin (`transition-delay`).
@@ -404,6 +406,7 @@ impl Controller {
             Timer::Attributes => self.connect_attributes(),
             Timer::Dc => self.nobody_decides(),
             Timer::Integration => self.integration_is_late(),
+            Timer::Fenced => self.fenced_are_late(now),
             Timer::Finalization => self.finalization_is_late(now),
             Timer::Delay => self.raise(Signal::Calculate("Transition delay is over")),
             Timer::Return => self.schedule(now),

@@ -215,6 +215,10 @@ impl Controller {
                 for line in lines {
                     self.log(Level::Notice, line);
                 }
+                if let Some(advice) = self.unattended.advice().filter(|_| pass == Pass::Terminated)
+                {
+                    self.log(Level::Warning, advice);
+                }
                 self.walked(now);
             }
         }

@@ -21,6 +21,8 @@ const FEATURE_LIMIT: &str = "feature_limit";
 pub(crate) struct Round {
     /// Its number.
     pub(crate) id: i32,
+    /// Nodes that were asked although they were fenced, and have little time to answer.
+    pub(crate) fenced: Vec<u32>,
     /// The newest CIB that was offered.
     best: Option<Best>,
     /// Nodes whose CIB could not be sent, with the round in which that was.
@@ -34,6 +36,8 @@ pub(crate) struct Round {
     generation: Option<i32>,
     /// As a member: we have joined before.
     joined_before: bool,
+    /// As a member: the ids of the set and the value in which our `standby` stands.
+    pub(crate) standby: Option<(String, String)>,
 }
 
 /// A CIB by its version.

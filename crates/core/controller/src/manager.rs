@@ -39,6 +39,8 @@ pub(crate) enum Purpose {
     Raised,
     /// The version of our CIB, for the round of joining with this number.
     Generation(String),
+    /// The nodes, for the state in which this one is to join.
+    Standby,
     /// The CIB for the scheduler.
     Input,
     /// The CIB with which the scheduler was lost.
@@ -176,6 +178,7 @@ impl Manager {
             Purpose::Level
             | Purpose::Options
             | Purpose::Generation(_)
+            | Purpose::Standby
             | Purpose::Input
             | Purpose::Wreck
             | Purpose::Followers
@@ -374,6 +377,7 @@ impl Controller {
             Purpose::Followers => self.followers_read(now, rc, output),
             Purpose::Raised => self.raised(now, rc),
             Purpose::Generation(join) => self.generation_read(now, call, &join, rc, output),
+            Purpose::Standby => self.round.standby = output.and_then(|all| self.standby_in(all)),
             Purpose::Input => self.input_read(now, call, rc, output),
             Purpose::Expectations => self.expectations_found(output),
             Purpose::Wreck => self.wreck_read(output),

@@ -300,7 +300,11 @@ impl Controller {
             }
         } else {
             if let Some(node) = peer.node {
-                self.roster.entry(node.0).back_by = None;
+                let standing = self.roster.entry(node.0);
+                standing.back_by = None;
+                if std::mem::take(&mut standing.keeps_attributes) {
+                    self.forget_attributes(now, &name, "");
+                }
             }
             self.forget_its_wish(now, peer, &name);
             self.voter_is_gone(&name);
@@ -326,6 +330,7 @@ impl Controller {
             // another node decides and does not say so.
             let standing = self.roster.entry(node.0);
             (standing.back_by, standing.expected) = (None, None);
+            standing.keeps_attributes = false;
         }
         if appeared && !self.leading {
             self.greet(now, &name);
@@ -347,12 +352,12 @@ impl Controller {
         if !self.leading && !peer.is_active() && self.dc.as_deref().is_some_and(is) {
             self.log(Level::Notice, format!("Our peer on the DC ({name}) is dead"));
             self.raise(Signal::Elect(format!("our peer on the DC {name} is dead")));
-            self.forget_attributes(now, &name);
+            self.attributes_are_unattended(now, peer, &name);
         } else if self.leading || dc_is_gone {
             if appeared {
                 self.exchange_history_soon(now, Duration::from_secs(5));
             } else {
-                self.forget_attributes(now, &name);
+                self.attributes_are_unattended(now, peer, &name);
             }
         }
         let mut update = NodeUpdate::PEER;
@@ -404,16 +409,6 @@ impl Controller {
                 election.clear_dampening();
             }
         }
-    }
-
-    /// What a node's values in the CIB were for ends with its controller.
-    fn forget_attributes(&mut self, now: Now, name: &str) {
-        let xpath = format!("//node_state[@uname='{name}']/transient_attributes");
-        self.change(
-            now,
-            Ask::delete(&xpath),
-            format!("Deletion of transient attributes of {name}"),
-        );
     }
 
     /// As the DC: the CIB hears of it, and what was planned for the node.

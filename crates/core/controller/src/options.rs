@@ -35,7 +35,6 @@ pub(crate) struct Options {
     pub(crate) transition_delay: Duration,
     pub(crate) node_pending_timeout: Duration,
     pub(crate) shutdown_lock: bool,
-    pub(crate) shutdown_lock_limit: Duration,
     pub(crate) fencing_max_attempts: u32,
     /// A node that hears that it was fenced panics instead of ending its cluster.
     pub(crate) panics_when_fenced: bool,
@@ -65,7 +64,7 @@ impl Options {
             let set = value(names).and_then(|text| interval_ms(text));
             set.map_or(Duration::from_secs(default_s), |ms| Duration::from_millis(ms.into()))
         };
-        // No patience at all would end every join and every shutdown before it began.
+        // No patience at all would end every election, join and shutdown before it began.
         let limit = |names: &[&str], default_s: u64| match time(names, default_s) {
             Duration::ZERO => Duration::from_secs(default_s),
             set => set,
@@ -78,7 +77,7 @@ impl Options {
         let threshold = value(&["load-threshold"]).map_or("80%", String::as_str);
         let threshold = threshold.trim().trim_end_matches('%').parse::<f64>().unwrap_or(80.0);
         Self {
-            dc_deadtime: time(&["dc-deadtime"], 20),
+            dc_deadtime: limit(&["dc-deadtime"], 20),
             recheck_interval: time(&["cluster-recheck-interval"], 15 * 60),
             election_timeout: limit(&["election-timeout"], 2 * 60),
             shutdown_escalation: limit(&["shutdown-escalation"], 20 * 60),
@@ -93,7 +92,6 @@ impl Options {
             transition_delay: time(&["transition-delay", "crmd-transition-delay"], 0),
             node_pending_timeout: time(&["node-pending-timeout"], 0),
             shutdown_lock: is("shutdown-lock"),
-            shutdown_lock_limit: time(&["shutdown-lock-limit"], 0),
             fencing_max_attempts: number("stonith-max-attempts").filter(|n| *n > 0).unwrap_or(10),
             panics_when_fenced: word("fence-reaction", &["panic"]),
             panics_without_quorum: word("no-quorum-policy", &["suicide", "fence"]),

@@ -232,7 +232,9 @@ impl Controller {
     fn ask_the_fenced(&mut self, now: Now, name: &str, cause: &str) {
         self.newcomer(now, Some(name), cause);
         if self.state == State::Integration {
-            self.timers.arm(Timer::Integration, now.mono + FENCED_ANSWERS);
+            let node = self.number_of(name);
+            self.round.fenced.extend(node);
+            self.timers.arm(Timer::Fenced, now.mono + FENCED_ANSWERS);
         }
     }
 

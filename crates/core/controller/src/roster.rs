@@ -91,6 +91,8 @@ pub(crate) struct Standing {
     pub(crate) vanished: bool,
     /// Until when that process may be back: it is started again at once.
     pub(crate) back_by: Option<Mono>,
+    /// Its transient attributes were left in the CIB for that process; they go with the node.
+    pub(crate) keeps_attributes: bool,
 }
 
 /// All nodes, by number. A node that was never told of stands as one that takes

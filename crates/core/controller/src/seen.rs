@@ -112,6 +112,8 @@ pub(crate) struct Promotions {
     /// Clones that they had promoted when they were last heard of. Their resources go on where
     /// a node stops its resource manager in maintenance.
     known: BTreeSet<String>,
+    /// Their names.
+    nodes: Vec<String>,
 }
 
 impl Promotions {
@@ -122,16 +124,31 @@ impl Promotions {
             let expected = state.attr("expected");
             // Who has lost its controller and is expected is fenced, and that is waited for.
             let stays = expected.is_none() || (has_controller(state) && expected != Some("down"));
-            found.any |= stays && state.child("lrm").is_none();
+            let is_unknown = stays && state.child("lrm").is_none();
             let promoted = resources_of(state).filter(|resource| is_promoted(*resource));
             let ids = promoted.filter_map(|resource| resource.xml_id()?.split(':').next());
-            found.known.extend(ids.map(str::to_owned));
+            let ids: Vec<String> = ids.map(str::to_owned).collect();
+            if is_unknown || !ids.is_empty() {
+                found.nodes.extend(state.attr("uname").map(str::to_owned));
+            }
+            found.any |= is_unknown;
+            found.known.extend(ids);
         }
         found
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         !self.any && self.known.is_empty()
+    }
+
+    /// Why a transition may have ended before all was done, and what helps.
+    pub(crate) fn advice(&self) -> Option<String> {
+        let nodes = self.nodes.join(", ");
+        let text = format!(
+            "Promotions wait for {nodes}: in the cluster but not joined, and something may be \
+             promoted there. Start or upgrade Pacemaker on it, or fence it"
+        );
+        (!self.is_empty()).then_some(text)
     }
 
     /// Whether an instance of this clone may be promoted there.

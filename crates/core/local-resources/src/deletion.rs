@@ -92,6 +92,13 @@ impl LocalResources {
         let (done, rest) = all.into_iter().partition(|deletion| deletion.rsc == op.rsc);
         self.deletions = rest;
         let done: Vec<Deletion> = done;
+        // A join since the refresh has told of the action as under way, and its end is not written.
+        if done.iter().any(|deletion| deletion.told.is_none())
+            && self.agent(&op.rsc).is_none()
+            && let Some(call) = self.history_of(&op.rsc)
+        {
+            self.request(call, None, false);
+        }
         for deletion in done {
             self.deleted(now, deletion, 0);
         }

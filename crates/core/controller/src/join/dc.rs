@@ -328,7 +328,7 @@ impl Controller {
             self.log(Level::Error, text);
             return self.set_join(node, Join::Nack);
         };
-        let xpath = self.history_path(now, &name);
+        let xpath = self.history_path(&name);
         let (deletion, update) = (Ask::delete(&xpath), Ask::modify("status", &state));
         if self.level.has_transactions() {
             // Nobody ever sees the node without what it runs.
@@ -344,17 +344,14 @@ impl Controller {
     }
 
     /// Where the history of a node stands, but for resources that are kept for it
-    /// while it is shut down.
-    fn history_path(&self, now: Now, name: &str) -> String {
+    /// while it is shut down. Whether that has lasted too long the scheduler says.
+    fn history_path(&self, name: &str) -> String {
         let state = format!("//node_state[@uname='{name}']");
         if !self.options.shutdown_lock {
             return format!("{state}/lrm");
         }
-        let limit = i64::try_from(self.options.shutdown_lock_limit.as_secs()).unwrap_or(i64::MAX);
-        let expired = crate::note::seconds(now).saturating_sub(limit);
         format!(
-            "{state}//lrm_rsc_op|{state}//lrm_resource[not(@shutdown-lock) or \
-             @shutdown-lock<{expired}]"
+            "{state}//lrm_rsc_op|{state}//lrm_resource[not(@shutdown-lock) or @shutdown-lock=0]"
         )
     }
 
@@ -402,13 +399,27 @@ impl Controller {
             let why = "no node has answered the offer to join".to_owned();
             return self.raise(Signal::Elect(why));
         }
+        self.go_on_without(silent);
+        self.raise(Signal::Integrated);
+    }
+
+    /// [CTRL-17] All others have their full time.
+    pub(crate) fn fenced_are_late(&mut self, now: Now) {
+        let mut silent = std::mem::take(&mut self.round.fenced);
+        silent.retain(|node| self.roster.get(*node).join == Join::Welcomed);
+        if self.state == State::Integration && !silent.is_empty() {
+            self.go_on_without(silent);
+            self.check_join(now);
+        }
+    }
+
+    fn go_on_without(&mut self, silent: Vec<u32>) {
         for node in silent {
             let name = self.name_of(node).unwrap_or_else(|| node.to_string());
             let text = format!("Node {name} failed to respond to join offer, going on without it");
             self.log(Level::Warning, text);
             self.set_join(node, Join::None);
         }
-        self.raise(Signal::Integrated);
     }
 
     pub(crate) fn finalization_is_late(&mut self, now: Now) {

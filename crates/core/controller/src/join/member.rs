@@ -63,6 +63,10 @@ impl Controller {
         if !self.follow(now, offer) {
             return;
         }
+        if self.config.start_state.is_some() && !self.round.joined_before {
+            let (section, options) = (Some("nodes"), CallOptions::SCOPE_LOCAL);
+            self.ask(now, Ask { section, options, ..Ask::new(Operation::Query) }, Purpose::Standby);
+        }
         let join = offer.attr("join_id").unwrap_or_default().to_owned();
         let options = CallOptions::SCOPE_LOCAL.with(CallOptions::NO_CHILDREN);
         let ask = Ask { options, ..Ask::new(Operation::Query) };
@@ -230,11 +234,22 @@ impl Controller {
         );
         self.log(Level::Notice, text);
         let mut node = element("node", &[("id", &own.uuid), ("uname", &own.name)]);
-        let (root, id) = (node.root().id(), format!("nodes-{}", own.uuid));
-        let set = add(&mut node, root, "instance_attributes", &[("id", &id)]);
-        let id = format!("{id}-standby");
+        let fresh = || (format!("nodes-{}", own.uuid), format!("nodes-{}-standby", own.uuid));
+        let (root, (set, id)) = (node.root().id(), self.round.standby.take().unwrap_or_else(fresh));
+        let set = add(&mut node, root, "instance_attributes", &[("id", &set)]);
         add(&mut node, set, "nvpair", &[("id", &id), ("name", "standby"), ("value", standby)]);
         self.change(now, Ask::modify("nodes", &node), "Start state of this node");
+    }
+
+    /// Where this node's `standby` stands already: a second one behind it would not count.
+    pub(crate) fn standby_in(&self, nodes: NodeRef<'_>) -> Option<(String, String)> {
+        let sets = nodes.child_with_id("node", &self.own.as_ref()?.uuid)?.elements();
+        sets.filter(|set| set.is("instance_attributes") && set.child("rule").is_none()).find_map(
+            |set| {
+                let pair = set.elements().find(|pair| pair.attr("name") == Some("standby"))?;
+                Some((set.xml_id()?.to_owned(), pair.xml_id()?.to_owned()))
+            },
+        )
     }
 
     /// Remote nodes as the DC knows them.

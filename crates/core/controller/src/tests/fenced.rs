@@ -4,6 +4,7 @@ use sansio::edge::Input;
 
 use super::kit::{Kit, UUID, action, fence, message, plan};
 use super::rules::{START, fenced, fencing, last_call, notice};
+use crate::roster::Join;
 use crate::state::State;
 
 #[test]
@@ -71,4 +72,36 @@ fn no_patience_is_the_default_and_attempts_may_be_infinite() {
     kit.input(Input::Stop);
     kit.pass(60);
     assert_eq!((kit.exit, kit.core.options.fencing_max_attempts), (None, 1_000_000));
+}
+
+#[test]
+fn a_fencing_takes_no_time_from_others_that_join() {
+    let mut kit = Kit::new();
+    kit.silent.extend([2, 3]);
+    kit.is_elected();
+    kit.event("stonith-ng", &notice("n2", 0));
+    kit.pass(10);
+    assert_eq!((kit.join_of(2), kit.join_of(3)), (Join::None, Join::Welcomed));
+}
+
+#[test]
+fn the_log_says_for_whom_a_promotion_waits() {
+    let mut kit = Kit::decides();
+    kit.states =
+        "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='down' expected='banned'/>"
+            .into();
+    kit.plan(&plan(50, &action(2, "promote", "id=\"db\"", 2, "")));
+    assert_eq!(kit.count("peer", &["operation=\"promote\""]), 0);
+    assert_eq!(kit.count("log", &["Promotions wait for n3"]), 1);
+}
+
+#[test]
+fn alerts_get_the_task_and_the_code_of_a_fencing() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.event("stonith-ng", &notice("n3", 1).replace(" rc-code", " st_rc='-62' rc-code"));
+    let told = ["CRM_alert_task=\"st_notify_fence\"", "CRM_alert_rc=\"-62\""];
+    assert_eq!(kit.count("lrmd", &told), 1, "{:?}", kit.asked);
 }

@@ -8,7 +8,9 @@ use cib::Level as Feature;
 use crm_ipc::{Codec, Flags, Users};
 use ha_types::Node;
 use ha_xml::Document;
-use messages::{Destination, Kind, Processes, Received, State as Presence};
+use messages::{
+    Destination, Kind, Leaving, Member, Processes, Reason, Received, State as Presence,
+};
 use sansio::edge::{ChildEvent, Conn, Credentials, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Wall};
 use transition::Next;
@@ -57,7 +59,9 @@ const CIB: &str = "<cib admin_epoch=\"0\" epoch=\"5\" num_updates=\"3\" crm_feat
      validate-with=\"pacemaker-3.9\"><configuration><crm_config/><nodes/><resources/>\
      <constraints/></configuration><status/></cib>";
 
-const NODES: &str = "<nodes><node id=\"1\" uname=\"n1\"/><node id=\"2\" uname=\"n2\"/>\
+const NODES: &str = "<nodes><node id='1' uname='n1'><instance_attributes id='own'>\
+     <nvpair id='rest' name='standby' value='off'/></instance_attributes></node>\
+     <node id=\"2\" uname=\"n2\"/>\
      <node id=\"3\" uname=\"n3\"/><node id=\"far\" type=\"remote\" uname=\"far\"/></nodes>";
 
 /// Node 1 with its controller, and nodes 2 and 3.
@@ -71,6 +75,8 @@ pub(super) struct Kit {
     pub(super) silent: BTreeSet<u32>,
     /// The CIB manager does not answer what changes something.
     pub(super) cib_hangs: bool,
+    /// It does not answer who asks for news.
+    pub(super) cib_is_deaf: bool,
     /// What it answers the next times that a CIB is to go to all; then success.
     pub(super) syncs: VecDeque<i32>,
     held: Vec<(Conn, String)>,
@@ -136,6 +142,7 @@ impl Kit {
             asked: Vec::new(),
             silent: BTreeSet::new(),
             cib_hangs: false,
+            cib_is_deaf: false,
             syncs: VecDeque::new(),
             held: Vec::new(),
             scheduler_hangs: false,
@@ -194,6 +201,19 @@ impl Kit {
             peers.set_processes(now, key, Processes::CPG, false);
             peers.set_state(now, key, Presence::Lost, 1);
         });
+        self.run();
+    }
+
+    /// A node's controller ends, and the node stays.
+    pub(super) fn ends(&mut self, node: u32) {
+        let now = self.now;
+        self.core.cluster.with_peers(|peers| {
+            let key = peers.get(node, Some(&format!("n{node}")));
+            peers.set_processes(now, key, Processes::CPG, false);
+        });
+        self.run();
+        let member = Member { node: Node(node), pid: 9 };
+        self.core.said_goodbye(now, &[Leaving { member, reason: Reason::ProcessDown }]);
         self.run();
     }
 
@@ -366,6 +386,7 @@ impl Kit {
         match service {
             "cib_shm" => match attr(text, "cib_op").unwrap_or_default().as_str() {
                 "register" => self.respond(conn, id, "<reg cib_clientid=\"me\"/>"),
+                "cib_notify" if self.cib_is_deaf => {}
                 "cib_notify" => self.respond(conn, id, "<ack status=\"0\"/>"),
                 "cib_query" => self.answer_cib(conn, text),
                 _ if self.cib_hangs => self.held.push((conn, text.to_owned())),

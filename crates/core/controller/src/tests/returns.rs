@@ -6,7 +6,7 @@ use super::kit::{Kit, UUID, join_request, message, plan, start};
 use super::rules::{START, fenced, fencing, last_call};
 use crate::core::exit;
 use crate::roster::Join;
-use crate::state::State;
+use crate::state::{Signal, State};
 
 /// Node 2 has the best CIB, and the CIB manager answers so when it is to go to all.
 fn after_a_sync(rc: i32) -> Kit {
@@ -112,4 +112,57 @@ fn options_are_read_again_when_they_may_have_changed() {
         kit.event("cib_shm", &news);
         assert_eq!(kit.count("cib_shm", &["cib_query", "crm_config"]), reads, "{change}");
     }
+}
+
+#[test]
+fn attributes_outlast_a_controller_but_not_its_node() {
+    let all = ["cib_delete", "n2", "/transient_attributes\""];
+    for mut kit in [Kit::decides(), Kit::follows()] {
+        kit.ends(2);
+        assert_eq!(kit.count("cib_shm", &all), 0);
+        assert_eq!(kit.count("cib_shm", &["cib_delete", "n2", "shutdown"]), 1);
+        kit.goes(2);
+        assert_eq!(kit.count("cib_shm", &all), 1);
+    }
+    let mut kit = Kit::decides();
+    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    kit.ends(2);
+    assert_eq!(kit.count("cib_shm", &all), 1, "who leaves takes them along");
+}
+
+#[test]
+fn a_voter_that_ends_is_not_waited_for() {
+    let mut kit = Kit::new();
+    kit.goes(3);
+    kit.core.raise(Signal::Elect("test".into()));
+    kit.run();
+    assert_eq!(kit.core.state, State::Election);
+    kit.ends(2);
+    assert!(kit.core.leading);
+}
+
+#[test]
+fn a_cib_manager_that_died_in_the_sign_on_leaves_no_debts() {
+    let mut kit = Kit::begins();
+    kit.cib_is_deaf = true;
+    kit.core.connect_manager();
+    kit.run();
+    assert!(!kit.core.manager.line.is_ready());
+    kit.loses("cib_shm");
+    kit.cib_is_deaf = false;
+    kit.asked.clear();
+    kit.pass(2);
+    assert!(kit.core.manager.line.is_ready());
+    assert_eq!(kit.count("cib_shm", &["cib_diff_notify"]), 1);
+}
+
+#[test]
+fn the_start_state_replaces_the_standby_that_is_there() {
+    let mut kit = Kit::new();
+    kit.core.config.start_state = Some("standby".into());
+    kit.is_elected();
+    assert_eq!(
+        kit.count("cib_shm", &["id=\"own\"", "id=\"rest\" name=\"standby\" value=\"true\""]),
+        1
+    );
 }

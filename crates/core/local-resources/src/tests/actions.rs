@@ -192,3 +192,15 @@ fn connections_to_remote_nodes_are_not_here_and_harm_nobody() {
     }
     assert!(bench.agents.is_empty());
 }
+
+#[test]
+fn a_stop_does_not_overtake_the_start_that_waits_for_metadata() {
+    let mut bench = Bench::new();
+    for task in ["start", "stop"] {
+        bench.order(task, "");
+        bench.ends(0);
+    }
+    bench.describes(AGENT);
+    let ends: Vec<_> = bench.heard().into_iter().filter(|line| line.contains(" 0:0")).collect();
+    assert_eq!(ends, ["cib web_last_0 start 0:0", "cib web_last_0 stop 0:0"]);
+}

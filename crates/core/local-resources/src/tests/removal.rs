@@ -117,3 +117,13 @@ fn failures_are_forgotten_in_all_three_places() {
     let left = bench.ours.history().to_string();
     assert!(!left.contains("operation_key=\"web_monitor_10000\" operation=\"monitor\" crm-debug-origin=\"build_active_RAs\" id=\"web_last_failure_0\""));
 }
+
+#[test]
+fn an_action_that_outlasts_a_refresh_leaves_no_entry() {
+    let mut bench = Bench::new().running();
+    bench.order("stop", "");
+    bench.say("reprobe", "crm_resource", None, "<rsc_op/>");
+    bench.heard();
+    bench.ends(0);
+    assert_eq!(bench.heard().last(), Some(&format!("cib-delete {HISTORY}")));
+}
