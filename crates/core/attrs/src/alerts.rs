@@ -96,7 +96,9 @@ impl Attrs {
         if !self.alerts.calls.remove(&call) {
             return false;
         }
-        let data = message.and_then(|message| message.root().child("cib_calldata"));
+        // No answer does not say that there are none.
+        let Some(message) = message else { return true };
+        let data = message.root().child("cib_calldata");
         let section = data.and_then(|data| data.elements().next());
         let mut findings = Findings::default();
         let facts = Facts::at(local(now));
@@ -128,7 +130,7 @@ impl Attrs {
     }
 
     fn order(&mut self, order: &Order) {
-        if self.alerts.waiting.len() >= WAITING {
+        if self.alerts.waiting.len() >= WAITING || self.is_flooded() {
             let text = format!("Alert {} is dropped: {WAITING} wait for the executor", order.id);
             return self.log(Level::Warning, text);
         }

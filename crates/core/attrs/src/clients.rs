@@ -156,7 +156,9 @@ impl Attrs {
         message
     }
 
-    fn broadcast(&mut self, now: Now, message: Message) {
+    fn broadcast(&mut self, now: Now, mut message: Message) {
+        // With it, peers would take a client's words for our vote.
+        message.remove("crm_task");
         let call = number(message.attr("call-id"));
         let confirm = point(&message) == Some(Point::Cluster);
         if !self.send(now, Destination::All, message, confirm)
@@ -207,6 +209,7 @@ impl Attrs {
         let last = parts.len() - 1;
         for (index, part) in parts.into_iter().enumerate() {
             let mut alone = message.alone(part);
+            Task::named(alone.task()).ok_or("a part of it is no update")?;
             if index < last {
                 // The client waits for the last.
                 alone.remove("call-id");
@@ -339,4 +342,7 @@ fn set_user(message: &mut Message, peer: &str, privileged: bool) {
     let user = wanted.filter(|_| privileged).unwrap_or(peer).to_owned();
     message.set("acl_target", &user);
     message.set("attr_user", &user);
+    for part in message.parts().into_iter().filter(|_| !privileged) {
+        message.set_of(part, "attr_user", &user);
+    }
 }

@@ -271,7 +271,6 @@ impl Attrs {
     pub(crate) fn peer_changed(&mut self, now: Now, event: PeerEvent) {
         match event {
             PeerEvent::State { peer, .. } => {
-                let Some(name) = peer.name else { return };
                 if peer.state == Some(State::Member) {
                     // A remote node has no attribute manager of its own. All are told, that
                     // what comes in between can be corrected.
@@ -280,6 +279,7 @@ impl Attrs {
                     }
                     return self.write_homeless(now);
                 }
+                let Some(name) = peer.name else { return };
                 self.forget_values(&name, "loss");
                 if !peer.remote {
                     self.peer_gone(now, &name);

@@ -35,9 +35,26 @@ pub(crate) struct Writes {
     waiting: BTreeSet<String>,
     /// Refused together with others: each is tried alone.
     alone: BTreeSet<String>,
+    /// What the last batch began with. The next begins behind it: a batch is one user's, and one
+    /// who never rests must not keep the others waiting.
+    turn: String,
     calls: BTreeMap<i32, BTreeSet<String>>,
     /// Attribute and node of what is being deleted.
     deleting: Vec<(String, String)>,
+}
+
+impl Writes {
+    /// What may be in the next batch; the first one will.
+    fn next_names(&mut self) -> Vec<String> {
+        if let Some(name) = self.alone.pop_first() {
+            return vec![name];
+        }
+        let mut names: Vec<String> = self.waiting.iter().cloned().collect();
+        let served = names.partition_point(|name| *name <= self.turn);
+        names.rotate_left(served);
+        self.turn = names.first().cloned().unwrap_or_default();
+        names
+    }
 }
 
 /// Where a value stands in the CIB.
@@ -143,12 +160,12 @@ impl Place {
 }
 
 /// A condition on an attribute. XPath has no word for a text with both kinds of
-/// quotes; such names are rare enough to go without.
+/// quotes: that is put together.
 fn test(name: &str, value: &str) -> String {
     match (value.contains('\''), value.contains('"')) {
         (false, _) => format!("[@{name}='{value}']"),
         (true, false) => format!("[@{name}=\"{value}\"]"),
-        (true, true) => String::new(),
+        (true, true) => format!("[@{name}=concat('{}')]", value.replace('\'', "',\"'\",'")),
     }
 }
 
@@ -216,13 +233,8 @@ impl Attrs {
     /// Attributes that are written in the same name, as many as fit.
     fn next_batch(&mut self) -> Option<(Batch, Option<String>)> {
         let mut batch = Batch::default();
-        let alone = self.writes.alone.pop_first();
-        let first = alone.clone().or_else(|| self.writes.waiting.first().cloned())?;
-        let user = self.table.get(&first).and_then(|attribute| attribute.user.clone());
-        let names: Vec<String> = match alone {
-            Some(name) => vec![name],
-            None => self.writes.waiting.iter().cloned().collect(),
-        };
+        let names = self.writes.next_names();
+        let user = self.table.get(names.first()?).and_then(|attribute| attribute.user.clone());
         for name in names {
             if batch.len() >= VALUES {
                 break;
@@ -372,8 +384,21 @@ impl Attrs {
     pub(crate) fn cib_is_back(&mut self, now: Now) {
         self.log(Level::Notice, "Connected to the CIB manager again".into());
         self.ask_level(now);
+        self.ask_alerts(now);
         if self.writer.is_us() {
             self.write_all(now, false);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_always_waits_is_not_always_first() {
+        let waiting = ["busy", "shutdown"].map(String::from).into();
+        let mut writes = Writes { waiting, ..Writes::default() };
+        assert_eq!([(); 3].map(|()| writes.next_names().remove(0)), ["busy", "shutdown", "busy"]);
     }
 }

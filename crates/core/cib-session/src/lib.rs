@@ -245,8 +245,8 @@ impl Session {
         }
         if conn == self.conn() && self.state != State::Off {
             match input {
-                edge::Input::Connected { .. } => self.register(),
-                edge::Input::Frame { frame, .. } => self.frame(&frame),
+                edge::Input::Connected { .. } => self.register(now),
+                edge::Input::Frame { frame, .. } => self.frame(now, &frame),
                 edge::Input::Closed { why, .. } => self.closed(now, why),
                 // The driver's queue has room for what a daemon asks.
                 _ => {}
@@ -334,20 +334,23 @@ impl Session {
     }
 
     /// Sends something that is answered by a response.
-    fn ask(&mut self, name: &str, attributes: &[(&str, Option<&str>)]) {
+    fn ask(&mut self, now: Now, name: &str, attributes: &[(&str, Option<&str>)]) {
         if let Err(why) = self.send(&element(name, attributes), Flags::CLIENT_RESPONSE) {
-            self.give_up(&why.to_string());
+            self.give_up(now, &why.to_string());
         }
     }
 
-    fn give_up(&mut self, why: &str) {
+    fn give_up(&mut self, now: Now, why: &str) {
         self.out.push_back(Output::Close { conn: self.conn(), why: why.to_owned() });
+        // Of a connection that we end ourselves no news comes.
+        self.closed(now, why.to_owned());
     }
 
-    fn register(&mut self) {
+    fn register(&mut self, now: Now) {
         self.state = State::Registering;
         let options = CallOptions::SYNC_CALL.0.to_string();
         self.ask(
+            now,
             "cib_command",
             &[
                 ("t", Some("cib")),
@@ -358,7 +361,7 @@ impl Session {
         );
     }
 
-    fn subscribe(&mut self, index: usize) {
+    fn subscribe(&mut self, now: Now, index: usize) {
         let Some(notice) = self.notices.get(index) else {
             self.state = State::Ready;
             self.attempts = 0;
@@ -366,6 +369,7 @@ impl Session {
         };
         self.state = State::Subscribing(index);
         self.ask(
+            now,
             "cib-callback",
             &[
                 ("cib_op", Some("cib_notify")),
@@ -375,7 +379,7 @@ impl Session {
         );
     }
 
-    fn frame(&mut self, frame: &Frame) {
+    fn frame(&mut self, now: Now, frame: &Frame) {
         let text = self.codec.read(frame).map_err(|why| why.to_string());
         let message =
             text.and_then(|text| Document::parse(&text.text).map_err(|why| why.to_string()));
@@ -384,12 +388,12 @@ impl Session {
             Err(why) => {
                 // It may have been an answer or a change that the owner must know.
                 return self
-                    .give_up(&format!("a message of the CIB manager cannot be read: {why}"));
+                    .give_up(now, &format!("a message of the CIB manager cannot be read: {why}"));
             }
         };
         match (self.state, frame.channel) {
-            (State::Registering, Channel::Response) => self.registered(message.root()),
-            (State::Subscribing(index), Channel::Response) => self.subscribe(index + 1),
+            (State::Registering, Channel::Response) => self.registered(now, message.root()),
+            (State::Subscribing(index), Channel::Response) => self.subscribe(now, index + 1),
             (State::Ready, Channel::Event) if message.root().attr("t") == Some("cib_notify") => {
                 self.event(Event::Notice(message));
             }
@@ -398,14 +402,14 @@ impl Session {
         }
     }
 
-    fn registered(&mut self, root: NodeRef<'_>) {
+    fn registered(&mut self, now: Now, root: NodeRef<'_>) {
         let token = root.attr("cib_clientid").filter(|_| root.attr("cib_op") == Some("register"));
         match token {
             Some(token) => {
                 self.token = token.to_owned();
-                self.subscribe(0);
+                self.subscribe(now, 0);
             }
-            None => self.give_up("the CIB manager did not sign us on"),
+            None => self.give_up(now, "the CIB manager did not sign us on"),
         }
     }
 

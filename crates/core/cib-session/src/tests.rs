@@ -145,12 +145,15 @@ fn what_cannot_be_read_ends_the_connection() {
     let mut manager = Manager::new().ready(100);
     manager.tells(100, "nonsense");
     assert!(manager.said()[0].starts_with("close 100 a message of the CIB manager cannot be read"));
+    manager.session.handle_timeout(at(1));
+    assert_eq!(manager.said(), ["connect 101 cib_rw"]);
     let mut manager = Manager::new();
     manager.said();
     manager.connected(100);
     manager.said();
     manager.responds(100, "<nack/>");
-    assert_eq!(manager.said(), ["close 100 the CIB manager did not sign us on"]);
+    assert_eq!(manager.said()[0], "close 100 the CIB manager did not sign us on");
+    assert!(manager.session.poll_timeout().is_some(), "it is tried again");
     let stranger = edge::Input::<()>::Blocked(Conn(3));
     assert!(manager.session.take(at(0), stranger).is_some());
 }

@@ -67,6 +67,8 @@ pub(super) struct World {
     lives: u64,
     /// The CIB manager refuses everything.
     pub(super) refusing: bool,
+    /// Names come after their nodes, as where corosync.conf has none.
+    pub(super) nameless: bool,
 }
 
 impl World {
@@ -81,6 +83,7 @@ impl World {
             cibs: vec![cib],
             lives: 0,
             refusing: false,
+            nameless: false,
         };
         for node in nodes {
             world.start(node);
@@ -161,8 +164,12 @@ impl World {
         let now = self.now();
         let Some(member) = self.members.get_mut(&node) else { return };
         member.attrs.cluster.with_peers(|peers| {
-            let key = peers.get(other, Some(&name(other)));
+            let name = name(other);
+            let key = peers.get(other, Some(&*name).filter(|_| !self.nameless));
             peers.set_processes(now, key, Processes::CPG, there);
+            if there {
+                peers.get(other, Some(&name));
+            }
         });
         member.attrs.settle(now);
         self.pump(node);

@@ -268,3 +268,57 @@ fn nonsense_is_answered_and_changes_nothing() {
     assert_eq!(world.members[&2].attrs.table, before);
     assert_eq!(world.writers(), [1]);
 }
+
+#[test]
+fn a_name_with_both_quotes_is_deleted_alone() {
+    let mut world = World::new(1);
+    world.ask(1, &update("foo", "1"));
+    world.ask(1, &update("a'b&quot;c", "1"));
+    world.deliver_all();
+    assert_eq!(world.in_cib(0).len(), 2);
+    world.ask(1, r#"<x task="update" attr_name="a'b&quot;c"/>"#);
+    world.deliver_all();
+    assert_eq!(world.in_cib(0).into_keys().collect::<Vec<_>>(), [("foo".into(), "1".into())]);
+}
+
+#[test]
+fn more_parts_than_lines_of_the_log_end_nobody() {
+    let mut world = World::new(1);
+    let parts = r#"<op task="z"/>"#.repeat(70_000);
+    world.ask(1, &format!(r#"<x task="update" attr_name="a">{parts}</x>"#));
+    world.ask(1, &update("foo", "1"));
+    world.deliver_all();
+    assert_eq!(world.value(1, "foo", 1), Some("1"));
+}
+
+#[test]
+fn parts_of_an_update_are_in_nobody_elses_name() {
+    let mut world = World::new(1);
+    let ask = r#"<x task="update"><op attr_name="terminate" attr_value="1" attr_user="root"/></x>"#;
+    world.ask_as(1, 1000, ask);
+    world.deliver_all();
+    let attribute = world.members[&1].attrs.table.get("terminate").expect("set");
+    assert_eq!(attribute.user.as_deref(), Some("user1000"));
+}
+
+#[test]
+fn clients_have_no_vote() {
+    let mut world = World::new(2);
+    let vote = r#"<x task="clear-failure" crm_task="vote" election-owner="2" election-id="999"
+        version="3.0.0" election-age-sec="999999" election-age-nano-sec="0"/>"#;
+    world.ask_as(2, 1000, vote);
+    world.rest();
+    assert_eq!(world.writers(), [1]);
+}
+
+#[test]
+fn partitions_without_names_come_together() {
+    let mut world = World::new(2);
+    world.nameless = true;
+    world.part(vec![[1].into(), [2].into()]);
+    world.ask(2, &update("foo", "1"));
+    world.rest();
+    world.part(vec![[1, 2].into()]);
+    world.rest();
+    assert_eq!((world.writers().len(), world.value(1, "foo", 2)), (1, Some("1")));
+}
