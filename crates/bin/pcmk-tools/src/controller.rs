@@ -12,6 +12,8 @@ use crate::daemons::{code, message, request, unreachable, with_data};
 
 const WAIT: Duration = Duration::from_secs(30);
 const EINVAL: ReturnCode = ReturnCode(22);
+/// A controller drops a client that lets some hundred answers wait.
+const MOST_UNREAD: u32 = 100;
 const EPROTO: ReturnCode = ReturnCode(71);
 /// Whose transition these operations seem to be of, as the reference has it.
 const NO_TRANSITION: &str = "xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx";
@@ -71,6 +73,7 @@ impl Controller {
         let text = with_data(&head.to_text(Form::UNFORMATTED), &data.to_text(Form::UNFORMATTED));
         self.client.request(text.as_bytes(), Some(WAIT)).map_err(|why| code(&why))?;
         self.expected += 1;
+        while self.expected > MOST_UNREAD && self.answer(Instant::now()).is_ok() {}
         Ok(())
     }
 

@@ -18,6 +18,7 @@ mod decides;
 mod iso8601;
 mod journal;
 mod live;
+mod restart;
 mod settles;
 mod status;
 mod versions;

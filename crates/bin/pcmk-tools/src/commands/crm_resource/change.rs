@@ -15,7 +15,7 @@ use super::End;
 use super::options::{Asked, SetKind};
 use super::scene::Scene;
 use crate::attributes::{ENOTUNIQ, ENXIO, search};
-use crate::output::Output;
+use crate::output::{Format, Output, Target};
 use crate::xml::Element;
 
 const EINVAL: ReturnCode = ReturnCode(22);
@@ -451,11 +451,24 @@ pub(super) fn set_meta(
     Ok(())
 }
 
-/// The value of a resource's attribute that is written somewhere in its element.
-pub(super) fn written(scene: &mut Scene, rsc: &str, name: &str) -> Option<String> {
-    let path = format!("/cib/configuration/resources//*[@id=\"{rsc}\"]//nvpair[@name='{name}']");
-    let found = search(&mut scene.cib, &path).ok()?;
-    found.root().attr("value").map(str::to_owned)
+/// The resources that [`set_meta`] would change, each with the value that it has itself.
+pub(super) fn written(
+    scene: &mut Scene,
+    (rsc, name): (RscIdx, &str),
+    attribute: &str,
+    force: bool,
+) -> Vec<(String, Option<String>)> {
+    let wanted = Wanted { kind: SetKind::Meta, set: None, id: None, name: attribute };
+    let output = &mut Output::new(Format::None, Target::Standard, String::new());
+    let changed = Search { scene, output }.matching(rsc, name, wanted, "update", force);
+    let with_value = |rsc: RscIdx| {
+        let id = clone_strip(&scene.cluster[rsc].id).to_owned();
+        let pair = format!("meta_attributes/nvpair[@name='{attribute}']");
+        let path = format!("/cib/configuration/resources//*[@id=\"{id}\"]/{pair}");
+        let found = search(&mut scene.cib, &path).ok();
+        (id, found.and_then(|found| found.root().attr("value").map(str::to_owned)))
+    };
+    changed.into_iter().map(with_value).collect()
 }
 
 /// Changes an attribute of a resource's element itself.

@@ -318,6 +318,9 @@ pub(super) fn fail(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<
     let mut cleaner = Cleaner::new(scene, asked, output)?;
     let id = asked.resource.as_deref().unwrap_or_default();
     let node = scene.node.ok_or_else(|| End::code(ENODEV.exit()))?;
+    if cleaner.controller.is_none() {
+        return Err(End::code(ENOTCONN.exit()));
+    }
     cleaner.operate("lrm_fail", id, node).map_err(|code| End::code(code.exit()))?;
     cleaner.wait()
 }

@@ -17,6 +17,7 @@ const CONSTRAINTS: &str = "constraints";
 fn refused(code: ReturnCode) -> End {
     End::code(code.exit())
 }
+const EINVAL: ReturnCode = ReturnCode(22);
 
 /// What a constraint of a tool says.
 #[derive(Clone, Copy, Debug)]
@@ -108,6 +109,42 @@ fn ban_from(
     Ok(ExitCode::OK)
 }
 
+/// Bans a resource for its restart; gives the constraint that had the same id before.
+pub(super) fn ban_briefly(
+    scene: &mut Scene,
+    (rsc, node): (&str, &str),
+    asked: &Asked,
+    output: &mut Output,
+) -> Result<Option<Document>, ReturnCode> {
+    let section =
+        scene.cluster.document.root().child("configuration").and_then(|all| all.child(CONSTRAINTS));
+    let before = section.and_then(|all| all.child_with_id("rsc_location", &ban_id(rsc, node)));
+    let before = before.map(Document::from_node);
+    let until = end_of(asked.lifetime.as_deref(), output).map_err(|_| EINVAL)?;
+    add(
+        scene,
+        Wish { rsc, node, promoted: asked.promoted, until: until.as_deref() },
+        ban_constraint,
+    )?;
+    Ok(before)
+}
+
+/// Takes [`ban_briefly`] back, and nothing else.
+pub(super) fn lift_ban(
+    scene: &mut Scene,
+    (rsc, node): (&str, &str),
+    before: Option<Document>,
+) -> Result<(), ReturnCode> {
+    match before {
+        Some(ban) => scene.change("cib_replace", CONSTRAINTS, ban.root()),
+        None => scene.delete_selected(&format!("//rsc_location[@id='{}']", ban_id(rsc, node))),
+    }
+}
+
+fn ban_id(rsc: &str, node: &str) -> String {
+    format!("cli-ban-{rsc}-on-{node}")
+}
+
 /// Makes a resource that is elsewhere go to a node.
 fn move_to(
     scene: &mut Scene,
@@ -152,10 +189,10 @@ fn move_to(
     }
     let host = cluster[dest].name.to_string();
     let from = current.map(|node| cluster[node].name.to_string());
+    let until = end_of(asked.lifetime.as_deref(), output)?;
     // What failed to be removed is overruled, or refused again below.
     let _ = clear_everywhere(scene, &name, false, asked.force);
     let _ = clear_on(scene, &name, &host, true, asked.force);
-    let until = end_of(asked.lifetime.as_deref(), output)?;
     let wish = Wish { rsc: &name, node: &host, promoted, until: until.as_deref() };
     let preferred = add(scene, wish, preference);
     if asked.force && !is_there {
@@ -201,7 +238,6 @@ fn add(
     wish: Wish<'_>,
     make: fn(Wish<'_>, &str) -> Result<Document, EditError>,
 ) -> Result<(), ReturnCode> {
-    const EINVAL: ReturnCode = ReturnCode(22);
     let roles: &[&str] = match wish.promoted {
         false => &["Started"],
         // A schema that would refuse the new name would also say so.
@@ -237,7 +273,7 @@ fn set(
 }
 
 fn ban_constraint(wish: Wish<'_>, role: &str) -> Result<Document, EditError> {
-    let id = format!("cli-ban-{}-on-{}", wish.rsc, wish.node);
+    let id = ban_id(wish.rsc, wish.node);
     let ids = [format!("{id}-rule"), format!("{id}-expr"), format!("{id}-lifetime")];
     constraint(wish, role, "-INFINITY", &id, &ids)
 }
@@ -299,7 +335,7 @@ pub(super) fn clear(
     for id in before.iter().filter(|id| !after.contains(id)) {
         output.info(&format!("Removing constraint: {id}"));
     }
-    Ok(ExitCode::OK)
+    cleared.map(|()| ExitCode::OK).map_err(refused)
 }
 
 /// The ids of all locations, sorted.
@@ -327,14 +363,13 @@ pub(super) fn clear_everywhere(
 }
 
 /// Removes what tools have said of a resource and a node.
-pub(super) fn clear_on(
+fn clear_on(
     scene: &mut Scene,
     rsc: &str,
     node: &str,
     with_bans: bool,
     force: bool,
 ) -> Result<(), ReturnCode> {
-    const EINVAL: ReturnCode = ReturnCode(22);
     scene.delete_selected(&format!(
         "//rsc_location[@id='cli-prefer-{rsc}'][rule[@id='cli-prefer-rule-{rsc}']\
          /expression[@attribute='#uname' and @value='{node}']]"
@@ -359,7 +394,6 @@ pub(super) fn clear_on(
 
 /// Removes constraints of tools whose time is over.
 fn clear_expired(scene: &mut Scene, asked: &Asked) -> Result<(), ReturnCode> {
-    const EINVAL: ReturnCode = ReturnCode(22);
     let here = crate::times::here();
     let document = std::sync::Arc::clone(&scene.cluster.document);
     let section = document.root().child("configuration").and_then(|all| all.child(CONSTRAINTS));

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use ha_types::codes::{ExitCode, ReturnCode};
-use ha_xml::NodeRef;
+use ha_xml::{Document, NodeRef};
 use sched_model::{ActionFlags, Cluster, Kind, RscFlags, RscIdx, Whence};
 use scheduler::{Plan, Telling};
 
@@ -124,8 +124,10 @@ struct Restart<'a> {
     host: Option<String>,
     /// It is stopped by a ban from the node, not by its role.
     by_ban: bool,
-    /// The role that it had to have before.
-    role: Option<String>,
+    /// The resources whose role is changed for it, and the one that each had to have before.
+    roles: Vec<(String, Option<String>)>,
+    /// The administrator's own ban from the node, which has the id of ours.
+    ban: Option<Document>,
 }
 
 /// `--restart`
@@ -159,7 +161,8 @@ pub(super) fn restart(
     if by_ban && !is_many {
         name = cluster[parent].id.to_string();
     }
-    let mut restart = Restart { scene, asked, output, rsc, id, name, host, by_ban, role: None };
+    let mut restart =
+        Restart { scene, asked, output, rsc, id, name, host, by_ban, roles: Vec::new(), ban: None };
     restart.run()
 }
 
@@ -207,7 +210,21 @@ fn without(all: &[String], those: &[String]) -> Vec<String> {
 
 impl Restart<'_> {
     fn active(&self, host: Option<&str>) -> Vec<String> {
-        active(&self.scene.cluster, &self.scene.cluster.top, host)
+        self.active_in(&self.scene.cluster, host)
+    }
+
+    /// A member of a cloned group counts by itself: its clone goes on while it stops.
+    fn active_in(&self, cluster: &Cluster, host: Option<&str>) -> Vec<String> {
+        let mut ids = active(cluster, &cluster.top, host);
+        let is_cloned_group =
+            |rsc: RscIdx| cluster[rsc].kind() == Kind::Group && cluster[rsc].parent.is_some();
+        if let Some(rsc) = find(cluster, &self.name, BaseName::Anonymous)
+            && cluster[rsc].parent.is_some_and(is_cloned_group)
+            && running(cluster, rsc, host).is_some()
+        {
+            ids.push(self.name.clone());
+        }
+        ids
     }
 
     fn run(&mut self) -> Result<ExitCode, End> {
@@ -236,33 +253,43 @@ impl Restart<'_> {
 
     fn stop(&mut self) -> Result<(), ReturnCode> {
         if let Some(host) = self.host.clone().filter(|_| self.by_ban) {
-            let asked = Asked {
-                node: Some(host),
-                resource: Some(self.name.clone()),
-                quiet: true,
-                ..self.asked.clone()
-            };
             self.output.set_quiet(true);
-            let banned = place::ban(self.scene, &asked, self.output);
-            return banned.map(drop).map_err(|_| ReturnCode::ERROR);
+            self.ban =
+                place::ban_briefly(self.scene, (&self.name, &host), self.asked, self.output)?;
+            return Ok(());
         }
-        self.role = change::written(self.scene, &self.name, "target-role");
+        let of = (self.rsc, self.name.as_str());
+        self.roles = change::written(self.scene, of, "target-role", self.asked.force);
         // Written small, as the reference does here and nowhere else.
         self.set_role(Some("stopped"))
     }
 
     fn set_role(&mut self, role: Option<&str>) -> Result<(), ReturnCode> {
-        let of = (self.rsc, self.id.as_str());
+        let of = (self.rsc, self.name.as_str());
         change::set_meta(self.scene, of, ("target-role", role), self.asked, self.output)
     }
 
     /// Lets it run again.
     fn undo(&mut self) -> Result<(), ReturnCode> {
         if let Some(host) = self.host.clone().filter(|_| self.by_ban) {
-            return place::clear_on(self.scene, &self.name, &host, true, self.asked.force);
+            return place::lift_ban(self.scene, (&self.name, &host), self.ban.take());
         }
-        let role = self.role.take();
-        self.set_role(role.as_deref())
+        let roles = std::mem::take(&mut self.roles);
+        if let [(_, role)] = &roles[..] {
+            return self.set_role(role.as_deref());
+        }
+        // Each gets its own: a member that was disabled stays so, and its group does not.
+        let alone = Asked { force: true, ..self.asked.clone() };
+        roles.iter().try_for_each(|(id, role)| {
+            let rsc = find(&self.scene.cluster, id, BaseName::Every).ok_or(ENXIO)?;
+            change::set_meta(
+                self.scene,
+                (rsc, id),
+                ("target-role", role.as_deref()),
+                &alone,
+                self.output,
+            )
+        })
     }
 
     fn look(&mut self, what: &str) -> Result<(), ReturnCode> {
@@ -281,7 +308,7 @@ impl Restart<'_> {
         let host = self.host.clone();
         let then = outcome(&self.scene.cluster).ok_or(ReturnCode::INVALID_TRANSITION);
         let then = then.and_then(|cib| read(cib).map_err(|_| ReturnCode::TRANSFORM_FAILED))?;
-        let target = active(&then, &then.top, host.as_deref());
+        let target = self.active_in(&then, host.as_deref());
         let left = without(before, &target);
         self.output.info(&format!("Waiting for {} resources to stop:", left.len()));
         left.iter().for_each(|id| self.output.info(&format!(" * {id}")));
@@ -302,8 +329,10 @@ impl Restart<'_> {
         self.wait_for(left, "Could not complete restart of", move |restart| {
             restart.look("were started")?;
             let left = without(&before, &restart.active(None));
-            let is_back = is_on(&restart.scene.cluster, restart.rsc, host.as_deref());
-            // Of a clone another instance may run in its place.
+            // A clone runs elsewhere all the time, and any instance may come back in its place.
+            let cluster = &restart.scene.cluster;
+            let is_back = !restart.by_ban
+                || is_on(cluster, cluster.uber_parent(restart.rsc), host.as_deref());
             Ok(if left.is_empty() && !is_back { vec![restart.id.clone()] } else { left })
         })
     }
@@ -358,8 +387,6 @@ fn stop_timeout_ms(cluster: &Cluster, rsc: RscIdx) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use ha_xml::Document;
-
     use super::*;
 
     fn is_busy(entries: &[(&str, &str, &str, &str)]) -> bool {

@@ -389,6 +389,16 @@ pub(super) fn parameter(
         SetKind::Instance => {
             sched_model::attributes::value(&cluster.params(rsc, node), name).map(str::to_owned)
         }
+        // The scheduler has given these to a clone that says nothing of them.
+        SetKind::Meta
+            if cluster[rsc].kind() == sched_model::Kind::Clone
+                && matches!(name, "resource-stickiness" | "globally-unique") =>
+        {
+            let mut all = sched_model::attributes::Attrs::new();
+            cluster[rsc].def.meta.fill(&mut all, &cluster.facts());
+            cluster.rsc_defaults.fill(&mut all, &cluster.facts());
+            sched_model::attributes::value(&all, name).map(str::to_owned)
+        }
         SetKind::Meta => cluster[rsc].meta(name).map(str::to_owned),
         SetKind::Element => cluster[rsc].def.attr(name).map(str::to_owned),
         SetKind::Utilization => {

@@ -80,6 +80,8 @@ fn modify(
     output: &mut Output,
 ) -> Result<(), ReturnCode> {
     let (mut input, is_new) = match state(Some(name), cib, output) {
+        // What was read is not written back: the ticket may have been revoked meanwhile.
+        Ok(_) if asked.delete.is_empty() => (new_state(name).map_err(|_| EINVAL)?, true),
         Ok(found) => (found, false),
         Err(ENXIO) if asked.set.is_empty() => return Ok(()),
         Err(ENXIO) => (new_state(name).map_err(|_| EINVAL)?, true),

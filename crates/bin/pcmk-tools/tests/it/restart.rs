@@ -1,0 +1,61 @@
+//! What `crm_resource` changes for a while it takes back, and nothing else.
+//!
+//! On a file nothing ever stops: a restart runs out of time, and cleans up as one that succeeds.
+
+use crate::beside::{Place, Side, words};
+
+fn place() -> Place {
+    let role = |id: &str, role: &str| {
+        format!(
+            "<meta_attributes id='{id}-m'><nvpair id='{id}-r' name='target-role' value='{role}'/></meta_attributes>"
+        )
+    };
+    let dummy = |id: &str, wanted: Option<&str>| {
+        let inside = wanted.map(|wanted| role(id, wanted)).unwrap_or_default();
+        format!(
+            "<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'>{inside}</primitive>"
+        )
+    };
+    let pair =
+        |id: &str, second| dummy(&format!("{id}1"), None) + &dummy(&format!("{id}2"), second);
+    let (g, h, y) = (pair("g", Some("Stopped")), pair("h", Some("Stopped")), pair("y", None));
+    let (started, k) = (role("h", "Started"), dummy("k1", Some("Started")));
+    let cib = format!(
+        "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0' \
+         have-quorum='1'><configuration><crm_config><cluster_property_set id='o'>\
+         <nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+         <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+         <group id='g'>{g}</group><group id='h'>{started}{h}</group><clone id='k'>{k}</clone>\
+         <clone id='c'><group id='y'>{y}</group></clone></resources><constraints>\
+         <rsc_location id='cli-ban-k-on-n2' rsc='k' role='Promoted' node='n2' score='-INFINITY'/>\
+         <rsc_location id='cli-prefer-k' rsc='k' role='Started' node='n1' score='INFINITY'/>\
+         </constraints></configuration><status/></cib>"
+    );
+    let mut place = Place::new(Side::Ours);
+    place.put("down.xml", &cib);
+    let did = place.run("crm_simulate", &words("-x down.xml -u n1 -u n2 -S -O cib.xml"), "");
+    assert_eq!(did.code, Some(0), "{did:?}");
+    place.set("CIB_file", "cib.xml");
+    place
+}
+
+#[test]
+fn roles_and_constraints_are_as_before() {
+    for (line, code) in [
+        ("--restart -r g", 124),
+        ("--restart -r h", 124),
+        ("--restart -r k1", 124),
+        ("--restart -r y2", 124),
+        ("--restart -r k -N n1", 124),
+        ("--restart -r k -N n2", 124),
+        ("--move -r k -N n2 --lifetime 1h", 64),
+    ] {
+        let place = place();
+        let wishes =
+            || place.run("cibadmin", &words("-Q -A //resources//nvpair|//rsc_location"), "").out;
+        let before = wishes();
+        assert!(before.contains("g2-r") && before.contains("cli-prefer-k"), "{before}");
+        let did = place.run("crm_resource", &words(&format!("-T 100ms {line}")), "");
+        assert_eq!((did.code, wishes()), (Some(code), before), "{line}: {}{}", did.out, did.err);
+    }
+}
