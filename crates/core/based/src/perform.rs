@@ -438,9 +438,10 @@ impl Based {
             .with("cib_object", patch.root().attr("id"))
             .with("cib_object_type", object);
         let mut inner = format!("<cib_generation>{}</cib_generation>", self.generation());
-        if let Some(update) = update {
-            inner.push_str(&wrapped("cib_update", update));
-        }
+        // The patch says all. With a large input beside it the news might not fit a connection,
+        // and the controller would not hear of the change.
+        let input = update.map(|update| wrapped("cib_update", update));
+        inner.extend(input.filter(|text| text.len() < crm_ipc::BUFFER_DEFAULT / 2));
         inner.push_str(&wrapped("cib_update_result", patch.root()));
         let text = notice.around(&inner);
         let Some(before) = before else { return self.notify(Notice::Diff, &text) };
