@@ -116,7 +116,8 @@ impl LocalResources {
                 self.writer(agent, op, ORIGIN).add_last(&mut text, resource, op);
             }
             let recurring = record.into_iter().flat_map(|record| &record.recurring);
-            for op in recurring.chain(of_it.map(|(_, op)| op)) {
+            let pending = of_it.map(|(_, op)| op).filter(|op| last.is_none() || !hides_role(op));
+            for op in recurring.chain(pending) {
                 self.writer(agent, op, ORIGIN).add(&mut text, resource, op);
             }
         }
@@ -180,4 +181,11 @@ impl LocalResources {
             record.failed = record.failed.take().filter(|op| !is_meant(op));
         }
     }
+}
+
+/// [LRM-2] Whether a pending entry would take the place of the last result and tell the scheduler
+/// less: what is being demoted or stopped has its role until that has ended.
+fn hides_role(op: &Op) -> bool {
+    let tells = matches!(&*op.action, "start" | "promote" | "migrate_to" | "migrate_from");
+    op.interval_ms == 0 && !tells
 }

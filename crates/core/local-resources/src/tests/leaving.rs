@@ -27,7 +27,18 @@ pub(super) fn joins_hear_of_what_is_under_way() {
     bench.order_of("other", "monitor", "probe");
     let history = bench.ours.history().to_string();
     assert_eq!(ids(&history), ["other_last_0", "web_last_0"], "{history}");
-    assert!(history.contains("operation=\"stop\""), "{history}");
+    assert!(history.contains("operation=\"start\""), "it runs until it has stopped: {history}");
+}
+
+#[test]
+fn joins_hear_that_what_is_being_demoted_is_promoted() {
+    let mut bench = Bench::new().running();
+    bench.order("promote", "");
+    bench.ends(0);
+    bench.order("demote", "");
+    assert!(bench.ours.history().to_string().contains("operation=\"promote\""));
+    bench.ends(0);
+    assert!(bench.ours.history().to_string().contains("operation=\"demote\""));
 }
 
 #[test]
