@@ -6,7 +6,7 @@ use sansio::mutant;
 use sched_model::key::op_key;
 
 use crate::note::{add, set};
-use crate::seen::{is_member, resources, resources_of};
+use crate::seen::{is_member, resources, resources_of, runs_on_a_member};
 
 /// [CTRL-43] What is arriving is started there, to the scheduler, where its source has forgotten
 /// that it went, and [CTRL-44] where its target is lost: else it would be started elsewhere
@@ -76,7 +76,8 @@ fn unheard(input: &Document) -> Vec<Unheard> {
                 .is_some_and(|source| departure.attr("on_node") == Some(source))
         };
         let text = |name: &str| departure.attr(name).unwrap_or_default().to_owned();
-        (!there.elements().any(is_heard)).then(|| Unheard {
+        // A departure stays in the history, long after the resource has found another place.
+        (!there.elements().any(is_heard) && !runs_on_a_member(input, name)).then(|| Unheard {
             resource: there.id(),
             name: name.to_owned(),
             target: target.to_owned(),
@@ -170,5 +171,12 @@ pub(crate) mod tests {
         assert_eq!(started(true, LEAVES, stopped), [""; 0], "it has yet to begin");
         let leaving = LEAVES.replace("op-status='0'", "op-status='-1'");
         assert_eq!(started(false, &leaving, stopped), [""; 0], "it is still where it was");
+        let start = |call| {
+            format!("<lrm_rsc_op operation='start' interval='0' rc-code='0' call-id='{call}'/>")
+        };
+        let left = |call| LEAVES.replace("/>", &format!(" interval='0' call-id='{call}'/>"));
+        assert_eq!(started(false, &(left(5) + &start(9)), stopped), [""; 0], "it is back");
+        assert_eq!(started(false, &(left(5) + &start(3)), stopped), ["n2"]);
+        assert_eq!(started(false, &(left(-1) + &start(3)), stopped), ["n2"], "its result was lost");
     }
 }

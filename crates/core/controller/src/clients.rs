@@ -3,13 +3,13 @@
 
 use crm_ipc::{Flags, acknowledgement};
 use ha_types::codes::ExitCode;
-use ha_xml::{Document, Form};
+use ha_xml::{Document, Form, NodeRef};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
 
 use crate::Controller;
 use crate::line::parse;
-use crate::note::{data, set};
+use crate::note::{data, set, system};
 
 const NAME_MAX: usize = 256;
 
@@ -39,11 +39,19 @@ impl Controller {
         let wanted = doc.root().attr("crm_user").filter(|_| privileged).unwrap_or(&user).to_owned();
         let root = doc.root().id();
         set(&mut doc, root, "crm_user", &wanted);
+        // The reference's controllers look here first.
+        set(&mut doc, root, "acl_target", &wanted);
         set(&mut doc, root, "crm_sys_from", &id);
         // Where it comes from is for those to say who pass it on.
         doc.remove_attr(root, "src");
         if doc.root().attr("crm_task") == Some("hello") {
             return self.introduced(conn, &doc);
+        }
+        if !privileged && !is_for_users(doc.root()) {
+            let task = doc.root().attr("crm_task").unwrap_or_default();
+            let text =
+                format!("Rejecting {task} of user {user}: only root and the cluster's user may");
+            return self.log(Level::Warning, text);
         }
         self.route(now, doc, true);
     }
@@ -102,4 +110,21 @@ impl Controller {
             self.out.push(Output::Close { conn, why: why.into() });
         }
     }
+}
+
+/// [CTRL-46] What tools ask. All else is what controllers tell each other: with it any member of
+/// the cluster's group could run agents as root, or send nodes away.
+fn is_for_users(request: NodeRef<'_>) -> bool {
+    const TASKS: &[&str] = &[
+        "ping",
+        "node-info",
+        "list-nodes",
+        "lrm_delete",
+        "lrm_fail",
+        "probe_again",
+        "rm_node_cache",
+    ];
+    let attr = |name: &str| request.attr(name).unwrap_or_default();
+    TASKS.contains(&attr("crm_task"))
+        && [system::CONTROLLER, system::DC].contains(&attr("crm_sys_to"))
 }

@@ -258,7 +258,10 @@ impl Controller {
     }
 
     pub(crate) fn log(&mut self, level: Level, text: impl Into<String>) {
-        self.out.push(Output::Log { part: "controld", level, text: text.into() });
+        // A message may give cause for any number of lines: room stays for what must be done.
+        if self.out.len() < OUTPUTS_MAX / 2 {
+            self.out.push(Output::Log { part: "controld", level, text: text.into() });
+        }
     }
 
     /// A request of ours, not sent yet.

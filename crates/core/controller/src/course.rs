@@ -196,7 +196,8 @@ impl Controller {
         walk.limit_batch(limit);
         let own = self.own.as_ref().map_or("", |own| &own.name);
         let own = (own, &self.unattended);
-        let mut dispatcher = Dispatcher::new(own, &mut self.course.jobs, &self.load, &walk);
+        let mut dispatcher =
+            Dispatcher::new(own, &mut self.course.jobs, &self.load, &self.fencing, &walk);
         let (pass, progress) = walk.pass(&mut dispatcher);
         let orders = dispatcher.orders;
         self.course.is_busy = progress.pending > 0 || progress.fired > 0;

@@ -10,6 +10,7 @@ use sansio::{Now, mutant};
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Jobs, Kind, Next, Resource, Walk};
 
 use crate::Controller;
+use crate::fencing::Fencing;
 use crate::load::Load;
 use crate::note::{Heading, is_true, set, system};
 use crate::roster::Expected;
@@ -49,11 +50,18 @@ impl<'a> Dispatcher<'a> {
         (own, unattended): (&'a str, &'a Promotions),
         jobs: &'a mut Jobs,
         load: &'a Load,
+        fencing: &Fencing,
         walk: &Walk,
     ) -> Self {
-        let resources = walk.probes().filter_map(|probe| probe.resource.as_ref());
-        let looked_for = resources.map(clone_of).collect();
-        let searched = walk.probes().map(|probe| router(probe).to_lowercase()).collect();
+        // A probe that waits for unfencing comes, unless that fails. On a remote node it may wait
+        // for the very promotion.
+        let comes =
+            |probe: &Action| probe.header.router.is_none() && !fencing.has_failed(router(probe));
+        let coming = walk.probes().filter(|(probe, waits)| !waits || comes(probe));
+        let looked_for =
+            coming.filter_map(|(probe, _)| probe.resource.as_ref()).map(clone_of).collect();
+        let ready = walk.probes().filter(|(_, waits)| !waits);
+        let searched = ready.map(|(probe, _)| router(probe).to_lowercase()).collect();
         Self { own, jobs, load, looked_for, searched, unattended, orders: Vec::new() }
     }
 

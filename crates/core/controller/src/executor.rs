@@ -127,7 +127,13 @@ impl Controller {
                     let conn = self.executor.line.conn();
                     self.out.push(Output::Frame { conn, frame });
                 }
-                Err(why) => self.log(Level::Error, format!("Cannot ask the executor: {why}")),
+                Err(why) => {
+                    self.log(Level::Error, format!("Cannot ask the executor: {why}"));
+                    if let Some(resources) = &mut self.resources {
+                        // EMSGSIZE, as if it had refused.
+                        resources.response(now, id, b"<lrmd_reply lrmd_rc='-90'/>");
+                    }
+                }
             },
             Wish::Describe(question) => self.describe(now, question),
             Wish::Cib(request) => self.ask_for_resources(now, &request),

@@ -123,6 +123,11 @@ impl Fencing {
         self.pending.clear();
     }
 
+    /// Whether the last try to fence or unfence a node has failed.
+    pub(crate) fn has_failed(&self, name: &str) -> bool {
+        self.failures.contains_key(&name.to_ascii_lowercase())
+    }
+
     /// A node is forgotten, and how often its fencing failed.
     pub(crate) fn forget_failures(&mut self, name: &str) {
         self.failures.remove(&name.to_ascii_lowercase());
@@ -163,6 +168,9 @@ impl Controller {
         }
         self.timers.arm(Timer::Fencer, now.mono + RETRY);
         if !was_ready {
+            if self.fencing.line.attempts.is_multiple_of(30) {
+                self.fail_waiting(now);
+            }
             let level =
                 if self.fencing.line.attempts % 30 == 1 { Level::Notice } else { Level::Debug };
             return self.log(level, format!("Fencer connection failed (will retry): {why}"));
@@ -272,6 +280,16 @@ impl Controller {
         call
     }
 
+    /// No fencer comes: a transition that went on waiting would hold up every join and plan.
+    fn fail_waiting(&mut self, now: Now) {
+        for (plan, at) in std::mem::take(&mut self.fencing.waiting) {
+            if plan == self.course.serial {
+                self.confirm_action(at, true);
+                self.abort_for_fencing(now, Next::Restart, None);
+            }
+        }
+    }
+
     /// Fences a node, or lets it use its disks again (`on`).
     pub(crate) fn fence(&mut self, now: Now, at: ActionIx) {
         if !self.fencing.line.is_ready() {
@@ -333,10 +351,12 @@ impl Controller {
                 format!("Fencing of {target} ended after its transition: {}", outcome.reason);
             return self.log(Level::Info, text);
         };
+        let unfences =
+            action.meta("stonith_action").is_some_and(|kind| kind.eq_ignore_ascii_case("on"));
         if outcome.ok || mutant::active("CTRL-25/remove") {
             self.log(Level::Info, format!("Fence operation for {target} succeeded"));
             self.fencing.forget_failures(target);
-            if action.meta("stonith_action").is_some_and(|kind| kind.eq_ignore_ascii_case("on")) {
+            if unfences {
                 self.unfenced(now, target, &action);
             } else if let Some(place) = &action.header.node {
                 self.write_fenced(now, target, &place.uuid);
@@ -349,7 +369,8 @@ impl Controller {
         }
         let count = self.fencing.failures.entry(target.to_ascii_lowercase()).or_default();
         *count += 1;
-        let gives_up = outcome.status == ExecStatus::NoFenceDevice;
+        // [CTRL-37] Promotions may have been held back for the first try to unfence.
+        let gives_up = outcome.status == ExecStatus::NoFenceDevice && !(unfences && *count == 1);
         let (level, more) = if gives_up {
             (Level::Warning, "aborting transition and giving up for now")
         } else {

@@ -270,9 +270,9 @@ impl Controller {
         }
         let nodes = u32::try_from(self.cluster.peers().active()).unwrap_or(u32::MAX);
         let patience = PATIENCE.max(PATIENCE_FOR_EACH * nodes.saturating_add(1).min(1000));
-        if self.tell_manager(false, &text) {
-            self.manager.asked.insert(call, (purpose, now.mono + patience));
-        }
+        // What cannot be sent fails at once: nobody must go on as if it were written.
+        let until = if self.tell_manager(false, &text) { now.mono + patience } else { now.mono };
+        self.manager.asked.insert(call, (purpose, until));
         call
     }
 

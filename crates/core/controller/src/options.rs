@@ -41,6 +41,10 @@ pub(crate) struct Options {
     /// A node that loses quorum resets itself: `no-quorum-policy` is `suicide` or
     /// `fence`. Counts only where a watchdog daemon runs.
     pub(crate) panics_without_quorum: bool,
+    /// Without quorum, what runs goes on and nothing else is started.
+    pub(crate) freezes: bool,
+    /// `startup-fencing`
+    pub(crate) fences_unseen: bool,
     /// From 0; 0 does not look at the load at all.
     pub(crate) load_threshold: f64,
     pub(crate) node_action_limit: u32,
@@ -95,6 +99,8 @@ impl Options {
             fencing_max_attempts: number("stonith-max-attempts").filter(|n| *n > 0).unwrap_or(10),
             panics_when_fenced: word("fence-reaction", &["panic"]),
             panics_without_quorum: word("no-quorum-policy", &["suicide", "fence"]),
+            freezes: word("no-quorum-policy", &["freeze"]),
+            fences_unseen: value(&["startup-fencing"]).is_none_or(|text| is_true(text)),
             load_threshold: threshold.max(0.0) / 100.0,
             node_action_limit: number("node-action-limit").unwrap_or(0),
             has_cluster_name: values.contains_key("cluster-name"),
@@ -104,7 +110,7 @@ impl Options {
     }
 
     /// Reads `crm_config`.
-    fn read(section: NodeRef<'_>, now: Now) -> Self {
+    pub(crate) fn read(section: NodeRef<'_>, now: Now) -> Self {
         let time = local_time(now);
         let mut values: BTreeMap<String, String> = BTreeMap::new();
         let sets = Sets::new("cluster_property_set").first(BOOTSTRAP);

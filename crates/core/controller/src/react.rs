@@ -55,6 +55,9 @@ impl Controller {
                     if self.leaving {
                         self.ask_to_leave(now);
                     }
+                    if !self.options.transition_delay.is_zero() {
+                        self.timers.arm(Timer::Delay, now.mono + self.options.transition_delay);
+                    }
                     self.schedule(now);
                 }
             }

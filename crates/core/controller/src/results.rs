@@ -160,7 +160,7 @@ impl Controller {
         let label = format!("Transition {number} action {id} ({} on {})", result.key, result.node);
         let Entry { rc, call, .. } = *result;
         if result.status == INVALID {
-            self.declined_by(result.node);
+            self.declined_by(now, result.node);
             return self.log(Level::Info, format!("{label}: Cannot execute now"));
         }
         if rc == target_rc {
@@ -174,13 +174,18 @@ impl Controller {
 
     /// [CTRL-19] Who declines and is not leaving does not take itself for a member: it would
     /// decline the next plan, too, and the one after.
-    fn declined_by(&mut self, name: &str) {
-        let standing = self.number_of(name).map(|node| self.roster.get(node));
-        if standing
-            .is_some_and(|it| it.join == Join::Confirmed && it.expected == Some(Expected::Member))
-            && self.state == State::Transition
-        {
-            self.raise(Signal::Newcomer(Some(name.to_owned())));
+    /// Of one who leaves, the scheduler has not heard so.
+    fn declined_by(&mut self, now: Now, name: &str) {
+        let Some(standing) = self.number_of(name).map(|node| self.roster.get(node)) else { return };
+        if standing.join != Join::Confirmed || self.state != State::Transition {
+            return;
+        }
+        match standing.expected {
+            Some(Expected::Member) => self.raise(Signal::Newcomer(Some(name.to_owned()))),
+            Some(Expected::Leaving) => {
+                self.set_attribute(now, name, "shutdown", Some(&seconds(now).to_string()), false);
+            }
+            _ => {}
         }
     }
 
@@ -255,7 +260,14 @@ impl Controller {
         let (at, level) = (seconds(now).to_string(), self.level.to_string());
         let interval = action.interval_ms();
         let operation = op_key(&rsc.id, &header.operation, interval);
-        let id = if interval > 0 { operation.clone() } else { format!("{}_last_0", rsc.id) };
+        let failure = format!("{}_last_failure_0", rsc.id);
+        let ids = match &*header.operation {
+            "migrate_to" | "migrate_from" => vec![operation.clone()],
+            _ if interval > 0 => vec![failure],
+            _ => vec![format!("{}_last_0", rsc.id), failure],
+        };
+        // Without both ends of a migration the scheduler would stop the resource at one only.
+        let ends = ["migrate_source", "migrate_target"].map(|end| Some((end, action.meta(end)?)));
         let (status, rc) = (TIMED_OUT.to_string(), "1");
         let magic = format!("{status}:{rc};{key}");
         let router = header.router.as_deref().unwrap_or(&place.name);
@@ -289,9 +301,9 @@ impl Controller {
             ("exec-time", "0"),
             ("queue-time", "0"),
         ];
-        for id in [id, format!("{}_last_failure_0", rsc.id)] {
+        for id in ids {
             let entry = add(&mut state, resource, "lrm_rsc_op", &[("id", &id)]);
-            for (name, value) in attributes {
+            for (name, value) in attributes.into_iter().chain(ends.into_iter().flatten()) {
                 crate::note::set(&mut state, entry, name, value);
             }
         }

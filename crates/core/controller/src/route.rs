@@ -10,6 +10,9 @@ use crate::line::parse;
 use crate::note::{data, set, system};
 use crate::state::Signal;
 
+/// An answer has one result, and perhaps the same again as a failure.
+const RESULTS_MAX: usize = 16;
+
 /// What becomes of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Way {
@@ -130,9 +133,13 @@ impl Controller {
         }
         match way(&facts) {
             Way::Here => self.handle(now, doc, is_ours),
+            // [CTRL-46] No client can have the executor's name.
+            Way::Transition if facts.task != "lrm_invoke" || facts.from != system::EXECUTOR => {
+                self.log(Level::Warning, format!("Ignoring results told by {}", facts.from));
+            }
             Way::Transition => {
                 let entries = root.descendants().filter(|n| n.is_element() && n.is("lrm_rsc_op"));
-                for entry in entries {
+                for entry in entries.take(RESULTS_MAX) {
                     let state = entry.ancestors().find(|node| node.is("node_state"));
                     self.result(now, entry, state.and_then(NodeRef::xml_id));
                 }

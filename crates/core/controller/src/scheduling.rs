@@ -129,7 +129,7 @@ impl Controller {
         if let Some(until) = self.roster.all_back_by(now.mono) {
             return self.timers.arm(Timer::Return, until);
         }
-        if is_quiet {
+        if is_quiet && self.timers.deadline(Timer::Delay).is_none() {
             let options = CallOptions::SCOPE_LOCAL;
             let ask = Ask { options, ..Ask::new(Operation::Query) };
             let call = self.ask(now, ask, Purpose::Input);
@@ -161,7 +161,7 @@ impl Controller {
         };
         self.learn_nodes(cib);
         self.unattended = Promotions::unattended(cib);
-        let (absent, given_up) = (self.absent(cib), self.given_up(cib));
+        let (absent, given_up) = (self.absent(now, cib), self.given_up(cib));
         let input = self.as_we_see_it(now, cib, &[&absent[..], &given_up].concat());
         let heading = Heading {
             task: "pe_calc",

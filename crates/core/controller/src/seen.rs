@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use executor::ocf;
 use ha_xml::{Document, NodeId, NodeRef};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -11,18 +12,21 @@ use crate::arrivals::keep_arrivals;
 use crate::manager::Ask;
 use crate::membership::NodeUpdate;
 use crate::note::{add, is_true, seconds, set};
+use crate::options::Options;
 use crate::roster::{Expected, Join};
 
 impl Controller {
     /// The states of nodes of which the CIB tells something else than we know, or nothing.
-    pub(crate) fn absent(&self, cib: NodeRef<'_>) -> Vec<Document> {
+    pub(crate) fn absent(&self, now: Now, cib: NodeRef<'_>) -> Vec<Document> {
+        let fences_unseen = options(now, cib).fences_unseen;
         let states = cib.child("status").into_iter().flat_map(NodeRef::elements);
         let is_remote = |state: &NodeRef<'_>| state.attr("remote_node").is_some_and(is_true);
         let states = states.filter(|state| state.is("node_state") && !is_remote(state));
-        let absent = states.filter(|state| self.is_unseen(*state) || is_unknown(cib, *state));
+        let absent =
+            states.filter(|state| self.is_unseen(*state) || (fences_unseen && is_unknown(*state)));
         let told = absent.filter_map(|state| {
             // Who was expected nowhere and was a member all the same may have been arriving.
-            let is_believed = !fences_unseen(cib) && state.attr("expected").is_some();
+            let is_believed = !fences_unseen && state.attr("expected").is_some();
             let expected = (!is_believed && !mutant::active("CTRL-41/weaken")).then_some("member");
             Some(self.unseen(state.xml_id()?, state.attr("uname")?, expected))
         });
@@ -94,7 +98,7 @@ impl Controller {
         for state in states {
             correct(&mut input, state.root());
         }
-        if !quorate && option(cib, "no-quorum-policy") == Some("freeze") {
+        if !quorate && options(now, cib).freezes {
             believe_no_doubts(&mut input);
         }
         keep_failures_of_today(&mut input, seconds(now));
@@ -179,22 +183,17 @@ fn is_promoted(resource: NodeRef<'_>) -> bool {
 
 /// [CTRL-42] Whether a node was lost before any DC knew what runs there: as good as one that was
 /// never seen, which `startup-fencing` is for.
-fn is_unknown(cib: NodeRef<'_>, state: NodeRef<'_>) -> bool {
+fn is_unknown(state: NodeRef<'_>) -> bool {
     let is_known = state.attr("expected").is_some() || state.child("lrm").is_some();
     let is_trusted = mutant::active("CTRL-42/weaken") && state.attr("join") == Some("down");
     let is_lost = state.attr("in_ccm").is_some() && !is_member(state);
-    is_lost && !is_known && !is_trusted && !mutant::active("CTRL-42/remove") && fences_unseen(cib)
+    is_lost && !is_known && !is_trusted && !mutant::active("CTRL-42/remove")
 }
 
-fn fences_unseen(cib: NodeRef<'_>) -> bool {
-    option(cib, "startup-fencing").is_none_or(is_true)
-}
-
-/// A cluster option, if it is set.
-fn option<'doc>(cib: NodeRef<'doc>, name: &str) -> Option<&'doc str> {
-    let config = cib.child("configuration")?.child("crm_config")?;
-    let mut pairs = config.descendants();
-    pairs.find(|pair| pair.is_element() && pair.attr("name") == Some(name))?.attr("value")
+/// The options as the scheduler will read them: ours may be a moment older.
+fn options(now: Now, cib: NodeRef<'_>) -> Options {
+    let section = cib.child("configuration").and_then(|all| all.child("crm_config"));
+    section.map(|section| Options::read(section, now)).unwrap_or_default()
 }
 
 /// Sets a node's state; what is known of its resources stays.
@@ -226,18 +225,59 @@ fn keep_failures_of_today(input: &mut Document, now_s: i64) {
 
 /// [CTRL-45] Nodes without quorum that `freeze` may go on with what they run. A look that failed
 /// does not say that it ran here, and it may run on a node that is lost.
+/// But a node that leaves must stop what it may have: there the failure is one after which the
+/// resource is started nowhere.
 fn believe_no_doubts(input: &mut Document) {
-    let looks = resources(input).flat_map(NodeRef::elements).filter(|entry| {
-        let is_probe = entry.attr("operation") == Some("monitor") && leaves_doubt(*entry);
-        let is_failure = !matches!(entry.attr("rc-code"), Some("0" | "8" | "9" | "193"));
-        let is_missed = mutant::active("CTRL-45/weaken") && entry.attr("rc-code") != Some("1");
-        is_probe && is_failure && !is_missed && !mutant::active("CTRL-45/remove")
-    });
-    let looks: Vec<_> = looks.map(NodeRef::id).collect();
-    for look in looks {
-        set(input, look, "rc-code", "7");
+    let mut readings = Vec::new();
+    for state in input.root().child("status").into_iter().flat_map(NodeRef::elements) {
+        let leaves = wants_to_leave(state);
+        for resource in resources_of(state) {
+            for look in resource.elements().filter(|entry| is_failed_look(*entry)) {
+                if !leaves {
+                    readings.push((look.id(), ocf::NOT_RUNNING));
+                } else if !runs_on_a_member(input, resource.xml_id().unwrap_or_default()) {
+                    readings.push((look.id(), ocf::NOT_CONFIGURED));
+                }
+            }
+        }
+    }
+    for (look, rc) in readings {
+        set(input, look, "rc-code", &rc.to_string());
         set(input, look, "op-status", "0");
     }
+}
+
+fn is_failed_look(entry: NodeRef<'_>) -> bool {
+    let is_probe = entry.attr("operation") == Some("monitor") && leaves_doubt(entry);
+    let is_failure =
+        !matches!(entry.attr("rc-code"), Some("0" | "8" | "9" | "190" | "191" | "193"));
+    let is_missed = mutant::active("CTRL-45/weaken") && entry.attr("rc-code") != Some("1");
+    is_probe && is_failure && !is_missed && !mutant::active("CTRL-45/remove")
+}
+
+fn wants_to_leave(state: NodeRef<'_>) -> bool {
+    let mut pairs = state.child("transient_attributes").into_iter().flat_map(NodeRef::descendants);
+    pairs.any(|pair| {
+        pair.attr("name") == Some("shutdown") && pair.attr("value").is_some_and(|at| at != "0")
+    })
+}
+
+/// Whether the last that was done to a resource on some member has left it running there.
+pub(crate) fn runs_on_a_member(input: &Document, name: &str) -> bool {
+    let states = input.root().child("status").into_iter().flat_map(NodeRef::elements);
+    let known = states.filter(|state| is_member(*state)).flat_map(resources_of);
+    // What has no number is under way, or its result was lost.
+    let call = |entry: &NodeRef<'_>| {
+        entry.attr("call-id").and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)
+    };
+    let mut last =
+        known.filter(|resource| resource.xml_id() == Some(name)).filter_map(|resource| {
+            resource.elements().filter(|entry| entry.attr("interval") == Some("0")).max_by_key(call)
+        });
+    last.any(|entry| {
+        !matches!(entry.attr("operation"), Some("stop" | "migrate_to"))
+            && matches!(entry.attr("rc-code"), Some("0" | "8"))
+    })
 }
 
 /// The entries of a resource's last failure, if nothing was done after it that is known.
@@ -289,6 +329,7 @@ pub(crate) mod tests {
             ("monitor", 0, "1", "7"),
             ("monitor", 0, "198", "7"),
             ("monitor", 0, "193", "193"),
+            ("monitor", 0, "191", "191"),
             ("monitor", 0, "0", "0"),
             ("monitor", 0, "8", "8"),
             ("monitor", 0, "5", "5"),
@@ -304,6 +345,44 @@ pub(crate) mod tests {
             believe_no_doubts(&mut cib);
             let mut codes = cib.root().descendants().filter_map(|entry| entry.attr("rc-code"));
             assert_eq!(codes.next(), Some(now), "{operation} {interval} {rc}");
+        }
+    }
+
+    #[test]
+    fn who_leaves_stops_what_a_failed_look_may_have_missed() {
+        let state = |shutdown: u32, rc: u32| {
+            format!(
+                "<node_state in_ccm='true'><transient_attributes><nvpair name='shutdown' \
+                 value='{shutdown}'/></transient_attributes><lrm><lrm_resources>\
+                 <lrm_resource id='web'><lrm_rsc_op operation='monitor' interval='0' \
+                 rc-code='{rc}'/></lrm_resource></lrm_resources></lrm></node_state>"
+            )
+        };
+        for (shutdown, on_the_other, now) in [(0, 7, "7"), (99, 7, "6"), (99, 0, "1")] {
+            let status = state(shutdown, 1) + &state(0, on_the_other);
+            let mut cib =
+                Document::parse(format!("<cib><status>{status}</status></cib>").as_bytes())
+                    .expect("XML");
+            believe_no_doubts(&mut cib);
+            assert_eq!(cib.root().descendants().find_map(|entry| entry.attr("rc-code")), Some(now));
+        }
+    }
+
+    #[test]
+    fn a_policy_that_is_outranked_does_not_count() {
+        let set = |id: &str, policy: &str| {
+            format!(
+                "<cluster_property_set id='{id}'><nvpair id='{id}-q' name='no-quorum-policy' \
+                 value='{policy}'/></cluster_property_set>"
+            )
+        };
+        for (first, counts, freezes) in [("freeze", "ignore", false), ("stop", "Freeze", true)] {
+            let sets = set("other", first) + &set("cib-bootstrap-options", counts);
+            let cib = format!(
+                "<cib><configuration><crm_config>{sets}</crm_config></configuration></cib>"
+            );
+            let cib = Document::parse(cib.as_bytes()).expect("XML");
+            assert_eq!(options(Now::default(), cib.root()).freezes, freezes);
         }
     }
 

@@ -4,5 +4,7 @@ mod fenced;
 mod hostile;
 mod kit;
 mod level;
+mod patience;
 mod returns;
 mod rules;
+mod users;

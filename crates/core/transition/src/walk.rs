@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::graph::{Action, Graph, Input, Kind, Synapse};
+use crate::graph::{Action, Graph, Input, Kind};
 
 /// The priority that aborts everything.
 pub const INFINITY: i32 = 1_000_000;
@@ -184,15 +184,16 @@ impl Walk {
         self.actions[at.synapse][at.action].failed
     }
 
-    /// Probes that are under way or about to be: they wait for nothing and have not ended.
-    pub fn probes(&self) -> impl Iterator<Item = &Action> {
-        let is_open = |(synapse, _): &(usize, &Synapse)| {
-            let state = &self.synapses[*synapse];
-            state.waits_for == 0 && !state.confirmed && !state.failed
-        };
-        let open = self.graph.synapses.iter().enumerate().filter(is_open);
-        let actions = open.flat_map(|(_, synapse)| &synapse.actions);
-        actions.filter(|action| &*action.header.operation == "monitor" && action.interval_ms() == 0)
+    /// Probes that have not ended, and of each whether it still waits for other actions.
+    pub fn probes(&self) -> impl Iterator<Item = (&Action, bool)> {
+        let all = self.graph.synapses.iter().zip(&self.synapses);
+        let open = all.filter(|(_, state)| !state.confirmed && !state.failed);
+        let actions = open.flat_map(|(synapse, state)| {
+            synapse.actions.iter().map(|action| (action, state.waits_for > 0))
+        });
+        actions.filter(|(action, _)| {
+            &*action.header.operation == "monitor" && action.interval_ms() == 0
+        })
     }
 
     /// How many synapses may be under way at once; no limit below 1. From the

@@ -80,6 +80,8 @@ pub(super) struct Kit {
     /// What it answers the next times that a CIB is to go to all; then success.
     pub(super) syncs: VecDeque<i32>,
     held: Vec<(Conn, String)>,
+    /// A service that cannot be reached.
+    pub(super) absent: &'static str,
     /// The scheduler does not answer.
     pub(super) scheduler_hangs: bool,
     /// Its next graphs; without one nothing is to be done.
@@ -145,6 +147,7 @@ impl Kit {
             cib_is_deaf: false,
             syncs: VecDeque::new(),
             held: Vec::new(),
+            absent: "",
             scheduler_hangs: false,
             graphs: VecDeque::new(),
             reference: String::new(),
@@ -214,6 +217,17 @@ impl Kit {
         self.run();
         let member = Member { node: Node(node), pid: 9 };
         self.core.said_goodbye(now, &[Leaving { member, reason: Reason::ProcessDown }]);
+        self.run();
+    }
+
+    /// Node 2 does not take action 1 of plan 50.
+    pub(super) fn declines(&mut self) {
+        let declined = format!(
+            "<lrm_rsc_op operation_key='web1_start_0' on_node='n2' op-status='9' rc-code='1' \
+             transition-key='1:50:0:{UUID}'/>"
+        );
+        let declined = ha_xml::Document::parse(declined.as_bytes()).expect("XML");
+        self.core.result(self.now, declined.root(), Some("2"));
         self.run();
     }
 
@@ -346,6 +360,9 @@ impl Kit {
 
     fn perform(&mut self, output: Output<NoJob>) {
         match output {
+            Output::Connect { conn, service } if self.absent == service => {
+                self.feed(Input::Closed { conn, why: "nobody serves".into() });
+            }
             Output::Connect { conn, service } if service != "cmap" => {
                 self.conns.insert(conn, service);
                 let peer = Credentials { pid: 1, uid: 0, gid: 0 };

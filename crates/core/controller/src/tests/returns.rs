@@ -2,7 +2,7 @@
 
 use sansio::edge::Input;
 
-use super::kit::{Kit, UUID, join_request, message, plan, start};
+use super::kit::{Kit, join_request, message, plan, start};
 use super::rules::{START, fenced, fencing, last_call};
 use crate::core::exit;
 use crate::roster::Join;
@@ -72,13 +72,7 @@ fn who_declines_an_action_is_asked_to_join_anew() {
     let mut kit = Kit::decides();
     kit.plan(&plan(50, &start(1, 2, "")));
     kit.asked.clear();
-    let declined = format!(
-        "<lrm_rsc_op operation_key='web1_start_0' on_node='n2' op-status='9' rc-code='1' \
-         transition-key='1:50:0:{UUID}'/>"
-    );
-    let declined = ha_xml::Document::parse(declined.as_bytes()).expect("XML");
-    kit.core.result(kit.now, declined.root(), Some("2"));
-    kit.run();
+    kit.declines();
     assert_eq!(kit.count("peer", &["join_offer", "crm_host_to=\"n2\""]), 1);
     assert_eq!(kit.core.state, State::Idle);
 }

@@ -166,6 +166,7 @@ fn old_plans(delay_s: u64) {
     kit.event("cib_shm", news);
     kit.scheduler_answers(&plan(50, &start(1, 2, "")));
     assert_eq!(kit.count("peer", &START), 0);
+    kit.pass(delay_s);
     kit.scheduler_answers(&plan(51, &start(1, 2, "")));
     assert_eq!(kit.count("peer", &START), 1);
 }

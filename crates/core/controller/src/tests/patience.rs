@@ -1,0 +1,77 @@
+//! What is waited for, and what is done when it does not come.
+
+use std::time::Duration;
+
+use super::kit::{Kit, action, fence, message, plan, start};
+use super::rules::{START, fenced, last_call};
+use crate::manager::{Ask, Purpose};
+use crate::note::element;
+use crate::state::State;
+
+#[test]
+fn the_first_plan_after_a_join_is_delayed_too() {
+    let mut kit = Kit::new();
+    kit.silent.insert(2);
+    kit.is_elected();
+    kit.core.options.transition_delay = Duration::from_secs(30);
+    kit.goes(2);
+    kit.pass(29);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.pass(2);
+    assert_eq!((kit.count("pengine", &[]), &kit.core.state), (1, &State::Idle));
+}
+
+#[test]
+fn a_lost_migration_is_written_with_both_ends() {
+    let ends = "<attributes CRM_meta_migrate_source='n2' CRM_meta_migrate_target='n3'";
+    let migration = action(1, "migrate_to", "id='vm'", 2, "").replace("<attributes", ends);
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, &migration));
+    kit.pass(200);
+    let entry = [" id=\"vm_migrate_to_0\"", "migrate_source=\"n2\"", "migrate_target=\"n3\""];
+    assert_eq!((kit.count("cib_shm", &entry), kit.count("cib_shm", &["vm_last_0"])), (1, 0));
+}
+
+#[test]
+fn a_promotion_waits_for_a_probe_that_waits_for_unfencing() {
+    let unfence = fence("").replace("reboot", "on");
+    let probe = action(2, "monitor", "id='db'", 3, "1");
+    let mut kit = Kit::decides();
+    let all = unfence + &probe + &action(3, "promote", "id='db'", 2, "");
+    kit.plan(&plan(50, &all));
+    assert!(kit.is_under_way(1) && !kit.is_under_way(3));
+    kit.graphs.push_back(plan(51, &all));
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert!(kit.is_under_way(3), "one node without its disks does not keep a service down");
+}
+
+#[test]
+fn a_history_that_is_too_large_is_not_taken_for_written() {
+    let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));
+    let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
+    let state = element("node_state", &[("x", &noise)]);
+    kit.core.ask(kit.now, Ask::modify("status", &state), Purpose::History("n2".into()));
+    kit.pass(1);
+    assert_eq!((kit.exit, kit.count("log", &["PCMK_ipc_buffer"])), (Some(1), 1));
+}
+
+#[test]
+fn a_fencer_that_does_not_come_ends_the_transition() {
+    let mut kit = Kit::decides();
+    kit.absent = "stonith-ng";
+    kit.loses("stonith-ng");
+    kit.plan(&plan(50, &(fence("") + &start(2, 2, "1"))));
+    assert_eq!(kit.core.state, State::Transition);
+    kit.pass(40);
+    assert_eq!((&kit.core.state, kit.count("peer", &START)), (&State::Idle, 0));
+}
+
+#[test]
+fn the_wish_to_leave_is_written_again_where_it_was_lost() {
+    let mut kit = Kit::decides();
+    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    kit.plan(&plan(50, &start(1, 2, "")));
+    kit.asked.clear();
+    kit.declines();
+    assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\"", "attr_value"]), 1);
+}
