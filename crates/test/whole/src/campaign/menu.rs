@@ -33,6 +33,31 @@ pub(super) fn of(shape: &Shape) -> Vec<Draw> {
     MENU.iter().chain(moments::ALL).copied().chain(own).collect()
 }
 
+/// Few faults, alone or in pairs, with time to recover. Where one follows the other all the time
+/// little runs, and no fault meets a demotion or a migration.
+pub(super) fn calmly(maker: &mut Maker, shape: &Shape) {
+    let mut aimed = moments::ALL.to_vec();
+    for part in &shape.parts {
+        match part {
+            Part::Promotable => aimed.extend([moments::dc_dies_in_a_demotion as Draw; 6]),
+            Part::Migrating => aimed.extend([migrate as Draw; 3]),
+            Part::Group | Part::Clone | Part::Ticket(_) => {}
+        }
+    }
+    maker.length = 50 * SECOND;
+    for at in [7 * SECOND, 32 * SECOND] {
+        if let Some(draw) = maker.rng.pick(&aimed).copied() {
+            draw(maker, at);
+        }
+        if maker.rng.chance(600)
+            && let Some(draw) = maker.rng.pick(MENU).copied()
+        {
+            let meanwhile = maker.later(at, 1, 3_000);
+            draw(maker, meanwhile);
+        }
+    }
+}
+
 /// What administrators do to a healthy cluster.
 pub(super) const ROUTINE: &[Draw] =
     &[Maker::leave, edit, level, moments::leaves_unprobed, refresh, standby];

@@ -41,6 +41,8 @@ const TWICE: u64 = 10;
 const CONVERGE_NS: u64 = 300 * SECOND;
 /// In so many of 1000 clusters nothing fails.
 const ROUTINE_SHARE: u32 = 100;
+/// Every so many seeds one has few faults.
+const CALM: u64 = 3;
 /// Sizes of clusters.
 const SIZES: [u32; 7] = [3, 3, 3, 3, 4, 5, 2];
 
@@ -80,6 +82,7 @@ impl Subject for Cluster {
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
             true => maker.make(menu::ROUTINE),
+            false if seed.is_multiple_of(CALM) => menu::calmly(maker, shape),
             false => maker.make(&menu::of(shape)),
         })
     }

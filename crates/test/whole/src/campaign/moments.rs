@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use observe::Node;
 use scenario::PowerMode;
-use world::campaign::{Draw, Fault, Maker, RSC};
+use world::campaign::{Draw, Fault, Loss, Maker, RSC};
 
 use super::menu::{QUICK_AGENT, SECOND};
 use crate::CONTROLLER;
@@ -60,6 +60,24 @@ pub(super) fn controller_dies_in_a_move(maker: &mut Maker, at: u64) {
     let victim = if maker.rng.chance(500) { source } else { maker.node() };
     maker.add(middle, Fault::KillDaemon(victim, CONTROLLER));
     maker.add(middle, Fault::Order(source, "standby off".into()));
+}
+
+/// Probes have found all instances running. Then the promoted role is driven from node to node,
+/// agents are slow or fail, and the next DC knows of that what a join tells it.
+pub(super) fn dc_dies_in_a_demotion(maker: &mut Maker, at: u64) {
+    on_all(maker, at, |node| Fault::Order(node, "refresh db".into()));
+    let failures = maker.rng.pick(&[[0; 3], [500, 0, 0], [0, 700, 0]]).copied().unwrap_or_default();
+    let mut turn = at + SECOND;
+    for node in maker.nodes.clone() {
+        slow_agents(maker, turn, failures);
+        maker.add(turn, Fault::Order(node, "standby on".into()));
+        if maker.rng.chance(500) {
+            let middle = maker.later(turn, 50, 500);
+            maker.add(middle, Fault::LoseIn(CONTROLLER, "S_TRANSITION_ENGINE", Loss::Process));
+        }
+        turn += 6 * SECOND;
+        outlasts(maker, turn, Fault::Order(node, "standby off".into()));
+    }
 }
 
 pub(super) fn split_in_a_move(maker: &mut Maker, at: u64) {
