@@ -152,7 +152,9 @@ fn what_cannot_be_read_ends_the_connection() {
     manager.connected(100);
     manager.said();
     manager.responds(100, "<nack/>");
-    assert_eq!(manager.said()[0], "close 100 the CIB manager did not sign us on");
+    let why = "the CIB manager did not sign us on";
+    let told = format!("Unreachable {{ attempts: 1, why: {why:?} }}");
+    assert_eq!(manager.said(), [format!("close 100 {why}"), told]);
     assert!(manager.session.poll_timeout().is_some(), "it is tried again");
     let stranger = edge::Input::<()>::Blocked(Conn(3));
     assert!(manager.session.take(at(0), stranger).is_some());
