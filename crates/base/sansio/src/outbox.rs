@@ -39,6 +39,12 @@ impl<O> Outbox<O> {
         self.queue.len()
     }
 
+    /// Whether half of the room is taken. One message may give cause for any number of lines of
+    /// the log: a core leaves them out from here on, and has room for what must be done.
+    pub fn is_crowded(&self) -> bool {
+        self.queue.len() >= self.bound / 2
+    }
+
     /// Whether nothing waits; true whenever a handler is entered.
     pub fn is_empty(&self) -> bool {
         self.queue.is_empty()

@@ -130,7 +130,7 @@ impl Attrs {
     }
 
     fn order(&mut self, order: &Order) {
-        if self.alerts.waiting.len() >= WAITING || self.is_flooded() {
+        if self.alerts.waiting.len() >= WAITING || self.out.is_crowded() {
             let text = format!("Alert {} is dropped: {WAITING} wait for the executor", order.id);
             return self.log(Level::Warning, text);
         }

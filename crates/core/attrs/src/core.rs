@@ -148,15 +148,9 @@ impl Attrs {
     }
 
     pub(crate) fn log(&mut self, level: edge::Level, text: String) {
-        if !self.is_flooded() {
+        if !self.out.is_crowded() {
             self.out.push(Output::Log { part: "attrd", level, text });
         }
-    }
-
-    /// One message may have any number of values, each with its line and its alerts: these end
-    /// while there is room for what must be done.
-    pub(crate) fn is_flooded(&self) -> bool {
-        self.out.len() >= OUTPUTS_MAX / 2
     }
 
     /// This node's name; empty until it is known.

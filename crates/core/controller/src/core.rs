@@ -258,8 +258,7 @@ impl Controller {
     }
 
     pub(crate) fn log(&mut self, level: Level, text: impl Into<String>) {
-        // A message may give cause for any number of lines: room stays for what must be done.
-        if self.out.len() < OUTPUTS_MAX / 2 {
+        if !self.out.is_crowded() {
             self.out.push(Output::Log { part: "controld", level, text: text.into() });
         }
     }
