@@ -26,6 +26,8 @@ use crate::watchdog;
 const SERVICE: &str = "stonith-ng";
 const CLIENT: &str = "pacemaker-controld";
 const RETRY: Duration = Duration::from_secs(1);
+/// After so many tries to connect, what waits for the fencer has failed.
+const ATTEMPTS: u32 = 30;
 /// Beyond the time that fencing may take; then the fencer itself has failed.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// After the fencer has come, histories may differ.
@@ -168,11 +170,14 @@ impl Controller {
         }
         self.timers.arm(Timer::Fencer, now.mono + RETRY);
         if !was_ready {
-            if self.fencing.line.attempts.is_multiple_of(30) {
+            if self.fencing.line.attempts.is_multiple_of(ATTEMPTS) {
                 self.fail_waiting(now);
             }
-            let level =
-                if self.fencing.line.attempts % 30 == 1 { Level::Notice } else { Level::Debug };
+            let level = if self.fencing.line.attempts % ATTEMPTS == 1 {
+                Level::Notice
+            } else {
+                Level::Debug
+            };
             return self.log(level, format!("Fencer connection failed (will retry): {why}"));
         }
         let text = format!("Lost fencer connection (will attempt to reconnect): {why}");
@@ -284,6 +289,13 @@ impl Controller {
     fn fail_waiting(&mut self, now: Now) {
         for (plan, at) in std::mem::take(&mut self.fencing.waiting) {
             if plan == self.course.serial {
+                let place = self.course.action(at).and_then(|action| action.header.node.as_ref());
+                let target = place.map_or("a node", |place| &place.name);
+                let text = format!(
+                    "Fence operation for {target} failed: pacemaker-fenced cannot be reached on \
+                     this node; see its log for why it does not run"
+                );
+                self.log(Level::Error, text);
                 self.confirm_action(at, true);
                 self.abort_for_fencing(now, Next::Restart, None);
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::kit::{Kit, action, fence, message, plan, start};
+use super::kit::{Kit, action, fence, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
 use crate::manager::{Ask, Purpose};
 use crate::note::element;
@@ -14,7 +14,8 @@ fn the_first_plan_after_a_join_is_delayed_too() {
     kit.silent.insert(2);
     kit.is_elected();
     kit.core.options.transition_delay = Duration::from_secs(30);
-    kit.goes(2);
+    kit.silent.clear();
+    kit.hears(2, &join_request(&kit.core.round.id.to_string(), "0\" epoch=\"1\" num_updates=\"1"));
     kit.pass(29);
     assert_eq!(kit.count("pengine", &[]), 0);
     kit.pass(2);
@@ -64,6 +65,7 @@ fn a_fencer_that_does_not_come_ends_the_transition() {
     assert_eq!(kit.core.state, State::Transition);
     kit.pass(40);
     assert_eq!((&kit.core.state, kit.count("peer", &START)), (&State::Idle, 0));
+    assert_eq!(kit.count("log", &["for n3 failed: pacemaker-fenced cannot be reached"]), 1);
 }
 
 #[test]
