@@ -116,7 +116,7 @@ pub(crate) struct Promotions {
     /// Clones that they had promoted when they were last heard of. Their resources go on where
     /// a node stops its resource manager in maintenance.
     known: BTreeSet<String>,
-    /// Their names.
+    /// The names of those members.
     nodes: Vec<String>,
 }
 
@@ -232,22 +232,22 @@ fn believe_no_doubts(input: &mut Document) {
     for state in input.root().child("status").into_iter().flat_map(NodeRef::elements) {
         let leaves = wants_to_leave(state);
         for resource in resources_of(state) {
-            for look in resource.elements().filter(|entry| is_failed_look(*entry)) {
+            for probe in resource.elements().filter(|entry| is_failed_probe(*entry)) {
                 if !leaves {
-                    readings.push((look.id(), ocf::NOT_RUNNING));
+                    readings.push((probe.id(), ocf::NOT_RUNNING));
                 } else if !runs_on_a_member(input, resource.xml_id().unwrap_or_default()) {
-                    readings.push((look.id(), ocf::NOT_CONFIGURED));
+                    readings.push((probe.id(), ocf::NOT_CONFIGURED));
                 }
             }
         }
     }
-    for (look, rc) in readings {
-        set(input, look, "rc-code", &rc.to_string());
-        set(input, look, "op-status", "0");
+    for (probe, rc) in readings {
+        set(input, probe, "rc-code", &rc.to_string());
+        set(input, probe, "op-status", "0");
     }
 }
 
-fn is_failed_look(entry: NodeRef<'_>) -> bool {
+fn is_failed_probe(entry: NodeRef<'_>) -> bool {
     let is_probe = entry.attr("operation") == Some("monitor") && leaves_doubt(entry);
     let is_failure =
         !matches!(entry.attr("rc-code"), Some("0" | "8" | "9" | "190" | "191" | "193"));
@@ -349,7 +349,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn who_leaves_stops_what_a_failed_look_may_have_missed() {
+    fn who_leaves_stops_what_a_failed_probe_may_have_missed() {
         let state = |shutdown: u32, rc: u32| {
             format!(
                 "<node_state in_ccm='true'><transient_attributes><nvpair name='shutdown' \

@@ -4,7 +4,7 @@
 //! that the schema allows: missing fencing, constraints that name nothing, options
 //! that are none. Where there is a status section, what is said of the cluster is
 //! shown too: the first `-V` shows errors, the second warnings, the third facts. XML has
-//! all that is wrong with the configuration beside its status, as in 2.1.9: pcs reads it there.
+//! all that is wrong with the configuration beside its status, as in 2.1.9.
 
 use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};

@@ -47,7 +47,7 @@ impl Agent {
         Some(Self { program, recipient, running: Vec::new() })
     }
 
-    /// Some of it have ended.
+    /// Collects the runs that have ended, so that none stays as a zombie.
     pub(super) fn reap(&mut self) {
         let runs =
             |pid: &Pid| waitpid(*pid, Some(WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive);

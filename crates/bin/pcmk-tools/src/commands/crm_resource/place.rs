@@ -12,12 +12,12 @@ use super::scene::{Scene, forgiving, query};
 use crate::cib_source::CibSource;
 use crate::output::Output;
 
+const EINVAL: ReturnCode = ReturnCode(22);
 const CONSTRAINTS: &str = "constraints";
 
 fn refused(code: ReturnCode) -> End {
     End::code(code.exit())
 }
-const EINVAL: ReturnCode = ReturnCode(22);
 
 /// What a constraint of a tool says.
 #[derive(Clone, Copy, Debug)]
