@@ -10,9 +10,8 @@
 //! to nothing, and those that run have the processors.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::convert::Infallible;
 use std::ffi::{OsStr, OsString};
-use std::io::{self, ErrorKind};
+use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::ExitStatusExt;
@@ -33,6 +32,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::launch::{self, Baseline, Image, Part, Process};
 use crate::leftovers::{Book, Slot};
+use crate::pipes::{Capture, feed};
 use crate::starters::Starters;
 use crate::sys;
 use crate::variables::Variables;
@@ -219,21 +219,15 @@ async fn supervise(wanted: Start, ground: Ground, turn: OwnedSemaphorePermit) ->
         return ChildEvent::Signalled { signal: libc::SIGKILL, said: Said::default() };
     }
     let grace = ground.grace;
-    let deadline = Instant::now() + Duration::from_millis(spawn.timeout_ms).min(FOR_EVER);
+    let mut left = Duration::from_millis(spawn.timeout_ms).min(FOR_EVER);
     let (stdin, manner) = (spawn.stdin.clone(), Manner::of(&spawn, grace));
     let mut starting = match start(spawn, env, ground) {
         Ok(starting) => starting,
         Err(error) => return spawn_failed(&error, &manner.program),
     };
-    // One that takes longer lets others go before it.
-    let hangs = async move {
-        sleep(TURN).await;
-        drop(turn);
-        std::future::pending::<Infallible>().await
-    };
     let started = tokio::select! {
         started = &mut starting => started.unwrap_or_else(|_| Err(Refused::System(Errno::EIO.into()))),
-        () = sleep_until(deadline) => {
+        () = run_down(&mut left, turn) => {
             abandon(starting);
             return ChildEvent::TimedOut { said: Said::default() };
         }
@@ -250,7 +244,6 @@ async fn supervise(wanted: Start, ground: Ground, turn: OwnedSemaphorePermit) ->
                 return ChildEvent::Signalled { signal: libc::SIGKILL, said: Said::default() };
             }
         },
-        never = hangs => match never {},
     };
     let started = match started {
         Ok(started) => started,
@@ -259,8 +252,21 @@ async fn supervise(wanted: Start, ground: Ground, turn: OwnedSemaphorePermit) ->
     };
     let program = manner.program.clone();
     match Running::new(started, stdin, manner) {
-        Ok(running) => running.watch(deadline, killed).await,
+        Ok(running) => running.watch(Instant::now() + left, killed).await,
         Err(error) => spawn_failed(&error, &program),
+    }
+}
+
+/// Uses up a child's time while its start hangs; after one turn others go before it.
+///
+/// Turns are counted, not the clock read: a process that stands still starts nothing,
+/// and that is not the child's fault.
+async fn run_down(left: &mut Duration, turn: OwnedSemaphorePermit) {
+    let mut turn = Some(turn);
+    while !left.is_zero() {
+        sleep(TURN.min(*left)).await;
+        *left = left.saturating_sub(TURN);
+        drop(turn.take());
     }
 }
 
@@ -522,77 +528,5 @@ fn ended(status: ExitStatus, said: Said) -> ChildEvent {
     match (status.code(), status.signal()) {
         (Some(code), _) => ChildEvent::Exited { code, said },
         (None, signal) => ChildEvent::Signalled { signal: signal.unwrap_or(libc::SIGKILL), said },
-    }
-}
-
-/// Writes standard input and closes it; a child that does not read it is its own affair.
-async fn feed(stdin: Option<(pipe::Sender, Vec<u8>)>) {
-    let Some((pipe, bytes)) = stdin else { return };
-    let mut rest = &bytes[..];
-    while !rest.is_empty() {
-        if pipe.writable().await.is_err() {
-            return;
-        }
-        match pipe.try_write(rest) {
-            Ok(written) => rest = &rest[written..],
-            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            Err(_) => return,
-        }
-    }
-}
-
-/// The first bytes of an output; the rest is read and dropped, so that the
-/// child never waits for us.
-struct Capture {
-    pipe: Option<pipe::Receiver>,
-    kept: Vec<u8>,
-    max: usize,
-}
-
-impl Capture {
-    fn new(pipe: Option<OwnedFd>, max: u32) -> io::Result<Self> {
-        let max = max as usize;
-        let pipe = pipe.map(pipe::Receiver::from_owned_fd).transpose()?;
-        Ok(Self { pipe, kept: Vec::new(), max })
-    }
-
-    /// Reads once; waits for ever at the end, as `select!` wants it.
-    async fn pump(&mut self) {
-        let Some(pipe) = &self.pipe else { return std::future::pending().await };
-        match pipe.readable().await {
-            Ok(()) => self.read(),
-            Err(_) => self.pipe = None,
-        }
-    }
-
-    /// Apart from the waiting, which would hold the buffer for each child that runs.
-    fn read(&mut self) {
-        let mut buffer = [0; 4096];
-        let Some(pipe) = &self.pipe else { return };
-        match pipe.try_read(&mut buffer) {
-            Ok(0) => self.pipe = None,
-            Ok(len) => self.keep(&buffer[..len]),
-            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            Err(_) => self.pipe = None,
-        }
-    }
-
-    /// Takes what the child left in the pipe. A background process of the
-    /// child may hold the pipe open and go on writing: it is not waited for.
-    fn drain(&mut self) {
-        let Some(pipe) = self.pipe.take() else { return };
-        let mut buffer = [0; 4096];
-        while self.kept.len() < self.max {
-            match nix::unistd::read(pipe.as_fd(), &mut buffer) {
-                Ok(len) if len > 0 => self.keep(&buffer[..len]),
-                Err(Errno::EINTR) => {}
-                _ => return,
-            }
-        }
-    }
-
-    fn keep(&mut self, bytes: &[u8]) {
-        let room = self.max - self.kept.len();
-        self.kept.extend_from_slice(&bytes[..bytes.len().min(room)]);
     }
 }

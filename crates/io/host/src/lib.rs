@@ -28,6 +28,7 @@ mod notify;
 mod observer;
 mod persist;
 mod pidfile;
+mod pipes;
 pub mod privileges;
 mod process;
 mod protection;

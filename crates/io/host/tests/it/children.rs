@@ -1,9 +1,16 @@
 //! Child processes: how they are started, bounded, killed and reported.
 
 use std::fs;
+use std::io::Write;
 use std::process::Stdio;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
 
 use crate::daemon::{Daemon, PATIENCE, Scratch, command, status_field, until};
+
+/// What `md5sum` says of "geheim".
+const DIGEST_OF_GEHEIM: &str = "e8636ea013e682faf61f56ce1cb1ab5c";
 
 /// A word for the tester: it splits at spaces, so those inside are hard ones.
 fn shell(script: &str) -> String {
@@ -46,8 +53,8 @@ fn a_timeout_takes_the_whole_group_also_who_ignores_sigterm() {
     let script =
         format!("trap '' TERM; (trap '' TERM; sleep 60) & echo $$ $! > {pids}; wait; wait");
     let started = std::time::Instant::now();
-    assert_eq!(daemon.ask(&format!("spawn 1 300 9 - {}", shell(&script))), "child 1 timed-out");
-    assert!(started.elapsed().as_millis() >= 300);
+    assert_eq!(daemon.ask(&format!("spawn 1 2000 9 - {}", shell(&script))), "child 1 timed-out");
+    assert!(started.elapsed().as_millis() >= 2000);
     assert!(started.elapsed() < PATIENCE);
     assert_gone(&fs::read_to_string(&pids).expect("two pids"));
 }
@@ -55,23 +62,56 @@ fn a_timeout_takes_the_whole_group_also_who_ignores_sigterm() {
 /// A daemon on a machine that was suspended, or swapped, must not invent failures.
 #[test]
 fn a_child_that_ended_while_the_daemon_stood_still_was_in_time() {
-    use nix::sys::signal::Signal;
     let daemon = Daemon::start(&[]);
     let scratch = Scratch::new();
     let children = 1..9;
-    for child in children.clone() {
-        let script = format!("touch {}; sleep 0.2", scratch.at(&child.to_string()));
-        daemon.say(&format!("spawn {child} 1500 9 - {}", shell(&script)));
-    }
-    let started = || fs::read_dir(scratch.path()).ok()?.count().eq(&8).then_some(());
-    until("all have started", started);
-    daemon.signal(Signal::SIGSTOP);
-    std::thread::sleep(std::time::Duration::from_millis(1600));
+    let start = |child: u32| {
+        let gate = scratch.pipe(&child.to_string());
+        daemon.say(&format!("spawn {child} 3000 9 - /bin/cat {gate}"));
+        gate
+    };
+    let gates: Vec<_> = children.clone().map(start).collect();
+    let hold = |gate| fs::File::options().write(true).open(gate).expect("the child reads it");
+    let held: Vec<_> = gates.iter().map(hold).collect();
+    daemon.stop();
+    drop(held);
+    std::thread::sleep(Duration::from_millis(3100));
     daemon.signal(Signal::SIGCONT);
     for _ in children {
         let heard = daemon.hear();
         assert!(heard.ends_with("exited 0 "), "{heard:?}");
     }
+}
+
+/// Has the next child read a secret from a pipe, which holds its start up as storage can.
+fn secret_in_a_pipe(daemon: &Daemon, scratch: &Scratch) -> String {
+    let pipe = scratch.pipe("password");
+    fs::write(format!("{pipe}.sign"), DIGEST_OF_GEHEIM).expect("written");
+    daemon.say(&format!("care secret={pipe}"));
+    pipe
+}
+
+#[test]
+fn a_start_during_which_the_daemon_stood_still_is_not_late() {
+    let daemon = Daemon::start(&[]);
+    let scratch = Scratch::new();
+    let pipe = secret_in_a_pipe(&daemon, &scratch);
+    daemon.say("spawn 1 3000 9 - /bin/true");
+    // It opens when the start has come so far.
+    let mut secret = fs::File::options().write(true).open(pipe).expect("a pipe");
+    daemon.stop();
+    std::thread::sleep(Duration::from_millis(3100));
+    secret.write_all(b"geheim\n").expect("written");
+    daemon.signal(Signal::SIGCONT);
+    assert_eq!(daemon.hear(), "child 1 exited 0 ");
+}
+
+#[test]
+fn a_start_that_hangs_times_out() {
+    let daemon = Daemon::start(&[]);
+    let scratch = Scratch::new();
+    secret_in_a_pipe(&daemon, &scratch);
+    assert_eq!(daemon.ask("spawn 1 350 9 - /bin/true"), "child 1 timed-out");
 }
 
 #[test]
@@ -108,12 +148,14 @@ fn a_background_process_of_a_child_neither_delays_nor_dies() {
     let daemon = Daemon::start(&[]);
     let scratch = Scratch::new();
     let done = scratch.at("done");
-    let script = format!("echo out; (sleep 0.5; : > {done}) &");
+    let gate = scratch.pipe("gate");
+    let script = format!("echo out; (cat {gate}; : > {done}) &");
     assert_eq!(
         daemon.ask(&format!("spawn 1 9999 9 - {}", shell(&script))),
         "child 1 exited 0 out\n"
     );
     assert!(!scratch.path().join("done").exists());
+    fs::write(gate, "").expect("it waits there");
     until("the background process ends by itself", || {
         scratch.path().join("done").exists().then_some(())
     });
@@ -132,8 +174,7 @@ fn a_child_that_does_not_read_or_writes_without_end_is_bounded() {
 fn more_than_may_run_at_once_wait_and_do_not_fail() {
     let daemon = Daemon::start(&["children=1"]);
     let scratch = Scratch::new();
-    let gate = scratch.at("gate");
-    nix::unistd::mkfifo(gate.as_str(), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
+    let gate = scratch.pipe("gate");
     daemon.say(&format!("spawn 1 60000 9 - /bin/cat {gate}"));
     daemon.say("spawn 2 60000 9 - /bin/echo two");
     daemon.say("spawn 3 60000 9 - /bin/echo three");
@@ -223,8 +264,7 @@ fn a_child_can_be_somebody_else_and_be_given_a_secret() {
         "{refused}"
     );
     assert!(!refused.contains("geheim"));
-    // md5sum of "geheim"
-    fs::write(format!("{file}.sign"), "e8636ea013e682faf61f56ce1cb1ab5c").expect("written");
+    fs::write(format!("{file}.sign"), DIGEST_OF_GEHEIM).expect("written");
     daemon.say(&format!("care secret={file}"));
     assert_eq!(ask(2, "echo $SECRET"), "child 2 exited 0 geheim\n");
     daemon.say(&format!("care told=yes secret={file}"));
@@ -245,8 +285,8 @@ fn where_a_failure_is_to_be_looked_at_the_group_stays() {
     let pids = scratch.at("pids");
     daemon.say("care alone=yes");
     let script = format!("sleep 60 & echo $! > {pids}; exec sleep 60");
-    assert_eq!(daemon.ask(&format!("spawn 1 500 9 - {}", shell(&script))), "child 1 timed-out");
+    assert_eq!(daemon.ask(&format!("spawn 1 2000 9 - {}", shell(&script))), "child 1 timed-out");
     let pid: i32 = fs::read_to_string(&pids).expect("a pid").trim().parse().expect("a number");
     let left = nix::unistd::Pid::from_raw(pid);
-    nix::sys::signal::kill(left, nix::sys::signal::Signal::SIGKILL).expect("it was left alone");
+    nix::sys::signal::kill(left, Signal::SIGKILL).expect("it was left alone");
 }

@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::stat::Mode;
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::{Pid, mkfifo};
 
 /// No condition takes longer unless something is broken.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
@@ -97,6 +99,14 @@ impl Daemon {
         kill(Pid::from_raw(self.pid()), signal).expect("the daemon lives");
     }
 
+    /// Stops it, and waits until all its threads stand.
+    pub(crate) fn stop(&self) {
+        self.signal(Signal::SIGSTOP);
+        let pid = Pid::from_raw(self.pid());
+        let stopped = waitpid(pid, Some(WaitPidFlag::WUNTRACED));
+        assert_eq!(stopped, Ok(WaitStatus::Stopped(pid, Signal::SIGSTOP)));
+    }
+
     pub(crate) fn proc(&self, name: &str) -> String {
         let path = format!("/proc/{}/{name}", self.pid());
         std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"))
@@ -160,6 +170,13 @@ impl Scratch {
     /// A path in it as an argument.
     pub(crate) fn at(&self, name: &str) -> String {
         self.0.join(name).to_str().expect("UTF-8").to_string()
+    }
+
+    /// A named pipe in it: who opens it waits for the other end.
+    pub(crate) fn pipe(&self, name: &str) -> String {
+        let path = self.at(name);
+        mkfifo(path.as_str(), Mode::S_IRWXU).expect("a pipe");
+        path
     }
 }
 

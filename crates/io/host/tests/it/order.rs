@@ -34,7 +34,7 @@ fn a_deadline_that_passed_in_a_long_handler_comes_before_the_next_input() {
 fn a_stopped_process_is_told_so_before_anything_else_but_its_deadlines() {
     let daemon = Daemon::start(&["period=100", "pause=300"]);
     assert_eq!(daemon.ask("hello"), "hello");
-    daemon.signal(Signal::SIGSTOP);
+    daemon.stop();
     for n in 0..5 {
         daemon.say(&format!("queued {n}"));
     }
@@ -56,7 +56,7 @@ fn an_idle_process_without_deadlines_sees_its_pause_too_and_no_false_ones() {
     // Idle for longer than the limit is no pause.
     std::thread::sleep(Duration::from_millis(900));
     assert_eq!(daemon.ask("still here"), "still here");
-    daemon.signal(Signal::SIGSTOP);
+    daemon.stop();
     std::thread::sleep(Duration::from_millis(900));
     daemon.signal(Signal::SIGCONT);
     assert!(daemon.hear().starts_with("paused "));
