@@ -1,7 +1,8 @@
 //! Nothing of a lab is left, whichever of its processes is killed.
 
-use std::collections::BTreeSet;
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::os::fd::AsRawFd;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -19,7 +20,8 @@ const SOON: Duration = Duration::from_secs(60);
 /// What a running lab has, seen from the host.
 struct Traces {
     dir: RunDir,
-    namespaces: BTreeSet<PathBuf>,
+    /// Each is held open: the number of one that has ended goes to the next, of any lab.
+    namespaces: BTreeMap<PathBuf, File>,
 }
 
 impl Traces {
@@ -29,8 +31,8 @@ impl Traces {
         let own: BTreeSet<PathBuf> = namespaces_of(std::process::id().cast_signed());
         let below = |pid: &i32| *pid == hub || procs::descends_from(*pid, hub);
         let processes = procs::all().into_iter().filter(below);
-        let namespaces: BTreeSet<PathBuf> =
-            processes.flat_map(namespaces_of).filter(|ns| !own.contains(ns)).collect();
+        let namespaces: BTreeMap<PathBuf, File> =
+            processes.flat_map(held_namespaces_of).filter(|(ns, _)| !own.contains(ns)).collect();
         // Two nodes and the hub, each with all five kinds.
         assert!(namespaces.len() >= 15, "{namespaces:?}");
         Traces { dir, namespaces }
@@ -46,7 +48,8 @@ impl Traces {
             }
             left.extend(
                 namespaces_of(pid)
-                    .intersection(&self.namespaces)
+                    .iter()
+                    .filter(|ns| self.namespaces.contains_key(*ns))
                     .map(|ns| format!("{} of {pid} {:?}", ns.display(), procs::cmdline(pid))),
             );
         }
@@ -77,6 +80,13 @@ impl Traces {
 
 fn namespaces_of(pid: i32) -> BTreeSet<PathBuf> {
     KINDS.iter().filter_map(|kind| procs::namespace(pid, kind)).collect()
+}
+
+fn held_namespaces_of(pid: i32) -> impl Iterator<Item = (PathBuf, File)> {
+    KINDS.iter().filter_map(move |kind| {
+        let file = File::open(format!("/proc/{pid}/ns/{kind}")).ok()?;
+        Some((fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok()?, file))
+    })
 }
 
 fn kill_9(pid: i32) {
