@@ -18,6 +18,7 @@ begin() {
 }
 say() { "$@" 2>&1; echo "= $?"; }
 until_true() { for _ in $(seq 200); do "$@" >/dev/null 2>&1 && return; sleep 0.1; done; echo "never: $*"; exit 1; }
+logged() { until_true grep "$1" $PCMK_logfile; grep -c "$1" $PCMK_logfile; }
 has_file() { ls /var/lib/pacemaker/cib | grep -q "$1"; }
 cib=/var/lib/pacemaker/cib
 "#;
@@ -34,10 +35,10 @@ say crm_attribute -n third -v 3
 say cibadmin -M -X '<cib><configuration><crm_config><cluster_property_set id="x"/></crm_config></configuration></cib>'
 say cibadmin -M -c -o status -X '<node_state id="1" uname="alice"/>'
 say crm_attribute -n second -G
-grep -c 'not safe on this node: .*disk is full.*Make room' $PCMK_logfile
+logged 'not safe on this node: .*disk is full.*Make room'
 rm $cib/ballast
 until_true crm_attribute -n third -v 3
-grep -c "are safe in $cib again" $PCMK_logfile
+logged "are safe in $cib again"
 kill -9 $daemon; wait $daemon 2>/dev/null
 begin "$1"
 say crm_attribute -n second -G

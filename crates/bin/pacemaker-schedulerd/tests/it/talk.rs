@@ -39,6 +39,8 @@ pub(crate) struct Talk {
     answered: usize,
     /// The series and the number of the last input that was new.
     kept: Option<(String, String)>,
+    /// The epoch of the last input, which tells it from an older one of its number.
+    epoch: String,
 }
 
 impl Drop for Talk {
@@ -60,6 +62,7 @@ impl Talk {
             sent: 0,
             answered: 0,
             kept: None,
+            epoch: String::new(),
         };
         talk.connect("first");
         talk
@@ -119,6 +122,7 @@ impl Talk {
             assert!(cib.contains(old), "{name} has no {old}");
             cib = cib.replace(old, new);
         }
+        self.epoch = epoch_of(&cib).expect("a CIB");
         self.sent += 1;
         let number = self.sent;
         let refused = self.ask(&format!(
@@ -192,6 +196,8 @@ impl Talk {
     /// Ours replies before the disk has the input: then the number of the next is noted.
     fn wait_for_files(&self) {
         if let Some((series, number)) = &self.kept {
+            let name = format!("{series}-{number}.bz2");
+            wait_for(|| epoch_of(&saved(&name)?).filter(|epoch| *epoch == self.epoch));
             let last = Path::new(INPUTS).join(format!("{series}.last"));
             wait_for(|| std::fs::read_to_string(&last).ok().filter(|text| text != number));
         }
@@ -221,13 +227,7 @@ impl Talk {
     }
 
     fn file(&mut self, name: &str) {
-        let path = Path::new(INPUTS).join(name);
-        let whole = wait_for(|| {
-            let bytes = std::fs::read(&path).ok()?;
-            let mut text = String::new();
-            bzip2::read::BzDecoder::new(&bytes[..]).read_to_string(&mut text).ok()?;
-            Some(text)
-        });
+        let whole = wait_for(|| saved(name));
         let (before, after) = whole.split_once(" execution-date=\"").expect("the time");
         let after = after.split_once('"').expect("its end").1;
         let _ = writeln!(self.log, "{before}{after}");
@@ -243,6 +243,18 @@ impl Talk {
         self.daemon = start(&self.program);
         self.connect("first");
     }
+}
+
+/// A saved input, when it is whole.
+fn saved(name: &str) -> Option<String> {
+    let bytes = std::fs::read(Path::new(INPUTS).join(name)).ok()?;
+    let mut text = String::new();
+    bzip2::read::BzDecoder::new(&bytes[..]).read_to_string(&mut text).ok()?;
+    Some(text)
+}
+
+fn epoch_of(cib: &str) -> Option<String> {
+    Document::parse(cib.as_bytes()).ok()?.root().attr("epoch").map(str::to_owned)
 }
 
 /// Lines of the log, from the word on; Debian's writes each twice.

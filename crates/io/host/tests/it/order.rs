@@ -65,7 +65,7 @@ fn an_idle_process_without_deadlines_sees_its_pause_too_and_no_false_ones() {
 #[test]
 fn a_flood_of_datagrams_starves_neither_ticks_nor_children() {
     let daemon = Daemon::start(&["period=20"]);
-    daemon.say("spawn 1 20000 10 - /bin/sh -c sleep\u{a0}0.3;echo\u{a0}through");
+    daemon.say("spawn 1 20000 10 - /bin/sh -c sleep\u{a0}1.5;echo\u{a0}through");
     let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
         scope.spawn(|| {
@@ -79,6 +79,6 @@ fn a_flood_of_datagrams_starves_neither_ticks_nor_children() {
     });
     // What is still queued comes first; then the answer.
     let (ticks, _, inputs) = daemon.stats();
-    assert!(ticks >= 10, "{ticks} ticks");
+    assert!(ticks >= 25, "{ticks} ticks");
     assert!(inputs > 1000, "{inputs} inputs");
 }

@@ -28,11 +28,14 @@ pub(crate) fn talk() -> &'static Path {
 
 /// What a command printed, with its exit code in the last line.
 pub(crate) fn transcript(output: &Output) -> String {
-    let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
-    text.push_str(&String::from_utf8_lossy(&output.stderr));
+    let [said, errors] = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
+    let mut lines: Vec<&str> = said.lines().filter(|line| !line.starts_with("Date:")).collect();
+    // libcpg tells when it waits for a busy daemon between the parts of a large message.
+    let errors: Vec<&str> =
+        errors.lines().filter(|line| !line.starts_with("sleep. counter=")).collect();
     // A tool writes its errors on a stream of its own, so their order means nothing.
-    let mut lines: Vec<&str> = text.lines().filter(|line| !line.starts_with("Date:")).collect();
-    if !output.stderr.is_empty() {
+    if !errors.is_empty() {
+        lines.extend(errors);
         lines.sort_unstable();
     }
     format!("{}\nexit {:?}\n", lines.join("\n"), output.status.code())
@@ -73,7 +76,7 @@ pub(crate) fn one_vote() -> votequorum::Config {
 /// Compares two transcripts and names the first line that differs.
 pub(crate) fn assert_same(ours: &str, theirs: &str) {
     for (line, (our, their)) in ours.lines().zip(theirs.lines()).enumerate() {
-        assert_eq!(our, their, "line {} of ours:\n{ours}", line + 1);
+        assert_eq!(our, their, "line {} of ours:\n{ours}\n--- and theirs:\n{theirs}", line + 1);
     }
     assert_eq!(ours.lines().count(), theirs.lines().count(), "{ours}\n--- and theirs:\n{theirs}");
 }
