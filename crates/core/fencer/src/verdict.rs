@@ -106,6 +106,12 @@ impl Verdict {
         verdict
     }
 
+    /// Keeps only as much output as an operation stores. The result of a fencing action is sent
+    /// to every peer, so an agent that prints megabytes must not inflate it.
+    pub(crate) fn shorten_output(&mut self) {
+        self.output = self.output.as_deref().map(|output| cut(output).to_owned());
+    }
+
     /// Whether it succeeded.
     pub fn is_ok(&self) -> bool {
         self.exit == exit::OK && self.status == Some(ExecStatus::Done)
@@ -272,7 +278,7 @@ mod tests {
         truth();
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn lies_about_agents_are_found() {
         for mutant in ["FENCE-1/remove", "FENCE-1/weaken"] {

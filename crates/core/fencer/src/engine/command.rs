@@ -262,7 +262,10 @@ impl Engine {
             tries = own.map_or(TRIES, |own| sched_model::text::integer(own).unwrap_or(0));
             program = spawn::program(&device.def.agent);
         }
-        let verdict = Verdict::of_agent(&program, timeout_s, event);
+        let mut verdict = Verdict::of_agent(&program, timeout_s, event);
+        if super::device::is_fencing(&command.action) {
+            verdict.shorten_output();
+        }
         self.log_said(&program, event);
         let early = now.mono.since(run.begun) * 10 < span(timeout_s) * 7;
         let timed_out = verdict.status == Some(executor::ExecStatus::Timeout);
