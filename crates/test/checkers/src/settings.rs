@@ -56,6 +56,9 @@ pub struct Settings {
     /// others of its version: a node that joins applies what it hears to what it
     /// has, until it is given the state whole. 0: never.
     pub join_ns: u64,
+    /// When the daemon that holds a node's state was killed. Its successor joins without a
+    /// membership change, and has [`Settings::join_ns`] like any other copy that joins.
+    pub state_restarts: Vec<(u64, Node)>,
     /// Whether an observer of deliveries may have come up later than the
     /// membership in which it delivers, as on real nodes.
     pub late_observers: bool,
@@ -86,6 +89,7 @@ impl Settings {
             unable: Vec::new(),
             quiet_from: None,
             join_ns: 0,
+            state_restarts: Vec::new(),
             late_observers: false,
             watched: false,
         }

@@ -16,6 +16,7 @@ pub(crate) const NAME: &str = "state";
 pub(crate) struct State {
     quiet: bool,
     join_ns: u64,
+    restarts: Vec<(u64, Node)>,
     contents: BTreeMap<(RingId, Version), Content>,
     nodes: BTreeMap<Node, Copy>,
 }
@@ -43,7 +44,8 @@ impl State {
     pub(crate) fn new(settings: &Settings) -> Self {
         let quiet = settings.quiet_from.is_some();
         let join_ns = settings.join_ns;
-        Self { quiet, join_ns, contents: BTreeMap::new(), nodes: BTreeMap::new() }
+        let restarts = settings.state_restarts.clone();
+        Self { quiet, join_ns, restarts, contents: BTreeMap::new(), nodes: BTreeMap::new() }
     }
 }
 
@@ -72,7 +74,10 @@ impl Checker for State {
                 let copy = self.nodes.entry(node).or_default();
                 copy.state = Some((*version, digest.clone(), index));
                 let Some(ring) = copy.ring else { return };
-                if seen.at < copy.since + self.join_ns {
+                let restarts =
+                    self.restarts.iter().filter(|(at, of)| *of == node && *at <= seen.at);
+                let joined = restarts.map(|(at, _)| *at).fold(copy.since, u64::max);
+                if seen.at < joined + self.join_ns {
                     return;
                 }
                 let content = || Content { digest: digest.clone(), node, index };
@@ -133,6 +138,20 @@ mod tests {
     fn partitions_may_count_alike() {
         let apart = "2 n1 view 1.2 1\n2 n2 view 2.2 2\n3 n1 state 0.1.0 aa\n3 n2 state 0.1.0 bb\n";
         assert_eq!(verdict(false, apart), [""; 0]);
+    }
+
+    #[test]
+    fn only_the_restarted_copy_may_differ_and_only_for_a_while() {
+        let verdict = |restart: (u64, u32), at: u64| {
+            let mut settings = settings(3);
+            settings.join_ns = 10;
+            settings.state_restarts = vec![(restart.0, observe::Node(restart.1))];
+            caught(&settings, &format!("{RING}{at} n1 state 0.1.0 aa\n{at} n2 state 0.1.0 bb\n"))
+        };
+        assert_eq!(verdict((50, 2), 55), [""; 0]);
+        assert_eq!(verdict((50, 2), 45), ["state"]);
+        assert_eq!(verdict((50, 2), 60), ["state"]);
+        assert_eq!(verdict((50, 3), 55), ["state"]);
     }
 
     #[test]
