@@ -11,7 +11,7 @@ fn ring(transport: &str) -> [Node; 3] {
     for node in &mut nodes {
         node.start(&text);
     }
-    until("three members", || members(&nodes[0]) == 3 && members(&nodes[2]) == 3);
+    until("three members", || nodes.iter().all(|node| members(node) == 3));
     nodes
 }
 
@@ -71,6 +71,12 @@ fn a_ring_over_knet_loses_its_quorum() {
     }
     let mut watchers = [Whose::Debian, Whose::Ours]
         .map(|whose| nodes[0].spawn(whose, User::Root, "corosync-quorumtool -m"));
+    until("both monitors are connected to the quorum service", || {
+        let stats =
+            Did::of(&nodes[0].run(Whose::Debian, User::Root, "corosync-cmapctl -m stats", ""));
+        let is_monitor = |line: &&str| line.contains(".service3.") && line.contains(".procname");
+        stats.stdout.lines().filter(is_monitor).count() == 2
+    });
     let kill = Did::of(&nodes[0].run(Whose::Ours, User::Root, "corosync-cfgtool -k 3", ""));
     assert_eq!((kill.stdout.as_str(), kill.status), ("Killing node 3\n", Some(0)));
     nodes[2].await_end();

@@ -11,16 +11,17 @@
 //! # assert!(!quorate);
 //! ```
 //!
-//! Without the feature `mutants` (every daemon) `active` is the constant false.
+//! Mutants exist only in builds with debug assertions, where a test can switch one on. In a
+//! release build `active` is the constant false; `cargo xtask dist` checks that none remains.
 
 /// Whether the mutant `name` is switched on for this thread.
-#[cfg(not(feature = "mutants"))]
+#[cfg(not(debug_assertions))]
 #[inline(always)]
 pub const fn active(_name: &str) -> bool {
     false
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 mod switch {
     use std::cell::Cell;
 
@@ -39,5 +40,5 @@ mod switch {
     }
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub use switch::{active, set};

@@ -36,7 +36,7 @@ pub use rules::Acl;
 mod tests;
 
 /// The mutants of docs/spec/acl.md, each of which a test must find.
-#[cfg(all(test, feature = "mutants"))]
+#[cfg(all(test, debug_assertions))]
 const MUTANTS: &[&str] = &[
     "ACL-1/remove",
     "ACL-1/weaken",

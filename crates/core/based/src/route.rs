@@ -116,5 +116,5 @@ fn addressed(operation: Operation, request: &Request, own: &str, notify: bool) -
 
 #[cfg(test)]
 mod tests;
-#[cfg(all(test, feature = "mutants"))]
+#[cfg(all(test, debug_assertions))]
 pub(crate) use tests::RULES;

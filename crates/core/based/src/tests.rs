@@ -8,7 +8,7 @@ mod kit;
 mod peers;
 
 /// Every planted mistake makes one of the rules' tests fail.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     let rules = [clients::RULES, disk::RULES, peers::RULES, crate::route::RULES].concat();

@@ -526,7 +526,7 @@ fn reasons_have_their_numbers() {
 }
 
 /// Every planted mistake makes one of the rules' tests fail.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     let rules: [fn(); 2] =

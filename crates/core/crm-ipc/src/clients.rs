@@ -229,7 +229,7 @@ mod tests {
         assert_eq!(codec.read(&answer).map(|text| text.flags), Ok(flags));
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn every_mutant_is_found() {
         for mutant in crate::MUTANTS {

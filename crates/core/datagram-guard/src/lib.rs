@@ -24,7 +24,7 @@ pub use life::{Life, Stamper, start_file};
 pub use reports::Reports;
 use window::Window;
 
-/// The mistakes that can be planted (feature `mutants`).
+/// The mistakes that can be planted.
 pub const MUTANTS: &[&str] = &[
     "CRYPT-4/remove",
     "CRYPT-4/weaken",

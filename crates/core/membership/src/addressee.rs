@@ -61,7 +61,7 @@ mod tests {
         assert!(is_for(&short, ME));
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn planted_mistakes_are_found() {
         for mutant in crate::MUTANTS {

@@ -74,7 +74,7 @@ pub fn ring_id_file(node: Node) -> String {
 /// Name of the file for [`Setup::stored_votes`].
 pub const VOTES_FILE: &str = votequorum::FILE;
 
-/// The mistakes that can be planted here (feature `mutants`).
+/// The mistakes that can be planted here.
 pub const MUTANTS: &[&str] = &["CRYPT-11/remove", "CRYPT-11/weaken"];
 
 sansio::timers! {

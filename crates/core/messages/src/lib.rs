@@ -49,7 +49,7 @@ pub const MUTANTS: &[&str] = &[
 #[cfg(test)]
 mod tests {
     /// Every planted mistake makes one of the rules' tests fail.
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn every_mutant_is_found() {
         let rules = [crate::message::RULES, crate::peers::RULES].concat();

@@ -363,5 +363,5 @@ fn until_nul(mut text: Vec<u8>) -> Result<Vec<u8>, MessageError> {
 
 #[cfg(test)]
 mod tests;
-#[cfg(all(test, feature = "mutants"))]
+#[cfg(all(test, debug_assertions))]
 pub(crate) use tests::RULES;

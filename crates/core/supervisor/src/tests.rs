@@ -8,10 +8,10 @@ mod start;
 mod storm;
 
 /// What the mutants of the specification must break.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 const RULES: &[fn()] = &[start::strangers, ends::fatal_ends];
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     for mutant in crate::MUTANTS {

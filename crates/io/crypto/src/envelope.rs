@@ -241,7 +241,7 @@ mod tests {
         tampering_is_seen();
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn planted_mistakes_are_found() {
         for mutant in crate::MUTANTS {

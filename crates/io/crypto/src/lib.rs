@@ -18,5 +18,5 @@ pub use authkey::{Authkey, KeyError};
 pub use envelope::Envelope;
 pub use suite::{Cipher, Hash};
 
-/// The mistakes that can be planted (feature `mutants`).
+/// The mistakes that can be planted.
 pub const MUTANTS: &[&str] = &["CRYPT-1/remove", "CRYPT-1/weaken"];

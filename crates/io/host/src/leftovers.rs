@@ -339,7 +339,7 @@ mod tests {
         leftovers_end();
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn every_mutant_is_found() {
         for name in ["EXE-5/remove", "EXE-5/weaken"] {

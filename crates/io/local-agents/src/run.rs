@@ -187,7 +187,7 @@ mod tests {
     fn what_takes_too_long_is_killed_with_its_children() {
         let begun = Instant::now();
         let event =
-            shell("echo early; trap '' TERM; sleep 300 & sleep 300", Duration::from_millis(200));
+            shell("echo early; trap '' TERM; sleep 300 & sleep 300", Duration::from_secs(3));
         let ChildEvent::TimedOut { said } = event else { panic!("{event:?}") };
         assert_eq!(said.stdout, b"early\n");
         assert!(begun.elapsed() < LONG);

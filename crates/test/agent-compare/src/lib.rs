@@ -23,7 +23,7 @@
 mod room;
 mod words;
 
-pub use room::{PLACE, furnish, inside, part};
+pub use room::{PLACE, furnish};
 
 use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt;

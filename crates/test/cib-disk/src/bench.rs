@@ -8,7 +8,7 @@ use cib_store::{BaseJob, Config, Durability, Input, Output, Started, Store, text
 use ha_xml::Document;
 use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, FilesId, Level};
 use sansio::{Cancel, Core, Job, JobId, Mono, Now, Rng, Wall};
-use world::Folder;
+use sim_folder::Folder;
 
 use crate::history::{History, NOTHING};
 use crate::reference;
@@ -268,7 +268,7 @@ impl Bench {
         for _ in 0..plan.steps {
             self.something(plan)?;
         }
-        self.folder.faults = world::FolderFaults::default();
+        self.folder.faults = sim_folder::FolderFaults::default();
         for _ in 0..8 {
             self.settle()?;
             self.pass(Duration::from_secs(1));
@@ -305,7 +305,7 @@ impl Bench {
             1 => self.folder.faults.fail_sync = true,
             2 => self.folder.faults.fail_name = true,
             _ => {
-                self.folder.faults = world::FolderFaults::default();
+                self.folder.faults = sim_folder::FolderFaults::default();
                 // What is outstanding stays so for long.
                 self.pass(Duration::from_secs(6));
             }
@@ -449,7 +449,7 @@ impl Bench {
             }
             seen = seen.and(Seen { moments: bench.seen.moments, ..Seen::default() });
             folder = if rng.chance(300) {
-                bench.folder.faults = world::FolderFaults::default();
+                bench.folder.faults = sim_folder::FolderFaults::default();
                 bench.pass(Duration::from_secs(3));
                 bench.stop().map_err(tell)?;
                 bench.folder

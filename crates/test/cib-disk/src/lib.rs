@@ -1,6 +1,6 @@
 //! The CIB's files under loss of power.
 //!
-//! [`Bench`] drives a `cib_store::Store` over a `world::Folder` through a history
+//! [`Bench`] drives a `cib_store::Store` over a `sim_folder::Folder` through a history
 //! from a seed, and looks at *every* moment at which the power can fail at
 //! everything that can be left on the disk. Whatever is left, the next start
 //! must find the configuration as it was after some change that is not older

@@ -2,7 +2,7 @@
 //! Debian's pacemaker-based 2.1.5; apart from the store, which it judges.
 
 use ha_xml::{Document, Escaping, digest};
-use world::Folder;
+use sim_folder::Folder;
 
 /// Whether the reference would run on a file: it is XML, and has the digest that
 /// stands beside it, if one stands there. The digest is that of its own way of

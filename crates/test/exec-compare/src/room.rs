@@ -18,8 +18,7 @@ const SCRIPTS: &str = "/run/scripts";
 
 /// A program in namespaces of its own, which end with it.
 pub fn command(program: &Path) -> Command {
-    let mut command = Command::new("unshare");
-    command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
+    let mut command = testkit::unshare();
     command.arg(program);
     command
 }
@@ -30,9 +29,7 @@ pub fn command(program: &Path) -> Command {
 /// # Panics
 /// When something cannot be put in place: root is needed.
 pub fn furnish(agents: &Path) {
-    let none = None::<&str>;
-    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none).expect("private mounts");
-    // They may lie where a place of its own is about to be.
+    // The agents may be in a directory that is about to be hidden.
     let kept: Vec<(String, Vec<u8>)> = std::fs::read_dir(agents)
         .expect("agents")
         .flatten()
@@ -41,11 +38,7 @@ pub fn furnish(agents: &Path) {
             (name, std::fs::read(agent.path()).expect("an agent"))
         })
         .collect();
-    for folder in ["/dev/shm", "/run", "/tmp", "/var/log/pacemaker", "/var/lib/pacemaker"] {
-        std::fs::create_dir_all(folder).expect("a folder");
-        mount(Some("room"), folder, Some("tmpfs"), MsFlags::empty(), Some("mode=1777"))
-            .expect(folder);
-    }
+    testkit::hide(&["/dev/shm", "/run", "/tmp", "/var/log/pacemaker", "/var/lib/pacemaker"]);
     for folder in ["/tmp/upper", "/tmp/work", SCRIPTS, "/var/lib/pacemaker/cores"] {
         std::fs::create_dir_all(folder).expect("a folder");
     }

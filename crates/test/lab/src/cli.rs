@@ -413,6 +413,7 @@ fn print_outcome(file: &str, outcome: &Outcome) {
         println!("  {failure}");
     }
     if !outcome.passed() {
+        eprint!("{}", outcome.diagnosis);
         println!("  --verbose shows all that was observed; --keep leaves the nodes to look at");
     }
     let word = if outcome.passed() { "passed" } else { "FAILED" };

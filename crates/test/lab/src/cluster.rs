@@ -26,6 +26,8 @@ pub(crate) struct LabCluster {
     pub(crate) unable: Vec<Interval>,
     /// When a reload was ordered, and of how many nodes.
     pub(crate) nodelists: Vec<(u64, usize)>,
+    /// When the scenario killed the CIB manager of a node.
+    pub(crate) cib_restarts: Vec<(u64, Node)>,
     /// Called with each batch of observations, for who watches.
     pub(crate) watch: Option<Watch>,
 }
@@ -40,6 +42,7 @@ impl LabCluster {
             table: String::new(),
             unable: Vec::new(),
             nodelists: Vec::new(),
+            cib_restarts: Vec::new(),
             watch: None,
         }
     }
@@ -91,6 +94,9 @@ impl Cluster for LabCluster {
             }
             Action::KillDaemon(n, daemon) => {
                 self.cannot_act(n, journal::now() + RESPAWN_NS);
+                if daemon == "pacemaker-based" {
+                    self.cib_restarts.extend(n.iter().map(|node| (journal::now(), *node)));
+                }
                 self.order(&["kill-daemon", &text(n), daemon])
             }
             Action::Ambush(n, victim, text_of_log) => {

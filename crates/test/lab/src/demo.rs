@@ -41,7 +41,7 @@ hold 1s active service on rest($victim)
 
 /// Runs it on these stacks; false when it did not go as it should.
 pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, String> {
-    requirements::check(Kind::Light)?;
+    requirements::check_for(Kind::Light, &mix)?;
     println!(
         "Three nodes on this machine, each with its own processes, network and disk; a service"
     );

@@ -27,6 +27,7 @@ mod client;
 mod cluster;
 mod config;
 pub mod demo;
+mod diagnosis;
 mod dlm;
 pub mod elf;
 mod emulated;

@@ -120,6 +120,12 @@ impl Mix {
         DAEMONS.iter().filter(|d| self.stack_of(node, d.name) == Stack::Ours).collect()
     }
 
+    /// Whether every program on every node is ours.
+    pub(crate) fn is_all_ours(&self) -> bool {
+        let everywhere = Rule { node: None, daemon: None, stack: Stack::Ours };
+        self.rules.contains(&everywhere) && self.rules.iter().all(|rule| rule.stack == Stack::Ours)
+    }
+
     /// The highest node that a rule names.
     pub fn highest_node(&self) -> u32 {
         self.rules.iter().filter_map(|rule| rule.node).max().unwrap_or(0)

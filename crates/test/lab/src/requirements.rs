@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
+use crate::mix::Mix;
 use crate::spec::Kind;
 
-/// A program or file that must be there, and the Debian package that has it.
-const LIGHT: &[(&str, &str)] = &[
-    ("/usr/sbin/corosync", "corosync"),
-    ("/usr/sbin/pacemakerd", "pacemaker"),
-    ("/usr/sbin/cibadmin", "pacemaker-cli-utils"),
+/// A file that must exist, and the Debian package that has it.
+type Requirement = (&'static str, &'static str);
+
+const EVERY_LAB: &[Requirement] = &[
     ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents"),
     ("/usr/sbin/nft", "nftables"),
     ("/usr/sbin/ip", "iproute2"),
@@ -16,25 +16,35 @@ const LIGHT: &[(&str, &str)] = &[
     ("/usr/bin/ping", "iputils-ping"),
 ];
 
-const FULL: &[(&str, &str)] =
+const UPSTREAM: &[Requirement] = &[
+    ("/usr/sbin/corosync", "corosync"),
+    ("/usr/sbin/pacemakerd", "pacemaker"),
+    ("/usr/sbin/cibadmin", "pacemaker-cli-utils"),
+];
+
+const FULL: &[Requirement] =
     &[("/usr/sbin/debootstrap", "debootstrap"), ("/usr/bin/systemd-nspawn", "systemd-container")];
 
-/// The packages that the given kind of node lacks.
-pub fn missing(kind: Kind) -> Vec<&'static str> {
-    let wanted = LIGHT.iter().chain(if kind == Kind::Full { FULL } else { &[] });
-    wanted.filter(|(path, _)| !Path::new(path).exists()).map(|(_, package)| *package).collect()
+/// Checks everything that a lab of this kind needs with any mix.
+pub fn check(kind: Kind) -> Result<(), String> {
+    check_for(kind, &Mix::default())
 }
 
-/// Says everything that is missing at once, with the commands that get it.
-pub fn check(kind: Kind) -> Result<(), String> {
+/// Reports everything that is missing at once, with the commands that install it. Upstream's
+/// programs are not needed if the mix uses none of them.
+pub(crate) fn check_for(kind: Kind, mix: &Mix) -> Result<(), String> {
+    let upstream = if mix.is_all_ours() { &[] } else { UPSTREAM };
+    let wanted =
+        EVERY_LAB.iter().chain(upstream).chain(if kind == Kind::Full { FULL } else { &[] });
+    let missing = wanted.filter(|(path, _)| !Path::new(path).exists());
+    let packages: Vec<&str> = missing.map(|(_, package)| *package).collect();
     let mut wants = Vec::new();
     if !nix::unistd::geteuid().is_root() {
         wants.push("The lab makes namespaces, mounts and bridges: run it as root.".to_string());
     }
-    let packages = missing(kind);
     if !packages.is_empty() {
         wants.push(format!(
-            "Missing packages: {list}. Get them by \"cargo xtask setup\" (nothing is started on this machine), or by\n  apt-get install --no-install-recommends {list}",
+            "Missing packages: {list}. Get them by \"cargo xtask setup --long\" (nothing is started on this machine), or by\n  apt-get install --no-install-recommends {list}",
             list = packages.join(" ")
         ));
     }

@@ -1,5 +1,6 @@
 //! Runs scenario files on real nodes, with all checkers afterwards.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -12,7 +13,7 @@ use crate::cluster::{LabCluster, Watch};
 use crate::layout::MachineLock;
 use crate::mix::{self, Mix};
 use crate::spec::{Kind, Spec};
-use crate::{image, requirements};
+use crate::{diagnosis, image, requirements};
 
 /// How scenarios are to be run.
 #[derive(Clone, Debug)]
@@ -28,6 +29,8 @@ pub struct RunOptions {
     pub upgrade: Option<Mix>,
     /// The tree of our programs.
     pub dist: Option<PathBuf>,
+    /// See [`Spec::initial_trees`].
+    pub initial_trees: BTreeMap<u32, PathBuf>,
     /// The transport, whatever the scenario says.
     pub transport: Option<String>,
     /// Files that every node has instead of the lab's own; see [`Spec::files`].
@@ -47,6 +50,7 @@ impl RunOptions {
             mix: Mix::default(),
             upgrade: None,
             dist: None,
+            initial_trees: BTreeMap::new(),
             transport: None,
             files: Vec::new(),
             verbose: false,
@@ -74,6 +78,8 @@ pub struct Outcome {
     pub trace: Vec<Observation>,
     /// The last table of executables.
     pub table: String,
+    /// After a failure, the processes and the end of the logs of each node.
+    pub diagnosis: String,
     /// How long it took, without the wait for the machine.
     pub took: Duration,
 }
@@ -114,7 +120,9 @@ pub(crate) fn run_scenario(
     watch: Option<Watch>,
     ready: impl FnOnce(&Lab) -> Result<(), String>,
 ) -> Result<Outcome, String> {
-    requirements::check(options.kind)?;
+    for mix in [Some(&options.mix), options.upgrade.as_ref()].into_iter().flatten() {
+        requirements::check_for(options.kind, mix)?;
+    }
     let spec = spec(scenario, options)?;
     let _machine = MachineLock::acquire()?;
     let started = Instant::now();
@@ -125,6 +133,9 @@ pub(crate) fn run_scenario(
     let report = scenario::run(scenario, &mut cluster);
     let mut outcome = judge(scenario, report, &mut cluster);
     outcome.took = started.elapsed();
+    if !outcome.passed() {
+        outcome.diagnosis = diagnosis::of(&cluster.lab);
+    }
     if options.keep.is_some() {
         cluster.lab.detach()?;
     }
@@ -137,6 +148,7 @@ fn spec(scenario: &Scenario, options: &RunOptions) -> Result<Spec, String> {
     spec.mix = options.mix.clone();
     spec.upgrade.clone_from(&options.upgrade);
     spec.dist.clone_from(&options.dist);
+    spec.initial_trees.clone_from(&options.initial_trees);
     if let Some(transport) = &options.transport {
         spec.transport.clone_from(transport);
     }
@@ -181,6 +193,7 @@ fn judge(scenario: &Scenario, report: scenario::Report, cluster: &mut LabCluster
         off: settings.off.iter().map(|(name, why)| format!("{name}: {why}")).collect(),
         trace: report.trace,
         table: cluster.table.clone(),
+        diagnosis: String::new(),
         took: Duration::ZERO,
     }
 }
@@ -204,6 +217,7 @@ fn settings(scenario: &Scenario, cluster: &LabCluster) -> Settings {
     }
     settings.unable.clone_from(&cluster.unable);
     settings.join_ns = join_ns(scenario);
+    settings.state_restarts.clone_from(&cluster.cib_restarts);
     // The probe comes to a corosync that already runs.
     settings.late_observers = true;
     settings

@@ -1,5 +1,6 @@
 //! What a lab is asked to be.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -64,6 +65,9 @@ pub struct Spec {
     pub upgrade: Option<Mix>,
     /// The tree of our programs.
     pub dist: Option<PathBuf>,
+    /// Nodes that use another tree than [`Spec::dist`] while they are not upgraded, such as
+    /// that of an earlier release.
+    pub initial_trees: BTreeMap<u32, PathBuf>,
     /// The root of a full node's system.
     pub image: Option<PathBuf>,
     /// Agents (`ocf:provider:type`) whose calls are journalled.
@@ -88,6 +92,7 @@ impl Spec {
             mix: Mix::default(),
             upgrade: None,
             dist: None,
+            initial_trees: BTreeMap::new(),
             image: None,
             agents: Vec::new(),
             cib: Cib { nodes, fencing: true, ..Cib::default() },
@@ -128,6 +133,12 @@ impl Spec {
         if self.pacemaker { DAEMONS } else { mix::MEMBERSHIP }
     }
 
+    /// The tree that a node takes Systole's programs from.
+    pub(crate) fn tree_of(&self, node: u32, is_upgraded: bool) -> Option<&Path> {
+        let initial = self.initial_trees.get(&node).filter(|_| !is_upgraded);
+        initial.or(self.dist.as_ref()).map(PathBuf::as_path)
+    }
+
     /// The root of the nodes' system: the host's, or the image's.
     pub fn base(&self) -> &Path {
         self.image.as_deref().filter(|_| self.kind == Kind::Full).unwrap_or(Path::new("/"))
@@ -154,6 +165,9 @@ impl Spec {
             if let Some(path) = path {
                 text += &format!("{word} {}\n", path.display());
             }
+        }
+        for (node, tree) in &self.initial_trees {
+            text += &format!("initial-tree {node} {}\n", tree.display());
         }
         for agent in &self.agents {
             text += &format!("agent {agent}\n");
@@ -188,6 +202,11 @@ impl Spec {
                 "mix" => spec.mix = Mix::parse(rest)?,
                 "upgrade" => spec.upgrade = Some(Mix::parse(rest)?),
                 "dist" => spec.dist = Some(rest.into()),
+                "initial-tree" => {
+                    let (node, tree) = rest.split_once(' ').unwrap_or((rest, ""));
+                    let node = node.parse().map_err(|_| format!("initial-tree {rest}"))?;
+                    spec.initial_trees.insert(node, tree.into());
+                }
                 "image" => spec.image = Some(rest.into()),
                 "agent" => spec.agents.push(rest.to_string()),
                 _ => return Err(format!("spec: \"{line}\"")),

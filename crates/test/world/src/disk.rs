@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use sansio::Rng;
 use sansio::edge::{FileStep, FilesFailed, FilesId, FilesOutcome, Lane, PersistId};
 
-use crate::folder::{Folder, FolderFaults};
+use sim_folder::{Folder, FolderFaults};
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;

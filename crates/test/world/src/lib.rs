@@ -28,7 +28,6 @@ pub mod corosync;
 mod disk;
 mod engine;
 pub mod fencer;
-mod folder;
 mod local;
 mod machine;
 pub mod miniature;
@@ -41,7 +40,6 @@ mod trace;
 
 pub use disk::{Disk, DiskWeather};
 pub use engine::{AgentWeather, Config, Counters, ProcessWeather, World};
-pub use folder::{Folder, FolderFaults, Watch};
 pub use machine::{Around, Driven, Machine};
 pub use network::{Network, Weather};
 pub use sim::{Outcome, Sim, run_scenario};

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use crate::dist;
+use crate::dist::{self, Profile};
 use crate::run::{Failure, run as run_program};
 use crate::sim;
 use crate::workspace::Workspace;
@@ -93,7 +93,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 
 /// The membership daemon beside Corosync's, on real nodes.
 fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
-    let dist = dist::lay_out_for_tests(workspace)?;
+    let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
     let mut build = workspace.cargo();
     run_program(build.args(["build", "--locked", "--release", "-p", "lab", "-p", "ring-bench"]))?;
     let programs = workspace.target().join("release");
@@ -105,7 +105,7 @@ fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> 
 
 /// Whole clusters beside Debian's, on real nodes.
 fn cluster_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
-    let dist = dist::lay_out_for_tests(workspace)?;
+    let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
     let mut lab = workspace.cargo();
     lab.args(["run", "--locked", "--package", "lab", "--bin", "lab", "--", "bench", "--dist"]);
     run_program(lab.arg(dist).args(options))

@@ -13,18 +13,10 @@ mod versions;
 use std::path::Path;
 use std::process::Command;
 
-use crate::ratchet::{Judge, Verdicts};
-use crate::run::Failure;
-use crate::test::report::Totals;
-use crate::workspace::Workspace;
+use crate::judge::{Judge, Verdicts};
 
-/// The judge of what the tools say.
-const JUDGE: Judge = Judge {
-    usage: "usage: cargo xtask beside [--update] [--failed] [CASE ...]",
-    ratchet: "crates/test/xtask/beside.txt",
-    names: &names(),
-    judge,
-};
+/// The comparison with Debian's tools.
+pub(crate) const JUDGE: Judge = Judge { name: "beside", artefacts: &names(), sample: 8, judge };
 
 /// What is asked of every input: a name, a tool, its arguments.
 const LINES: [(&str, &str, &str); 10] = [
@@ -66,22 +58,6 @@ const NOISE: [(&str, &str); 8] = [
     ("<b>Last updated:</b>", "</li>"),
 ];
 
-/// `cargo xtask beside`
-///
-/// # Errors
-/// No cases, no build, or fewer equal answers than there must be.
-pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    JUDGE.run(workspace, args)
-}
-
-/// The tier of `cargo xtask test`.
-///
-/// # Errors
-/// No cases, or no build.
-pub(crate) fn tier(workspace: &Workspace) -> Result<Totals, Failure> {
-    JUDGE.tier(workspace)
-}
-
 fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
     let input = std::fs::read_to_string(folder.join("xml").join(format!("{case}.xml")));
     let input = input.unwrap_or_default();
@@ -97,7 +73,8 @@ fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
         ours.arg(tool);
         let theirs = Command::new(format!("/usr/sbin/{tool}"));
         let said = [said(ours, &args, &input, &copy), said(theirs, &args, &older, &copy)];
-        (*name, said[0] == said[1] || versions::explain(&said, &input, case))
+        let both_ran = said.iter().all(Option::is_some);
+        (*name, both_ran && (said[0] == said[1] || versions::explain(&said, &input, case)))
     };
     let (tool, args) = others::of(case);
     let verdicts = LINES.iter().chain([&(OTHER, tool, args)]).map(equal).collect();

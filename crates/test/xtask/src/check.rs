@@ -5,7 +5,8 @@ use std::process::Command;
 
 use crate::run::{Failure, find_program, is_ci, run as run_program, timed};
 use crate::setup;
-use crate::test::report::Totals;
+use crate::test::report::Results;
+use crate::test::selection::Selection;
 use crate::tidy;
 use crate::workspace::Workspace;
 
@@ -37,33 +38,38 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     if !args.is_empty() {
         return Err(Failure::new("usage: cargo xtask check"));
     }
-    let totals = steps(workspace);
-    println!("{totals}");
-    if totals.failed == 0 { Ok(()) } else { Err(Failure::told()) }
+    let mut results = Results::default();
+    STEPS.iter().for_each(|step| run_step(workspace, step, &mut results));
+    println!("{}", results.totals());
+    if results.totals().failed == 0 { Ok(()) } else { Err(Failure::told()) }
 }
 
-/// Runs all steps, also behind one that fails, so that one run says all.
-pub(crate) fn steps(workspace: &Workspace) -> Totals {
-    let mut totals = Totals::default();
-    for (name, step) in STEPS {
-        let (outcome, took) = timed(name, || step(workspace));
-        let seconds = took.as_secs_f32();
-        match outcome {
-            Outcome::Passed => {
-                totals.passed += 1;
-                println!("    passed in {seconds:.1} s");
-            }
-            Outcome::Skipped(why) if !is_ci() => {
-                totals.skipped += 1;
-                println!("    skipped: {why}");
-            }
-            Outcome::Failed(Failure(why)) | Outcome::Skipped(why) => {
-                totals.failed += 1;
-                println!("    FAILED in {seconds:.1} s: {why}");
-            }
+/// The tier of `cargo xtask test`. A step that fails does not stop the others.
+pub(crate) fn tier(workspace: &Workspace, selection: &Selection, results: &mut Results) {
+    for step in STEPS {
+        let mark = (step.0 == "rustdoc").then_some("long: runs rustdoc on every crate");
+        if selection.admits(&format!("check {}", step.0), mark, results) {
+            run_step(workspace, step, results);
         }
     }
-    totals
+}
+
+fn run_step(workspace: &Workspace, (name, step): &Step, results: &mut Results) {
+    let (outcome, took) = timed(name, || step(workspace));
+    let name = format!("check {name}");
+    match outcome {
+        Outcome::Passed => {
+            println!("    passed in {:.1} s", took.as_secs_f32());
+            results.record(&name, Ok(()));
+        }
+        Outcome::Skipped(why) if !is_ci() => {
+            println!("    skipped: {why}");
+            results.skip(&name, &why);
+        }
+        Outcome::Failed(Failure(why)) | Outcome::Skipped(why) => {
+            results.record(&name, Err(Failure(why)));
+        }
+    }
 }
 
 fn outcome(result: Result<(), Failure>) -> Outcome {
@@ -89,9 +95,8 @@ fn clippy(workspace: &Workspace) -> Outcome {
 /// Licences, sources and bans. Advisories need the network at every run and
 /// change without a change of ours: they are looked at by hand.
 fn deny(workspace: &Workspace) -> Outcome {
-    if !setup::has_cargo_deny(workspace) {
-        let how = setup::how_to_get_cargo_deny();
-        return Outcome::Skipped(format!("cargo-deny is missing; get it by `{how}`"));
+    if !setup::has_cargo_tool(workspace, "deny") {
+        return Outcome::Skipped("cargo-deny is missing; run `cargo xtask setup`".to_owned());
     }
     outcome(run_program(workspace.cargo().args([
         "deny",

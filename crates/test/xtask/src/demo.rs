@@ -1,25 +1,32 @@
-//! `cargo xtask demo`: sets up what is missing and lets the lab show a failover.
+//! `cargo xtask demo`: installs what is missing, builds once, and shows a failover in the lab.
 
-use crate::run::Failure;
+use crate::dist::{self, Profile};
+use crate::run::{Failure, hand_over, run as run_program};
+use crate::setup::{self, Purpose};
 use crate::workspace::Workspace;
-use crate::{lab, setup};
 
 /// `cargo xtask demo [--reference]`: on our daemons, or on Debian's.
 ///
 /// # Errors
 /// When this machine lacks something that cannot be installed, or the lab fails.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    let mix = match args {
-        [] => "ours",
-        [word] if word == "--reference" => "reference",
+    let is_reference = match args {
+        [] => false,
+        [word] if word == "--reference" => true,
         _ => return Err(Failure::new("usage: cargo xtask demo [--reference]")),
     };
-    if !setup::is_root() {
-        return Err(Failure::new(
-            "the demo makes namespaces and bridges and needs root: \
-             `sudo -E env PATH=\"$PATH\" cargo xtask demo`",
-        ));
+    setup::require_root("the demo creates namespaces and bridges", "cargo xtask demo")?;
+    println!("=== 1/3: Debian packages");
+    setup::packages(if is_reference { Purpose::ReferenceDemo } else { Purpose::Demo })?;
+    println!("\n=== 2/3: build (about four minutes on two cores, the first time)");
+    let mut lab = workspace.program(&Profile::Dev.directory(workspace).join("lab"));
+    if is_reference {
+        run_program(workspace.cargo().args(["build", "--locked", "--package", "lab"]))?;
+        lab.args(["demo", "--mix", "reference"]);
+    } else {
+        let tree = dist::build_and_lay_out(workspace, Profile::Dev, &["lab"])?;
+        lab.args(["demo", "--mix", "ours", "--dist"]).arg(tree);
     }
-    setup::packages()?;
-    lab::run(workspace, &["demo", "--mix", mix].map(str::to_owned))
+    println!("\n=== 3/3: failover");
+    hand_over(&mut lab)
 }

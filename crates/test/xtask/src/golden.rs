@@ -1,18 +1,13 @@
 //! `cargo xtask golden`: our `crm_simulate` on recorded cases of the reference.
 //!
-//! The cases are no part of the project: they lie in `../shared/reference/scheduler`, or where
-//! `SYSTOLE_SCHEDULER_CASES` says (`xml`, `exp`, `dot`, `scores`, `summary`, `stderr`). Each case is run twice and four
-//! artefacts are compared apart: graph, drawing, scores, summary. White space and empty
-//! lines do not count. `crates/test/xtask/golden.txt` says how many must be equal; more
-//! of them are written there with `--update`.
+//! Each case is run twice, and the exit status, stderr, graph, drawing, scores and summary are
+//! compared separately. White space and empty lines do not count. `crates/test/xtask/golden.txt`
+//! lists the cases that must be equal.
 
 use std::path::Path;
 use std::process::{Command, Output};
 
-use crate::ratchet::{Judge, Verdicts};
-use crate::run::Failure;
-use crate::test::report::Totals;
-use crate::workspace::Workspace;
+use crate::judge::{Judge, Verdicts};
 
 const ARTEFACTS: [&str; 6] = ["exit", "stderr", "graph", "dot", "scores", "summary"];
 
@@ -28,29 +23,8 @@ const TIMES: [(&str, &str); 4] = [
 const OLD_WORDS: [(&str, &str); 3] =
     [("ocf::", "ocf:"), ("Masters:", "Promoted:"), ("Slaves:", "Unpromoted:")];
 
-/// The judge of the recorded cases.
-const JUDGE: Judge = Judge {
-    usage: "usage: cargo xtask golden [--update] [--failed] [CASE ...]",
-    ratchet: "crates/test/xtask/golden.txt",
-    names: &ARTEFACTS,
-    judge,
-};
-
-/// `cargo xtask golden`
-///
-/// # Errors
-/// No cases, no build, or fewer equal artefacts than there must be.
-pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    JUDGE.run(workspace, args)
-}
-
-/// The tier of `cargo xtask test`.
-///
-/// # Errors
-/// No cases, or no build.
-pub(crate) fn tier(workspace: &Workspace) -> Result<Totals, Failure> {
-    JUDGE.tier(workspace)
-}
+/// The comparison with the results that upstream recorded.
+pub(crate) const JUDGE: Judge = Judge { name: "golden", artefacts: &ARTEFACTS, sample: 1, judge };
 
 fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
     let input = folder.join("xml").join(format!("{case}.xml"));

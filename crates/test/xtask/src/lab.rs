@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::dist;
+use crate::dist::{self, Profile};
 use crate::run::{Failure, hand_over};
 use crate::workspace::Workspace;
 
@@ -17,7 +17,8 @@ pub(crate) const DIST_VARIABLE: &str = "SYSTOLE_DIST";
 /// # Errors
 /// When our programs do not build, or the lab cannot be started.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    let tree = if wants_ours(args) { Some(dist::lay_out_for_tests(workspace)?) } else { None };
+    let tree = wants_ours(args).then(|| dist::build_and_lay_out(workspace, Profile::Dev, &["lab"]));
+    let tree = tree.transpose()?;
     hand_over(&mut command(workspace, args, tree.as_deref()))
 }
 

@@ -6,10 +6,12 @@
 
 mod bench;
 mod beside;
+mod cases;
 mod check;
 mod demo;
 mod dist;
 mod golden;
+mod judge;
 mod lab;
 mod ratchet;
 mod run;
@@ -34,7 +36,7 @@ struct Command {
 const COMMANDS: &[Command] = &[
     Command {
         name: "test",
-        help: "set up what is missing and run every tier of tests [--only TIER] [--list] [--no-setup]",
+        help: "install what is missing and run the tests [--long [AREA]] [--only TIER] [--list] [--no-setup]",
         run: test::run,
     },
     Command {
@@ -49,7 +51,7 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "setup",
-        help: "install the Debian packages and tools that tests need",
+        help: "install the Debian packages and tools that tests need [--long]",
         run: setup::run,
     },
     Command {
@@ -75,12 +77,12 @@ const COMMANDS: &[Command] = &[
     Command {
         name: "golden",
         help: "the scheduler on recorded cases [--update] [--failed] [CASE ...]",
-        run: golden::run,
+        run: |workspace, args| golden::JUDGE.run(workspace, args),
     },
     Command {
         name: "beside",
         help: "crm_mon and crm_resource on recorded cases, beside Debian's [--update] [--failed] [CASE ...]",
-        run: beside::run,
+        run: |workspace, args| beside::JUDGE.run(workspace, args),
     },
     Command {
         name: "dist",

@@ -1,87 +1,114 @@
 //! `cargo xtask setup`: what tests, lab and demo need and a fresh Debian lacks.
 //!
-//! Packages come from apt, with nothing started on this machine; cargo-deny from
-//! crates.io. What is there already is left alone, and a second run does nothing.
+//! Packages come from apt, with nothing started on this machine; cargo-deny and
+//! cargo-nextest come from crates.io. What is there already is left alone, and a second run does nothing.
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 
 use crate::run::{Failure, capture, find_program, run as run_program};
 use crate::workspace::Workspace;
+use Purpose::{Demo, LongTests, ReferenceDemo, Tests};
 
-/// The Debian packages, each with what needs it.
-const PACKAGES: &[(&str, &str)] = &[
-    ("bridge-utils", "lab: looking at its bridges"),
-    ("corosync", "lab: the reference's membership engine"),
-    ("crmsh", "lab: one of the two shells of administrators"),
-    ("debootstrap", "lab: the image of full nodes"),
-    ("fence-agents", "lab: fencing library and agents"),
-    ("gcc", "interop: C peers for libqb; linking"),
-    ("iproute2", "lab: interfaces of nodes"),
-    ("iputils-arping", "lab: IPaddr2 announces addresses with it"),
-    ("iputils-ping", "lab: probing addresses"),
-    ("libc6-dev", "interop: C peers; linking"),
-    ("libcfg-dev", "interop: a client of Debian's libraries"),
-    ("libcmap-dev", "lab: a client of Debian's libraries"),
-    ("libcpg-dev", "interop: a client of Debian's libraries"),
-    ("libqb-dev", "interop: the C library itself"),
-    ("libquorum-dev", "interop: a client of Debian's libraries"),
-    ("libvotequorum-dev", "interop: a client of Debian's libraries"),
-    ("libxml2-dev", "bench: trees of the reference's XML library"),
-    ("libxml2-utils", "interop: xmllint, the judge of schemas"),
-    ("nftables", "lab: cuts and loss between nodes"),
-    ("nginx", "lab: a server that an agent starts"),
-    ("pacemaker", "lab: the reference's resource manager"),
-    ("pacemaker-cli-utils", "lab: the reference's tools"),
-    ("pcs", "lab: one of the two shells of administrators"),
-    ("pkg-config", "interop: flags for libqb"),
-    ("procps", "lab: looking at processes"),
-    ("psmisc", "lab: agents call fuser and killall"),
-    ("python3-lxml", "interop: XPath of the reference's XML library"),
-    ("resource-agents", "lab: Dummy, IPaddr2"),
-    ("shellcheck", "check: shell scripts"),
-    ("socat", "lab: the power switch's socket"),
-    ("systemd-container", "lab: full nodes"),
-    ("tcpdump", "lab: looking at the wire"),
-    ("tmux", "lab: terminals whose screens are read"),
-    ("util-linux", "lab: namespaces"),
-    ("xsltproc", "interop: the reference's upgrades of old documents"),
+/// What packages are installed for. Each purpose includes the ones before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Purpose {
+    Demo,
+    ReferenceDemo,
+    Tests,
+    LongTests,
+}
+
+/// The Debian packages, each with the first purpose that needs it and the reason.
+const PACKAGES: &[(&str, Purpose, &str)] = &[
+    ("apache2", LongTests, "interop: agent apache"),
+    ("binutils", Demo, "dist: strip"),
+    ("bridge-utils", Tests, "lab: looking at its bridges"),
+    ("corosync", ReferenceDemo, "lab: the reference's membership engine"),
+    ("crmsh", Tests, "lab: one of the two shells of administrators"),
+    ("curl", Tests, "lab: a client of the web server"),
+    ("debootstrap", LongTests, "lab: the image of full nodes"),
+    ("e2fsprogs", LongTests, "interop: agent Filesystem"),
+    ("fence-agents", Tests, "lab: fencing library and agents"),
+    ("gcc", Demo, "interop: C peers for libqb; linking"),
+    ("iproute2", Demo, "lab: interfaces of nodes"),
+    ("iputils-arping", Demo, "lab: IPaddr2 announces addresses with it"),
+    ("iputils-ping", Demo, "lab: probing addresses"),
+    ("libc6-dev", Demo, "interop: C peers; linking"),
+    ("libcfg-dev", Tests, "interop: a client of Debian's libraries"),
+    ("libcmap-dev", Tests, "lab: a client of Debian's libraries"),
+    ("libcpg-dev", Tests, "interop: a client of Debian's libraries"),
+    ("libqb-dev", Tests, "interop: the C library itself"),
+    ("libquorum-dev", Tests, "interop: a client of Debian's libraries"),
+    ("libvirt-clients", LongTests, "interop: agent VirtualDomain"),
+    ("libvotequorum-dev", Tests, "interop: a client of Debian's libraries"),
+    ("libxml2-dev", Tests, "bench: trees of the reference's XML library"),
+    ("libxml2-utils", Tests, "interop: xmllint, the judge of schemas"),
+    ("lvm2", LongTests, "interop: agent LVM-activate"),
+    ("mariadb-server", LongTests, "interop: agent mysql"),
+    ("nfs-kernel-server", LongTests, "interop: agent exportfs and nfsserver"),
+    ("nftables", Demo, "lab: cuts and loss between nodes"),
+    ("nginx", Tests, "lab: a server that an agent starts"),
+    ("pacemaker", ReferenceDemo, "lab: the reference's resource manager"),
+    ("pacemaker-cli-utils", ReferenceDemo, "lab: the reference's tools"),
+    ("pacemaker-common", Demo, "lab: the user hacluster"),
+    ("pcs", Tests, "lab: one of the two shells of administrators"),
+    ("pkg-config", Tests, "interop: flags for libqb"),
+    ("postgresql", LongTests, "interop: agent pgsql"),
+    ("procps", Demo, "lab: looking at processes"),
+    ("psmisc", Demo, "lab: agents call fuser and killall"),
+    ("python3-lxml", Tests, "interop: XPath of the reference's XML library"),
+    ("resource-agents", Demo, "lab: Dummy, IPaddr2"),
+    ("shellcheck", Tests, "check: shell scripts"),
+    ("socat", Tests, "lab: the power switch's socket"),
+    ("systemd-container", LongTests, "lab: full nodes"),
+    ("targetcli-fb", LongTests, "interop: agent iSCSITarget"),
+    ("tcpdump", Tests, "lab: looking at the wire"),
+    ("tmux", Tests, "lab: terminals whose screens are read"),
+    ("util-linux", Demo, "lab: namespaces"),
+    ("xsltproc", Tests, "interop: the reference's upgrades of old documents"),
 ];
 
-/// The release of cargo-deny that deny.toml is written for.
-const CARGO_DENY: &str = "0.20.2";
+/// Cargo subcommands from crates.io, in the versions that their configuration is written for.
+const CARGO_TOOLS: &[(&str, &str)] = &[("deny", "0.20.2"), ("nextest", "0.9.143")];
 
 /// What still runs on a machine that cannot be set up.
-const WITHOUT: &str = "`cargo xtask test --no-setup --only unit` needs none of them";
+const WITHOUT: &str = "`cargo xtask check` and `cargo xtask sim` need none of them";
 
-/// `cargo xtask setup`
+/// `cargo xtask setup [--long]`
 ///
 /// # Errors
 /// When something is missing and cannot be installed; the words say what and how.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    if !args.is_empty() {
-        return Err(Failure::new("usage: cargo xtask setup"));
+    match args {
+        [] => for_tests(workspace, false),
+        [flag] if flag == "--long" => for_tests(workspace, true),
+        _ => Err(Failure::new("usage: cargo xtask setup [--long]")),
     }
-    packages()?;
-    cargo_deny(workspace)
 }
 
-/// The packages that lab, interop and check need.
-pub(crate) fn packages() -> Result<(), Failure> {
+/// Installs everything that the default or the long tests need.
+pub(crate) fn for_tests(workspace: &Workspace, is_long: bool) -> Result<(), Failure> {
+    packages(if is_long { LongTests } else { Tests })?;
+    CARGO_TOOLS.iter().try_for_each(|(name, version)| cargo_tool(workspace, name, version))
+}
+
+/// Installs the missing Debian packages of a purpose.
+pub(crate) fn packages(purpose: Purpose) -> Result<(), Failure> {
     if find_program("dpkg-query").is_none() {
         return Err(Failure::new(format!(
             "this is not Debian (there is no dpkg-query): the lab and the interop tests use the \
              packages of Debian 12: {}. Run the tests on Debian 12, or in a container of it; \
              {WITHOUT}",
-            names(PACKAGES.iter().map(|(name, _)| *name))
+            names(missing_from("", purpose).into_iter())
         )));
     }
-    let missing = missing_packages()?;
+    let missing = missing_packages(purpose)?;
     if missing.is_empty() {
-        println!("setup: all Debian packages are there");
+        println!("setup: all Debian packages are installed");
         return Ok(());
     }
-    for (name, why) in PACKAGES.iter().filter(|(name, _)| missing.contains(name)) {
+    for (name, _, why) in PACKAGES.iter().filter(|(name, ..)| missing.contains(name)) {
         println!("setup: {name:<20} {why}");
     }
     let wanted = names(missing.iter().copied());
@@ -94,23 +121,32 @@ pub(crate) fn packages() -> Result<(), Failure> {
     install(&missing)
 }
 
+/// Fails with advice unless this process runs as root.
+pub(crate) fn require_root(why: &str, command: &str) -> Result<(), Failure> {
+    if is_root() {
+        return Ok(());
+    }
+    Err(Failure(format!("{why}, which needs root: `sudo -E env PATH=\"$PATH\" {command}`")))
+}
+
 /// Whether we run as root.
 pub(crate) fn is_root() -> bool {
     use std::os::unix::fs::MetadataExt;
     std::fs::metadata("/proc/self").is_ok_and(|metadata| metadata.uid() == 0)
 }
 
-fn missing_packages() -> Result<BTreeSet<&'static str>, Failure> {
+fn missing_packages(purpose: Purpose) -> Result<BTreeSet<&'static str>, Failure> {
     let listed =
         capture(Command::new("dpkg-query").args(["-W", "-f=${Package} ${db:Status-Status}\\n"]))?;
-    Ok(missing_from(&listed))
+    Ok(missing_from(&listed, purpose))
 }
 
 /// The packages that dpkg's list does not have as installed.
-fn missing_from(listed: &str) -> BTreeSet<&'static str> {
+fn missing_from(listed: &str, purpose: Purpose) -> BTreeSet<&'static str> {
     let installed: BTreeSet<&str> =
         listed.lines().filter_map(|line| line.strip_suffix(" installed")).collect();
-    PACKAGES.iter().map(|(name, _)| *name).filter(|name| !installed.contains(name)).collect()
+    let needed = PACKAGES.iter().filter(|(_, first, _)| *first <= purpose);
+    needed.map(|(name, ..)| *name).filter(|name| !installed.contains(name)).collect()
 }
 
 /// Runs the install script, which cleans up also when it is interrupted.
@@ -127,34 +163,24 @@ fn install(missing: &BTreeSet<&'static str>) -> Result<(), Failure> {
     )))
 }
 
-/// cargo-deny, built from crates.io where it is missing.
-pub(crate) fn cargo_deny(workspace: &Workspace) -> Result<(), Failure> {
-    if has_cargo_deny(workspace) {
-        println!("setup: cargo-deny is there");
+/// Builds a cargo subcommand from crates.io if it is missing.
+fn cargo_tool(workspace: &Workspace, name: &str, version: &str) -> Result<(), Failure> {
+    if has_cargo_tool(workspace, name) {
+        println!("setup: cargo-{name} is installed");
         return Ok(());
     }
-    println!("setup: cargo-deny {CARGO_DENY} is built from crates.io, which takes minutes");
-    run_program(workspace.cargo().args([
-        "install",
-        "--locked",
-        // It looks at one workspace: optimizing it takes longer than it ever works.
-        "--debug",
-        "--version",
-        CARGO_DENY,
-        "cargo-deny",
-    ]))
+    println!("setup: building cargo-{name} {version} from crates.io, which takes minutes");
+    // Optimizing these tools would take longer than they ever run.
+    let mut cargo = workspace.cargo();
+    cargo.args(["install", "--locked", "--debug", "--version", version]);
+    run_program(cargo.arg(format!("cargo-{name}")))
 }
 
-/// Whether cargo finds cargo-deny.
-pub(crate) fn has_cargo_deny(workspace: &Workspace) -> bool {
+/// Whether cargo finds this subcommand.
+pub(crate) fn has_cargo_tool(workspace: &Workspace, name: &str) -> bool {
     let mut command = workspace.cargo();
-    command.args(["deny", "--version"]).stdout(Stdio::null()).stderr(Stdio::null());
+    command.args([name, "--version"]).stdout(Stdio::null()).stderr(Stdio::null());
     command.status().is_ok_and(|status| status.success())
-}
-
-/// How to get cargo-deny by hand.
-pub(crate) fn how_to_get_cargo_deny() -> String {
-    format!("cargo install --locked --debug --version {CARGO_DENY} cargo-deny")
 }
 
 fn names<'a>(names: impl Iterator<Item = &'a str>) -> String {
@@ -167,16 +193,17 @@ mod tests {
 
     #[test]
     fn what_dpkg_lists_as_installed_is_not_missing() {
-        let all: String = PACKAGES.iter().map(|(name, _)| format!("{name} installed\n")).collect();
-        assert_eq!(missing_from(&all), BTreeSet::new());
+        let all: String = PACKAGES.iter().map(|(name, ..)| format!("{name} installed\n")).collect();
+        assert_eq!(missing_from(&all, LongTests), BTreeSet::new());
         let removed =
             all.replace("pcs installed", "pcs config-files").replace("gcc installed\n", "");
-        assert_eq!(missing_from(&removed), BTreeSet::from(["gcc", "pcs"]));
+        assert_eq!(missing_from(&removed, Tests), BTreeSet::from(["gcc", "pcs"]));
+        assert_eq!(missing_from(&removed, Demo), BTreeSet::from(["gcc"]));
     }
 
     #[test]
     fn the_table_is_sorted_and_says_why() {
         assert!(PACKAGES.is_sorted());
-        assert!(PACKAGES.iter().all(|(_, why)| why.contains(": ")));
+        assert!(PACKAGES.iter().all(|(.., why)| why.contains(": ")));
     }
 }

@@ -13,27 +13,19 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     hand_over(command(workspace, args).args(args))
 }
 
-/// Cargo, about to run the simulator; its arguments are to follow. A mutant can
-/// only be switched on where it was compiled in.
+/// Cargo, about to run the simulator; its arguments are to follow.
 fn command(workspace: &Workspace, args: &[String]) -> Command {
-    // Who asks for another stack need not build all daemons.
+    // Only the whole stack needs all daemons to be built.
     let whole = args.windows(2).any(|pair| pair == ["--stack", "whole"]);
-    cargo_run(workspace, whole, args.iter().any(|arg| arg.starts_with("--mutant")))
-}
-
-/// The same for a simulator with all stacks and mutants: one build for many campaigns.
-pub(crate) fn complete(workspace: &Workspace) -> Command {
-    cargo_run(workspace, true, true)
-}
-
-fn cargo_run(workspace: &Workspace, whole: bool, mutants: bool) -> Command {
-    let mut command = workspace.cargo();
     let (package, program) = if whole { ("whole", "whole-sim") } else { ("world", "sim") };
-    command.args(["run", "--locked", "--release", "--package", package, "--bin", program]);
-    if mutants {
-        command.args(["--features", "mutants"]);
-    }
-    command.arg("--");
+    // Mutants exist only in the dev profile, and a seed that failed in `cargo xtask test` must
+    // be repeated with the same assertions. Campaigns are long enough to repay a release build.
+    let needs_dev =
+        |arg: &String| ["--mutant", "--mutants", "--seed", "--scenario"].contains(&&**arg);
+    let profile = if args.iter().any(needs_dev) { "dev" } else { "release" };
+    let mut command = workspace.cargo();
+    command.args(["run", "--locked", "--profile", profile, "--package", package]);
+    command.args(["--bin", program, "--"]);
     command
 }
 
@@ -41,26 +33,21 @@ fn cargo_run(workspace: &Workspace, whole: bool, mutants: bool) -> Command {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_whole_stack_is_built_only_where_it_is_asked_for() {
-        let workspace = Workspace { root: ".".into() };
-        let package = |args: &[&str]| {
-            let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
-            command(&workspace, &args).get_args().any(|arg| arg == "whole")
-        };
-        assert!(package(&["--seeds", "3", "--stack", "whole"]));
-        assert!(!package(&["--stack", "corosync"]));
+    fn passes_to_cargo(args: &[&str], word: &str) -> bool {
+        let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
+        command(&Workspace { root: ".".into() }, &args).get_args().any(|arg| arg == word)
     }
 
     #[test]
-    fn only_a_run_of_mutants_has_them_compiled_in() {
-        let workspace = Workspace { root: ".".into() };
-        let words = |args: &[&str]| {
-            let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
-            let command = command(&workspace, &args);
-            command.get_args().any(|arg| arg == "--features")
-        };
-        assert!(words(&["--mutants"]));
-        assert!(!words(&["--seeds", "3"]));
+    fn the_whole_stack_is_built_only_where_it_is_asked_for() {
+        assert!(passes_to_cargo(&["--seeds", "3", "--stack", "whole"], "whole"));
+        assert!(!passes_to_cargo(&["--stack", "corosync"], "whole"));
+    }
+
+    #[test]
+    fn mutants_and_single_seeds_use_the_profile_of_the_tests() {
+        assert!(passes_to_cargo(&["--mutants", "--seeds", "3"], "dev"));
+        assert!(passes_to_cargo(&["--seed", "3"], "dev"));
+        assert!(passes_to_cargo(&["--seeds", "3"], "release"));
     }
 }

@@ -33,21 +33,21 @@ impl Workspace {
     pub(crate) fn cargo(&self) -> Command {
         let program = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut cargo = self.program(Path::new(&program));
+        // `cargo run` sets these for xtask. The build script of ring watches them, so passing
+        // them on would rebuild it whenever a plain cargo command ran in between.
+        let is_of_xtask =
+            |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
+        for (name, _) in
+            std::env::vars_os().filter(|(name, _)| is_of_xtask(&name.to_string_lossy()))
+        {
+            cargo.env_remove(name);
+        }
         if is_ci() {
             // What is built once has no use for what would speed up the next build, and
             // it takes a third of the disk.
             cargo.env("CARGO_INCREMENTAL", "0");
         }
         cargo
-    }
-
-    /// Cargo for work that takes what processor time nobody else wants.
-    pub(crate) fn patient_cargo(&self) -> Command {
-        let cargo = self.cargo();
-        let mut nice = self.program(Path::new("nice"));
-        nice.args(["-n", "19"]).arg(cargo.get_program());
-        nice.envs(cargo.get_envs().filter_map(|(name, value)| Some((name, value?))));
-        nice
     }
 
     /// Any program, started in the root folder.

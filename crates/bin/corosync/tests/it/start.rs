@@ -73,13 +73,14 @@ fn the_network_may_come_and_go() {
         ip link add here type veth peer name there; ip link set there up
         logged() { wait_until sh -c "grep -c '$1' /run/log | grep -qx $2"; }
         bound() { ss -uan | grep -q 10.9.9.1:5405; }
-        start; ! bound
+        unbound() { ! bound; }
+        start; unbound
         corosync-quorumtool -s | grep -q "Nodes:            1"
         ip addr add 10.9.9.1/24 dev here; ip link set here up
-        logged "The network interface .10.9.9.1. is now up" 1; bound
-        ip link set here down; logged "The network interface is down" 2; ! bound
-        ip link set here up; logged "The network interface .10.9.9.1. is now up" 2; bound
-        ip addr del 10.9.9.1/24 dev here; logged "The network interface is down" 3; ! bound
+        logged "The network interface .10.9.9.1. is now up" 1; wait_until bound
+        ip link set here down; logged "The network interface is down" 2; wait_until unbound
+        ip link set here up; logged "The network interface .10.9.9.1. is now up" 2; wait_until bound
+        ip addr del 10.9.9.1/24 dev here; logged "The network interface is down" 3; wait_until unbound
         corosync-quorumtool -s | grep "Nodes:"
     "#;
     let output = before_start(OURS, session);

@@ -3,5 +3,6 @@
 
 mod alone;
 mod faults;
+mod fixtures;
 mod journal;
 mod words;

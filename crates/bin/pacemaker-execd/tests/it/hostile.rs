@@ -9,7 +9,7 @@ use std::time::Duration;
 use exec_compare::Talk;
 use pcmk_ipc::Client;
 
-use crate::room::{OURS, furnish, inside, part};
+use crate::room::{OURS, isolated};
 
 const NOBODY: u32 = 65534;
 /// For a refusal or an answer.
@@ -75,13 +75,7 @@ fn served(good: &mut Talk, why: &str) {
     }
 }
 
-/// Plays the part of everybody, in a place of its own.
-#[test]
-fn part_of_attacker() {
-    if part().as_deref() != Some("attack") {
-        return;
-    }
-    furnish();
+fn misbehave_beside_a_good_client() {
     let mut good = Talk::start(OURS);
     let heard = good.run(
         "register o ocf:testing:script\nawait 1\nexec o monitor interval=1000 says=well\nawait 1",
@@ -131,12 +125,9 @@ fn part_of_attacker() {
     served(&mut good, "one that never reads");
     let log = log();
     assert!(!log.contains("panic"), "{log}");
-    println!("well done");
 }
 
 #[test]
 fn nobody_is_disturbed_by_hostile_clients() {
-    let output = inside("hostile::part_of_attacker", "attack");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(text.contains("well done"), "{text}{}", String::from_utf8_lossy(&output.stderr));
+    isolated(misbehave_beside_a_good_client);
 }

@@ -4,18 +4,12 @@ use std::path::Path;
 
 use exec_compare::Talk;
 
-use crate::room::{OURS, furnish, inside, part};
+use crate::room::{OURS, isolated};
 
 const SECRET: &str = "hush-8f3b9d";
 const RECORDING: &str = "/tmp/recording";
 
-/// Plays the part of somebody who looks for the secret, in a place of its own.
-#[test]
-fn part_of_spy() {
-    if part().as_deref() != Some("spied") {
-        return;
-    }
-    furnish();
+fn search_for_the_secret() {
     // With a recording, which the executor keeps where its environment says so.
     let recorded = "/tmp/recorded";
     let script = format!("#!/bin/sh\nSYSTOLE_RECORDING={RECORDING} exec {OURS}\n");
@@ -52,7 +46,6 @@ fn part_of_spy() {
         assert_eq!(found, [""; 0]);
     }
     assert!(Path::new(RECORDING).is_dir(), "nothing was recorded");
-    println!("well done");
 }
 
 /// What the kernel shows of each process: arguments and environment.
@@ -81,7 +74,5 @@ fn files_with_secret(place: &Path) -> Vec<String> {
 
 #[test]
 fn a_secret_is_in_no_argument_log_recording_or_notification() {
-    let output = inside("hush::part_of_spy", "spied");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(text.contains("well done"), "{text}{}", String::from_utf8_lossy(&output.stderr));
+    isolated(search_for_the_secret);
 }

@@ -5,15 +5,9 @@ use std::time::{Duration, Instant};
 
 use exec_compare::{Talk, runs};
 
-use crate::room::{OURS, furnish, inside, part};
+use crate::room::{OURS, isolated};
 
-/// Plays the part of the machine's administrator, in a place of its own.
-#[test]
-fn part_of_administrator() {
-    if part().as_deref() != Some("killed") {
-        return;
-    }
-    furnish();
+fn kill_the_executor_and_restart_it() {
     let mut first = Talk::start(OURS);
     first.run(
         "register o ocf:testing:bad\nregister p ocf:testing:bad\nregister q ocf:testing:bad\n\
@@ -32,15 +26,12 @@ fn part_of_administrator() {
     let heard = second.run("register o ocf:testing:bad\nawait 1\nexec o monitor how=well\nawait 1");
     assert!(heard.contains("exec_rc=\"0\""), "{heard}");
     drop(second);
-    println!("well done");
 }
 
 #[test]
 fn agents_of_a_killed_executor_end_before_the_next_answers() {
     let begun = Instant::now();
-    let output = inside("leftovers::part_of_administrator", "killed");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(text.contains("well done"), "{text}{}", String::from_utf8_lossy(&output.stderr));
+    isolated(kill_the_executor_and_restart_it);
     assert!(begun.elapsed() < Duration::from_secs(60));
 }
 
@@ -59,12 +50,7 @@ const ACTIONS: [&str; 10] = [
 ];
 
 /// Each resource is in the middle of another action when the executor dies.
-#[test]
-fn part_of_killer() {
-    if part().as_deref() != Some("each") {
-        return;
-    }
-    furnish();
+fn kill_the_executor_in_each_action() {
     let mut first = Talk::start(OURS);
     let marks = || ACTIONS.iter().zip(7700..).map(|(action, mark)| (*action, mark));
     for (action, mark) in marks() {
@@ -86,12 +72,9 @@ fn part_of_killer() {
         assert!(heard.contains("exec_rc=\"0\""), "a probe after {action}: {heard}");
     }
     drop(second);
-    println!("well done");
 }
 
 #[test]
 fn no_action_outlives_its_killed_executor() {
-    let output = inside("leftovers::part_of_killer", "each");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(text.contains("well done"), "{text}{}", String::from_utf8_lossy(&output.stderr));
+    isolated(kill_the_executor_in_each_action);
 }

@@ -6,47 +6,30 @@
 //! ```text
 //! sh COMMAND LINE     something is done in the place, where it must succeed
 //! try COMMAND LINE    the same, where it may fail
-//! needs PROGRAM       what follows, to the next such line, needs it; `needs`
-//!                     alone ends that
+//! needs PROGRAM       the lines that follow need this program
 //! ```
 //!
 //! Folders of the machine are there as copies: what a service writes is gone with
-//! its place. `SYSTOLE_REAL_AGENTS=1` plays those talks, too, that take long or
-//! need packages beyond those of `cargo xtask setup`; what is missing is said on
-//! standard error.
+//! its place. A talk fails if a program that it needs is not installed.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Stdio};
 
 use exec_compare::Talk;
 use nix::mount::{MsFlags, mount};
+use testkit::Subprocess;
 
-use crate::room::{OURS, PART, REFERENCE, furnish, part};
+use crate::room::{OURS, REFERENCE, furnish};
 
 /// What services write below.
 const COPIES: [&str; 4] = ["/etc", "/var", "/usr/bin", "/srv"];
 /// Where the copies keep what differs.
 const KEPT: &str = "/mnt";
 
-const BEGIN: &str = "--- heard\n";
-const END: &str = "--- end";
-
-/// Plays the part of a client, in a place of its own.
-#[test]
-fn part_of_client() {
-    let Some(part) = part() else { return };
-    let Some((execd, script)) = part.split_once(' ') else { return };
-    copy_folders();
-    furnish();
-    let text = std::fs::read_to_string(script).expect("a script");
-    println!("{BEGIN}{}{END}", play(execd, &text));
-}
-
 /// Puts a layer of this place's own over folders.
 fn copy_folders() {
     let none = None::<&str>;
-    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none).expect("private mounts");
     mount(Some("room"), KEPT, Some("tmpfs"), MsFlags::empty(), none).expect(KEPT);
     for folder in COPIES {
         let name = folder.replace('/', "-");
@@ -63,15 +46,9 @@ fn copy_folders() {
 fn play(execd: &str, script: &str) -> String {
     let mut talk = Talk::start(execd);
     let mut heard = String::new();
-    let mut is_missing = false;
     for line in script.lines().map(str::trim) {
-        if let Some(program) = line.strip_prefix("needs") {
-            is_missing = !program.trim().is_empty() && !is_installed(program.trim());
-            if is_missing {
-                eprintln!("left out, as it is not installed: {program}");
-            }
-        } else if is_missing {
-            continue;
+        if let Some(program) = line.strip_prefix("needs ") {
+            assert!(is_installed(program), "{program} is missing: run `cargo xtask setup --long`");
         } else if let Some(command) = line.strip_prefix("sh ") {
             if !shell(command) {
                 let _ = writeln!(heard, "! it failed: {command}");
@@ -96,30 +73,12 @@ fn shell(command: &str) -> bool {
     shell.status().expect("a shell").success()
 }
 
-/// A place as [`crate::room`] has it, whose first process takes care of orphans:
-/// agents look whether what they have stopped is gone.
-fn inside(part: &str) -> Output {
-    let me = std::env::current_exe().expect("this binary");
-    let mut command = Command::new("unshare");
-    command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
-    command.args(["bash", "-c", "\"$@\" & wait $!", "bash"]).arg(me);
-    command.args(["--exact", "real::part_of_client", "--nocapture", "--test-threads=1"]);
-    command.env(PART, part).output().expect("unshare runs")
-}
-
-fn heard(execd: &str, script: &Path) -> String {
-    let output = inside(&format!("{execd} {}", script.display()));
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-    let heard = text.split_once(BEGIN).and_then(|(_, rest)| rest.split_once(END));
-    let heard = heard.unwrap_or_else(|| panic!("{text}{errors}")).0.to_owned();
-    eprint!("{}", lines_of(&errors, "left out, "));
-    heard
-}
-
-fn lines_of(text: &str, begin: &str) -> String {
-    let lines = text.lines().filter(|line| line.starts_with(begin));
-    lines.map(|line| format!("{line}\n")).collect()
+/// Namespaces whose first process reaps orphans, because agents check that the processes
+/// they stopped are gone.
+fn launcher() -> Command {
+    let mut command = testkit::unshare();
+    command.args(["bash", "-c", "\"$@\" & wait $!", "bash"]);
+    command
 }
 
 /// Without numbers of processes, dates and times: each row of digits is one sign.
@@ -157,8 +116,13 @@ fn talk_file(name: &str) -> PathBuf {
 
 /// Both in turn: what they start may share ports, devices and the kernel's tables.
 fn compare(name: &str) {
-    let script = talk_file(name);
-    let (theirs, ours) = (heard(REFERENCE, &script), heard(OURS, &script));
+    let script = std::fs::read_to_string(talk_file(name)).expect("a script");
+    let client = Subprocess::new(|execd| {
+        testkit::keeping_checkout(copy_folders);
+        furnish();
+        print!("{}", play(execd, &script));
+    });
+    let (theirs, ours) = (client.run(launcher(), REFERENCE), client.run(launcher(), OURS));
     if std::env::var_os("SYSTOLE_SHOW_TALKS").is_some() {
         eprintln!("{theirs}");
     }
@@ -182,16 +146,31 @@ fn addresses() {
 }
 
 #[test]
+#[ignore = "long: runs Debian's programs hundreds of times"]
 fn every_agent_describes_and_judges() {
     compare("all");
 }
 
 #[test]
-fn services() {
-    if std::env::var_os("SYSTOLE_REAL_AGENTS").is_none() {
-        return; // A talk of minutes, of packages that are not installed everywhere.
-    }
-    for name in ["web", "databases", "storage", "others"] {
-        compare(name);
-    }
+#[ignore = "long: runs real services"]
+fn web_servers() {
+    compare("web");
+}
+
+#[test]
+#[ignore = "long: runs real services"]
+fn databases() {
+    compare("databases");
+}
+
+#[test]
+#[ignore = "long: runs real services"]
+fn storage() {
+    compare("storage");
+}
+
+#[test]
+#[ignore = "long: runs real services"]
+fn other_services() {
+    compare("others");
 }

@@ -4,47 +4,36 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::place::{OURS, REFERENCE, furnish, inside, part};
+use testkit::{Subprocess, unshare};
+
+use crate::place::{OURS, REFERENCE, furnish};
 use crate::talk::Talk;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/talks")
 }
 
-/// Plays the part of a client, in a place of its own.
-#[test]
-fn part_of_client() {
-    let Some(part) = part() else { return };
-    let Some((program, script)) = part.split_once(' ') else { return };
-    furnish();
-    let text = std::fs::read_to_string(script).expect("a script");
-    let heard = Talk::start(program).run(&text);
-    println!("{BEGIN}{heard}{END}");
-}
-
-const BEGIN: &str = "--- heard\n";
-const END: &str = "--- end";
-
-fn heard(program: &str, script: &Path) -> String {
-    let output = inside("talks::part_of_client", &format!("{program} {}", script.display()));
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let heard = text.split_once(BEGIN).and_then(|(_, rest)| rest.split_once(END));
-    let errors = String::from_utf8_lossy(&output.stderr);
-    heard.unwrap_or_else(|| panic!("{text}{errors}")).0.to_owned()
+/// A client that sends a script to the scheduler named by its argument, and prints the replies.
+fn client(name: &str) -> Subprocess {
+    Subprocess::new(|program| {
+        furnish();
+        let script = std::fs::read_to_string(folder().join(format!("{name}.talk")));
+        print!("{}", Talk::start(program).run(&script.expect("a script")));
+    })
 }
 
 fn compare(name: &str) {
-    let script = folder().join(format!("{name}.talk"));
+    let client = client(name);
     let kept = folder().join(format!("{name}.heard"));
     let (reference, ours) = std::thread::scope(|scope| {
-        let reference = scope.spawn(|| heard(REFERENCE, &script));
-        let ours = heard(OURS, &script);
+        let reference = scope.spawn(|| client.run(unshare(), REFERENCE));
+        let ours = client.run(unshare(), OURS);
         (reference.join().expect("heard"), ours)
     });
     if std::env::var_os("UPDATE_TALKS").is_some() {
         std::fs::write(&kept, &reference).expect("written");
     }
-    let kept = std::fs::read_to_string(&kept).unwrap_or_default();
+    let kept = std::fs::read_to_string(&kept).expect("a recorded transcript");
     assert_eq!(differences(&reference, &kept), "", "{name}: Debian's (-) and what is kept (+)");
     let (reference, ours) = (alike(&reference), alike(&ours));
     assert_eq!(differences(&reference, &ours), "", "{name}: Debian's (-) and ours (+)");
@@ -82,12 +71,12 @@ talks! {
 /// and (as 2.1.5) keeps inputs with a wrong configuration among those without errors.
 #[test]
 fn ours() {
-    let script = folder().join("ours.talk");
+    let client = client("ours");
     let kept = folder().join("ours.heard");
-    let ours = heard(OURS, &script);
+    let ours = client.run(unshare(), OURS);
     if std::env::var_os("UPDATE_TALKS").is_some() {
         std::fs::write(&kept, &ours).expect("written");
     }
-    let kept = std::fs::read_to_string(&kept).unwrap_or_default();
+    let kept = std::fs::read_to_string(&kept).expect("a recorded transcript");
     assert_eq!(differences(&kept, &ours), "", "what is kept (-) and ours (+)");
 }

@@ -2,7 +2,6 @@
 //! modes, the same calls of other programs, the same words and exit statuses.
 
 use std::os::unix::fs::{PermissionsExt, symlink};
-use std::path::Path;
 use std::process::Command;
 
 use lone_based::Folder;
@@ -109,7 +108,8 @@ const LINES: &[&str] = &[
 /// What is done around each line, in a place of its own.
 fn script() -> String {
     let mut text = "mount --make-rprivate / || exit\n\
-        for folder in /run /tmp /var/lib/pacemaker; do mount -t tmpfs room $folder || exit; done\n\
+        for folder in /run /var/lib/pacemaker; do mount -t tmpfs room $folder || exit; done\n\
+        cp -aL \"${0%/*}\" /run/bin && mount -t tmpfs room /tmp || exit\n\
         printf 'n1\\nn2\\n' >/tmp/nodes\n\
         bash -c 'exec -a /usr/lib/pacemaker/pacemaker-controld sleep 1000' & controller=$!\n\
         until ps -ef | grep -q '[p]acemaker-controld'; do sleep 0.01; done\n\
@@ -139,26 +139,16 @@ fn played(program: &str) -> String {
         std::fs::set_permissions(bin.join(name), mode).expect("its mode");
     }
     symlink(program, bin.join("cibsecret")).expect("linked");
-    let path = copied_beside_tmp(bin);
     let mut command = Command::new("unshare");
     command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
     // From a file: a command line with the script in it would look like the controller's.
-    std::fs::write(format!("{path}/script"), script()).expect("written");
-    command.args(["bash", &format!("{path}/script")]);
-    command.env_clear().env("PATH", format!("{path}:/usr/sbin:/usr/bin:/sbin:/bin"));
+    std::fs::write(bin.join("script"), script()).expect("written");
+    command.arg("bash").arg(bin.join("script"));
+    // The script copies its directory to /run/bin before it hides /tmp.
+    command.env_clear().env("PATH", "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin");
     let output = command.output().expect("unshare runs");
-    let _ = std::fs::remove_dir_all(&path);
     let errors = String::from_utf8_lossy(&output.stderr);
     format!("{}{errors}", String::from_utf8_lossy(&output.stdout))
-}
-
-/// The folder again below the target folder: `/tmp` is hidden in the place.
-fn copied_beside_tmp(bin: &Path) -> String {
-    let name = bin.file_name().expect("a name").to_string_lossy().into_owned();
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let copied = Command::new("cp").arg("-a").arg(bin).arg(&path).status().expect("cp runs");
-    assert!(copied.success());
-    path.display().to_string()
 }
 
 #[test]

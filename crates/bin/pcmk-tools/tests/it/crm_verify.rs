@@ -1,7 +1,6 @@
 //! `crm_verify` beside Debian's: options, recorded clusters, and mistakes.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use crate::beside::{Both, words};
 
@@ -170,11 +169,9 @@ fn differ(both: &Both, name: &str) -> Option<String> {
 /// The cases of the reference's scheduler, with their status and without: some of them,
 /// or with `VERIFY_ALL=1` all.
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn recorded_clusters() {
-    let Some(folder) = cases() else { return };
-    let entries = std::fs::read_dir(folder.join("xml")).expect("a folder");
-    let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
-    files.sort();
+    let files = testkit::scheduler_inputs();
     let step = if std::env::var_os("VERIFY_ALL").is_some() { 1 } else { 15 };
     let both = Both::new();
     let mut different = Vec::new();
@@ -199,14 +196,6 @@ fn without_status(text: &str) -> String {
         document.remove(status).expect("a child of the root");
     }
     document.to_text(ha_xml::Form::FORMATTED)
-}
-
-/// The folder of the reference's scheduler cases, where there is one.
-fn cases() -> Option<PathBuf> {
-    let named = std::env::var_os("SYSTOLE_SCHEDULER_CASES").map(PathBuf::from);
-    let wanted = std::env::var_os("SYSTOLE_GOLDEN").is_some();
-    assert!(named.is_some() || !wanted, "set SYSTOLE_SCHEDULER_CASES to the folder of cases");
-    named
 }
 
 /// Mistakes: what is put in the place of what, in a configuration that has none.

@@ -1,6 +1,6 @@
 //! What is decided beside Debian's 2.1.5, on clusters from seeds. What upstream has changed
 //! since then is told by its commit (`sched_cases::versions`); whatever else differs counts
-//! as a mistake, and there may be no more of these than there were.
+//! as an error, except on the seeds in [`UNEXPLAINED`].
 //!
 //! `SYSTOLE_SCHED_SEEDS` says how many clusters there are, for longer campaigns, which tell
 //! what they find.
@@ -15,8 +15,9 @@ use crate::OURS;
 
 /// How many clusters are looked at.
 const SEEDS: u64 = 40;
-/// Of so many nobody has shown yet which commit made the difference. This only falls.
-const UNEXPLAINED: usize = 2;
+/// The seeds whose difference has not been traced to an upstream commit. Remove a seed when it
+/// no longer differs.
+const UNEXPLAINED: [u64; 2] = [15, 35];
 
 #[test]
 fn as_debians_but_for_what_has_changed() {
@@ -31,17 +32,18 @@ fn as_debians_but_for_what_has_changed() {
         scratch: folder.path().to_owned(),
         budget: 0,
     };
-    let mut found = Vec::new();
+    let (mut found, mut seeds) = (Vec::new(), Vec::new());
     let counts = campaign.run(0..asked.unwrap_or(SEEDS), None, &mut |seed, outcome| {
         if let Outcome::Differs(difference, _) = outcome {
             found.push(format!("seed {seed}: {difference:?}"));
+            seeds.push(seed);
         }
     });
     let counts = counts.expect("both can be run; for the reference's: cargo xtask setup");
     println!("{}", found.join("\n"));
     println!("{} the same, {} not explained", counts.same, found.len());
     assert!(counts.same > counts.refused, "{} are the same", counts.same);
-    if asked.is_none() {
-        assert!(found.len() <= UNEXPLAINED, "{} differ:\n{}", found.len(), found.join("\n"));
-    }
+    let compared = SEEDS.min(asked.unwrap_or(SEEDS));
+    seeds.retain(|seed| *seed < compared);
+    assert_eq!(seeds, Vec::from_iter(UNEXPLAINED.into_iter().filter(|seed| *seed < compared)));
 }

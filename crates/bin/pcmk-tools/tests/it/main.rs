@@ -15,6 +15,7 @@ mod crm_simulate;
 mod crm_ticket;
 mod crm_verify;
 mod decides;
+mod fixtures;
 mod iso8601;
 mod journal;
 mod live;

@@ -1,5 +1,7 @@
 //! The command against recordings made by hand.
 
+mod fixtures;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -94,7 +94,7 @@ fn add(doc: &mut Document, parent: NodeId, name: &str, attrs: &[(&str, &str)]) -
 }
 
 /// The tests that find the mutants.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 const RULES: &[fn()] = &[
     rules::who_is_restricted,
     views::the_nearest_permission_counts_and_one_that_denies_most,
@@ -107,7 +107,7 @@ const RULES: &[fn()] = &[
 ];
 
 /// Every planted mistake makes one of the rules' tests fail.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     for mutant in crate::MUTANTS {

@@ -104,7 +104,7 @@ fn what_a_node_does_with_itself_no_peer_asks_for() {
     nobody_makes_another_the_primary();
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(crate) const RULES: &[fn()] = &[nobody_makes_another_the_primary];
 
 #[test]

@@ -247,7 +247,7 @@ fn a_cib_that_cannot_be_used_is_said_so() {
     assert_eq!(code(&kit.ask(conn, &request("cib_bump", SYNC, "", ""))), Some(-203));
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(super) const RULES: &[fn()] =
     &[readers_change_nothing, slow_clients_are_given_up, a_listener_is_told_what_he_may_see];
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use cib_store::text;
 use sansio::edge::{Conn, Input, Output};
-use world::{Folder, FolderFaults};
+use sim_folder::{Folder, FolderFaults};
 
 use super::kit::{CLUSTER, Got, Kit, PROPERTY, ROOT, SYNC, code, request};
 
@@ -351,7 +351,7 @@ fn two_that_wait_on_one_connection_are_both_answered() {
     assert!(matches!(&got[..], [Got::Event(_), Got::Event(_)]), "{got:?}");
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(super) const RULES: &[fn()] = &[
     answers_wait_for_the_disk,
     a_full_disk_takes_no_changes_of_clients,

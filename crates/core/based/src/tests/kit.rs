@@ -12,7 +12,7 @@ use messages::{Kind, Received};
 use sansio::edge::{Channel, Conn, Credentials, FilesFailed, Frame, Input, Output};
 use sansio::{Cancel, Core, Job, Mono, Now, Wall, step};
 use schema::Version;
-use world::Folder;
+use sim_folder::Folder;
 
 use crate::{Based, Config, Files};
 

@@ -267,6 +267,6 @@ fn nobody_makes_a_cib_of_a_schema_that_its_level_lacks() {
     assert!(named(&kit, "pacemaker-3.10"));
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(super) const RULES: &[fn()] =
     &[who_differs_gets_our_cib, older_peers_get_what_came_of_a_transaction];

@@ -177,7 +177,7 @@ mod run {
 }
 
 /// Every mutant of the requirements must be found by one of the tests.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     let tests: [fn(); 4] = [

@@ -460,7 +460,7 @@ fn what_a_replacement_deletes_is_told_as_it_stood() {
 }
 
 /// Every mutant of the requirements of the document must be found here.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     let tests: [fn(); 4] = [

@@ -14,21 +14,17 @@ pub(crate) fn documents() -> Vec<String> {
     ] {
         all.extend(std::iter::repeat_n(text.to_owned(), 8));
     }
-    all.extend(cases());
     all
+}
+
+/// [`documents`], and a sample of upstream's scheduler inputs.
+pub(crate) fn with_scheduler_cases() -> Vec<String> {
+    [documents(), cases()].concat()
 }
 
 /// The shared scheduler cases that are not too large.
 fn cases() -> Vec<String> {
-    let named = std::env::var_os("SYSTOLE_SCHEDULER_CASES").map(std::path::PathBuf::from);
-    let beside = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../../shared/reference/scheduler");
-    let folder = named.unwrap_or_else(|| beside.into()).join("xml");
-    let Ok(entries) = std::fs::read_dir(folder) else {
-        eprintln!("no scheduler cases: name their folder in SYSTOLE_SCHEDULER_CASES");
-        return Vec::new();
-    };
-    let mut files: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    files.sort();
+    let files = testkit::scheduler_inputs();
     let texts = files.iter().filter_map(|file| std::fs::read_to_string(file).ok());
     let is_fine = |text: &String| text.len() < 20_000 && Document::parse(text.as_bytes()).is_ok();
     texts.filter(is_fine).step_by(20).collect()

@@ -10,7 +10,7 @@ use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Escaping, Form, ParseOptions};
 use sansio::Rng;
 
-use crate::documents::documents;
+use crate::documents::{documents, with_scheduler_cases};
 use crate::reference::{Answer, Reference, printed};
 use crate::requests::{Request, request};
 
@@ -20,14 +20,23 @@ const STEPS: usize = 8;
 
 #[test]
 fn requests_from_seeds_come_to_the_same() {
+    compare_seeds(&documents());
+}
+
+#[test]
+#[ignore = "needs upstream's scheduler cases"]
+fn requests_on_scheduler_cases_come_to_the_same() {
+    compare_seeds(&with_scheduler_cases());
+}
+
+fn compare_seeds(documents: &[String]) {
     let number = |name: &str, default: u64| {
         std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
     };
     let (from, seeds) = (number("CIB_COMPARE_FROM", 0), number("CIB_COMPARE_SEEDS", 30));
-    let documents = documents();
     let (mut carried_out, mut different) = (0, Vec::new());
     for seed in from..from + seeds {
-        match run(seed, &documents) {
+        match run(seed, documents) {
             Ok(more) => carried_out += more,
             Err(difference) => different.push(difference),
         }

@@ -10,11 +10,20 @@ const NEWEST: schema::Version = schema::Version::new(3, 9);
 
 #[test]
 fn requests_leave_a_valid_document_a_patchset_to_it_or_no_trace() {
-    let documents = crate::documents::documents();
+    check_requests(&crate::documents::documents());
+}
+
+#[test]
+#[ignore = "needs upstream's scheduler cases"]
+fn requests_on_scheduler_cases_leave_a_valid_document_a_patchset_to_it_or_no_trace() {
+    check_requests(&crate::documents::with_scheduler_cases());
+}
+
+fn check_requests(documents: &[String]) {
     let (mut changed, mut refused) = (0, 0);
     for seed in 0..120 {
         let mut rng = Rng::new(seed);
-        let text = rng.pick(&documents).unwrap();
+        let text = rng.pick(documents).unwrap();
         let level = if rng.chance(500) { Level::LOWEST } else { Level::HIGHEST };
         let mut cib = Cib::parse(text.as_bytes()).unwrap();
         if cib.validate(NEWEST).is_err() {

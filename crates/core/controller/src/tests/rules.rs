@@ -525,7 +525,7 @@ fn without_its_executor_or_cib_a_controller_begins_anew() {
 }
 
 /// Each planted mistake makes one of the rules fail.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     let rules: [fn(); 23] = [

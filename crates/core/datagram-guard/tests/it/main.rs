@@ -1,7 +1,7 @@
 //! Nodes with lives, clocks that jump, a network that loses, delays and doubles,
 //! and somebody who has recorded everything and plays it again.
 //!
-//! `cargo test -p datagram-guard --features mutants` plants the mistakes of
+//! `cargo test -p datagram-guard` plants the mistakes of
 //! docs/spec/crypto.md, each of which must be found.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -178,7 +178,7 @@ fn nothing_is_taken_twice_nor_after_its_time_and_nobody_is_silenced() {
     }
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn planted_mistakes_are_found() {
     for mutant in datagram_guard::MUTANTS {

@@ -253,7 +253,7 @@ mod tests {
         truth();
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn lies_about_ends_are_found() {
         for mutant in ["EXE-4/remove", "EXE-4/weaken"] {

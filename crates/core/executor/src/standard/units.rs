@@ -201,7 +201,7 @@ mod tests {
         truth();
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn ends_that_are_none_are_found() {
         for mutant in ["EXE-14/remove", "EXE-14/weaken"] {

@@ -9,7 +9,7 @@ mod recorded;
 mod removal;
 
 /// Every planted mistake makes one of the rules' tests fail.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     let rules: [fn(); 4] = [

@@ -168,6 +168,6 @@ fn mutations_never_panic_and_never_claim_another_node() {
 }
 
 /// The tests that find the mutants.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(crate) const RULES: &[fn()] =
     &[messages_for_others_are_dropped, a_sender_cannot_claim_to_be_another_node];

@@ -376,5 +376,5 @@ fn note_state(peer: &mut Peer, now: Now, state: State, membership: u64) -> Optio
 
 #[cfg(test)]
 mod tests;
-#[cfg(all(test, feature = "mutants"))]
+#[cfg(all(test, debug_assertions))]
 pub(crate) use tests::RULES;

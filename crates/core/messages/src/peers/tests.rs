@@ -211,7 +211,7 @@ fn nodes_of_the_configuration_are_found_when_they_agree() {
 }
 
 /// The tests that find the mutants.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(crate) const RULES: &[fn()] = &[
     a_second_process_of_a_node_does_not_take_the_first_along,
     who_is_not_among_the_members_was_evicted,

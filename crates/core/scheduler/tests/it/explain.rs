@@ -5,13 +5,11 @@
 
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases")]
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-
 use ha_xml::{Document, NodeRef};
 use sched_model::reasons::{Cause, Origin, UNKNOWN};
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling, Told};
+use std::collections::BTreeSet;
 
 use crate::cluster::{LOST, Small};
 
@@ -137,26 +135,13 @@ fn contributions(plan: &Plan) -> Vec<String> {
     wrong
 }
 
-fn cases() -> Option<PathBuf> {
-    let named = std::env::var_os("SYSTOLE_SCHEDULER_CASES").map(PathBuf::from);
-    let beside =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/reference/scheduler");
-    named.or_else(|| beside.is_dir().then_some(beside))
-}
-
 /// The beginning of 2027, when all that the inputs say of times has passed.
 const LATER: i64 = 1_798_761_600;
 
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn all_cases_of_the_reference() {
-    let Some(folder) = cases() else {
-        eprintln!("no scheduler cases: name their folder in SYSTOLE_SCHEDULER_CASES");
-        return;
-    };
-    let entries = std::fs::read_dir(folder.join("xml")).expect("a folder");
-    let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("there").path()).collect();
-    files.sort();
-    assert!(files.len() > 700, "{} cases only", files.len());
+    let files = testkit::scheduler_inputs();
     let mut all = Vec::new();
     for (at, file) in files.iter().enumerate() {
         let text = std::fs::read(file).expect("readable");

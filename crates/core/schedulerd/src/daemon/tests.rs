@@ -213,7 +213,7 @@ fn a_folder_that_cannot_be_read_ends_it() {
     }
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     for mutant in crate::MUTANTS {

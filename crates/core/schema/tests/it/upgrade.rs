@@ -11,7 +11,7 @@ use sansio::Rng;
 use schema::{UpgradeError, Validator, Version, upgrade};
 
 use crate::mutate::DOCUMENTS;
-use crate::xmllint::{Folder, cases};
+use crate::xmllint::Folder;
 
 /// Debian 12 knows no newer one.
 const NEWEST: Version = Version::new(3, 9);
@@ -68,6 +68,7 @@ const VALUES: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "long: runs Debian's programs hundreds of times"]
 fn results_are_cibadmins() {
     let folder = Folder::new("upgrade");
     let mut rng = Rng::new(5);
@@ -99,11 +100,9 @@ fn results_are_cibadmins() {
 
 /// Old ones, and of the others some: all by `UPGRADE_CASES=all`.
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn scheduler_cases_are_upgraded_as_by_cibadmin() {
-    let Some(cases) = cases() else {
-        eprintln!("no scheduler cases: name their folder in SYSTOLE_SCHEDULER_CASES");
-        return;
-    };
+    let cases = testkit::scheduler_inputs();
     let all = std::env::var_os("UPGRADE_CASES").is_some();
     let folder = Folder::new("cases");
     let (mut done, mut refused) = (0, 0);
@@ -134,8 +133,18 @@ fn scheduler_cases_are_upgraded_as_by_cibadmin() {
 /// The two steps that change documents, each beside Debian's style sheets alone.
 #[test]
 fn steps_are_those_of_the_style_sheets() {
-    let folder = Folder::new("sheets");
-    let mut documents: Vec<Document> = cases().unwrap_or_default().iter().filter_map(old).collect();
+    compare_steps(&Folder::new("sheets"), Vec::new());
+}
+
+#[test]
+#[ignore = "needs upstream's scheduler cases"]
+fn steps_on_scheduler_cases_are_those_of_the_style_sheets() {
+    let cases = testkit::scheduler_inputs().iter().filter_map(old).collect();
+    compare_steps(&Folder::new("sheets-of-cases"), cases);
+}
+
+/// Compares the steps on `documents` and on generated ones.
+fn compare_steps(folder: &Folder, mut documents: Vec<Document>) {
     let mut rng = Rng::new(17);
     for _ in 0..25 {
         let mut document = Document::parse(BASE.as_bytes()).unwrap();

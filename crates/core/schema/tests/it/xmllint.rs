@@ -48,11 +48,9 @@ fn verdicts_on_mutated_documents_are_libxml2s() {
 }
 
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn verdicts_on_scheduler_cases_are_libxml2s() {
-    let Some(cases) = cases() else {
-        eprintln!("no scheduler cases: name their folder in SYSTOLE_SCHEDULER_CASES");
-        return;
-    };
+    let cases = testkit::scheduler_inputs();
     let mut by_version = BTreeMap::<Version, Vec<PathBuf>>::new();
     for case in cases {
         let text = std::fs::read(&case).unwrap();
@@ -73,18 +71,6 @@ fn verdicts_on_scheduler_cases_are_libxml2s() {
             assert_eq!(judged.is_ok(), debians[file], "{}: {judged:?}", file.display());
         }
     }
-}
-
-/// The shared scheduler cases, where they are.
-pub(crate) fn cases() -> Option<Vec<PathBuf>> {
-    let named = std::env::var_os("SYSTOLE_SCHEDULER_CASES").map(PathBuf::from);
-    let beside = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../../shared/reference/scheduler");
-    let folder = named.unwrap_or_else(|| beside.into()).join("xml");
-    let entries = std::fs::read_dir(folder).ok()?;
-    let mut files: Vec<_> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    files.retain(|path| path.extension().is_some_and(|extension| extension == "xml"));
-    files.sort();
-    Some(files)
 }
 
 /// What libxml2 says of each file.

@@ -10,7 +10,7 @@ use super::equal;
 use crate::Input;
 use crate::model::Model;
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
     a_cut_takes_processes_away_and_a_heal_brings_them_back,
     a_node_that_restarts_quickly_is_lost_all_the_same,

@@ -6,7 +6,7 @@ use votequorum::Config;
 
 use crate::model::Model;
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
     one_node_alone_never_acts,
     what_was_seen_is_waited_for_after_a_start,

@@ -9,7 +9,7 @@ use super::equal;
 use crate::Input;
 use crate::model::Model;
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub(crate) const SCENARIOS: &[fn()] = &[
     a_majority_acts_and_a_half_does_not,
     wait_for_all_waits_after_a_start_only,

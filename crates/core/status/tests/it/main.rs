@@ -2,34 +2,12 @@
 
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases and runs the reference")]
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use ha_xml::Document;
 use sched_model::Cluster;
 
 mod mon;
-
-/// The folder of the reference's scheduler cases, where there is one.
-fn cases() -> Option<PathBuf> {
-    let named = std::env::var_os("SYSTOLE_SCHEDULER_CASES").map(PathBuf::from);
-    let beside =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/reference/scheduler");
-    let folder = named.or_else(|| beside.is_dir().then_some(beside));
-    if folder.is_none() {
-        eprintln!("no scheduler cases: name their folder in SYSTOLE_SCHEDULER_CASES");
-        let wanted = std::env::var_os("SYSTOLE_GOLDEN").is_some();
-        assert!(!wanted, "no scheduler cases: set SYSTOLE_SCHEDULER_CASES to their folder");
-    }
-    folder
-}
-
-fn inputs(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder.join("xml")).expect("a folder");
-    let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("an entry").path()).collect();
-    files.sort();
-    assert!(files.len() > 700, "{} cases only", files.len());
-    files
-}
 
 fn name(file: &Path) -> String {
     file.file_stem().expect("a name").to_string_lossy().into_owned()
@@ -49,7 +27,7 @@ fn cluster(file: &Path) -> Cluster {
 mod golden {
     use status::{Entry, Only, Show, cluster_status};
 
-    use super::{cases, cluster, inputs, name};
+    use super::{cluster, name};
 
     /// The section of a summary below `Current cluster status`, without blank lines.
     fn expected(summary: &str) -> Vec<&str> {
@@ -59,10 +37,11 @@ mod golden {
     }
 
     #[test]
+    #[ignore = "needs upstream's scheduler cases"]
     fn cases_of_the_reference() {
-        let Some(folder) = cases() else { return };
+        let folder = testkit::scheduler_cases();
         let mut wrong = Vec::new();
-        for file in inputs(&folder) {
+        for file in testkit::scheduler_inputs() {
             let name = name(&file);
             let summary = folder.join("summary").join(format!("{name}.summary"));
             let summary = std::fs::read_to_string(summary).expect("a summary");
@@ -91,7 +70,7 @@ mod execution {
     use status::executed;
     use transition::{Action, ActionIx, Executor, Graph, Initiated, Pass, Walk};
 
-    use super::{cases, cluster, inputs, name};
+    use super::{cluster, name};
 
     /// Everything succeeds at once, as in a simulation.
     struct Simulation {
@@ -125,10 +104,11 @@ mod execution {
     }
 
     #[test]
+    #[ignore = "needs upstream's scheduler cases"]
     fn cases_of_the_reference() {
-        let Some(folder) = cases() else { return };
+        let folder = testkit::scheduler_cases();
         let mut wrong = Vec::new();
-        for file in inputs(&folder) {
+        for file in testkit::scheduler_inputs() {
             let name = name(&file);
             let read = |kind: &str, extension: &str| {
                 let file = folder.join(kind).join(format!("{name}.{extension}"));

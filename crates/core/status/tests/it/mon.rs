@@ -12,7 +12,7 @@ use status::{
     Element, Names, Only, Show, cluster_status, cluster_status_for_html, cluster_status_xml, html,
 };
 
-use super::{cases, cluster, inputs, name};
+use super::{cluster, name};
 
 const STEP: usize = 17;
 
@@ -48,9 +48,8 @@ struct Case {
 
 /// Cases that Debian's version reads, at no time of their own.
 fn each_case(mut check: impl FnMut(&Case, &Path)) {
-    let Some(folder) = cases() else { return };
     let all = std::env::var_os("STATUS_ALL").is_some();
-    for (index, file) in inputs(&folder).into_iter().enumerate() {
+    for (index, file) in testkit::scheduler_inputs().into_iter().enumerate() {
         if (!index.is_multiple_of(STEP) && !all) || OF_VERSIONS.contains(&name(&file).as_str()) {
             continue;
         }
@@ -114,6 +113,7 @@ fn comparable(text: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn text_of_crm_mon() {
     let mut wrong = Vec::new();
     each_case(|case, file| {
@@ -150,6 +150,7 @@ fn print(element: &Element, into: &mut String) {
 }
 
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn xml_of_crm_mon() {
     let mut wrong = Vec::new();
     each_case(|case, file| {
@@ -179,6 +180,7 @@ fn xml_of_crm_mon() {
 }
 
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn html_of_crm_mon() {
     let mut wrong = Vec::new();
     each_case(|case, file| {

@@ -213,7 +213,7 @@ mod tests {
         assert!(throws_the_unfinished_away());
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     #[test]
     fn planted_mistakes_in_assembly_are_found() {
         for mutant in ["TOTEM-8/remove", "TOTEM-8/weaken"] {

@@ -57,7 +57,7 @@ fn a_commit_token_that_lies_is_not_taken() {
     }
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn planted_mistakes_in_agreement_are_found() {
     for mutant in ["TOTEM-7/remove", "TOTEM-7/weaken"] {

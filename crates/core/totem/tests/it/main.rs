@@ -3,7 +3,7 @@
 mod forming;
 mod hostile;
 mod messages;
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 mod mutants;
 mod net;
 mod order;

@@ -1,4 +1,4 @@
-//! Each planted mistake is found: `cargo test -p totem --features mutants`.
+//! Each planted mistake is found: `cargo test -p totem`.
 //! Those of TOTEM-7 and TOTEM-8 are found beside the code.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -18,15 +18,11 @@ use sansio::edge::Level;
 use sansio::{Core, Inspect, Mono, Now};
 use totem::{Class, Config, Delivery, Group, Input, Output, SubmitError, Timing, To, Totem};
 
-const INSIDE: &str = "SYSTOLE_TOTEM_WIRE_TEST";
 const DIR: &str = "/run/wire";
 const TOKEN_MS: u32 = 1000;
 
 /// Runs `inside` in namespaces of its own, by running this test again there.
-fn isolated(name: &str, inside: impl FnOnce()) {
-    if std::env::var(INSIDE).is_ok() {
-        return inside();
-    }
+fn isolated(inside: impl FnOnce()) {
     for tool in ["corosync", "corosync-quorumtool", "ip", "unshare", "nsenter"] {
         let found = Command::new("sh").args(["-c", &format!("command -v {tool}")]).output();
         assert!(
@@ -36,18 +32,7 @@ fn isolated(name: &str, inside: impl FnOnce()) {
     }
     let id = Command::new("id").arg("-u").output().expect("id");
     assert_eq!(id.stdout, b"0\n", "this test makes namespaces: run it as root");
-    let exe = std::env::current_exe().expect("the test's program");
-    let output = Command::new("unshare")
-        .args(["--net", "--mount", "--propagation", "private", "--pid", "--fork", "--kill-child"])
-        .arg("--mount-proc")
-        .arg(exe)
-        .args([&format!("wire::{name}"), "--exact", "--nocapture"])
-        .env(INSIDE, "1")
-        .output()
-        .expect("unshare");
-    let text = String::from_utf8_lossy(&output.stdout);
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && text.contains("1 passed"), "{text}\n{errors}");
+    testkit::isolated(inside);
 }
 
 fn sh(script: &str) -> String {
@@ -397,7 +382,7 @@ fn configuration(all: &BTreeSet<u32>) -> String {
 
 #[test]
 fn one_real_node_and_one_of_ours() {
-    isolated("one_real_node_and_one_of_ours", || {
+    isolated(|| {
         let mut mixed = Mixed::new(&[1], &[2]);
         mixed.boot_real(1);
         mixed.form(&[1, 2]);
@@ -414,7 +399,7 @@ fn one_real_node_and_one_of_ours() {
 
 #[test]
 fn ours_represents_and_the_real_node_is_killed_and_returns() {
-    isolated("ours_represents_and_the_real_node_is_killed_and_returns", || {
+    isolated(|| {
         let mut mixed = Mixed::new(&[2], &[1]);
         mixed.form(&[1]);
         mixed.boot_real(2);
@@ -428,7 +413,7 @@ fn ours_represents_and_the_real_node_is_killed_and_returns() {
 
 #[test]
 fn two_real_nodes_and_one_of_ours() {
-    isolated("two_real_nodes_and_one_of_ours", || {
+    isolated(|| {
         let mut mixed = Mixed::new(&[1, 3], &[2]);
         mixed.boot_real(1);
         mixed.boot_real(3);
@@ -444,7 +429,7 @@ fn two_real_nodes_and_one_of_ours() {
 /// in the middle and comes back.
 #[test]
 fn messages_of_two_of_ours_through_a_real_node() {
-    isolated("messages_of_two_of_ours_through_a_real_node", || {
+    isolated(|| {
         let mut mixed = Mixed::new(&[2], &[1, 3]);
         mixed.boot_real(2);
         mixed.form(&[1, 2, 3]);

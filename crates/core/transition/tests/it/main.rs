@@ -2,28 +2,15 @@
 
 #![allow(clippy::disallowed_methods, reason = "a test reads its cases")]
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use ha_xml::{Document, Form};
 use transition::{Graph, Input, Jobs, Walk};
 
-/// The folder of the reference's scheduler cases, where there is one.
-fn cases() -> Option<PathBuf> {
-    let named = std::env::var_os("SYSTOLE_SCHEDULER_CASES").map(PathBuf::from);
-    let beside =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/reference/scheduler");
-    named.or_else(|| beside.is_dir().then_some(beside)).map(|folder| folder.join("exp"))
-}
-
-/// With `SYSTOLE_GOLDEN` set the cases must be there.
 #[test]
+#[ignore = "needs upstream's scheduler cases"]
 fn graphs_of_the_reference_come_out_as_they_went_in() {
-    let Some(folder) = cases() else {
-        eprintln!("no scheduler cases: name their folder in SYSTOLE_SCHEDULER_CASES");
-        let wanted = std::env::var_os("SYSTOLE_GOLDEN").is_some();
-        assert!(!wanted, "no scheduler cases: set SYSTOLE_SCHEDULER_CASES to their folder");
-        return;
-    };
+    let folder = testkit::scheduler_cases().join("exp");
     let mut files: Vec<PathBuf> = std::fs::read_dir(&folder)
         .unwrap_or_else(|why| panic!("{}: {why}", folder.display()))
         .map(|entry| entry.expect("an entry").path())

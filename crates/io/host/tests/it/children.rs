@@ -184,10 +184,18 @@ fn more_than_may_run_at_once_wait_and_do_not_fail() {
     assert_eq!(daemon.hear(), "child 2 exited 0 two\n");
 }
 
-/// With `SYSTOLE_LONG=1` ten thousand.
 #[test]
 fn five_hundred_children_leave_nothing_behind() {
-    let rounds = if std::env::var_os("SYSTOLE_LONG").is_some() { 200 } else { 10 };
+    spawn_rounds_of_fifty(10);
+}
+
+#[test]
+#[ignore = "long: spawns 10,000 processes"]
+fn ten_thousand_children_leave_nothing_behind() {
+    spawn_rounds_of_fifty(200);
+}
+
+fn spawn_rounds_of_fifty(rounds: u32) {
     let daemon = Daemon::start(&["period=100"]);
     let fds = || fs::read_dir(format!("/proc/{}/fd", daemon.pid())).expect("its fds").count();
     assert_eq!(daemon.ask("spawn 1 9999 9 - /bin/true"), "child 1 exited 0 ");
@@ -272,10 +280,8 @@ fn a_child_can_be_somebody_else_and_be_given_a_secret() {
     daemon.say("care stderr=99");
     assert_eq!(ask(3, "echo out; echo err >&2"), "child 3 exited 0 out\nerr\n");
     daemon.say("care user=65534 gid=65534");
-    if nix::unistd::geteuid().is_root() {
-        let seen = ask(4, "id -u; id -g; id -G");
-        assert_eq!(seen, "child 4 exited 0 65534\n65534\n65534\n");
-    }
+    let seen = ask(4, "id -u; id -g; id -G");
+    assert_eq!(seen, "child 4 exited 0 65534\n65534\n65534\n", "changing the user needs root");
 }
 
 #[test]

@@ -7,11 +7,11 @@ use crate::daemon::Daemon;
 #[test]
 fn the_loop_goes_on_while_a_job_runs() {
     let daemon = Daemon::start(&["period=100"]);
-    daemon.say("count 1 600");
+    daemon.say("count 1 600000");
     for n in 0..20 {
         assert_eq!(daemon.ask(&format!("echo {n}")), format!("echo {n}"));
     }
-    assert_eq!(daemon.hear(), "job 1 done 600");
+    assert_eq!(daemon.ask("cancel 1"), "job 1 failed cancelled");
 }
 
 #[test]

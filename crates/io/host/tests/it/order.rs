@@ -1,7 +1,7 @@
 //! The rules of the loop, seen from outside.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
@@ -69,7 +69,9 @@ fn a_flood_of_datagrams_starves_neither_ticks_nor_children() {
     let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            while !stop.load(Ordering::Relaxed) {
+            // The deadline ends the flood if the assertion below fails.
+            let end = Instant::now() + Duration::from_secs(60);
+            while !stop.load(Ordering::Relaxed) && Instant::now() < end {
                 // Nothing comes back, so that what does is not lost.
                 daemon.say("sleep 0");
             }

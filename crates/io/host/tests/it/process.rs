@@ -112,7 +112,7 @@ fn sighup_reopens_the_log_and_reads_its_level_again() {
         daemon.say("debug loud");
         text().contains("debug: debug loud").then_some(())
     });
-    let line = text().lines().last().expect("a line").to_string();
+    let line = text().lines().find(|line| line.contains("debug loud")).expect("a line").to_string();
     assert!(line.contains(&format!(" host-testd          [{}] (core) ", daemon.pid())), "{line}");
 }
 
@@ -171,13 +171,13 @@ fn a_client_that_does_not_read_is_first_blocked_and_then_dropped() {
     assert_eq!(client.ask(&format!("connect 1 {service}")), "connected 1 0");
     let conn = 1_u64 << 32;
     assert_eq!(server.hear(), format!("accepted {conn} {service} 0"));
-    client.signal(Signal::SIGSTOP);
+    client.stop();
     // Past what the rings hold and the first mark of the queue, short of the second.
     server.say(&format!("events {conn} 2500 3000"));
     assert_eq!(server.hear(), format!("blocked {conn}"));
     client.signal(Signal::SIGCONT);
     assert_eq!(server.hear(), format!("writable {conn}"));
-    client.signal(Signal::SIGSTOP);
+    client.stop();
     server.say(&format!("events {conn} 9000 3000"));
     assert_eq!(server.hear(), format!("blocked {conn}"));
     assert!(server.hear().starts_with(&format!("closed {conn} ")));

@@ -48,6 +48,20 @@ fn c_client_sends_ahead_until_the_channel_is_full() {
     }
 }
 
+/// libqb's server frees a request only after it has sent the response, so a request that filled
+/// the ring can still be in it when the client sends the next one.
+fn send_when_there_is_room(client: &mut BlockingClient, id: i32, body: &[u8]) {
+    let end = std::time::Instant::now() + LONG.unwrap();
+    loop {
+        match client.send_request(id, body) {
+            Err(qb_ipc::Error::Again) if std::time::Instant::now() < end => {
+                std::thread::yield_now();
+            }
+            result => return result.unwrap(),
+        }
+    }
+}
+
 #[test]
 fn our_clients_get_every_size_echoed() {
     for (transport, kind) in TRANSPORTS {
@@ -61,7 +75,8 @@ fn our_clients_get_every_size_echoed() {
                 (i % 100).cast_signed(),
                 pattern(i, sizes[i as usize % if i < 70 { 7 } else { 5 }]),
             );
-            let answer = client.request(id, &body, LONG).unwrap();
+            send_when_there_is_room(&mut client, id, &body);
+            let answer = client.recv_response(LONG).unwrap();
             assert_eq!((answer.id, answer.error), (id, ECHO_ERROR));
             assert!(answer.body == body);
         }

@@ -17,9 +17,11 @@ use crate::support::{
 /// A C program for which `folder` is /tmp, and names are files.
 fn apart(program: &str, folder: &Folder, args: &[&str]) -> Program {
     need_root();
-    let script = "mount --make-rprivate / && mount --bind \"$1\" /tmp && mount -t tmpfs none /etc \
-                  && mkdir /etc/libqb && : > /etc/libqb/force-filesystem-sockets && shift \
-                  && exec \"$@\"";
+    // The program is opened first, because it may be below /tmp.
+    let script = "exec 9<\"$2\" && mount --make-rprivate / && mount --bind \"$1\" /tmp \
+                  && mount -t tmpfs none /etc && mkdir /etc/libqb \
+                  && : > /etc/libqb/force-filesystem-sockets && shift 2 \
+                  && exec /proc/self/fd/9 \"$@\"";
     let mut command = Command::new("unshare");
     command
         .args(["-m", "sh", "-ec", script, "sh"])

@@ -2,15 +2,11 @@
 
 use std::process::Command;
 
-use agent_compare::{PLACE, Side, furnish, inside, part};
+use agent_compare::{PLACE, Side, furnish};
 use nix::mount::{MsFlags, mount};
+use testkit::isolated;
 
-/// Plays on a machine without resource-agents.
-#[test]
-fn part_of_bare_machine() {
-    if part().as_deref() != Some("bare") {
-        return;
-    }
+fn run_agents_without_resource_agents() {
     furnish();
     let none = None::<&str>;
     mount(Some("bare"), "/usr/lib/ocf", Some("tmpfs"), MsFlags::empty(), none).expect("mounted");
@@ -35,13 +31,9 @@ fn part_of_bare_machine() {
             assert_eq!(ends, [Some(7), Some(0), Some(0), Some(0), Some(7)], "{name}");
         }
     }
-    println!("well done");
 }
 
 #[test]
 fn agents_stand_alone() {
-    let output = inside("alone::part_of_bare_machine", "bare");
-    let text = String::from_utf8_lossy(&output.stdout);
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(text.contains("well done"), "{text}{errors}");
+    isolated(run_agents_without_resource_agents);
 }

@@ -3,19 +3,15 @@
 
 use std::process::{Command, Output};
 
-use agent_compare::{Side, furnish, inside, part};
+use agent_compare::{Side, furnish};
 use nix::mount::{MsFlags, mount};
+use testkit::isolated;
 
 const CIB: &str = "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" \
     num_updates=\"0\" admin_epoch=\"0\"><configuration><crm_config/><nodes/><resources/>\
     <constraints/></configuration><status/></cib>";
 
-/// Plays on a machine where our agents are in the place of Debian's.
-#[test]
-fn part_of_administrator() {
-    if part().as_deref() != Some("pcs") {
-        return;
-    }
+fn create_resources_with_pcs() {
     furnish();
     let (ours, theirs) = (Side::Ours.agents(), Side::Theirs.agents());
     let none = None::<&str>;
@@ -43,15 +39,11 @@ fn part_of_administrator() {
     }
     let cib = std::fs::read_to_string("/tmp/cib.xml").expect("readable");
     assert!(cib.contains("name=\"reload-agent\"") && !cib.contains("id=\"e\""), "{cib}");
-    println!("well done");
 }
 
 #[test]
 fn pcs_creates_resources_of_our_agents() {
-    let output = inside("pcs::part_of_administrator", "pcs");
-    let text = String::from_utf8_lossy(&output.stdout);
-    let errors = String::from_utf8_lossy(&output.stderr);
-    assert!(text.contains("well done"), "{text}{errors}");
+    isolated(create_resources_with_pcs);
 }
 
 #[test]

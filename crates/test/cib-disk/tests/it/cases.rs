@@ -6,8 +6,8 @@ use cib_store::{From, Input, names, text};
 use ha_xml::Document;
 use ha_xml::patchset::Version;
 use sansio::edge::Level;
+use sim_folder::Folder;
 use std::time::Duration;
-use world::Folder;
 
 pub(crate) type Case = fn() -> Result<(), String>;
 

@@ -1,7 +1,7 @@
-//! Power cuts at every write and sync. With `--features mutants` the mistakes of
+//! Power cuts at every write and sync. In a long test, the mistakes of
 //! docs/spec/cib-storage.md are planted too, and each must be found.
 
 mod cases;
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 mod mutants;
 mod power;

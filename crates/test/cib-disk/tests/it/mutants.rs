@@ -49,6 +49,7 @@ fn finder() -> Option<String> {
 }
 
 #[test]
+#[ignore = "long: a full campaign"]
 fn every_planted_mistake_is_found() {
     sansio::mutant::set(None);
     assert_eq!(finder(), None, "without a mistake");

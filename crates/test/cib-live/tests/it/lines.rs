@@ -86,8 +86,8 @@ pub(crate) const VALUES: &[&str] = &[
     "cibadmin -Q",
 ];
 
-/// What pcs and crmsh are asked in every run; all of it with `SYSTOLE_LONG`, as
-/// each line costs the start of a Python.
+/// What pcs and crmsh are asked in the default run. Each line starts a Python
+/// interpreter, so the full list is a long test.
 pub(crate) const SHELLS: &[&str] = &[
     "pcs property set stonith-enabled=false",
     "pcs cluster cib now.xml",

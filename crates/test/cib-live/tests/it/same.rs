@@ -11,7 +11,7 @@ use lone_based::Mode;
 use sansio::Rng;
 
 use crate::beside::{Place, Side};
-use crate::documents::documents;
+use crate::documents::{documents, with_scheduler_cases};
 use crate::pairs::setup;
 use crate::requests::{Request, request};
 
@@ -176,8 +176,18 @@ fn number(name: &str, default: u64) -> u64 {
 
 #[test]
 fn requests_from_seeds() {
+    compare_seeds(&documents());
+}
+
+#[test]
+#[ignore = "needs upstream's scheduler cases"]
+fn requests_from_seeds_on_scheduler_cases() {
+    compare_seeds(&with_scheduler_cases());
+}
+
+fn compare_seeds(texts: &[String]) {
     let (from, seeds) = (number("CIB_LIVE_FROM", 0), number("CIB_LIVE_SEEDS", 40));
-    let documents: Vec<Document> = documents()
+    let documents: Vec<Document> = texts
         .iter()
         .filter_map(|text| Document::parse(text.as_bytes()).ok())
         .filter(|document| cib::Cib::new(document.snapshot()).validate(NEWEST).is_ok())

@@ -47,7 +47,16 @@ fn settled(did: Did) -> Did {
 
 #[test]
 fn pcs_and_crmsh() {
-    let lines = if std::env::var_os("SYSTOLE_LONG").is_some() { ALL_SHELLS } else { SHELLS };
+    compare(SHELLS);
+}
+
+#[test]
+#[ignore = "long: runs Debian's programs hundreds of times"]
+fn all_lines_of_pcs_and_crmsh() {
+    compare(ALL_SHELLS);
+}
+
+fn compare(lines: &[&str]) {
     let pairs = Pairs::new(Mode::Cluster);
     pairs.each(take_their_place);
     none(&pairs.differences(lines, |pair, line| settled(shell(pair, line))));

@@ -7,26 +7,28 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::mount::{MsFlags, mount};
+use testkit::Subprocess;
 
-const PART: &str = "FENCE_LIVE_PART";
 const DAEMONS: [(&str, &str); 2] = [
     ("Debian's fencer", "/usr/lib/pacemaker/pacemaker-fenced"),
     ("ours", env!("CARGO_BIN_EXE_live-fenced")),
 ];
 const TOOLS: [(&str, &str); 2] =
     [("Debian's tool", "/usr/sbin/stonith_admin"), ("ours", env!("CARGO_BIN_EXE_fence-tools"))];
-const MARK: &str = "=== heard ===";
 
 fn folder(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(name)
 }
 
-/// Plays a script, in a place of its own.
-#[test]
-fn part_of_client() {
-    let Ok(part) = std::env::var(PART) else { return };
-    let parts: Vec<&str> = part.split(' ').collect();
-    let [fenced, tool, script] = parts[..] else { return };
+/// A client that runs a script of `tests/talks`; see [`heard`].
+fn client(name: &str) -> Subprocess {
+    Subprocess::new(|programs| {
+        let (fenced, tool) = programs.split_once('\n').expect("two paths");
+        play(fenced, tool, &folder("talks").join(format!("{name}.sh")));
+    })
+}
+
+fn play(fenced: &str, tool: &str, script: &Path) {
     let script = fs::read_to_string(script).expect("a script");
     let agent = fs::read(folder("agents/fence_test")).expect("an agent");
     // What lies in a folder that is about to be another one is copied first.
@@ -52,7 +54,6 @@ fn part_of_client() {
         .spawn()
         .expect("it starts");
     await_daemon();
-    println!("{MARK}");
     for line in script.lines().filter(|line| !line.is_empty()) {
         println!("$ {line}");
         let path = format!("/run/tools:{}", std::env::var("PATH").unwrap_or_default());
@@ -64,7 +65,6 @@ fn part_of_client() {
         );
         println!("status {}", output.status.code().unwrap_or(-1));
     }
-    println!("{MARK}");
     let _ = daemon.kill();
     let _ = daemon.wait();
 }
@@ -78,19 +78,12 @@ fn await_daemon() {
     }
 }
 
-fn heard(fenced: &str, tool: &str, script: &Path) -> String {
-    let me = std::env::current_exe().expect("this binary");
-    let mut command = exec_compare::room::command(&me);
-    command.args(["--exact", "same::part_of_client", "--nocapture", "--test-threads=1"]);
-    let output = command
-        .env(PART, format!("{fenced} {tool} {}", script.display()))
-        // Ours writes down what it hears.
-        .env("SYSTOLE_RECORDING", "/tmp/recording")
-        .output()
-        .expect("unshare");
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let errors = String::from_utf8_lossy(&output.stderr);
-    let heard = text.split(MARK).nth(1).unwrap_or_else(|| panic!("{text}{errors}"));
+/// What the client's script prints with this fencer and this `stonith_admin`.
+fn heard(client: &Subprocess, fenced: &str, tool: &str) -> String {
+    let mut launcher = testkit::unshare();
+    // Systole's fencer records its inputs; a script searches the recording for passwords.
+    launcher.env("SYSTOLE_RECORDING", "/tmp/recording");
+    let heard = client.run(launcher, &format!("{fenced}\n{tool}"));
     heard.lines().map(plain).collect::<Vec<_>>().join("\n")
 }
 
@@ -101,14 +94,13 @@ fn plain(line: &str) -> String {
 }
 
 fn compare(name: &str) {
-    let script = folder("talks").join(format!("{name}.sh"));
+    let client = &client(name);
     let all: Vec<(String, String)> = std::thread::scope(|scope| {
         let mut threads = Vec::new();
         for (daemon, fenced) in DAEMONS {
             for (by, tool) in TOOLS {
-                let script = &script;
                 threads.push(
-                    scope.spawn(move || (format!("{daemon} by {by}"), heard(fenced, tool, script))),
+                    scope.spawn(move || (format!("{daemon} by {by}"), heard(client, fenced, tool))),
                 );
             }
         }
@@ -129,10 +121,7 @@ fn compare(name: &str) {
 /// parameters has the device's secrets, which Debian's tool does not find.
 #[test]
 fn torrents_and_secrets() {
-    if std::env::var_os("SYSTOLE_LONG").is_none() {
-        return;
-    }
-    let said = heard(DAEMONS[1].1, TOOLS[1].1, &folder("talks").join("torrent.sh"));
+    let said = heard(&client("torrent"), DAEMONS[1].1, TOOLS[1].1);
     println!("{said}");
     let peak = said.lines().find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next());
     let peak_kib: u64 = peak.and_then(|kib| kib.parse().ok()).expect("the fencer's peak");
@@ -144,9 +133,9 @@ fn torrents_and_secrets() {
 /// An agent at work knows its device's password; no command line, log or recording does.
 #[test]
 fn passwords_are_nowhere_else() {
-    let said = heard(DAEMONS[1].1, TOOLS[1].1, &folder("talks").join("secrets.sh"));
+    let said = heard(&client("secrets"), DAEMONS[1].1, TOOLS[1].1);
     let lines: Vec<&str> = said.lines().filter(|line| !line.starts_with(['$', 's'])).collect();
-    assert_eq!(lines, ["", "0", "1"], "processes, recordings and files that know it: {said}");
+    assert_eq!(lines, ["0", "1"], "processes, recordings and files that know it: {said}");
 }
 
 #[test]

@@ -160,7 +160,7 @@ impl Hub {
 
     /// Which of the programs that are no daemons are ours, where there is a tree.
     fn audit_tools(&self, node: u32, leader: Pid, audit: &mut Audit) {
-        let Some(dist) = &self.spec.dist else { return };
+        let Some(dist) = self.tree_of(node) else { return };
         let root = PathBuf::from(format!("/proc/{leader}/root"));
         let is_ours = |file: &PathBuf| {
             let there = Program::read(&root.join(file));
@@ -184,7 +184,7 @@ impl Hub {
         let Sight { daemon, pid, path, program, place } = sight;
         let wanted = self.stack_of(node, daemon.name);
         let is = |stack: Stack| {
-            let dist = self.spec.dist.as_deref();
+            let dist = self.tree_of(node);
             let file = mix::source(daemon, stack, self.spec.base(), dist);
             file.and_then(|file| Program::read(&file)).as_ref() == Some(program)
         };

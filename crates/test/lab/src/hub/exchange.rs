@@ -14,9 +14,17 @@ use crate::{agents, procs};
 impl Hub {
     /// Whose program a daemon of a node has to be now.
     pub(super) fn stack_of(&self, node: u32, daemon: &str) -> Stack {
-        let upgraded = self.slot(node).is_ok_and(|slot| slot.upgraded);
-        let other = self.spec.upgrade.as_ref().filter(|_| upgraded);
+        let other = self.spec.upgrade.as_ref().filter(|_| self.is_upgraded(node));
         other.unwrap_or(&self.spec.mix).stack_of(node, daemon)
+    }
+
+    /// The tree that Systole's programs on a node must come from now.
+    pub(super) fn tree_of(&self, node: u32) -> Option<&Path> {
+        self.spec.tree_of(node, self.is_upgraded(node))
+    }
+
+    fn is_upgraded(&self, node: u32) -> bool {
+        self.slot(node).is_ok_and(|slot| slot.upgraded)
     }
 
     /// Gives a node the programs of the other mix, or the first ones back.
@@ -25,7 +33,8 @@ impl Hub {
         if let Some(name) = daemons_of(leader).keys().next() {
             return Err(format!("n{node}: {name} runs; stop the node's cluster software first"));
         }
-        let (Some(other), Some(dist)) = (&self.spec.upgrade, &self.spec.dist) else {
+        let (Some(other), Some(dist)) = (&self.spec.upgrade, self.spec.tree_of(node, upgraded))
+        else {
             return Ok(());
         };
         let mix = if upgraded { other } else { &self.spec.mix };

@@ -57,7 +57,7 @@ pub(crate) fn all(dir: &RunDir, spec: &Spec) -> Result<(), String> {
     for node in 1..=spec.nodes {
         identity(dir, spec, node).map_err(failed)?;
         state(dir, spec, node, owner, &key).map_err(failed)?;
-        if let Some(dist) = &spec.dist {
+        if let Some(dist) = spec.tree_of(node, false) {
             let home = dir.node(node);
             programs(dist, &spec.mix, node, [&home.join("layer"), &home.join("upper")])?;
         }

@@ -101,7 +101,7 @@ fn file_systems(dir: &RunDir, node: u32) -> Result<(), String> {
     }
     own_run_crm()?;
     bind(&share, Path::new(NODE_SHARE))?;
-    protect_host()?;
+    super::host_mounts::make_read_only(&own_mounts())?;
     new_mount("proc", Path::new("/proc"), None)?;
     new_mount("sysfs", Path::new("/sys"), None)?;
     protect_kernel()
@@ -115,19 +115,10 @@ fn own_run_crm() -> Result<(), String> {
     nix::unistd::chown("/run/crm", Some(user.uid), Some(user.gid)).map_err(failed)
 }
 
-/// The host's disks can be read, not written.
-fn protect_host() -> Result<(), String> {
-    let mounts = fs::read_to_string("/proc/self/mounts").map_err(|e| e.to_string())?;
-    for line in mounts.lines() {
-        let mut fields = line.split(' ');
-        let (Some(source), Some(target)) = (fields.next(), fields.next()) else { continue };
-        let of_the_lab = target == NODE_SHARE || state_roots().any(|dir| target[1..] == *dir);
-        if source.starts_with("/dev/") && !of_the_lab {
-            let flags = MsFlags::MS_BIND | MsFlags::MS_REMOUNT | MsFlags::MS_RDONLY;
-            remount(Path::new(target), flags)?;
-        }
-    }
-    Ok(())
+/// The directories that the lab binds into a node from the host's disk; they stay writable.
+fn own_mounts() -> Vec<PathBuf> {
+    let state = state_roots().map(|path| Path::new("/").join(path));
+    state.chain([PathBuf::from(NODE_SHARE)]).collect()
 }
 
 /// A node that panics must not restart the host, nor change its settings; its
@@ -162,7 +153,7 @@ fn bind(from: &Path, to: &Path) -> Result<(), String> {
         .map_err(|e| format!("cannot bind {} to {}: {e}", from.display(), to.display()))
 }
 
-fn remount(target: &Path, flags: MsFlags) -> Result<(), String> {
+pub(super) fn remount(target: &Path, flags: MsFlags) -> Result<(), String> {
     let none = None::<&Path>;
     mount(none, target, none, flags, none)
         .map_err(|e| format!("cannot remount {}: {e}", target.display()))

@@ -2,6 +2,7 @@
 //! process of a light node, and the start and stop of the cluster software.
 
 mod full;
+mod host_mounts;
 mod light;
 mod stack;
 

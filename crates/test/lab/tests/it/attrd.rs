@@ -6,23 +6,26 @@ use std::time::Duration;
 use lab::{Lab, Mix, Spec};
 
 use crate::site::Site;
-use crate::support::{light, long, on_ours, tree, wait_for};
+use crate::support::{light, matrix, on_ours, tests, tree, wait_for};
 
 const ALL: &str = "all:pacemaker-attrd=ours";
 const TWO: &str = "n1:pacemaker-attrd=ours,n2:pacemaker-attrd=ours";
 const ONE: &str = "n1:pacemaker-attrd=ours";
 const PATIENCE: Duration = Duration::from_secs(60);
 
-#[test]
-fn services_move_as_our_attributes_say() {
-    on_ours("sched/01-standby.scn", TWO, 2);
-    if long() {
-        for file in ["02-service.scn", "03-node-killed.scn", "04-minority-cut.scn"] {
-            on_ours(file, ALL, 3);
-            on_ours(file, ONE, 1);
-        }
-        on_ours("sched/01-standby.scn", ALL, 3);
-        on_ours("sched/02-failure.scn", ALL, 3);
+tests! {
+    services_move_as_our_attributes_say: on_ours("sched/01-standby.scn", TWO);
+    nodes_stand_by_on_all_nodes: on_ours("sched/01-standby.scn", ALL);
+    a_resource_fails_on_all_nodes: on_ours("sched/02-failure.scn", ALL);
+}
+
+matrix! {
+    run on_ours;
+    mixes { on_all_nodes: ALL, on_one_node: ONE, }
+    files {
+        service: "02-service.scn",
+        node_killed: "03-node-killed.scn",
+        minority_cut: "04-minority-cut.scn",
     }
 }
 
@@ -102,13 +105,10 @@ fn who_waits_for_the_cluster_finds_his_value_everywhere() {
     assert!(say(&site.lab, 3, "attrd_updater -Q -N n1 -n mood").ends_with("value=\"good\""));
 }
 
-#[test]
-fn values_agree_while_managers_die() {
-    if long() {
-        values_on("reference");
-        values_on(ALL);
-        values_on(ONE);
-        values_on(&format!("{ALL},all:pacemakerd=ours"));
-    }
-    values_on(TWO);
+tests! {
+    values_agree_while_managers_die: values_on(TWO);
+    values_agree_upstream: values_on("reference");
+    values_agree_on_all_nodes: values_on(ALL);
+    values_agree_on_one_node: values_on(ONE);
+    values_agree_under_our_pacemakerd: values_on(&format!("{ALL},all:pacemakerd=ours"));
 }

@@ -4,70 +4,38 @@
 
 use std::time::Duration;
 
-use lab::{Mix, Outcome, Spec};
+use lab::{Mix, Spec};
 
-use crate::support::{assert_passed, light, long, options, scenario, tree, wait_for};
-
-/// Runs a scenario with `ours` nodes on our CIB manager, as the table must say.
-fn on_ours(file: &str, mix: &str, ours: usize) -> Outcome {
-    let mut options = options();
-    options.mix = Mix::parse(mix).unwrap();
-    options.dist = Some(tree());
-    let outcome = lab::run_file(&scenario(file), &options).unwrap();
-    assert_passed(&outcome);
-    assert_eq!(outcome.table.matches(" ours ").count(), ours, "{}", outcome.table);
-    outcome
-}
+use crate::support::{light, matrix, on_ours, tree, wait_for};
 
 #[test]
 fn pacemaker_fails_over_on_our_cib_managers() {
-    on_ours("03-node-killed.scn", "all:pacemaker-based=ours", 3);
+    on_ours("03-node-killed.scn", "all:pacemaker-based=ours");
 }
 
 #[test]
 fn a_minority_with_our_cib_manager_is_cut_off_and_comes_back() {
-    on_ours("04-minority-cut.scn", "n3:pacemaker-based=ours", 1);
+    on_ours("04-minority-cut.scn", "n3:pacemaker-based=ours");
 }
 
-#[test]
-fn clients_write_on_the_reference() {
-    if !long() {
-        return;
+matrix! {
+    run clients_write;
+    mixes {
+        upstream: "reference",
+        on_one_node: "n1:pacemaker-based=ours",
+        on_two_nodes: "n1:pacemaker-based=ours,n2:pacemaker-based=ours",
+        on_all_nodes: "all:pacemaker-based=ours",
     }
-    for file in ["cib/01-writers.scn", "cib/02-most-are-lost.scn", "cib/03-daemon-killed.scn"] {
-        let outcome = lab::run_file(&scenario(file), &options()).unwrap();
-        assert_passed(&outcome);
-        assert!(outcome.writes.acknowledged > 20, "{}", outcome.writes);
+    files {
+        writers: "cib/01-writers.scn",
+        most_are_lost: "cib/02-most-are-lost.scn",
+        daemon_killed: "cib/03-daemon-killed.scn",
     }
 }
 
-#[test]
-fn clients_write_on_our_cib_managers() {
-    let outcome = on_ours("cib/01-writers.scn", "all:pacemaker-based=ours", 3);
+fn clients_write(file: &str, mix: &str) {
+    let outcome = on_ours(file, mix);
     assert!(outcome.writes.acknowledged > 20, "{}", outcome.writes);
-}
-
-/// The one that stays is ours, installed with defaults; then nobody stays.
-#[test]
-fn those_that_were_lost_take_what_ours_has_kept() {
-    on_ours("cib/02-most-are-lost.scn", "n1:pacemaker-based=ours", 1);
-}
-
-#[test]
-fn clients_write_on_ours_beside_the_reference() {
-    if !long() {
-        return;
-    }
-    for (mix, ours) in [
-        ("n1:pacemaker-based=ours", 1),
-        ("n1:pacemaker-based=ours,n2:pacemaker-based=ours", 2),
-        ("all:pacemaker-based=ours", 3),
-    ] {
-        for file in ["cib/01-writers.scn", "cib/02-most-are-lost.scn", "cib/03-daemon-killed.scn"] {
-            let outcome = on_ours(file, mix, ours);
-            assert!(outcome.writes.acknowledged > 20, "{mix}: {}", outcome.writes);
-        }
-    }
 }
 
 /// A node has the schemas that our packages bring: libxml2 and crmsh read them.
@@ -110,9 +78,6 @@ fn installed_schemas_are_read_by_xmllint_and_crmsh() {
 /// others hear of their wish, and when the disk has room it has everything.
 #[test]
 fn a_node_with_a_full_disk_stays_in_the_cluster() {
-    if !long() {
-        return;
-    }
     let mut spec = Spec::new(3);
     spec.mix = Mix::parse("n1:pacemaker-based=ours").unwrap();
     spec.dist = Some(tree());

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, Spec};
 
-use crate::support::{compiled, light, long, tree, wait_for};
+use crate::support::{compiled, light, tests, tree, wait_for};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// Three hours ahead, and two days behind.
@@ -62,9 +62,7 @@ fn goes_on(mix: &str) {
     assert!(home().is_some());
 }
 
-#[test]
-fn services_go_on_when_clocks_are_set() {
-    if long() {
-        ["reference", "ours"].into_iter().for_each(goes_on);
-    }
+tests! {
+    services_go_on_when_clocks_are_set: goes_on("ours");
+    services_go_on_when_clocks_are_set_upstream: goes_on("reference");
 }

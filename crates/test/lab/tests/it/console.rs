@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::{Lab, Spec};
 
-use crate::support::{light, tree, wait_for};
+use crate::support::{light, tree_in_nodes, wait_for};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const SIZE: (u32, u32) = (80, 24);
@@ -116,10 +116,9 @@ fn a_person_sees_the_same_in_our_crm_mon_as_in_debians() {
     spec.cib.fencing = false;
     let (lab, _machine) = light(spec);
     fill(&lab);
-    let program = tree().join("usr/sbin/crm_mon");
-    let program = program.display();
+    let program = format!("{}/usr/sbin/crm_mon", tree_in_nodes(&lab));
     let theirs = Terminal::open(&lab, "theirs", "crm_mon");
-    let ours = Terminal::open(&lab, "ours", &program.to_string());
+    let ours = Terminal::open(&lab, "ours", &program);
     let both = [&theirs, &ours];
     for terminal in both {
         terminal.shows("* db");
@@ -129,7 +128,7 @@ fn a_person_sees_the_same_in_our_crm_mon_as_in_debians() {
     scrolls(&ours);
     the_cluster_ends(&lab, &ours);
     theirs.tmux("kill-server");
-    unusual_terminals(&lab, &program.to_string());
+    unusual_terminals(&lab, &program);
     ours.tmux("kill-server");
 }
 

@@ -8,7 +8,7 @@ use lab::Kind;
 use lab::layout::MachineLock;
 
 use crate::site::{Did, PATH, Site, difference};
-use crate::support::{long, require};
+use crate::support::require;
 
 const PCS: &str = include_str!("../live/pcs.txt");
 const CRM: &str = include_str!("../live/crm.txt");
@@ -33,12 +33,12 @@ struct Line {
 
 #[test]
 fn a_day_with_pcs_on_a_cluster() {
-    same_day(PCS, On::Cluster, if long() { &["ours", OUR_TOOLS] } else { &["ours"] });
+    same_day(PCS, On::Cluster, &["ours", OUR_TOOLS]);
 }
 
 #[test]
 fn a_day_with_crmsh_on_a_cluster() {
-    same_day(CRM, On::Cluster, if long() { &[OUR_TOOLS, "ours"] } else { &[OUR_TOOLS] });
+    same_day(CRM, On::Cluster, &[OUR_TOOLS, "ours"]);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use lab::{Kind, Lab, Mix, Spec};
 
-use crate::support::{light, long, program, require, tree};
+use crate::support::{light, program, require, tests, tree};
 
 const OURS: &str = "all:pacemaker-execd=ours";
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -127,6 +127,8 @@ fn life(lab: &Lab, nodes: u32) {
     let first = site.settled("the site is on one node", 0);
     let was_promoted = site.promoted("");
 
+    // The failure must come after the transition that started the script and its monitor.
+    site.run(1, "crm_resource --wait --timeout=180");
     site.run(first, "rm /run/lab-script.state");
     site.until("the failed script is counted", || {
         site.says(1, &format!("crm_failcount -G -r script -N n{first} | grep -q value=1"))
@@ -143,13 +145,13 @@ fn life(lab: &Lab, nodes: u32) {
     site.run(1, "crm_resource --meta -r site -d target-role 2>&1");
     site.settled("the site is started again", 0);
 
-    let alerts = site.run(first, "cat /var/log/pacemaker/alerts");
     for line in [
         format!("hacluster resource n{first} vip start 0 calm"),
         format!("hacluster resource n{first} script monitor 7 calm"),
         format!("hacluster resource n{first} disk stop 0 calm"),
     ] {
-        assert!(alerts.lines().any(|told| told == line), "{line} is not in\n{alerts}");
+        let logged = format!("grep -qxF '{line}' /var/log/pacemaker/alerts");
+        site.until(&format!("the alert {line}"), || site.says(first, &logged));
     }
     lab.order(&["stop", &(1..=nodes).map(|n| n.to_string()).collect::<Vec<_>>().join(",")])
         .unwrap();
@@ -163,28 +165,23 @@ fn spec(nodes: u32, mix: &str) -> Spec {
     spec
 }
 
-#[test]
-fn services_of_all_kinds_live_on_our_executors() {
-    if long() {
-        let (lab, _machine) = light(spec(3, "reference"));
-        life(&lab, 3);
-    }
-    let (lab, _machine) = light(spec(3, OURS));
+tests! {
+    services_of_all_kinds_live_on_our_executors: on_light_nodes(OURS);
+    services_of_all_kinds_live_upstream: on_light_nodes("reference");
+    full_nodes_units_live_on_our_executors: on_full_nodes(OURS);
+    full_nodes_units_live_upstream: on_full_nodes("reference");
+}
+
+fn on_light_nodes(mix: &str) {
+    let (lab, _machine) = light(spec(3, mix));
     life(&lab, 3);
 }
 
-#[test]
-fn full_nodes_units_live_on_our_executors() {
-    if !long() {
-        return;
-    }
+fn on_full_nodes(mix: &str) {
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
-    for mix in ["reference", OURS] {
-        let mut spec = spec(3, mix);
-        spec.kind = Kind::Full;
-        spec.image = Some(lab::image::ready().unwrap());
-        let lab = Lab::start(program(), None, spec).unwrap();
-        life(&lab, 3);
-    }
+    let mut spec = spec(3, mix);
+    spec.kind = Kind::Full;
+    spec.image = Some(lab::image::ready().unwrap());
+    life(&Lab::start(program(), None, spec).unwrap(), 3);
 }

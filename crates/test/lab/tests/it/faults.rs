@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use lab::{Kind, Lab, Spec};
+use lab::{Lab, Spec};
 
-use crate::support::{assert_passed, light, require, run, wait_for};
+use crate::support::{assert_passed, light, run, wait_for};
 
 /// Milliseconds of the shortest of three round trips between two nodes.
 fn round_trip_ms(lab: &Lab) -> f64 {
@@ -106,7 +106,6 @@ fn every_transport_forms_a_cluster() {
 
 #[test]
 fn a_node_that_reboots_itself_comes_back() {
-    require(Kind::Full); // for systemctl
     let (lab, _machine) = light(Spec::new(1));
     lab.run_in(1, &["touch", "/run/before"]).unwrap();
     // The kernel takes the node's processes, not the host's.

@@ -8,56 +8,36 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, NODE_SHARE, Spec};
 
-use crate::support::{
-    assert_passed, compiled, light, long, on_ours, options, scenario, tree, wait_for,
-};
+use crate::support::{compiled, light, matrix, on_ours, tests, tree, wait_for};
 
 const ALL: &str = "all:pacemaker-fenced=ours";
 /// Two of the other kind ask it, and it asks them.
 const ONE: &str = "n1:pacemaker-fenced=ours";
 
-/// What is said of fencers.
-const FILES: [&str; 6] = [
-    "fence/01-frozen.scn",
-    "fence/02-by-hand.scn",
-    "fence/03-two-nodes.scn",
-    "fence/04-levels.scn",
-    "fence/05-banned.scn",
-    "fence/06-suicide.scn",
-];
-
-#[test]
-fn a_killed_nodes_service_starts_when_our_fencers_say_so() {
-    on_ours("03-node-killed.scn", ALL, 3);
+matrix! {
+    run on_ours;
+    mixes { upstream: "reference", on_all_nodes: ALL, on_one_node: ONE, }
+    files {
+        frozen: "fence/01-frozen.scn",
+        by_hand: "fence/02-by-hand.scn",
+        two_nodes: "fence/03-two-nodes.scn",
+        levels: "fence/04-levels.scn",
+        banned: "fence/05-banned.scn",
+        suicide: "fence/06-suicide.scn",
+    }
 }
 
-#[test]
-fn fencers_of_both_kinds_fence_for_each_other() {
-    on_ours("fence/02-by-hand.scn", ONE, 1);
-}
-
-#[test]
-fn all_scenarios_of_fencing_on_our_fencers() {
-    if !long() {
-        return;
-    }
-    for file in FILES {
-        assert_passed(&lab::run_file(&scenario(file), &options()).unwrap());
-    }
-    for file in FILES.iter().chain(&["03-node-killed.scn", "04-minority-cut.scn"]) {
-        let ours = if file.ends_with("03-two-nodes.scn") { 2 } else { 3 };
-        on_ours(file, ALL, ours);
-        on_ours(file, ONE, 1);
-    }
+matrix! {
+    run on_ours;
+    mixes { failover_on_all_nodes: ALL, failover_on_one_node: ONE, }
+    files { node_killed: "03-node-killed.scn", minority_cut: "04-minority-cut.scn", }
 }
 
 /// A program on Debian's libstonithd fences n3 as the lock manager does; what it was told.
 fn calls(mix: Option<&str>) -> String {
     let (lab, _machine) = fencers(mix);
     let told = lab.run_in(1, &[&format!("{NODE_SHARE}/fence_calls"), "kick", "3", "n3"]).unwrap();
-    if long() {
-        same_history(&lab);
-    }
+    same_history(&lab);
     told
 }
 
@@ -80,10 +60,22 @@ fn same_history(lab: &Lab) {
             let said = lab.run_in(1, &words).unwrap_or_else(|why| why.replace(tool, "TOOL"));
             // The head of an answer names the tool as it was called, and its version.
             let lines = said.lines().filter(|line| !line.starts_with("<pacemaker-result"));
-            lines.map(str::to_owned).collect::<Vec<_>>()
+            lines.map(without_microseconds).collect::<Vec<_>>()
         };
         assert_eq!(said("stonith_admin"), said(&ours), "{words}: Debian's, then ours");
     }
+}
+
+/// Pacemaker 2.1.9, which Systole follows, prints times with microseconds. 2.1.5 does not.
+fn without_microseconds(line: &str) -> String {
+    let mut parts = line.split('.');
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |text, part| match part.split_at_checked(6) {
+        Some((digits, rest)) if digits.parse::<u32>().is_ok() && rest.starts_with('Z') => {
+            text + rest
+        }
+        _ => text + "." + part,
+    })
 }
 
 /// Three nodes whose fencers know the power switch.
@@ -114,9 +106,7 @@ fn the_lock_managers_calls_have_a_node_fenced() {
         history: 0\n\
         reboot of n3 for stonith-api: state 2, at that time 1\n";
     assert_eq!(calls(Some(ALL)), expected);
-    if long() {
-        assert_eq!(calls(None), expected);
-    }
+    assert_eq!(calls(None), expected);
 }
 
 /// What is configured for keys on a shared disk, and a service that needs one.
@@ -172,24 +162,21 @@ fn keys(mix: &str) -> BTreeSet<String> {
     said().lines().filter(|line| !line.ends_with("writes with a key")).map(str::to_owned).collect()
 }
 
-#[test]
-fn nodes_that_join_are_switched_on_by_devices_that_ask_for_it() {
-    let expected = ["n1 registers n1", "n2 registers n2", "n3 loses its key", "n3 registers n3"];
-    let expected: BTreeSet<String> = expected.map(str::to_owned).into();
-    if long() {
-        for mix in ["reference", ALL, "ours"] {
-            assert_eq!(keys(mix), expected, "{mix}");
-        }
-    }
+tests! {
+    joining_nodes_are_unfenced_upstream: unfences("reference");
+    joining_nodes_are_unfenced_by_our_fencers: unfences(ALL);
+    joining_nodes_are_unfenced_by_our_stack: unfences("ours");
 }
 
-/// By hand, with nothing else on the machine: how long requests take on fencers of both kinds,
-/// and what they need with 100 devices.
+fn unfences(mix: &str) {
+    let expected = ["n1 registers n1", "n2 registers n2", "n3 loses its key", "n3 registers n3"];
+    assert_eq!(keys(mix), BTreeSet::from(expected.map(str::to_owned)));
+}
+
+/// Prints how long requests take on both fencers, and their memory with 100 devices.
 #[test]
-fn requests_are_no_slower() {
-    if std::env::var_os("FENCER_BENCH").is_none() {
-        return;
-    }
+#[ignore = "manual: a benchmark that needs a quiet machine; see docs/BENCHMARKS.md"]
+fn benchmark_requests() {
     for mix in [None, Some(ALL)] {
         let (lab, _machine) = fencers(mix);
         let agent = lab.dir().path().join("share/fence_null");

@@ -6,15 +6,16 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, Spec};
 
-use crate::support::{light, program, wait_for};
+use crate::support::{light, program, tree, wait_for};
 
 const LONG: Duration = Duration::from_secs(60);
 
-/// A program that the whole build puts beside the lab's.
-fn probe(name: &str) -> PathBuf {
+/// Copies a program of `cluster-probe` to where nodes see it, and returns its path there.
+fn probe(lab: &Lab, name: &str) -> PathBuf {
     let path = program().with_file_name(name);
-    assert!(path.exists(), "{} is missing: cargo test -p cluster-probe --no-run", path.display());
-    path
+    assert!(path.exists(), "{} is missing: cargo build -p cluster-probe", path.display());
+    std::fs::copy(path, lab.dir().share().join(name)).expect("a copy of the probe");
+    Path::new(lab::NODE_SHARE).join(name)
 }
 
 /// Starts a probe in a node; its lines go to `/var/tmp/FILE` there.
@@ -46,9 +47,7 @@ fn signal(lab: &Lab, node: u32, signal: &str, pattern: &str) {
 fn corosync_of(ours: bool) -> Spec {
     let mut spec = Spec::new(3);
     if ours {
-        let tree = std::env::var_os("SYSTOLE_DIST");
-        let remedy = "SYSTOLE_DIST names no tree: cargo xtask dist DIR, then SYSTOLE_DIST=DIR";
-        spec.dist = Some(PathBuf::from(tree.expect(remedy)));
+        spec.dist = Some(tree());
         spec.mix = Mix::parse("n1:corosync=ours").expect("a mix");
     }
     spec
@@ -58,7 +57,7 @@ fn corosync_of(ours: bool) -> Spec {
 fn takes_part(ours: bool) {
     let (lab, _machine) = light(corosync_of(ours));
     lab.start_stack(&[1, 2, 3]).expect("the stack starts");
-    let probe = probe("cluster-probe");
+    let probe = probe(&lab, "cluster-probe");
     let words = "group=lrmd user=hacluster start=3 send=1000 size=300";
     for node in 1..=3 {
         start(&lab, node, "lrmd", &probe, words);
@@ -99,7 +98,7 @@ fn a_link_takes_part_in_a_mixed_ring() {
 fn our_client_asks_the_references_daemon_and_its_tool_our_server() {
     let (lab, _machine) = light(Spec::new(2));
     lab.start_stack(&[1]).expect("the stack starts");
-    let probe = probe("ipc-probe");
+    let probe = probe(&lab, "ipc-probe");
     let shown = probe.display();
     let register = "<cib_command t=\"cib\" cib_op=\"register\" cib_clientname=\"probe\" cib_callopt=\"4096\"/>";
     let query =

@@ -1,17 +1,14 @@
 //! Debian's tools and ours are asked the same in one running cluster: what they print,
 //! their statuses, and what they make of the configuration and of nodes' attributes.
 //!
-//! `tests/live/lines.txt` has the command lines. Those that change nothing are compared
-//! in any run; the others only by hand, as the cluster has to come to rest after each
-//! (`LIVE_LINES=crm_ticket` has those alone in which that stands).
-
-use std::sync::Mutex;
+//! `tests/live/lines.txt` has the command lines. `LIVE_LINES=crm_ticket` selects the lines that
+//! contain that text.
 
 use lab::Kind;
 use lab::layout::MachineLock;
 
 use crate::site::{Did, PATH, PATIENCE, Site, difference};
-use crate::support::{long, require, wait_for};
+use crate::support::{matrix, require, wait_for};
 
 const SITE: &str = include_str!("../live/site.xml");
 const LINES: &str = include_str!("../live/lines.txt");
@@ -46,66 +43,38 @@ fn site(mix: &str) -> Site {
     site
 }
 
-/// Clusters among which lines that change something are dealt: they wait for theirs to
-/// come to rest much longer than they work.
-const CLUSTERS: usize = 4;
+/// The lines are split among this many tests, because each line that changes something waits
+/// several times for its cluster to settle.
+const SHARDS: usize = 6;
 
-/// Asks both on these daemons; the lines in which they differ.
-fn differences(mix: &str, changes: bool) -> Vec<String> {
+matrix! {
+    run tools_of_both_say_and_do_the_same;
+    mixes { on_upstream_daemons: "reference", on_our_daemons: "ours,all:tools=reference", }
+    files { shard_0: 0, shard_1: 1, shard_2: 2, shard_3: 3, shard_4: 4, shard_5: 5, }
+}
+
+fn tools_of_both_say_and_do_the_same(shard: usize, mix: &str) {
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();
     let only = std::env::var("LIVE_LINES").unwrap_or_default();
-    let is_asked = |line: &&str| {
-        let is_line = !line.is_empty() && !line.starts_with('#');
-        is_line && line.contains(&only) && (changes || !line.starts_with("+ "))
-    };
-    let lines: Mutex<Vec<&str>> = Mutex::new(LINES.lines().filter(is_asked).rev().collect());
-    let next = || lines.lock().unwrap().pop();
-    std::thread::scope(|scope| {
-        let clusters = if changes { CLUSTERS } else { 1 };
-        let ask = || differences_of(&site(mix), next);
-        let clusters: Vec<_> = (0..clusters).map(|_| scope.spawn(ask)).collect();
-        clusters.into_iter().flat_map(|cluster| cluster.join().unwrap()).collect()
-    })
-}
-
-/// Asks both in this cluster, as long as there are lines.
-fn differences_of(site: &Site, next: impl Fn() -> Option<&'static str>) -> Vec<String> {
+    let is_asked = |line: &&str| !line.is_empty() && !line.starts_with('#') && line.contains(&only);
+    let site = site(mix);
     let before = site.state();
     site.print("cibadmin -Q -o configuration >/tmp/before.xml");
-    let mut found = Vec::new();
-    while let Some(line) = next() {
-        let both = || -> (Vec<String>, Vec<String>) {
-            let Some(line) = line.strip_prefix("+ ") else {
-                return (site.run(PATH, line).into(), site.run(&site.ours, line).into());
-            };
-            let (line, back) = line.split_once(" < ").unwrap_or((line, ""));
-            let back = Some(back).filter(|back| !back.is_empty());
-            let did = |path: &str| site.change(path, line, back, &before).into();
-            (did(PATH), did(&site.ours))
-        };
-        let (mut theirs, mut ours) = both();
-        // Daemons remember what cannot be taken back, as that an attribute has existed: who
-        // is first may hear less of it. The second time both come after others.
-        if theirs != ours {
-            (theirs, ours) = both();
-        }
-        if let Some(difference) = difference(line, &theirs, &ours) {
-            // Said at once: a run with all lines takes long.
-            eprintln!("{difference}");
-            found.push(difference);
-        }
-    }
-    found
+    let lines = LINES.lines().filter(is_asked).skip(shard).step_by(SHARDS);
+    let found: Vec<String> = lines.filter_map(|line| compare(&site, line, &before)).collect();
+    assert!(found.is_empty(), "{} lines differ\n{}", found.len(), found.join("\n\n"));
 }
 
-#[test]
-fn tools_of_both_say_and_do_the_same() {
-    let mut found = differences("reference", long());
-    if long() {
-        found.extend(differences("ours,all:tools=reference", true));
-    }
-    assert!(found.is_empty(), "{} lines differ\n{}", found.len(), found.join("\n\n"));
+/// Runs a line with Debian's tools and then with ours, and returns how they differ.
+fn compare(site: &Site, line: &str, before: &str) -> Option<String> {
+    let Some(change) = line.strip_prefix("+ ") else {
+        return difference(line, &site.run(PATH, line), &site.run(&site.ours, line));
+    };
+    let (change, back) = change.split_once(" < ").unwrap_or((change, ""));
+    let back = Some(back).filter(|back| !back.is_empty());
+    let did = |path: &str| site.change(path, change, back, before);
+    difference(line, &did(PATH), &did(&site.ours))
 }
 
 /// Questions, and the daemon that dies before it can answer.
@@ -129,13 +98,9 @@ const UNANSWERED: &[(&str, &str)] = &[
     ("pacemaker-fenced", "stonith_admin -H n1"),
 ];
 
-/// By hand: who asks must have connected in the second before the daemon's end, which a
-/// busy machine may deny it.
+/// The tool must connect within the second before the daemon is killed.
 #[test]
 fn tools_whose_daemon_vanishes_say_so_and_end() {
-    if !long() {
-        return;
-    }
     // Debian's daemons take each other along.
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();

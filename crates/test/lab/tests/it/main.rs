@@ -1,6 +1,7 @@
-//! Real labs on this machine. They need root and the reference's packages, and
-//! say so where these are missing; each waits until it has the machine for
-//! itself (two clusters on few processors disturb each other's clocks).
+//! Real clusters on this machine. The tests need root and upstream's packages.
+//!
+//! `cargo xtask test` runs the ones in `crates/test/xtask/quick-labs.txt`, and `--long` runs the
+//! others. Under plain `cargo test`, each lab waits until it has the machine to itself.
 
 mod attrd;
 mod cib;
@@ -14,6 +15,7 @@ mod executor;
 mod faults;
 mod fenced;
 mod full;
+mod host_mounts;
 mod keys;
 mod link;
 mod live;
@@ -25,6 +27,7 @@ mod pacemakerd;
 mod pcs;
 mod power;
 mod quorum_mixed;
+mod released;
 mod scenarios;
 mod schedulerd;
 mod shells;

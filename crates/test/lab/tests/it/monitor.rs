@@ -6,7 +6,7 @@ use std::time::Duration;
 use lab::{Lab, Spec};
 
 use crate::site::comparable;
-use crate::support::{light, tree, wait_for};
+use crate::support::{light, tree_in_nodes, wait_for};
 
 const PATIENCE: Duration = Duration::from_secs(90);
 /// Writes down what it is told, a line each time.
@@ -74,7 +74,7 @@ fn pages_and_agents_of_both_are_told_the_same() {
     std::fs::write(lab.dir().share().join("agent"), AGENT).unwrap();
     run(&lab, &format!("install -m 755 {}/agent /tmp/agent", lab::NODE_SHARE));
     start(&lab, "theirs", "crm_mon");
-    start(&lab, "ours", &tree().join("usr/sbin/crm_mon").display().to_string());
+    start(&lab, "ours", &format!("{}/usr/sbin/crm_mon", tree_in_nodes(&lab)));
     run(
         &lab,
         "cibadmin -C -o resources -X \"<primitive id='db' class='ocf' provider='pacemaker' \

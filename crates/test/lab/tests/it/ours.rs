@@ -6,15 +6,15 @@ use crate::support::on_ours;
 
 #[test]
 fn pacemaker_fails_over_on_our_corosync() {
-    on_ours("03-node-killed.scn", "all:corosync=ours", 3);
+    on_ours("03-node-killed.scn", "all:corosync=ours");
 }
 
 #[test]
 fn one_ring_of_ours_and_the_references_is_cut_and_heals() {
-    on_ours("04-minority-cut.scn", "n1:corosync=ours", 1);
+    on_ours("04-minority-cut.scn", "n1:corosync=ours");
 }
 
 #[test]
 fn two_of_ours_and_one_of_the_references_fail_over() {
-    on_ours("03-node-killed.scn", "n2:corosync=ours,n3:corosync=ours", 2);
+    on_ours("03-node-killed.scn", "n2:corosync=ours,n3:corosync=ours");
 }

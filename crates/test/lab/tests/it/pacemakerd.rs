@@ -7,7 +7,7 @@ use std::time::Duration;
 use lab::mix::{DAEMONS, MEMBERSHIP};
 use lab::{Lab, Mix, Spec};
 
-use crate::support::{light, long, on_ours, tree, wait_for};
+use crate::support::{light, matrix, on_ours, tests, tree, wait_for};
 
 const OURS: &str = "all:pacemakerd=ours";
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -134,24 +134,26 @@ fn the_machine_ends_as_it_was_told() {
     }
 }
 
-#[test]
-fn a_killed_nodes_service_moves_under_our_pacemakerd() {
-    let mut files = vec![("03-node-killed.scn", OURS, 3)];
-    if long() {
-        let more = [
-            "02-service.scn",
-            "04-minority-cut.scn",
-            "05-minority-no-fencing.scn",
-            "daemons/01-killed.scn",
-            "daemons/02-stop-and-start.scn",
-        ];
-        files.extend(more.map(|file| (file, OURS, 3)));
-        files.push(("03-node-killed.scn", "n1:pacemakerd=ours", 1));
-        files.push(("03-node-killed.scn", "n1:pacemakerd=ours,n2:pacemakerd=ours", 2));
+matrix! {
+    run on_ours;
+    mixes { on_all_nodes: OURS, }
+    files {
+        service: "02-service.scn",
+        node_killed: "03-node-killed.scn",
+        minority_cut: "04-minority-cut.scn",
+        minority_without_fencing: "05-minority-no-fencing.scn",
+        daemons_killed: "daemons/01-killed.scn",
+        stop_and_start: "daemons/02-stop-and-start.scn",
     }
-    for (file, mix, ours) in files {
-        on_ours(file, mix, ours);
+}
+
+matrix! {
+    run on_ours;
+    mixes {
+        on_one_node: "n1:pacemakerd=ours",
+        on_two_nodes: "n1:pacemakerd=ours,n2:pacemakerd=ours",
     }
+    files { node_killed: "03-node-killed.scn", }
 }
 
 /// A process that is sbd as far as anybody can see, and does nothing: there is no
@@ -250,12 +252,9 @@ fn what_gives_up_takes_all_down(mix: &str) {
     }
 }
 
-#[test]
-fn a_daemon_that_gives_up_takes_all_down() {
-    if long() {
-        what_gives_up_takes_all_down("reference");
-    }
-    what_gives_up_takes_all_down(OURS);
+tests! {
+    a_daemon_that_gives_up_takes_all_down: what_gives_up_takes_all_down(OURS);
+    a_daemon_that_gives_up_takes_all_down_upstream: what_gives_up_takes_all_down("reference");
 }
 
 /// A machine ends by a daemon's order, and by its failure where nothing may fail. The
@@ -280,7 +279,7 @@ fn fatal_failures_end_the_machine() {
 
 #[test]
 fn a_node_may_start_in_standby() {
-    for mix in if long() { &["reference", OURS, "ours"][..] } else { &["ours"] } {
+    for mix in ["reference", OURS, "ours"] {
         let (lab, _machine) = node(mix);
         say(&lab, "pacemakerd --shutdown");
         wait_for("the end of pacemakerd", PATIENCE, || pid(&lab, "pacemakerd").is_none());

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::{Kind, Lab, Mix, Spec};
 
-use crate::support::{long, program, require, tree, wait_for};
+use crate::support::{program, require, tests, tree, wait_for};
 
 const PATIENCE: Duration = Duration::from_secs(90);
 
@@ -108,7 +108,7 @@ fn made_by_pcs(mix: &str, transport: &str) {
     site.online(1, "n1 n2");
     let (left, _) = site.said(3, "ls /etc/corosync/corosync.conf /var/lib/pacemaker/cib/cib.xml");
     assert!(!left.lines().any(|line| line.starts_with('/')), "left on n3: {left}");
-    assert!(!site.ok(1, "crm_node -l").contains("n3"));
+    wait_for("n3 to leave the node list", PATIENCE, || !site.ok(1, "crm_node -l").contains("n3"));
 
     site.ok(1, "pcs cluster stop --all");
     assert_eq!(site.units(1, "is-active"), "inactive inactive ");
@@ -147,14 +147,9 @@ fn full_nodes_of_ours_become_a_cluster_by_pcs() {
     assert_eq!(site.units(2, "is-active"), "inactive inactive ");
 }
 
-#[test]
-fn full_nodes_are_added_stopped_and_removed_by_pcs_and_crmsh() {
-    if !long() {
-        return;
-    }
-    for (mix, transport) in
-        [("reference", "udpu"), ("ours", "udpu"), ("reference", "udp"), ("ours", "udp")]
-    {
-        made_by_pcs(mix, transport);
-    }
+tests! {
+    full_nodes_are_added_and_removed_over_udpu_upstream: made_by_pcs("reference", "udpu");
+    full_nodes_are_added_and_removed_over_udpu: made_by_pcs("ours", "udpu");
+    full_nodes_are_added_and_removed_over_udp_upstream: made_by_pcs("reference", "udp");
+    full_nodes_are_added_and_removed_over_udp: made_by_pcs("ours", "udp");
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use lab::{Lab, Mix, Spec};
 
-use crate::support::{light, long, tree};
+use crate::support::{light, tests, tree};
 
 /// Lines of corosync.conf, and what is done, step by step.
 struct Case {
@@ -151,24 +151,23 @@ fn walk(case: &Case, mix: &str) -> Vec<String> {
     said
 }
 
-/// Everything against the reference by hand; what CI has time for is that the
-/// nodes of a mixed ring agree with each other, which [`settled`] waits for.
-#[test]
-fn nodes_of_both_stacks_agree_on_quorum() {
-    if !long() {
-        for name in ["reload", "last_man_standing and auto_tie_breaker"] {
-            let case = CASES.iter().find(|case| case.name == name).unwrap();
-            let said = walk(case, "n1:corosync=ours");
-            assert!(said.iter().all(|said| said.contains("Quorum: ")), "{said:?}");
-        }
-        return;
-    }
-    for case in CASES {
-        let reference = walk(case, "reference");
-        for mix in ["n1:corosync=ours", "n2:corosync=ours", "all:corosync=ours"] {
-            for (reference, mixed) in reference.iter().zip(&walk(case, mix)) {
-                assert_eq!(reference, mixed, "the reference, then {mix}");
-            }
+tests! {
+    wait_for_all: agrees_with_upstream("wait_for_all");
+    two_node: agrees_with_upstream("two_node");
+    last_man_standing_and_auto_tie_breaker: agrees_with_upstream("last_man_standing and auto_tie_breaker");
+    allow_downscale: agrees_with_upstream("allow_downscale");
+    expected_votes_tracking: agrees_with_upstream("expected_votes_tracking");
+    reload: agrees_with_upstream("reload");
+}
+
+/// Each mix must print what a ring of upstream's nodes prints, after every step of the case.
+fn agrees_with_upstream(name: &str) {
+    let case = CASES.iter().find(|case| case.name == name).unwrap();
+    let reference = walk(case, "reference");
+    assert!(reference.iter().all(|said| said.contains("Quorum: ")), "{reference:?}");
+    for mix in ["n1:corosync=ours", "n2:corosync=ours", "all:corosync=ours"] {
+        for (reference, mixed) in reference.iter().zip(&walk(case, mix)) {
+            assert_eq!(reference, mixed, "the reference, then {mix}");
         }
     }
 }

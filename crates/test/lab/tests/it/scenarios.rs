@@ -56,6 +56,16 @@ fn plant_double_start() {
     caught("double-start", "single-active");
 }
 
+/// A scenario that does not announce the violation fails, although all of its steps succeed.
+#[test]
+fn an_unexpected_double_start_fails_the_scenario() {
+    let text = std::fs::read_to_string(scenario("plants/double-start.scn")).unwrap();
+    let outcome = lab::run_text(&text.replace("caught single-active", ""), &options()).unwrap();
+    assert!(outcome.failure.is_none(), "{:?}", outcome.failure);
+    assert!(outcome.violations.iter().any(|found| found.starts_with("single-active")));
+    assert!(!outcome.passed());
+}
+
 #[test]
 fn plant_unfenced_start() {
     caught("unfenced-start", "fence-before-start");

@@ -1,49 +1,31 @@
 //! Debian's Pacemaker on our scheduler: starts, failures, moves, standby, nodes that die.
 
-use crate::support::{assert_passed, long, on_ours, options, scenario};
+use crate::support::{matrix, on_ours};
 
 const ALL: &str = "all:pacemaker-schedulerd=ours";
 /// Of the DC that may be another node each time.
 const ONE: &str = "n1:pacemaker-schedulerd=ours";
 
-/// What is said of schedulers; the reference goes first, when there is time.
-const FILES: [&str; 3] = ["sched/01-standby.scn", "sched/02-failure.scn", "sched/03-moves.scn"];
-
-#[test]
-fn a_killed_nodes_service_moves_as_our_schedulers_say() {
-    on_ours("03-node-killed.scn", ALL, 3);
-}
-
-#[test]
-fn a_failed_resource_recovers_as_our_schedulers_say() {
-    on_ours("sched/02-failure.scn", ALL, 3);
-}
-
-#[test]
-fn nodes_stand_by_and_services_move() {
-    if !long() {
-        return;
-    }
-    for file in FILES {
-        assert_passed(&lab::run_file(&scenario(file), &options()).unwrap());
-        on_ours(file, ALL, 3);
-        on_ours(file, ONE, 1);
+matrix! {
+    run on_ours;
+    mixes { on_all_nodes: ALL, on_one_node: ONE, }
+    files {
+        service: "02-service.scn",
+        node_killed: "03-node-killed.scn",
+        minority_cut: "04-minority-cut.scn",
+        minority_without_fencing: "05-minority-no-fencing.scn",
+        standby: "sched/01-standby.scn",
+        failure: "sched/02-failure.scn",
+        moves: "sched/03-moves.scn",
     }
 }
 
-#[test]
-fn all_scenarios_of_a_service_on_our_schedulers() {
-    if !long() {
-        return;
-    }
-    let files = [
-        "02-service.scn",
-        "03-node-killed.scn",
-        "04-minority-cut.scn",
-        "05-minority-no-fencing.scn",
-    ];
-    for file in files {
-        on_ours(file, ALL, 3);
-        on_ours(file, ONE, 1);
+matrix! {
+    run on_ours;
+    mixes { upstream: "reference", }
+    files {
+        standby: "sched/01-standby.scn",
+        failure: "sched/02-failure.scn",
+        moves: "sched/03-moves.scn",
     }
 }

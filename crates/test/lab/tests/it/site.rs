@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, Spec};
 
-use crate::support::{program, tree, wait_for};
+use crate::support::{program, tree, tree_in_nodes, wait_for};
 
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 /// Where a node's tools are: Debian's, unless the mix says otherwise.
@@ -26,9 +26,9 @@ impl Site {
     pub(crate) fn start(mix: &str) -> Self {
         let mut spec = Spec::new(3);
         spec.mix = Mix::parse(mix).unwrap();
-        let ours = format!("{0}/usr/sbin:{0}/usr/bin:{PATH}", tree().display());
         spec.dist = Some(tree());
         let lab = Lab::start(program(), None, spec).unwrap();
+        let ours = format!("{0}/usr/sbin:{0}/usr/bin:{PATH}", tree_in_nodes(&lab));
         lab.start_stack(&[1, 2, 3]).unwrap();
         let site = Site { lab, ours };
         site.wait_until_online();

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use lab::{Lab, Mix, NODE_SHARE, Spec};
 
-use crate::support::{compiled, light, long, tree, wait_for};
+use crate::support::{compiled, light, tree, wait_for};
 
 /// Clients on each node.
 const CLIENTS: u32 = 2;
@@ -19,9 +19,7 @@ const LARGEST: u32 = 900 * 1024;
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Messages of each client.
-fn messages() -> u32 {
-    if long() { 3000 } else { 250 }
-}
+const MESSAGES: u32 = 3000;
 
 /// A lab with storm's clients on each of its nodes.
 struct Storm {
@@ -44,7 +42,7 @@ impl Storm {
         for node in 1..=NODES {
             for number in 0..CLIENTS {
                 let name = format!("storm-n{node}-{number}");
-                let (all, count, log) = (CLIENTS * NODES, messages(), share.join(&name));
+                let (all, count, log) = (CLIENTS * NODES, MESSAGES, share.join(&name));
                 let run = format!(
                     "setsid {NODE_SHARE}/storm {NODE_SHARE}/{name} {all} {count} 7 {largest} \
                      </dev/null >/dev/null 2>&1 &"
@@ -67,7 +65,7 @@ impl Storm {
             let counts = client.told().counts();
             let full = counts
                 .iter()
-                .filter(|((node, _), count)| nodes.contains(node) && **count == messages());
+                .filter(|((node, _), count)| nodes.contains(node) && **count == MESSAGES);
             full.count() == wanted
         };
         let missing = || {
@@ -184,7 +182,7 @@ fn all_arrive(mix: &str, transport: &str) {
     storm.wait_for_all_of(&[1, 2, 3]);
     let told = same(&storm.on(&[1, 2, 3]));
     let messages = told.lines.iter().filter(|line| line.starts_with('M')).count();
-    assert_eq!(messages, (CLIENTS * NODES * self::messages()) as usize);
+    assert_eq!(messages, (CLIENTS * NODES * MESSAGES) as usize);
     assert_eq!(told.lines.iter().filter(|line| line.starts_with('T')).count(), 0);
     storm.lab.audit().unwrap();
 }

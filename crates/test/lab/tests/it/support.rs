@@ -20,14 +20,47 @@ pub(crate) fn scenario(name: &str) -> PathBuf {
 /// The tree of our programs.
 pub(crate) fn tree() -> PathBuf {
     let tree = std::env::var_os("SYSTOLE_DIST");
-    let remedy = "SYSTOLE_DIST names no tree: cargo xtask dist DIR, then SYSTOLE_DIST=DIR";
+    let remedy = "set SYSTOLE_DIST to a tree from `cargo xtask dist --debug DIR`";
     PathBuf::from(tree.expect(remedy))
 }
 
-/// Whether to take the time that only a run by hand has.
-pub(crate) fn long() -> bool {
-    std::env::var_os("SYSTOLE_LONG").is_some()
+/// A copy of the tree in the directory that nodes share, by its path in a node. The tree itself
+/// may be in a directory that nodes hide, such as `/tmp`.
+pub(crate) fn tree_in_nodes(lab: &Lab) -> String {
+    let copy = lab.dir().share().join("dist");
+    let copied = Command::new("cp").arg("-aT").arg(tree()).arg(copy).status().unwrap();
+    assert!(copied.success(), "cannot copy the tree into the lab");
+    format!("{}/dist", lab::NODE_SHARE)
 }
+
+/// Defines a module for each mix, with a test for each scenario file that calls `run(file, mix)`.
+/// Each test is one lab, so labs run in parallel and fail one by one.
+macro_rules! matrix {
+    (run $run:path; mixes { $($module:ident: $mix:expr,)+ } files $files:tt) => {
+        $(mod $module {
+            use super::*;
+            $crate::support::matrix!(@tests $run, $mix, $files);
+        })+
+    };
+    (@tests $run:path, $mix:expr, { $($name:ident: $file:expr,)+ }) => {
+        $(#[test]
+        fn $name() {
+            $run($file, &$mix);
+        })+
+    };
+}
+pub(crate) use matrix;
+
+/// Defines a test for each expression.
+macro_rules! tests {
+    ($($name:ident: $body:expr;)+) => {
+        $(#[test]
+        fn $name() {
+            $body;
+        })+
+    };
+}
+pub(crate) use tests;
 
 /// A program of `tests/c`, compiled with these libraries, once a process.
 pub(crate) fn compiled(name: &str, libraries: &[&str]) -> PathBuf {
@@ -63,11 +96,12 @@ pub(crate) fn run(text: &str) -> Outcome {
 pub(crate) fn assert_passed(outcome: &Outcome) {
     assert!(
         outcome.passed(),
-        "{:?}\n{}\n{}\n{}",
+        "{:?}\n{}\n{}\n{}\n{}",
         outcome.failure,
         outcome.violations.join("\n"),
         outcome.table,
-        trace(outcome)
+        trace(outcome),
+        outcome.diagnosis
     );
 }
 
@@ -75,17 +109,21 @@ pub(crate) fn assert_passed(outcome: &Outcome) {
 pub(crate) fn on_mix(file: &str, mix: &str) -> Outcome {
     let mut options = options();
     options.mix = Mix::parse(mix).unwrap();
-    options.dist = Some(tree());
+    options.dist = mix.contains("ours").then(tree);
     eprintln!("{file} on {mix}");
     let outcome = lab::run_file(&scenario(file), &options).unwrap();
     assert_passed(&outcome);
     outcome
 }
 
-/// Runs a scenario on a mix in which so many programs are ours, as the table must say.
-pub(crate) fn on_ours(file: &str, mix: &str, ours: usize) {
+/// Like [`on_mix`], and every daemon that the mix names must be running at the end.
+pub(crate) fn on_ours(file: &str, mix: &str) -> Outcome {
     let outcome = on_mix(file, mix);
+    let nodes = scenario::parse(&std::fs::read_to_string(scenario(file)).unwrap()).unwrap().nodes;
+    let mix = Mix::parse(mix).unwrap();
+    let ours: usize = (1..=nodes).map(|node| mix.ours(node).len()).sum();
     assert_eq!(outcome.table.matches(" ours ").count(), ours, "{}", outcome.table);
+    outcome
 }
 
 /// The observations without the flood of deliveries.

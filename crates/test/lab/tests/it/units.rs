@@ -5,22 +5,14 @@ use std::path::{Path, PathBuf};
 
 use exec_compare::{differences, heard, play};
 use lab::{Kind, Lab, Spec};
+use testkit::Subprocess;
 
 use crate::support::{program, require, tree};
 
 const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-execd";
-/// Where a node runs this binary as a client, and of which executor.
-const PART: &str = "EXEC_UNITS_PART";
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/units")
-}
-
-/// Plays the part of a client, on a node.
-#[test]
-fn part_of_client() {
-    let Ok(execd) = std::env::var(PART) else { return };
-    play(&execd, &Path::new(lab::NODE_SHARE).join("units.talk"));
 }
 
 /// Two full nodes with the units, and all that their clients need.
@@ -43,11 +35,10 @@ fn nodes() -> Lab {
 }
 
 /// What a client of this executor hears on a node.
-fn talk(lab: &Lab, node: u32, execd: &str) -> String {
-    let client = format!("{}/client", lab::NODE_SHARE);
-    let part = format!("{PART}={execd}");
-    let words = ["env", &part, &client, "--exact", "units::part_of_client", "--nocapture"];
-    let output = lab.run_in(node, &words).unwrap();
+fn talk(client: &Subprocess, lab: &Lab, node: u32, execd: &str) -> String {
+    let words = client.command_line(&format!("{}/client", lab::NODE_SHARE), execd);
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let output = Subprocess::printed(&lab.run_in(node, &words).unwrap());
     heard(&output).unwrap_or_else(|| panic!("{output}")).to_owned()
 }
 
@@ -115,13 +106,15 @@ fn answers(lab: &Lab, tool: &str) -> String {
 
 #[test]
 fn full_units_are_as_under_the_reference() {
+    let client =
+        Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("units.talk")));
     require(Kind::Full);
     let _machine = lab::layout::MachineLock::acquire().unwrap();
     let lab = nodes();
     let ours = format!("{}/execd", lab::NODE_SHARE);
     let (reference, ours) = std::thread::scope(|scope| {
-        let reference = scope.spawn(|| talk(&lab, 1, REFERENCE));
-        let ours = talk(&lab, 2, &ours);
+        let reference = scope.spawn(|| talk(&client, &lab, 1, REFERENCE));
+        let ours = talk(&client, &lab, 2, &ours);
         (reference.join().unwrap(), ours)
     });
     let tool = format!("{}/crm_resource", lab::NODE_SHARE);
@@ -133,7 +126,7 @@ fn full_units_are_as_under_the_reference() {
     if std::env::var_os("UPDATE_TALKS").is_some() {
         std::fs::write(&kept, &reference).unwrap();
     }
-    let kept = std::fs::read_to_string(&kept).unwrap_or_default();
+    let kept = std::fs::read_to_string(&kept).unwrap();
     assert_eq!(differences(&reference, &kept), "", "Debian's (-) and what is kept (+)");
     assert_eq!(differences(&reference, &ours), "", "Debian's (-) and ours (+)");
 }

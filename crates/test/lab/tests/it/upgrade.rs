@@ -4,7 +4,7 @@
 use lab::mix::DAEMONS;
 use lab::{Mix, Outcome};
 
-use crate::support::{assert_passed, long, options, scenario, tree};
+use crate::support::{assert_passed, matrix, on_mix, options, scenario, tree};
 
 /// Runs a file of `upgrade` from one mix to another one.
 fn upgraded(file: &str, from: &str, to: &str) -> Outcome {
@@ -26,22 +26,28 @@ fn a_node_of_debians_cluster_is_upgraded_below_its_resources() {
 /// Debian's node is the older one.
 #[test]
 fn the_feature_set_is_raised_and_an_older_node_is_refused() {
-    if long() {
-        upgraded("04-feature-set.scn", "n1=ours,n2=ours", "ours");
+    upgraded("04-feature-set.scn", "n1=ours,n2=ours", "ours");
+}
+
+// Each scenario upgrades every node and then rolls every node back.
+matrix! {
+    run there_and_back;
+    mixes { from_upstream: ("reference", "ours"), from_systole: ("ours", "reference"), }
+    files { by_standby: "02-standby.scn", in_maintenance_mode: "03-maintenance.scn", }
+}
+
+// Without an exchange of programs, the same scenarios restart upstream's nodes.
+matrix! {
+    run on_mix;
+    mixes { upstream_restart: "reference", }
+    files {
+        by_standby: "upgrade/02-standby.scn",
+        in_maintenance_mode: "upgrade/03-maintenance.scn",
     }
 }
 
-#[test]
-fn debians_cluster_becomes_ours_and_debians_again() {
-    if !long() {
-        return;
-    }
-    for file in ["02-standby.scn", "03-maintenance.scn"] {
-        assert_passed(&lab::run_file(&scenario(&format!("upgrade/{file}")), &options()).unwrap());
-        for (from, to) in [("reference", "ours"), ("ours", "reference")] {
-            let outcome = upgraded(file, from, to);
-            let first = outcome.table.matches(&format!(" {from} ")).count();
-            assert_eq!(first, 3 * DAEMONS.len(), "{}", outcome.table);
-        }
-    }
+fn there_and_back(file: &str, (from, to): &(&str, &str)) {
+    let outcome = upgraded(file, from, to);
+    let first = outcome.table.matches(&format!(" {from} ")).count();
+    assert_eq!(first, 3 * DAEMONS.len(), "{}", outcome.table);
 }

@@ -11,7 +11,7 @@ mod coverage;
 mod draw;
 mod fencer;
 mod miniature;
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 mod mutants;
 mod plan;
 mod run;
@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 
 pub use coverage::never_reached;
 pub use draw::{Draw, Maker};
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 pub use mutants::{Hunt, hunt};
 pub use plan::{Fault, Loss, Of, Plan, Timed};
 pub(crate) use run::panic_text;
@@ -167,7 +167,7 @@ fn whole_ring(picture: &Picture, nodes: &[Node]) -> Option<String> {
 /// Switches a planted mistake on for this thread; false when the stack has none
 /// of that name, or none are compiled in.
 pub fn plant_mutant(subject: &dyn Subject, name: &str) -> bool {
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     if let Some(known) = subject.mutants().into_iter().find(|known| *known == name) {
         sansio::mutant::set(Some(known));
         return true;

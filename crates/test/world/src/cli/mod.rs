@@ -233,7 +233,7 @@ impl Command {
         if let Some(name) = &self.mutant
             && !campaign::plant_mutant(self.subject(), name)
         {
-            eprintln!("sim: no mutant {name}, or mutants are not compiled in (--features mutants)");
+            eprintln!("sim: there is no mutant {name}, or this is a release build, which has none");
             return false;
         }
         let mut plan = match &self.mutant {
@@ -283,7 +283,7 @@ impl Command {
         Ok(outcome.passed())
     }
 
-    #[cfg(feature = "mutants")]
+    #[cfg(debug_assertions)]
     fn run_mutants(&self) -> bool {
         quiet_panics();
         let limit = self.seeds.unwrap_or(SEEDS);
@@ -299,9 +299,9 @@ impl Command {
         survived == 0
     }
 
-    #[cfg(not(feature = "mutants"))]
+    #[cfg(not(debug_assertions))]
     fn run_mutants(&self) -> bool {
-        eprintln!("sim: mutants are not compiled in; build with --features mutants");
+        eprintln!("sim: a release build has no mutants; run `cargo xtask sim --mutants`");
         false
     }
 }

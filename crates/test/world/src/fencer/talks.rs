@@ -460,7 +460,7 @@ fn a_list_of_targets_is_asked_for_once() {
 }
 
 /// Each planted mistake makes one of the rules fail, but for those that the campaign finds.
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     let rules: [fn(); 7] = [

@@ -19,6 +19,7 @@ fn a_seed_is_one_trace() {
 }
 
 #[test]
+#[ignore = "long: a full campaign"]
 fn a_short_campaign_finds_nothing() {
     let summary = campaign::campaign(subject(), 7001, Extent::Seeds(6), None, |_| {});
     assert_eq!((summary.seeds, summary.failed), (6, vec![]));

@@ -1,7 +1,7 @@
 //! `cargo xtask dist DIR`: the files as the packages will hold them.
 //!
 //! Lab, swap tests, demo and packages take programs from such a tree and from
-//! nowhere else, so what is tested is what is shipped. The tree is driven by
+//! nowhere else, so the layout that is tested is the one that ships. It is driven by
 //! [`table::TABLE`]; `dist --check DIR` compares a tree with it: nothing missing,
 //! nothing more, modes and owners right, and each program with a build id.
 
@@ -12,12 +12,38 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
 use crate::run::{Failure, run as run_program};
 use crate::setup::is_root;
 use crate::workspace::Workspace;
 use table::{Entry, Source, TABLE};
+
+/// The package and program that write the schema files.
+const SCHEMA_WRITER: &str = "schema-files";
+
+/// A cargo profile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Profile {
+    /// What tests, lab and demo share. It has debug assertions, and mutants that are switched off.
+    Dev,
+    /// What ships and what benchmarks measure.
+    Release,
+}
+
+impl Profile {
+    /// Where cargo puts the programs.
+    pub(crate) fn directory(self, workspace: &Workspace) -> PathBuf {
+        workspace.target().join(self.choose("debug", "release"))
+    }
+
+    fn choose(self, dev: &'static str, release: &'static str) -> &'static str {
+        match self {
+            Self::Dev => dev,
+            Self::Release => release,
+        }
+    }
+}
 
 /// `cargo xtask dist DIR`, `cargo xtask dist --debug DIR` and `cargo xtask dist --check DIR`
 ///
@@ -25,11 +51,19 @@ use table::{Entry, Source, TABLE};
 /// When something does not build, cannot be written, or differs from the table.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     match args {
-        [flag, folder] if flag == "--check" => check(Path::new(folder)),
-        [flag, folder] if flag == "--debug" => lay_out_to_try(workspace, Path::new(folder)),
-        [folder] if !folder.starts_with('-') => {
-            lay_out(workspace, Path::new(folder))?;
-            print!("{}", contents(Path::new(folder))?);
+        [flag, tree] if flag == "--check" => {
+            run_program(workspace.cargo().args(["build", "--locked", "-p", SCHEMA_WRITER]))?;
+            let generated = write_schemas(workspace, Profile::Dev)?;
+            check(Path::new(tree), &generated, Profile::Release)
+        }
+        [flag, tree] if flag == "--debug" => {
+            build(workspace, Profile::Dev, &[])?;
+            lay_out(workspace, Profile::Dev, Path::new(tree))
+        }
+        [tree] if !tree.starts_with('-') => {
+            build(workspace, Profile::Release, &[])?;
+            lay_out(workspace, Profile::Release, Path::new(tree))?;
+            print!("{}", contents(Path::new(tree))?);
             Ok(())
         }
         _ => Err(Failure::new(
@@ -38,33 +72,77 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     }
 }
 
-/// Lays out the tree that lab, demo and tests share, below the target folder.
+/// [`build`], then [`lay_out_built`].
+///
+/// # Errors
+/// As these.
+pub(crate) fn build_and_lay_out(
+    workspace: &Workspace,
+    profile: Profile,
+    extra_packages: &[&str],
+) -> Result<PathBuf, Failure> {
+    build(workspace, profile, extra_packages)?;
+    lay_out_built(workspace, profile)
+}
+
+/// Builds the packages of all programs, and the extra ones, in one cargo invocation.
+///
+/// # Errors
+/// When something does not build.
+pub(crate) fn build(
+    workspace: &Workspace,
+    profile: Profile,
+    extra_packages: &[&str],
+) -> Result<(), Failure> {
+    let mut cargo = workspace.cargo();
+    cargo.args(["build", "--locked", "--profile", profile.choose("dev", "release")]);
+    for package in packages(TABLE).iter().chain(&[SCHEMA_WRITER]).chain(extra_packages) {
+        cargo.args(["--package", package]);
+    }
+    run_program(&mut cargo)
+}
+
+/// Lays out the profile's shared tree in the target directory and returns its path.
 ///
 /// # Errors
 /// As [`lay_out`].
-pub(crate) fn lay_out_for_tests(workspace: &Workspace) -> Result<PathBuf, Failure> {
-    let tree = workspace.target().join("dist");
-    lay_out(workspace, &tree)?;
+pub(crate) fn lay_out_built(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Failure> {
+    let tree = workspace.target().join(profile.choose("dist-dev", "dist"));
+    lay_out(workspace, profile, &tree)?;
     Ok(tree)
 }
 
-/// Builds all programs and lays out a tree. A tree that is there already is
-/// replaced, a folder with anything else in it is refused.
+/// Lays out a tree of programs that are already built, and checks it. An existing tree is
+/// replaced; a directory with anything else in it is refused.
 ///
 /// # Errors
-/// When something does not build or cannot be written.
-pub(crate) fn lay_out(workspace: &Workspace, tree: &Path) -> Result<(), Failure> {
-    build(workspace, &["--release"])?;
-    let programs = workspace.target().join("stripped");
-    strip(&workspace.target().join("release"), &programs)?;
-    fill(TABLE, tree, &programs, &workspace.root)?;
-    check(tree)
+/// When something cannot be written, or the tree differs from the table.
+pub(crate) fn lay_out(workspace: &Workspace, profile: Profile, tree: &Path) -> Result<(), Failure> {
+    let generated = write_schemas(workspace, profile)?;
+    strip(&profile.directory(workspace), &generated)?;
+    fill(TABLE, tree, &generated, &workspace.root)?;
+    check(tree, &generated, profile)
+}
+
+/// Writes the schema files into an empty directory for generated files, and returns it.
+fn write_schemas(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Failure> {
+    let built = profile.directory(workspace);
+    let generated = built.join("for-dist");
+    remove(&generated)?;
+    run_program(Command::new(built.join(SCHEMA_WRITER)).arg(&generated))?;
+    for file in fs::read_dir(&generated)? {
+        let name = file?.file_name();
+        if !TABLE.iter().any(|entry| matches!(entry.source, Source::Schema(known) if name == known))
+        {
+            return Err(Failure(format!("the table of dist lacks the schema {}", name.display())));
+        }
+    }
+    Ok(generated)
 }
 
 /// Copies the programs without the lines of their source: four fifths of their size,
 /// which only a debugger reads. The names of functions stay.
 fn strip(built: &Path, stripped: &Path) -> Result<(), Failure> {
-    fs::create_dir_all(stripped)?;
     let name = |entry: &Entry| match entry.source {
         Source::Program { binary, .. } => Some(binary),
         Source::Folder | Source::File(_) | Source::Schema(_) => None,
@@ -77,19 +155,9 @@ fn strip(built: &Path, stripped: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Lays out a tree of programs that are built fast and run slowly, to try things in
-/// the lab. It is not checked: such programs hold the names of mutants.
-fn lay_out_to_try(workspace: &Workspace, tree: &Path) -> Result<(), Failure> {
-    build(workspace, &[])?;
-    fill(TABLE, tree, &workspace.target().join("debug"), &workspace.root)
-}
-
-/// Compares a tree with the table.
-///
-/// # Errors
-/// When they differ; the words name each difference.
-pub(crate) fn check(tree: &Path) -> Result<(), Failure> {
-    let differences = differences(TABLE, tree);
+/// Compares a tree with the table and with the generated schema files.
+fn check(tree: &Path, generated: &Path, profile: Profile) -> Result<(), Failure> {
+    let differences = differences(TABLE, tree, generated, profile);
     if differences.is_empty() {
         return Ok(());
     }
@@ -98,43 +166,6 @@ pub(crate) fn check(tree: &Path) -> Result<(), Failure> {
         tree.display(),
         differences.join("\n  ")
     )))
-}
-
-/// Compares two trees: the same paths, modes, owners, sizes and build ids.
-///
-/// # Errors
-/// When they differ; the words show both.
-pub(crate) fn compare(one: &Path, other: &Path) -> Result<(), Failure> {
-    let (first, second) = (contents(one)?, contents(other)?);
-    if first == second {
-        return Ok(());
-    }
-    Err(Failure(format!("two layouts differ:\n{first}\n{second}")))
-}
-
-/// Builds the packages of all programs in one go, and no other package: what a
-/// test crate switches on must not reach what ships.
-pub(crate) fn build(workspace: &Workspace, profile: &[&str]) -> Result<(), Failure> {
-    run_program(workspace.cargo().args(build_arguments(profile)))
-}
-
-fn build_arguments<'a>(profile: &[&'a str]) -> Vec<&'a str> {
-    let mut args = vec!["build", "--locked"];
-    args.extend(profile);
-    args.extend(packages(TABLE).into_iter().flat_map(|package| ["--package", package]));
-    args
-}
-
-/// Begins to build what [`lay_out`] needs while other work waits more than it computes.
-/// What does not build is left for [`lay_out`] to say.
-///
-/// # Errors
-/// When it cannot be started.
-pub(crate) fn build_ahead(workspace: &Workspace) -> Result<Child, Failure> {
-    let mut cargo = workspace.patient_cargo();
-    cargo.args(build_arguments(&["--release", "--quiet"]));
-    let child = cargo.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
-    child.map_err(Failure::from)
 }
 
 fn packages(table: &[Entry]) -> BTreeSet<&'static str> {
@@ -146,7 +177,7 @@ fn packages(table: &[Entry]) -> BTreeSet<&'static str> {
 }
 
 /// Makes the tree beside its place and puts it there whole.
-fn fill(table: &[Entry], tree: &Path, programs: &Path, root: &Path) -> Result<(), Failure> {
+fn fill(table: &[Entry], tree: &Path, generated: &Path, root: &Path) -> Result<(), Failure> {
     refuse_foreign(table, tree)?;
     let name = tree.file_name().ok_or_else(|| Failure::new("dist needs a folder of its own"))?;
     let fresh = tree.with_file_name(format!("{}.new", name.to_string_lossy()));
@@ -154,7 +185,7 @@ fn fill(table: &[Entry], tree: &Path, programs: &Path, root: &Path) -> Result<()
     fs::create_dir_all(&fresh)?;
     let mut placed: Placed = BTreeMap::new();
     for entry in table {
-        place(entry, &within(&fresh, entry.path), programs, root, &mut placed)?;
+        place(entry, &within(&fresh, entry.path), generated, root, &mut placed)?;
     }
     remove(tree)?;
     fs::rename(&fresh, tree).map_err(Failure::from)
@@ -166,7 +197,7 @@ type Placed = BTreeMap<(&'static str, u32, (u32, u32)), PathBuf>;
 fn place(
     entry: &Entry,
     path: &Path,
-    programs: &Path,
+    generated: &Path,
     root: &Path,
     placed: &mut Placed,
 ) -> Result<(), Failure> {
@@ -176,23 +207,17 @@ fn place(
             if let Some(first) = placed.get(&(binary, entry.mode, entry.owner)) {
                 return fs::hard_link(first, path).map_err(Failure::from);
             }
-            copy(&programs.join(binary), path)?;
+            copy(&generated.join(binary), path)?;
             placed.insert((binary, entry.mode, entry.owner), path.to_owned());
         }
         Source::File(file) => copy(&root.join(file), path)?,
-        Source::Schema(name) => fs::write(path, schema_text(name)?)?,
+        Source::Schema(name) => copy(&generated.join(name), path)?,
     }
     fs::set_permissions(path, Permissions::from_mode(entry.mode))?;
     if is_root() {
         chown(path, Some(entry.owner.0), Some(entry.owner.1))?;
     }
     Ok(())
-}
-
-/// The text of a schema file.
-fn schema_text(name: &str) -> Result<String, Failure> {
-    let found = schema::files().into_iter().find(|(file, _)| file == name);
-    found.map(|(_, text)| text).ok_or_else(|| Failure(format!("there is no schema file {name}")))
 }
 
 fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
@@ -236,7 +261,7 @@ fn within(tree: &Path, path: &str) -> PathBuf {
 }
 
 /// How a tree differs from the table, a line each.
-fn differences(table: &[Entry], tree: &Path) -> Vec<String> {
+fn differences(table: &[Entry], tree: &Path, generated: &Path, profile: Profile) -> Vec<String> {
     let names = |of: &Entry| {
         let is_one = |other: &&Entry| {
             matches!(of.source, Source::Program { .. })
@@ -244,7 +269,12 @@ fn differences(table: &[Entry], tree: &Path) -> Vec<String> {
         };
         table.iter().filter(is_one).count().max(1) as u64
     };
-    let difference = |entry: &Entry| difference(entry, names(entry), tree);
+    let difference = |entry: &Entry| {
+        let content = || wrong_content(entry, &within(tree, entry.path), generated, profile);
+        let what =
+            wrong_metadata(entry, names(entry), tree).or_else(|| Some(content().err()?.0))?;
+        Some(format!("{}: {what}", entry.path))
+    };
     let mut found: Vec<String> = table.iter().filter_map(difference).collect();
     let known: BTreeSet<&str> = table.iter().map(|entry| entry.path).collect();
     let strays = paths(tree).into_iter().filter(|path| !known.contains(path.as_str()));
@@ -252,50 +282,46 @@ fn differences(table: &[Entry], tree: &Path) -> Vec<String> {
     found
 }
 
-/// How one path differs; its file has so many names in the table.
-fn difference(entry: &Entry, names: u64, tree: &Path) -> Option<String> {
-    let path = within(tree, entry.path);
-    let say = |what: String| Some(format!("{}: {what}", entry.path));
-    let metadata = match path.symlink_metadata() {
+/// How the type, links, mode or owner of a path differ; its file has `names` names in the table.
+fn wrong_metadata(entry: &Entry, names: u64, tree: &Path) -> Option<String> {
+    let metadata = match within(tree, entry.path).symlink_metadata() {
         Ok(metadata) => metadata,
-        Err(error) => return say(error.to_string()),
+        Err(error) => return Some(error.to_string()),
     };
     if metadata.is_dir() != (entry.source == Source::Folder) || metadata.is_symlink() {
-        return say("is neither a file of its own nor the folder it should be".to_owned());
+        return Some("is neither a file of its own nor the folder it should be".to_owned());
     }
     if metadata.is_file() && metadata.nlink() != names {
-        return say("shares its file with another path".to_owned());
+        return Some("shares its file with another path".to_owned());
     }
     if metadata.mode() & 0o7777 != entry.mode {
-        return say(format!("mode {:o}, not {:o}", metadata.mode() & 0o7777, entry.mode));
+        return Some(format!("mode {:o}, not {:o}", metadata.mode() & 0o7777, entry.mode));
     }
     let owner = (metadata.uid(), metadata.gid());
-    if is_root() && owner != entry.owner {
-        return say(format!("owner {owner:?}, not {:?}", entry.owner));
-    }
+    (is_root() && owner != entry.owner).then(|| format!("owner {owner:?}, not {:?}", entry.owner))
+}
+
+/// Refuses an altered schema file, a program without the build ID by which the lab identifies
+/// it, and a release program that contains a mutant.
+fn wrong_content(
+    entry: &Entry,
+    path: &Path,
+    generated: &Path,
+    profile: Profile,
+) -> Result<(), Failure> {
     match entry.source {
-        Source::Program { .. } => unfit(&path).err().and_then(|why| say(why.0)),
-        Source::Schema(name) => altered(&path, name).err().and_then(|why| say(why.0)),
-        Source::Folder | Source::File(_) => None,
-    }
-}
-
-/// Refuses a schema file that says something else than this build writes.
-fn altered(path: &Path, name: &str) -> Result<(), Failure> {
-    match fs::read_to_string(path)? == schema_text(name)? {
-        true => Ok(()),
-        false => Err(Failure::new("is not the schema that this build writes")),
-    }
-}
-
-/// Refuses a program that the lab could not tell from another build, or that
-/// carries a planted mistake.
-fn unfit(path: &Path) -> Result<(), Failure> {
-    let bytes = fs::read(path)?;
-    elf::build_id(&bytes)?;
-    match planted_mistake(&bytes) {
-        Some(name) => Err(Failure(format!("was built with the mutant {name}"))),
-        None => Ok(()),
+        Source::Schema(name) if fs::read(path)? != fs::read(generated.join(name))? => {
+            Err(Failure::new("is not the schema that this build writes"))
+        }
+        Source::Program { .. } => {
+            let bytes = fs::read(path)?;
+            elf::build_id(&bytes)?;
+            match (profile == Profile::Release).then(|| planted_mistake(&bytes)).flatten() {
+                Some(name) => Err(Failure(format!("was built with the mutant {name}"))),
+                None => Ok(()),
+            }
+        }
+        Source::Schema(_) | Source::Folder | Source::File(_) => Ok(()),
     }
 }
 

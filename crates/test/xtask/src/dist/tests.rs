@@ -22,6 +22,7 @@ impl Place {
         fs::create_dir_all(root.join("systemd")).unwrap();
         fs::write(root.join("daemond"), planted(&[0xab; 20])).unwrap();
         fs::write(root.join("systemd/unit"), "[Unit]\n").unwrap();
+        fs::write(root.join("versions.rng"), "<grammar>versions</grammar>").unwrap();
         Self(root)
     }
 
@@ -44,7 +45,7 @@ impl Drop for Place {
 fn what_is_laid_out_is_what_the_table_says() {
     let place = Place::new("whole");
     place.fill().unwrap();
-    assert_eq!(differences(SAMPLE, &place.tree()), [""; 0]);
+    assert_eq!(differences(SAMPLE, &place.tree(), &place.0, Profile::Release), [""; 0]);
     let lines: Vec<String> = contents(&place.tree()).unwrap().lines().map(str::to_owned).collect();
     assert_eq!(lines.len(), 4);
     assert!(lines[1].starts_with("0755 ") && lines[1].ends_with(&"ab".repeat(20)), "{}", lines[1]);
@@ -117,7 +118,7 @@ fn every_difference_is_named() {
         let place = Place::new(name);
         place.fill().unwrap();
         spoil(&place.tree());
-        let found = differences(SAMPLE, &place.tree());
+        let found = differences(SAMPLE, &place.tree(), &place.0, Profile::Release);
         assert!(found.iter().any(|line| line.starts_with(expected)), "{name}: {found:?}");
     }
 }
@@ -152,18 +153,12 @@ fn the_table_names_folders_first_and_every_path_once() {
     assert!(packages(TABLE).contains("systole-replay"));
 }
 
+/// That the table has every file of the schema is checked whenever a tree is laid out.
 #[test]
-fn every_schema_file_is_laid_out() {
-    let laid_out: BTreeSet<String> = TABLE
-        .iter()
-        .filter_map(|entry| match entry.source {
-            Source::Schema(name) => Some(name),
-            _ => None,
-        })
-        .inspect(|name| {
-            assert!(TABLE.iter().any(|e| e.path == format!("/usr/share/pacemaker/{name}")));
-        })
-        .map(str::to_owned)
-        .collect();
-    assert_eq!(laid_out, schema::files().into_iter().map(|(name, _)| name).collect());
+fn schema_files_keep_their_names() {
+    for entry in TABLE {
+        if let Source::Schema(name) = entry.source {
+            assert_eq!(entry.path, format!("/usr/share/pacemaker/{name}"));
+        }
+    }
 }

@@ -1,8 +1,10 @@
-//! Totals of tests, and the table that a run ends with.
+//! The results of tests, and the report that a run ends with.
 
+use std::collections::BTreeMap;
 use std::fmt;
-use std::ops::AddAssign;
 use std::time::Duration;
+
+use crate::run::Failure;
 
 /// How many tests passed, failed and did not run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -16,22 +18,9 @@ pub(crate) struct Totals {
 }
 
 impl Totals {
-    /// The totals of one check.
-    pub(crate) fn of(passed: bool) -> Self {
-        Self { passed: usize::from(passed), failed: usize::from(!passed), skipped: 0 }
-    }
-
     /// How many tests there are.
     pub(crate) fn count(self) -> usize {
         self.passed + self.failed + self.skipped
-    }
-}
-
-impl AddAssign for Totals {
-    fn add_assign(&mut self, other: Self) {
-        self.passed += other.passed;
-        self.failed += other.failed;
-        self.skipped += other.skipped;
     }
 }
 
@@ -41,37 +30,88 @@ impl fmt::Display for Totals {
     }
 }
 
+/// The results of one tier. Every test that did not pass is known by name.
+#[derive(Debug, Default)]
+pub(crate) struct Results {
+    passed: usize,
+    failed: Vec<String>,
+    /// Reason and name.
+    skipped: Vec<(String, String)>,
+}
+
+impl Results {
+    /// Records a test that ran, and prints why it failed.
+    pub(crate) fn record(&mut self, name: &str, result: Result<(), Failure>) {
+        match result {
+            Ok(()) => self.passed += 1,
+            Err(failure) => {
+                if !failure.0.is_empty() {
+                    println!("    FAILED {name}: {failure}");
+                }
+                self.failed.push(name.to_owned());
+            }
+        }
+    }
+
+    /// Records a test that did not run.
+    pub(crate) fn skip(&mut self, name: &str, reason: &str) {
+        self.skipped.push((reason.to_owned(), name.to_owned()));
+    }
+
+    pub(crate) fn totals(&self) -> Totals {
+        Totals { passed: self.passed, failed: self.failed.len(), skipped: self.skipped.len() }
+    }
+}
+
 /// What each tier did.
 #[derive(Debug, Default)]
-pub(super) struct Report {
-    rows: Vec<(&'static str, Totals, Duration)>,
+pub(crate) struct Report {
+    rows: Vec<(&'static str, Results, Duration)>,
 }
 
 impl Report {
     /// Adds a tier.
-    pub(super) fn add(&mut self, tier: &'static str, totals: Totals, took: Duration) {
-        self.rows.push((tier, totals, took));
+    pub(crate) fn add(&mut self, tier: &'static str, results: Results, took: Duration) {
+        self.rows.push((tier, results, took));
     }
 
     /// The totals of all tiers.
-    pub(super) fn totals(&self) -> Totals {
-        let mut all = Totals::default();
-        self.rows.iter().for_each(|(_, totals, _)| all += *totals);
-        all
+    pub(crate) fn totals(&self) -> Totals {
+        let sum = |count: fn(Totals) -> usize| self.results().map(|r| count(r.totals())).sum();
+        Totals { passed: sum(|t| t.passed), failed: sum(|t| t.failed), skipped: sum(|t| t.skipped) }
+    }
+
+    fn results(&self) -> impl Iterator<Item = &Results> {
+        self.rows.iter().map(|(_, results, _)| results)
+    }
+
+    /// The tests that did not run, grouped by reason, and then the tests that failed.
+    fn write_names(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut by_reason = BTreeMap::<&str, Vec<&str>>::new();
+        for (reason, name) in self.results().flat_map(|results| &results.skipped) {
+            by_reason.entry(reason).or_default().push(name);
+        }
+        let not_run =
+            by_reason.into_iter().map(|(reason, names)| (format!("Not run, {reason}"), names));
+        let failed = self.results().flat_map(|results| &results.failed).map(String::as_str);
+        for (heading, names) in not_run.chain([("FAILED".to_owned(), failed.collect())]) {
+            if !names.is_empty() {
+                writeln!(f, "{heading}:\n    {}\n", names.join("\n    "))?;
+            }
+        }
+        Ok(())
     }
 }
 
 impl fmt::Display for Report {
-    /// The table, and the totals alone on the last line.
+    /// The names, the table, and the totals alone on the last line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            f,
-            "{:<12} {:>7} {:>7} {:>8} {:>8}",
-            "tier", "passed", "failed", "skipped", "time"
-        )?;
-        for (tier, Totals { passed, failed, skipped }, took) in &self.rows {
-            let seconds = took.as_secs();
-            let time = format!("{}:{:02}", seconds / 60, seconds % 60);
+        self.write_names(f)?;
+        writeln!(f, "tier          passed  failed  skipped     time")?;
+        let all = ("all", self.totals(), self.rows.iter().map(|(.., took)| *took).sum());
+        let rows = self.rows.iter().map(|(tier, results, took)| (*tier, results.totals(), *took));
+        for (tier, Totals { passed, failed, skipped }, took) in rows.chain([all]) {
+            let time = format!("{}:{:02}", took.as_secs() / 60, took.as_secs() % 60);
             writeln!(f, "{tier:<12} {passed:>7} {failed:>7} {skipped:>8} {time:>8}")?;
         }
         write!(f, "{}", self.totals())
@@ -83,17 +123,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_ends_with_the_table_and_one_line() {
+    fn a_run_ends_with_the_names_the_table_and_one_line() {
+        let (mut check, mut unit) = (Results::default(), Results::default());
+        check.record("check tidy", Ok(()));
+        check.skip("check rustdoc", "long: slow");
+        unit.record("wire a", Err(Failure::told()));
+        unit.skip("wire b", "long: slow");
         let mut report = Report::default();
-        let took = Duration::from_secs(61);
-        report.add("check", Totals { passed: 5, failed: 0, skipped: 1 }, took);
-        report.add("unit", Totals { passed: 120, failed: 2, skipped: 0 }, Duration::ZERO);
+        report.add("check", check, Duration::from_secs(61));
+        report.add("unit", unit, Duration::from_secs(2));
         assert_eq!(
             report.to_string(),
-            "tier          passed  failed  skipped     time\n\
-             check              5       0        1     1:01\n\
-             unit             120       2        0     0:00\n\
-             125 passed, 2 failed, 1 skipped"
+            "Not run, long: slow:\n    check rustdoc\n    wire b\n\n\
+             FAILED:\n    wire a\n\n\
+             tier          passed  failed  skipped     time\n\
+             check              1       0        1     1:01\n\
+             unit               0       1        1     0:02\n\
+             all                1       1        2     1:03\n\
+             1 passed, 1 failed, 2 skipped"
         );
     }
 }

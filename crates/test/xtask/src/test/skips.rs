@@ -20,9 +20,9 @@ impl AllowedSkips {
         Ok(Self::parse(&text))
     }
 
-    /// Whether a test stands on the list.
-    pub(super) fn allows(&self, package: &str, test: &str) -> bool {
-        self.0.contains(&format!("{package} {test}"))
+    /// Whether the list has this `PACKAGE TEST`.
+    pub(super) fn allows(&self, name: &str) -> bool {
+        self.0.contains(name)
     }
 
     /// Takes `PACKAGE TEST: reason` lines; tidy refuses those without a reason.

@@ -1,5 +1,5 @@
-//! Manifests: licence, description, the workspace's lints, no mutants switched
-//! on, and a line in docs/dependencies.md for each crate of others.
+//! Manifests: licence, description, the workspace's lints, and a line
+//! in docs/dependencies.md for each crate of others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,12 +27,6 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         let manifest = tree.files.get(&package.manifest).map_or("", String::as_str);
         if !inherits_lints(manifest) {
             say("the workspace's lints do not hold".to_owned(), "[lints]\nworkspace = true");
-        }
-        for dep in package.dependencies.iter().filter(|dep| dep.ours && !dep.dev_only) {
-            if dep.features.iter().any(|feature| feature == "mutants") {
-                let what = format!("switches the mutants of {} on in every build", dep.name);
-                say(what, "pass it on by a feature of the crate's own: mutants = [\"...\"]");
-            }
         }
     }
     findings.extend(documented_dependencies(tree));

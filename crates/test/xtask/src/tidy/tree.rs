@@ -51,8 +51,6 @@ pub(super) struct Dependency {
     pub(super) proc_macro: bool,
     /// Whether only tests, examples and benches use it.
     pub(super) dev_only: bool,
-    /// Features of it that the manifest switches on, whatever is built.
-    pub(super) features: Vec<String>,
 }
 
 impl Package {
@@ -131,7 +129,7 @@ fn packages(root: &Path, metadata: &Value) -> Result<Vec<Package>, Failure> {
         let node = nodes.iter().find(|node| node["id"] == package["id"]);
         let node = node.ok_or_else(|| Failure::new("cargo metadata resolves no dependencies"))?;
         let edges = list(&node["deps"]).iter();
-        let dependencies = edges.map(|edge| dependency(package, edge, all, members)).collect();
+        let dependencies = edges.map(|edge| dependency(edge, all, members)).collect();
         let manifest = Path::new(text(&package["manifest_path"]));
         found.push(Package {
             name: text(&package["name"]).to_owned(),
@@ -146,18 +144,15 @@ fn packages(root: &Path, metadata: &Value) -> Result<Vec<Package>, Failure> {
 }
 
 /// One resolved edge of a package.
-fn dependency(package: &Value, edge: &Value, all: &[Value], members: &[Value]) -> Dependency {
+fn dependency(edge: &Value, all: &[Value], members: &[Value]) -> Dependency {
     let target = all.iter().find(|other| other["id"] == edge["pkg"]).unwrap_or(&Value::Null);
     let name = text(&target["name"]).to_owned();
     let kinds = list(&edge["dep_kinds"]);
-    let declared = list(&package["dependencies"]).iter().filter(|dep| dep["name"] == name.as_str());
-    let features = declared.flat_map(|dep| list(&dep["features"]));
     let targets = list(&target["targets"]).iter();
     Dependency {
         ours: members.contains(&edge["pkg"]),
         proc_macro: targets.flat_map(|t| list(&t["kind"])).any(|kind| kind == "proc-macro"),
         dev_only: !kinds.is_empty() && kinds.iter().all(|kind| kind["kind"] == "dev"),
-        features: features.map(|feature| text(feature).to_owned()).collect(),
         name,
     }
 }

@@ -120,7 +120,7 @@ fn a_clock_that_is_set_back_keeps_no_monitor_waiting() {
     }
 }
 
-#[cfg(feature = "mutants")]
+#[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
     // What ends mean has tests of its own.

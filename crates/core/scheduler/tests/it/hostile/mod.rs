@@ -82,13 +82,9 @@ fn worse(document: &Document, places: &[(NodeId, String)], rng: &mut Rng) -> (Do
 fn whatever_an_attribute_says() {
     let wanted = std::env::var("SCHEDULER_HOSTILE").ok().and_then(|text| text.parse().ok());
     let mut documents = vec![Document::parse(RICH.as_bytes()).expect("XML")];
-    if wanted.is_some()
-        && let Some(folder) = std::env::var_os("SYSTOLE_SCHEDULER_CASES")
-    {
-        let folder = std::path::Path::new(&folder).join("xml");
-        let mut files: Vec<_> = std::fs::read_dir(folder).expect("cases").flatten().collect();
-        files.sort_by_key(std::fs::DirEntry::file_name);
-        let texts = files.iter().map(|file| std::fs::read(file.path()).expect("readable"));
+    if wanted.is_some() {
+        let files = testkit::scheduler_inputs();
+        let texts = files.iter().map(|file| std::fs::read(file).expect("readable"));
         documents.extend(texts.map(|text| Document::parse(&text).expect("XML")));
     }
     let all: Vec<_> = documents.iter().map(places).collect();

@@ -122,7 +122,7 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
 }
 
 /// Mistakes that whole clusters hardly meet, and why; the rules' own tests find
-/// them (`cargo nextest run -p based -p cluster --features based/mutants`).
+/// them (`cargo nextest run -p based -p cluster`).
 const HARDLY_MET: &[(&str, &str)] = &[
     ("BASED-1/remove", "no client of the campaign writes where it may only read"),
     ("BASED-1/weaken", "every client of the campaign is root"),

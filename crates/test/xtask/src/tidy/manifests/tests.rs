@@ -33,16 +33,6 @@ fn licence_description_and_lints_are_missed() {
 }
 
 #[test]
-fn mutants_are_never_on_in_every_build() {
-    let mut tree = with_host(LINTS, "");
-    let mut dep = ours("sansio");
-    dep.features = vec!["mutants".to_owned()];
-    tree.packages[0].dependencies = vec![dep];
-    let expected = "crates/io/host/Cargo.toml: switches the mutants of sansio on in every build";
-    assert_eq!(said(&check(&tree)), [expected]);
-}
-
-#[test]
 fn each_foreign_crate_has_a_row_and_each_row_a_crate() {
     let text = "| crate | why |\n|---|---|\n| `tokio` | the loop |\n| mio | gone |\n\n| tool | why |\n|---|---|\n| cargo-deny | licences |\n";
     let mut tree = with_host(LINTS, text);

@@ -14,7 +14,7 @@ fn metadata() -> Value {
                 "metadata": { "systole": { "tier": "core" } },
                 "dependencies": [
                     { "name": "tokio", "features": [] },
-                    { "name": "derive", "features": ["mutants"] },
+                    { "name": "derive", "features": [] },
                     { "name": "windows", "features": [] },
                 ],
             },
@@ -37,15 +37,12 @@ fn packages_carry_what_is_resolved_for_the_target() {
     assert_eq!(ring.manifest, "crates/core/ring/Cargo.toml");
     assert_eq!(ring.tier.as_deref(), Some("core"));
     assert_eq!(ring.folder(), "crates/core/ring/");
-    let edges: Vec<(&str, bool, bool, usize)> = ring
+    let edges: Vec<(&str, bool, bool)> = ring
         .dependencies
         .iter()
-        .map(|dep| (dep.name.as_str(), dep.dev_only, dep.proc_macro, dep.features.len()))
+        .map(|dep| (dep.name.as_str(), dep.dev_only, dep.proc_macro))
         .collect();
-    assert_eq!(
-        edges,
-        [("tokio", true, false, 0), ("derive", false, true, 1), ("cc", false, false, 0)]
-    );
+    assert_eq!(edges, [("tokio", true, false), ("derive", false, true), ("cc", false, false)]);
 }
 
 #[test]

@@ -1,0 +1,20 @@
+//! What the nodes of a failed run looked like. Nothing is retried, so the first failure must
+//! carry its own evidence.
+
+use std::fmt::Write;
+
+use crate::client::Lab;
+
+const SCRIPT: &str = "ps -eo pid,ppid,stat,etimes,args | cut -c1-120; \
+    grep -hE '(notice|warning|error|crit)\\b' /var/log/corosync/corosync.log | tail -n 15; \
+    grep -hE '(notice|warning|error|crit):' /var/log/pacemaker/pacemaker.log | tail -n 80";
+
+/// The processes of each running node, and the last messages of its logs.
+pub(crate) fn of(lab: &Lab) -> String {
+    let mut text = String::new();
+    for node in 1..=lab.spec().nodes {
+        let found = lab.run_in(node, &["sh", "-c", SCRIPT]).unwrap_or_else(|why| why);
+        let _ = writeln!(text, "--- n{node}\n{found}");
+    }
+    text
+}

@@ -1,0 +1,40 @@
+//! Nodes of the latest release in a cluster with current ones.
+//!
+//! The lab's audit compares the build ID of every daemon with the tree of its node, so a node
+//! that ran the wrong release would fail the scenario.
+
+use std::path::PathBuf;
+
+use lab::Mix;
+
+use crate::support::{assert_passed, matrix, options, scenario, tree};
+
+matrix! {
+    run with_released_nodes;
+    mixes { on_one_node: [1], on_two_nodes: [1, 2], }
+    files {
+        node_killed: "03-node-killed.scn",
+        minority_cut: "04-minority-cut.scn",
+        writers: "cib/01-writers.scn",
+        fencing_by_hand: "fence/02-by-hand.scn",
+    }
+}
+
+/// Each release opens the files that the other one left on the node.
+#[test]
+fn a_released_cluster_is_upgraded_and_rolled_back() {
+    with_released_nodes("upgrade/02-standby.scn", &[1, 2, 3]);
+}
+
+fn with_released_nodes(file: &str, nodes: &[u32]) {
+    let remedy = "SYSTOLE_RELEASED_DIST is not set: run `cargo xtask test --long released`";
+    let released = PathBuf::from(std::env::var_os("SYSTOLE_RELEASED_DIST").expect(remedy));
+    let corosync = |tree: &PathBuf| std::fs::read(tree.join("usr/sbin/corosync")).unwrap();
+    assert!(corosync(&released) != corosync(&tree()), "both trees hold the same build");
+    let mut options = options();
+    options.mix = Mix::parse("ours").unwrap();
+    options.upgrade = Some(options.mix.clone());
+    options.dist = Some(tree());
+    options.initial_trees = nodes.iter().map(|node| (*node, released.clone())).collect();
+    assert_passed(&lab::run_file(&scenario(file), &options).unwrap());
+}

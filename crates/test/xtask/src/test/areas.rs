@@ -1,0 +1,56 @@
+//! The areas that `cargo xtask test --long AREA` selects.
+
+/// Each area with its patterns. A test belongs to an area if its name contains one of them.
+const AREAS: &[(&str, &[&str])] = &[
+    ("attributes", &["attr"]),
+    ("cib", &["cib", "based", "schema", "xml-compare", "writers"]),
+    ("controller", &["controller", "controld", "whole", "clocks::", "strangers::"]),
+    ("executor", &["exec", "agent", "host ", "units::"]),
+    ("fencing", &["fenc", "power::"]),
+    ("harness", &["cleanup::", "faults::", "host_mounts::", "mix::", "scenarios::", "miniature"]),
+    (
+        "membership",
+        &[
+            "corosync",
+            "totem",
+            "membership",
+            "quorum",
+            "qb-ipc",
+            "lab ours::",
+            "clients::",
+            "dlm::",
+            "keys::",
+            "link::",
+            "storm::",
+        ],
+    ),
+    ("packaging", &["dist ", "full::", "rustdoc"]),
+    ("scheduler", &["sched", "transition"]),
+    ("supervisor", &["supervisor", "pacemakerd"]),
+    ("tools", &["tools", "beside", "status ", "pcs", "console::", "days::", "live::", "monitor::"]),
+    ("upgrade", &["upgrade::", "released::", "swap::"]),
+];
+
+pub(super) fn names() -> Vec<&'static str> {
+    AREAS.iter().map(|(name, _)| *name).collect()
+}
+
+/// The patterns of a comma-separated list of areas. A word that is not an area is a pattern
+/// itself, so part of a test's name selects that test.
+pub(super) fn patterns(list: &str) -> Vec<String> {
+    let of_word = |word: &str| match AREAS.iter().find(|(name, _)| *name == word) {
+        Some((_, patterns)) => patterns.iter().map(|pattern| (*pattern).to_owned()).collect(),
+        None => vec![word.to_owned()],
+    };
+    list.split(',').flat_map(of_word).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn areas_expand_and_other_words_stay() {
+        assert_eq!(patterns("fencing,two_nodes"), ["fenc", "power::", "two_nodes"]);
+    }
+}

@@ -1,0 +1,50 @@
+//! The tier `dist`: the tree that packages are made of.
+
+use std::path::Path;
+
+use super::Context;
+use super::report::Results;
+use crate::dist::{self, Profile};
+use crate::run::{Failure, run as run_program};
+use crate::workspace::Workspace;
+
+const RELEASE: Option<&str> = Some("long: needs a release build");
+
+type Check = fn(&Workspace) -> Result<(), Failure>;
+
+/// Name, condition and function. Laying out a tree also compares it with the table.
+const CHECKS: &[(&str, Option<&str>, Check)] = &[
+    ("dist layout", None, |workspace| dist::lay_out_built(workspace, Profile::Dev).map(drop)),
+    ("dist release_fails_over", RELEASE, release_fails_over),
+    ("dist release_is_reproducible", RELEASE, release_is_reproducible),
+];
+
+pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
+    for (name, mark, check) in CHECKS {
+        if context.selection.admits(name, *mark, results) {
+            println!("--- {name}");
+            results.record(name, check(context.workspace));
+        }
+    }
+    Ok(())
+}
+
+/// The other labs run the dev profile; this one runs the programs that ship.
+fn release_fails_over(workspace: &Workspace) -> Result<(), Failure> {
+    let tree = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
+    let mut lab = workspace.program(&Profile::Dev.directory(workspace).join("lab"));
+    lab.args(["run", "tests/scenarios/03-node-killed.scn", "--mix", "ours", "--dist"]);
+    run_program(lab.arg(tree))
+}
+
+/// Two independent builds of one source give the same bytes.
+fn release_is_reproducible(workspace: &Workspace) -> Result<(), Failure> {
+    let first = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
+    let second = workspace.target().join("dist-again");
+    run_program(workspace.cargo().args(["clean", "--release"]))?;
+    dist::build(workspace, Profile::Release, &[])?;
+    dist::lay_out(workspace, Profile::Release, &second)?;
+    let mut diff = workspace.program(Path::new("diff"));
+    run_program(diff.args(["--recursive", "--brief"]).arg(first).arg(&second))?;
+    Ok(std::fs::remove_dir_all(second)?)
+}

@@ -1,0 +1,136 @@
+//! Which tests a run executes, and why it leaves out the others.
+//!
+//! A test states its conditions in the reason of its `#[ignore]` attribute. Checks that are not
+//! Rust tests pass the same kind of text:
+//!
+//! | reason | the test runs |
+//! |---|---|
+//! | none | in the default run |
+//! | starts with `long: ` | with `--long` |
+//! | contains [`NEEDS_CASES`] | if the cases are present, in either run as above |
+//! | anything else | never; CI fails unless `tests/allowed-skips` lists it |
+
+use super::ALLOWED_SKIPS;
+use super::report::Results;
+use super::skips::AllowedSkips;
+use crate::run::Failure;
+
+/// Marks a test that reads upstream's scheduler cases.
+pub(crate) const NEEDS_CASES: &str = "needs upstream's scheduler cases";
+
+const LONG: &str = "long: ";
+
+/// Which of the two runs this is.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// The default run.
+    #[default]
+    Quick,
+    /// The long tests whose name contains one of these patterns.
+    Long(Vec<String>),
+}
+
+impl Scope {
+    pub(crate) fn is_long(&self) -> bool {
+        matches!(self, Self::Long(_))
+    }
+}
+
+/// Everything that decides whether a test runs.
+#[derive(Debug, Default)]
+pub(crate) struct Selection {
+    pub(super) scope: Scope,
+    /// Where the scheduler cases were expected and how to provide them, if they are missing.
+    pub(super) missing_cases: Option<String>,
+    pub(super) allowed: AllowedSkips,
+    pub(super) is_ci: bool,
+}
+
+impl Selection {
+    /// Whether to run a test. If it belongs in this run's report but does not run, this
+    /// records it in `results`, as skipped or, where CI requires it, as failed.
+    pub(crate) fn admits(&self, name: &str, mark: Option<&str>, results: &mut Results) -> bool {
+        let is_long = mark.is_some_and(|mark| mark.starts_with(LONG));
+        if let Scope::Long(patterns) = &self.scope
+            && !(is_long && patterns.iter().any(|pattern| name.contains(pattern)))
+        {
+            return false;
+        }
+        let Some(mark) = mark else { return true };
+        if is_long && !self.scope.is_long() {
+            results.skip(name, &format!("{mark}; run `cargo xtask test --long`"));
+            return false;
+        }
+        let (reason, is_required) = match &self.missing_cases {
+            Some(remedy) if mark.contains(NEEDS_CASES) => (remedy.clone(), true),
+            _ if is_long || mark.contains(NEEDS_CASES) => return true,
+            _ if self.allowed.allows(name) => (mark.to_owned(), false),
+            _ => (format!("ignored ({mark}) and not listed in {ALLOWED_SKIPS}"), true),
+        };
+        if is_required && self.is_ci {
+            results.record(name, Err(Failure(format!("CI requires this test: {reason}"))));
+        } else {
+            results.skip(name, &reason);
+        }
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SLOW: Option<&str> = Some("long: slow");
+    const CASES: Option<&str> = Some(NEEDS_CASES);
+
+    fn verdict(selection: &Selection, mark: Option<&str>) -> &'static str {
+        let mut results = Results::default();
+        let runs = selection.admits("lab cib::a", mark, &mut results);
+        match (runs, results.totals().failed, results.totals().skipped) {
+            (true, 0, 0) => "runs",
+            (false, 1, 0) => "fails",
+            (false, 0, 1) => "skipped",
+            (false, 0, 0) => "other run",
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn long(pattern: &str) -> Selection {
+        Selection { scope: Scope::Long(vec![pattern.to_owned()]), ..Selection::default() }
+    }
+
+    #[test]
+    fn every_test_runs_in_exactly_one_of_the_two_runs() {
+        let marks = [None, CASES, SLOW];
+        let quick = Selection::default();
+        assert_eq!(marks.map(|mark| verdict(&quick, mark)), ["runs", "runs", "skipped"]);
+        assert_eq!(marks.map(|mark| verdict(&long(""), mark)), ["other run", "other run", "runs"]);
+    }
+
+    #[test]
+    fn an_area_selects_long_tests_by_name() {
+        assert_eq!(verdict(&long("cib"), SLOW), "runs");
+        assert_eq!(verdict(&long("fenc"), SLOW), "other run");
+    }
+
+    #[test]
+    fn missing_cases_skip_a_test_but_fail_it_in_ci() {
+        let long_with_cases = format!("long: slow, and {NEEDS_CASES}");
+        for (mut selection, mark) in
+            [(Selection::default(), CASES), (long(""), Some(long_with_cases.as_str()))]
+        {
+            selection.missing_cases = Some("set the variable".to_owned());
+            assert_eq!(verdict(&selection, mark), "skipped");
+            selection.is_ci = true;
+            assert_eq!(verdict(&selection, mark), "fails");
+        }
+    }
+
+    #[test]
+    fn any_other_ignored_test_fails_in_ci_unless_it_is_listed() {
+        let mut selection = Selection { is_ci: true, ..Selection::default() };
+        assert_eq!(verdict(&selection, Some("")), "fails");
+        selection.allowed = AllowedSkips::parse("lab cib::a: a benchmark\n");
+        assert_eq!(verdict(&selection, Some("a benchmark")), "skipped");
+    }
+}

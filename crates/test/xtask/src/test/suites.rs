@@ -1,0 +1,113 @@
+//! The tiers that consist of Rust tests: unit, interop and lab.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+
+use super::catalog::TestCase;
+use super::report::Results;
+use super::{Context, nextest, released};
+use crate::dist::{self, Profile};
+use crate::lab::DIST_VARIABLE;
+use crate::run::{Failure, run as run_program};
+
+/// The lab tests of the default run. All other lab tests are long.
+const QUICK_LABS: &str = "crates/test/xtask/quick-labs.txt";
+
+const LONG_LAB: &str = "long: runs real clusters";
+
+/// Lets labs share the machine; the nextest profile limits how many run at once.
+const LABS_SHARE: &str = "SYSTOLE_LABS_SHARE";
+
+pub(super) fn unit(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
+    run_matching(context, results, |test| !test.is_integration)?;
+    // nextest cannot run the examples in doc comments.
+    let (name, mark) = ("rustdoc examples", Some("long: runs rustdoc on every crate"));
+    if context.selection.admits(name, mark, results) {
+        let mut cargo = context.workspace.cargo();
+        cargo.args(["test", "--quiet", "--locked", "--workspace", "--doc", "--no-fail-fast"]);
+        results.record(name, run_program(&mut cargo));
+    }
+    Ok(())
+}
+
+pub(super) fn interop(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
+    run_matching(context, results, |test| test.is_integration && !is_lab(test))
+}
+
+fn run_matching(
+    context: &Context<'_>,
+    results: &mut Results,
+    is_in_tier: fn(&TestCase) -> bool,
+) -> Result<(), Failure> {
+    let tests: Vec<&TestCase> = (context.catalog()?.tests.iter())
+        .filter(|test| is_in_tier(test))
+        .filter(|test| context.selection.admits(&test.name(), test.ignored.as_deref(), results))
+        .collect();
+    nextest::run(context.workspace, "xtask", &tests, &[], results)
+}
+
+/// Everything that labs need is built before the first one starts.
+pub(super) fn lab(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
+    let workspace = context.workspace;
+    let mut tests: Vec<&TestCase> = context.catalog()?.tests.iter().filter(|t| is_lab(t)).collect();
+    let list = std::fs::read_to_string(workspace.root.join(QUICK_LABS))
+        .map_err(|error| Failure(format!("{QUICK_LABS}: {error}")))?;
+    let quick = quick_labs(&list, &tests)?;
+    tests.retain(|test| {
+        let long = (!quick.contains(test.path.as_str())).then_some(LONG_LAB);
+        context.selection.admits(&test.name(), test.ignored.as_deref().or(long), results)
+    });
+    if tests.is_empty() {
+        return Ok(());
+    }
+    let tree = dist::lay_out_built(workspace, Profile::Dev)?;
+    let mut environment = vec![(LABS_SHARE, OsString::from("1")), (DIST_VARIABLE, tree.into())];
+    let needs_release = |test: &TestCase| test.path.starts_with("released::");
+    if tests.iter().any(|test| needs_release(test)) {
+        match released::tree(workspace) {
+            Ok(tree) => environment.push((released::VARIABLE, tree.into())),
+            Err(failure) => {
+                for test in tests.extract_if(.., |test| needs_release(test)) {
+                    results.record(&test.name(), Err(failure.clone()));
+                }
+            }
+        }
+    }
+    if tests.iter().any(|test| test.path.contains("::full_")) {
+        let lab = Profile::Dev.directory(workspace).join("lab");
+        run_program(workspace.program(&lab).arg("image"))?;
+    }
+    nextest::run(workspace, "lab", &tests, &environment, results)
+}
+
+fn is_lab(test: &TestCase) -> bool {
+    test.package == "lab" && test.is_integration
+}
+
+/// The names in the list. Each must exist, or a renamed test would silently become long.
+fn quick_labs<'a>(list: &'a str, tests: &[&TestCase]) -> Result<BTreeSet<&'a str>, Failure> {
+    let lines = list.lines().map(str::trim);
+    let names: BTreeSet<&str> = lines.filter(|l| !l.is_empty() && !l.starts_with('#')).collect();
+    match names.iter().find(|name| tests.iter().all(|test| test.path != **name)) {
+        Some(name) => Err(Failure(format!("{QUICK_LABS} lists {name}, which is not a lab test"))),
+        None => Ok(names),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quick_lab_that_does_not_exist_is_an_error() {
+        let test = TestCase {
+            package: "lab".into(),
+            binary_id: "lab::it".into(),
+            is_integration: true,
+            path: "a::b".into(),
+            ignored: None,
+        };
+        assert_eq!(quick_labs("# text\n\na::b\n", &[&test]), Ok(BTreeSet::from(["a::b"])));
+        assert!(quick_labs("a::renamed\n", &[&test]).unwrap_err().0.contains("a::renamed"));
+    }
+}
