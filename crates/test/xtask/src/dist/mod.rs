@@ -96,6 +96,10 @@ pub(crate) fn build(
 ) -> Result<(), Failure> {
     let mut cargo = workspace.cargo();
     cargo.args(["build", "--locked", "--profile", profile.choose("dev", "release")]);
+    // mimalloc's C code embeds the time of compilation, unless this variable fixes it.
+    if profile == Profile::Release && std::env::var_os("SOURCE_DATE_EPOCH").is_none() {
+        cargo.env("SOURCE_DATE_EPOCH", "0");
+    }
     for package in packages(TABLE).iter().chain(&[SCHEMA_WRITER]).chain(extra_packages) {
         cargo.args(["--package", package]);
     }
