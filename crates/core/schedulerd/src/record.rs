@@ -10,6 +10,17 @@ use crate::{Outcome, Schedulerd, Series};
 /// No recorded field is longer; a longer one is a damaged file.
 const MOST: usize = 1 << 30;
 
+/// Log levels in the order of their codes in a recording.
+const LEVELS: [Level; 7] = [
+    Level::Error,
+    Level::Warning,
+    Level::Notice,
+    Level::Info,
+    Level::Debug,
+    Level::Trace,
+    Level::Critical,
+];
+
 impl Recorded for Schedulerd {
     fn redact(input: &<Self as Core>::Input, _: &mut Secrets) -> Record {
         edge::record(input, write)
@@ -48,7 +59,8 @@ fn write(outcome: &Outcome) -> Vec<u8> {
     };
     w.u32(u32::try_from(outcome.log.len()).unwrap_or(u32::MAX));
     for (level, text) in &outcome.log {
-        w.u8(*level as u8).text(text);
+        let code = (0..).zip(LEVELS).find(|(_, known)| known == level);
+        w.u8(code.map_or(0, |(code, _)| code)).text(text);
     }
     w.finish()
 }
@@ -69,15 +81,8 @@ fn read(bytes: &[u8]) -> Result<Outcome, Malformed> {
     let count = r.u32("a count")?;
     let mut log = Vec::new();
     for _ in 0..count {
-        let level = match r.u8("a level")? {
-            0 => Level::Error,
-            1 => Level::Warning,
-            2 => Level::Notice,
-            3 => Level::Info,
-            4 => Level::Debug,
-            5 => Level::Trace,
-            _ => return Err(r.refuse("a level")),
-        };
+        let level = LEVELS.get(usize::from(r.u8("a level")?)).copied();
+        let level = level.ok_or_else(|| r.refuse("a level"))?;
         log.push((level, r.text(MOST, "a line")?.to_owned()));
     }
     r.end()?;

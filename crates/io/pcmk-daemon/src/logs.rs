@@ -129,7 +129,8 @@ fn system_log(detail: Level, environment: &Environment) -> Option<SinkConfig> {
 /// A level by its name in syslog; what is not known counts as the default.
 fn priority(name: Option<&str>) -> Level {
     match name {
-        Some("emerg" | "alert" | "crit" | "error") => Level::Error,
+        Some("emerg" | "alert" | "crit") => Level::Critical,
+        Some("error") => Level::Error,
         Some("warning") => Level::Warning,
         Some("info") => Level::Info,
         Some("debug") => Level::Debug,

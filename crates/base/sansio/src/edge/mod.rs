@@ -314,6 +314,8 @@ pub struct Secret {
 /// How much an administrator wants to know of something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
+    /// The daemon or the node cannot continue.
+    Critical,
     /// Needs attention now.
     Error,
     /// May need attention.

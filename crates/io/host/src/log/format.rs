@@ -203,6 +203,7 @@ fn printable(text: &str) -> String {
 
 fn level_name(level: Level) -> &'static str {
     match level {
+        Level::Critical => "crit",
         Level::Error => "error",
         Level::Warning => "warning",
         Level::Notice => "notice",
@@ -215,6 +216,7 @@ fn level_name(level: Level) -> &'static str {
 /// Syslog's numbers; it has nothing below debug.
 fn severity(level: Level) -> u32 {
     match level {
+        Level::Critical => 2,
         Level::Error => 3,
         Level::Warning => 4,
         Level::Notice => 5,

@@ -7,8 +7,8 @@
 //! ```
 //! The loop never waits for a sink: a line that finds its queue full is counted,
 //! and the count is the first that the sink says when it can speak again.
-//! Levels are the six of [`sansio::edge::Level`]; `tracing` has no notice, so
-//! an event carries it in the field `severity`.
+//! Levels are those of [`sansio::edge::Level`]. `tracing` has neither notice nor
+//! critical, so an event carries these in the field `severity`.
 
 mod format;
 mod sinks;
@@ -238,14 +238,15 @@ impl Logs {
     }
 }
 
-/// Levels in numbers that compare: 0 is nothing, 1 errors only.
+/// Levels in numbers that compare: 0 is nothing, 1 critical only.
 fn rank(level: Option<Level>) -> u8 {
     level.map_or(0, |level| level as u8 + 1)
 }
 
-/// Says something at one of the six levels, in the name of a part of the core.
+/// Logs a line for a part of the core.
 pub fn say(part: &str, level: Level, text: &str) {
     match level {
+        Level::Critical => tracing::error!(part, severity = CRITICAL, "{text}"),
         Level::Error => tracing::error!(part, "{text}"),
         Level::Warning => tracing::warn!(part, "{text}"),
         Level::Notice => tracing::info!(part, severity = NOTICE, "{text}"),
@@ -255,7 +256,8 @@ pub fn say(part: &str, level: Level, text: &str) {
     }
 }
 
-/// Value of the field `severity` of a notice: syslog's number.
+/// Values of the field `severity`: syslog's numbers.
+const CRITICAL: u64 = 2;
 const NOTICE: u64 = 5;
 
 /// The `tracing` layer in front of the sinks.
@@ -288,7 +290,7 @@ impl<S: tracing::Subscriber> Layer<S> for Lines {
 /// The lowest rank under which an event of this level may be wanted.
 fn least(level: tracing::Level) -> u8 {
     match level {
-        tracing::Level::ERROR => rank(Some(Level::Error)),
+        tracing::Level::ERROR => rank(Some(Level::Critical)),
         tracing::Level::WARN => rank(Some(Level::Warning)),
         tracing::Level::INFO => rank(Some(Level::Notice)),
         tracing::Level::DEBUG => rank(Some(Level::Debug)),
@@ -301,15 +303,16 @@ fn least(level: tracing::Level) -> u8 {
 struct Text {
     message: String,
     part: Option<String>,
-    notice: bool,
+    severity: Option<u64>,
 }
 
 impl Text {
     fn level(&self, level: tracing::Level) -> Level {
         match level {
+            tracing::Level::ERROR if self.severity == Some(CRITICAL) => Level::Critical,
             tracing::Level::ERROR => Level::Error,
             tracing::Level::WARN => Level::Warning,
-            tracing::Level::INFO if self.notice => Level::Notice,
+            tracing::Level::INFO if self.severity == Some(NOTICE) => Level::Notice,
             tracing::Level::INFO => Level::Info,
             tracing::Level::DEBUG => Level::Debug,
             tracing::Level::TRACE => Level::Trace,
@@ -320,7 +323,7 @@ impl Text {
 impl Visit for Text {
     fn record_u64(&mut self, field: &Field, value: u64) {
         if field.name() == "severity" {
-            self.notice = value == NOTICE;
+            self.severity = Some(value);
         } else {
             self.record_debug(field, &value);
         }
