@@ -1,4 +1,5 @@
-//! Durable files: written under another name, synced, renamed, the directory synced.
+//! Durable files: written under another name, synced, renamed, the directory synced. A small
+//! file that keeps its length is overwritten in place, which also works on a full disk.
 //!
 //! One thread does it in the order asked and answers in that order. Its queue
 //! is bounded in bytes: what exceeds it fails in its turn, unwritten.
@@ -6,6 +7,7 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -20,6 +22,9 @@ use tokio::sync::mpsc;
 
 /// Bytes that may wait for the disk.
 const QUEUED_BYTES_MAX: usize = 256 << 20;
+
+/// Disks write one sector entirely or not at all.
+const SECTOR: usize = 512;
 
 /// The thread that writes, and the way to it.
 pub(crate) struct Persister {
@@ -121,6 +126,10 @@ impl Folder {
         }
         let mode = self.mode;
         let folder = self.open()?;
+        if overwrite(folder, name, bytes).is_some() {
+            // An earlier attempt may have renamed the file and then failed to sync its name.
+            return nix::unistd::fsync(folder);
+        }
         let temporary = format!(".{name}.new");
         let written = write_synced(folder, &temporary, mode, bytes)
             .and_then(|()| renameat(folder, temporary.as_str(), folder, name));
@@ -145,6 +154,20 @@ impl Folder {
 pub(crate) fn is_file_name(name: &str) -> bool {
     let bounded = !name.is_empty() && name.len() <= 200;
     bounded && name != "." && name != ".." && !name.contains(['/', '\0'])
+}
+
+/// Overwrites and syncs a file of the same length. None: the file has to be replaced instead.
+fn overwrite(folder: &OwnedFd, name: &str, bytes: &[u8]) -> Option<()> {
+    if bytes.len() > SECTOR {
+        return None;
+    }
+    let flags = OFlag::O_WRONLY | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
+    let file = File::from(openat(folder, name, flags, Mode::empty()).ok()?);
+    let found = file.metadata().ok()?;
+    if !found.is_file() || found.nlink() != 1 || found.len() != bytes.len() as u64 {
+        return None;
+    }
+    file.write_all_at(bytes, 0).and_then(|()| file.sync_data()).ok()
 }
 
 fn write_synced(folder: &OwnedFd, name: &str, mode: Mode, bytes: &[u8]) -> Result<(), Errno> {
@@ -187,6 +210,22 @@ mod tests {
         }
         assert_eq!(std::fs::read_to_string(dir.path().join("state")).unwrap(), "20");
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1, "no temporary file is left");
+    }
+
+    #[test]
+    fn a_small_file_of_the_same_length_is_overwritten_in_place() {
+        let dir = crate::testing::Scratch::new("persist-in-place");
+        let path = dir.path().join("state");
+        replace(dir.path(), "state", 0o600, b"first").unwrap();
+        // An open file keeps its inode number from being used again.
+        let first = File::open(&path).unwrap();
+        let is_same = || first.metadata().unwrap().ino() == path.metadata().unwrap().ino();
+        replace(dir.path(), "state", 0o600, b"again").unwrap();
+        assert!(is_same());
+        assert_eq!(std::fs::read(&path).unwrap(), b"again");
+        replace(dir.path(), "state", 0o600, b"longer").unwrap();
+        assert!(!is_same());
+        assert_eq!(std::fs::read(&path).unwrap(), b"longer");
     }
 
     #[tokio::test]

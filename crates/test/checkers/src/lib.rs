@@ -10,7 +10,7 @@
 //! | `single-active` | no resource is active on two nodes at once |
 //! | `fence-before-start` | what a lost node may still run starts elsewhere only after a fenced or confirmed stop |
 //! | `quorum` | a node that says quorate is in a membership with enough votes; no two partitions are quorate, nobody who stood still is, nobody who should wait |
-//! | `views` | one ring id names one set of members; a node's ring ids grow, also over restarts |
+//! | `views` | one ring id names one set of members; a node's ring ids grow while it runs, and never repeat |
 //! | `order` | within a ring all nodes deliver one order; who moves on together delivered the same |
 //! | `state` | in one ring one version is one content; after a quiet time all agree |
 //! | `lost-write` | an acknowledged change of the configuration stays, but for two losses that are counted |

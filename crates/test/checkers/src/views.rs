@@ -1,5 +1,5 @@
-//! One ring id names one set of members; a node's ring ids grow, also over
-//! restarts; a node is a member of its own views.
+//! One ring id names one set of members. A node's ring ids grow while it runs, and none comes
+//! again after a restart. A node is a member of its own views.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,15 +13,16 @@ pub(crate) const NAME: &str = "views";
 pub(crate) struct Views {
     /// The first report of each ring.
     rings: BTreeMap<RingId, (Node, BTreeSet<Node>, usize)>,
-    /// The last ring of each node, and whether its service restarted since.
+    /// The last ring of each node since it started.
     last: BTreeMap<Node, Last>,
+    /// Every ring that a node has installed, with the first report of it.
+    installed: BTreeMap<(Node, RingId), usize>,
 }
 
 #[derive(Clone, Copy)]
 struct Last {
     ring: RingId,
     index: usize,
-    restarted: bool,
 }
 
 impl Checker for Views {
@@ -50,12 +51,11 @@ impl Checker for Views {
                     report.add(finding(what, vec![seen.node], vec![earlier, index]));
                 }
                 self.rings.entry(*ring).or_insert((seen.node, members.clone(), index));
-                self.last.insert(seen.node, Last { ring: *ring, index, restarted: false });
+                self.last.insert(seen.node, Last { ring: *ring, index });
+                self.installed.entry((seen.node, *ring)).or_insert(index);
             }
             Event::RingUp => {
-                if let Some(last) = self.last.get_mut(&seen.node) {
-                    last.restarted = true;
-                }
+                self.last.remove(&seen.node);
             }
             _ => {}
         }
@@ -75,10 +75,15 @@ impl Views {
     }
 
     fn goes_back(&self, node: Node, ring: RingId) -> Option<(String, usize)> {
-        let last = self.last.get(&node)?;
-        let repeated = ring == last.ring && !last.restarted;
-        let what = || format!("{node} installs ring {ring} after ring {}", last.ring);
-        (ring.seq <= last.ring.seq && !repeated).then(|| (what(), last.index))
+        let last = self.last.get(&node);
+        if last.is_some_and(|last| last.ring == ring) {
+            return None;
+        }
+        if let Some(index) = self.installed.get(&(node, ring)) {
+            return Some((format!("{node} installs ring {ring} a second time"), *index));
+        }
+        let last = last.filter(|last| ring.seq <= last.ring.seq)?;
+        Some((format!("{node} installs ring {ring} after ring {}", last.ring), last.index))
     }
 }
 
@@ -113,6 +118,9 @@ mod tests {
         assert_eq!(verdict("1 n1 view 1.4 1,2\n2 n1 view 2.4 1,2\n"), ["views"]);
         let forgotten = "1 n1 view 1.1 1\n2 n1 ring-up\n3 n1 view 1.1 1\n";
         assert_eq!(verdict(forgotten), ["views"]);
+        let later = "1 n1 view 1.5 1\n2 n1 view 1.9 1\n3 n1 ring-up\n4 n1 view 1.6 1\n";
+        assert_eq!(verdict(later), [""; 0]);
+        assert_eq!(verdict(&format!("{later}5 n1 view 1.9 1\n")), ["views"]);
     }
 
     #[test]

@@ -33,7 +33,7 @@ impl Commit {
     pub(crate) fn create(st: &Station, members: BTreeSet<Node>) -> CommitToken {
         let members: Vec<Node> = members.into_iter().collect();
         let entries = vec![CommitEntry::EMPTY; members.len()];
-        let ring = RingId { rep: st.me, seq: st.seq_seen + 4 };
+        let ring = RingId { rep: st.me, seq: st.reserve.next(st.seq_seen) };
         CommitToken { token_seq: 0, ring, retrans_flg: 0, filled: 0, members, entries }
     }
 
@@ -94,7 +94,11 @@ impl Commit {
         token: CommitToken,
     ) -> Phase {
         let complete = token.filled == token.members.len() && token.members == self.members;
-        if token.ring != st.ring || !complete {
+        // After a restart this node may have accepted a retransmitted token that its previous
+        // incarnation had already passed on. The entry then names that incarnation's ring.
+        let mut entries = token.members.iter().zip(&token.entries);
+        let is_own = entries.any(|(node, entry)| *node == st.me && entry.ring == self.old.id);
+        if token.ring != st.ring || !complete || !is_own {
             return Phase::Commit(self);
         }
         Recovery::enter(st, now, *self, token)

@@ -195,9 +195,9 @@ impl Gather {
     }
 
     fn reservation_ended(st: &mut Station) -> Phase {
-        let text = "the state directory does not take the ring id: the write has not ended; \
-                    this node leaves so that the others go on without it. Check the disk";
-        st.log(Level::Error, text);
+        let text = "Leaving the cluster: the ring ID could not be written for so long that it \
+                    could repeat after a restart. Check the disk of the state directory";
+        st.log(Level::Critical, text);
         st.exit(ExitReason::RingIdNotStored);
         Phase::Stopped
     }

@@ -227,15 +227,21 @@ impl Totem {
     }
 
     fn persist_failed(&mut self, id: PersistId, errno: i32) {
-        self.st.reserve.failed(id);
-        let file = Reserve::file_name(self.st.me);
-        let text = format!("cannot write {file} in the state directory (error {errno})");
-        self.st.log(Level::Error, text);
+        let is_first = self.st.reserve.failed(id);
+        let (file, error) =
+            (Reserve::file_name(self.st.me), ha_types::codes::ReturnCode(errno).text());
+        let failure = format!("Cannot write {file} in the state directory: {error}");
         if matches!(self.phase, Phase::Starting(_)) {
+            self.st.log(Level::Error, failure);
             self.st.exit(ExitReason::RingIdNotStored);
             self.phase = Phase::Stopped;
+        } else if is_first {
+            let text = format!(
+                "{failure}. This node stays in the cluster and retries at each membership \
+                 change, but has to leave after about 100 of them. Check the disk"
+            );
+            self.st.log(Level::Warning, text);
         }
-        // Else it is asked for again at the next join or membership.
     }
 
     fn leave(&mut self, now: Mono) {
@@ -304,9 +310,12 @@ impl Phase {
     fn timeout(self, st: &mut Station, now: Mono, timer: Timer) -> Phase {
         match self {
             Phase::Starting(_) if timer == Timer::Reserve => {
-                st.log(Level::Error, "the state directory does not take the ring id");
-                st.exit(ExitReason::RingIdNotStored);
-                Phase::Stopped
+                if !st.is_reserved() {
+                    let text = "Waiting for the ring ID to be written before joining the cluster. \
+                                Check the disk of the state directory";
+                    st.log(Level::Warning, text);
+                }
+                self
             }
             Phase::Gather(gather) => gather.timeout(st, now, timer),
             Phase::Commit(commit) => commit.timeout(st, now, timer),

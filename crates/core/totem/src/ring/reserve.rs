@@ -1,8 +1,9 @@
 //! Ring sequences that this node may use, made durable ahead of their use.
 //!
-//! The file holds the end of the reservation and not the last sequence used:
-//! a restart goes on behind it. So no membership waits for a disk, and a disk
-//! that hangs is noticed when the reservation comes to its end.
+//! The file holds the end of the reservation and not the last sequence used, and a restarted
+//! node continues behind it. That jump takes its peers beyond their own reservations. They do
+//! not wait for their disks: a representative then picks an *overdraft* sequence, from a class
+//! that no other incarnation of the node can use. docs/spec/totem.md, TOTEM-3, has the argument.
 
 use ha_types::Node;
 use sansio::edge::PersistId;
@@ -11,6 +12,13 @@ use sansio::edge::PersistId;
 const AHEAD: u64 = 1024;
 /// When less than this is left the next reservation is asked for.
 const LOW: u64 = AHEAD / 2;
+/// How many classes of overdraft sequences there are. The end of the reservation selects one.
+const CLASSES: u64 = 128;
+/// The distance between two sequences of one class. Nodes of release d29b48d have always
+/// reserved this much beyond what they have heard, so they accept such a step at once.
+pub(crate) const STEP: u64 = 4 * CLASSES;
+/// How far a node may go beyond its reservation before the classes repeat.
+const OVERDRAFT: u64 = (CLASSES - 1) * AHEAD;
 
 /// A reservation to write.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +39,8 @@ pub(crate) struct Reserve {
     /// Up to where it should reach.
     wanted: u64,
     requests: u64,
+    /// Whether the last write failed.
+    is_failing: bool,
 }
 
 impl Reserve {
@@ -50,17 +60,37 @@ impl Reserve {
 
     pub(crate) fn new(node: Node) -> Self {
         let name = Self::file_name(node);
-        Self { name, durable: 0, asked: None, wanted: 0, requests: 0 }
+        Self { name, durable: 0, asked: None, wanted: 0, requests: 0, is_failing: false }
+    }
+
+    /// The sequence that a node starts with, given the file's content.
+    pub(crate) fn first(stored: Option<&[u8]>) -> u64 {
+        ordinary(Self::read(stored) + 1)
     }
 
     /// [TOTEM-3] Whether `seq` may be used.
     pub(crate) fn covers(&self, seq: u64) -> bool {
-        if sansio::mutant::active("TOTEM-3/remove") {
-            return true;
+        let end = self.end();
+        end > 0 && seq <= end + OVERDRAFT
+    }
+
+    /// The sequence of a ring that this node forms, at most [`STEP`] above `seen`.
+    pub(crate) fn next(&self, seen: u64) -> u64 {
+        let (next, end) = (ordinary(seen + 4), self.end());
+        if next <= end {
+            return next;
         }
-        let asked = self.asked.map_or(0, |(_, end)| end);
-        let weak = if sansio::mutant::active("TOTEM-3/weaken") { asked } else { 0 };
-        seq <= self.durable.max(weak)
+        let class = 4 * (end / AHEAD % CLASSES) + 3;
+        let candidate = seen - seen % STEP + class;
+        if candidate > seen { candidate } else { candidate + STEP }
+    }
+
+    fn end(&self) -> u64 {
+        if sansio::mutant::active("TOTEM-3/remove") {
+            return crate::message::MAX_RING_SEQ;
+        }
+        let asked = self.asked.filter(|_| sansio::mutant::active("TOTEM-3/weaken"));
+        asked.map_or(self.durable, |(_, end)| end)
     }
 
     /// Makes sure that what follows `seq` is reserved or about to be.
@@ -75,16 +105,19 @@ impl Reserve {
     pub(crate) fn persisted(&mut self, id: PersistId) -> Option<Request> {
         if let Some((_, end)) = self.asked.filter(|(asked, _)| *asked == id) {
             self.asked = None;
+            self.is_failing = false;
             self.durable = self.durable.max(end);
         }
         self.ask()
     }
 
-    /// It is not. Asked for again when the next sequence is wanted.
-    pub(crate) fn failed(&mut self, id: PersistId) {
+    /// The write failed; it is repeated when the next sequence is wanted. Returns whether
+    /// this is the first failure since the last success.
+    pub(crate) fn failed(&mut self, id: PersistId) -> bool {
         if self.asked.is_some_and(|(asked, _)| asked == id) {
             self.asked = None;
         }
+        !std::mem::replace(&mut self.is_failing, true)
     }
 
     /// At the end, what has not been used is given back: `seq` is the last.
@@ -109,6 +142,11 @@ impl Reserve {
     }
 }
 
+/// `seq`, or its successor if `seq` belongs to an overdraft class.
+fn ordinary(seq: u64) -> u64 {
+    seq + u64::from(seq % 4 == 3)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -123,7 +161,7 @@ mod tests {
         assert!(!reserve.covers(1), "asked for is not durable");
         assert_eq!(reserve.want(9), None, "one at a time");
         assert_eq!(reserve.persisted(first.id).map(|next| next.id), Some(PersistId(2)));
-        assert!(reserve.covers(1 + AHEAD) && !reserve.covers(2 + AHEAD));
+        assert!(reserve.covers(1 + AHEAD + OVERDRAFT) && !reserve.covers(2 + AHEAD + OVERDRAFT));
         assert!(reserve.persisted(PersistId(2)).is_none());
         assert_eq!(reserve.want(9 + AHEAD - LOW), None, "plenty left");
         assert!(reserve.want(10 + AHEAD - LOW).is_some());
@@ -133,9 +171,32 @@ mod tests {
     fn a_failed_write_is_asked_for_again() {
         let mut reserve = Reserve::new(Node(3));
         let first = reserve.want(1).unwrap();
-        reserve.failed(first.id);
+        assert!(reserve.failed(first.id));
+        assert!(!reserve.failed(first.id), "only the first failure is logged");
         assert!(!reserve.covers(1));
         assert!(reserve.want(1).is_some());
+    }
+
+    /// Each incarnation writes its first reservation, then loses its disk, forms rings at random
+    /// distances up to the limit, and crashes.
+    #[test]
+    fn no_two_incarnations_use_the_same_sequence() {
+        let (mut rng, mut used) = (sansio::Rng::new(1), std::collections::BTreeSet::new());
+        let mut stored: Option<Vec<u8>> = None;
+        for _ in 0..400 {
+            let (mut reserve, mut seen) =
+                (Reserve::new(Node(1)), Reserve::first(stored.as_deref()));
+            assert!(used.insert(seen), "{seen} starts an incarnation and was used before");
+            let written = reserve.want(seen).unwrap();
+            reserve.persisted(written.id);
+            stored = Some(written.bytes);
+            while reserve.covers(seen + STEP) {
+                let next = reserve.next(seen);
+                assert!(next > seen && next <= seen + STEP);
+                assert!(used.insert(next), "{next} is used twice");
+                seen = next + if rng.chance(50) { rng.below(AHEAD) } else { 0 };
+            }
+        }
     }
 
     #[test]

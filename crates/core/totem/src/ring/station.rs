@@ -10,7 +10,7 @@ use ha_types::{Node, RingId};
 use sansio::edge::Level;
 use sansio::{Mono, Outbox, Rng, TimerTable};
 
-use super::reserve::{Request, Reserve};
+use super::reserve::{Request, Reserve, STEP};
 use super::{Config, ExitReason, Output, Timer, To};
 use crate::group::{Assembler, Delivery, Group, Lanes, frame_room};
 use crate::message::Mcast;
@@ -21,8 +21,7 @@ use crate::timing::Timing;
 /// messages is delivered when a missing one arrives.
 const OUTBOX: usize = 1 << 24;
 
-/// A reservation must reach this far beyond the highest sequence heard of
-/// before a node agrees to anything: others may have heard of a higher one.
+/// A reservation reaches this much further, because peers may have heard of a higher sequence.
 const MARGIN: u64 = 64;
 
 /// How far one message raises the highest sequence heard of: four million
@@ -80,7 +79,7 @@ pub(crate) struct Station {
 
 impl Station {
     pub(crate) fn new(config: Config) -> Self {
-        let seq = Reserve::read(config.stored_ring_id.as_deref()) + 1;
+        let seq = Reserve::first(config.stored_ring_id.as_deref());
         let room = frame_room(config.netmtu, config.ipv6);
         Self {
             me: config.node,
@@ -246,7 +245,7 @@ impl Station {
 
     /// Whether this node may agree to a membership.
     pub(crate) fn is_reserved(&self) -> bool {
-        self.reserve.covers(self.seq_seen + MARGIN)
+        self.reserve.covers(self.seq_seen + STEP)
     }
 
     /// Asks for a reservation that suffices for what has been heard of.

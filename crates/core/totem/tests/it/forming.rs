@@ -150,26 +150,45 @@ fn ring_ids_grow_over_restarts() {
 fn a_node_whose_disk_hangs_leaves_when_its_reservation_ends() {
     let mut net = Net::new(7, 3);
     net.form(&[1, 2, 3]);
-    net.peer(Node(2)).disk_hangs = true;
+    // Only a representative takes large steps, so its reservation ends first.
+    net.peer(Node(1)).disk_hangs = true;
     let mut changes = 0;
-    while net.peers[&Node(2)].exit.is_none() {
+    while net.peers[&Node(1)].exit.is_none() {
         assert!(changes < 2_000, "the reservation never ends");
         net.partition(&[3]);
         net.until(60_000, "two go on", |net| {
-            net.peers[&Node(2)].exit.is_some() || net.stand(&[1, 2])
+            net.peers[&Node(1)].exit.is_some() || net.stand(&[1, 2])
         });
         net.heal();
         net.until(60_000, "three again", |net| {
-            net.peers[&Node(2)].exit.is_some() || net.stand(&[1, 2, 3])
+            net.peers[&Node(1)].exit.is_some() || net.stand(&[1, 2, 3])
         });
         changes += 1;
     }
-    assert!(changes > 20, "it held out for {changes} changes");
-    assert_eq!(net.peers[&Node(2)].exit, Some(ExitReason::RingIdNotStored));
-    let logs = &net.peers[&Node(2)].logs;
+    assert!(changes > 100, "it held out for {changes} changes");
+    assert_eq!(net.peers[&Node(1)].exit, Some(ExitReason::RingIdNotStored));
+    let logs = &net.peers[&Node(1)].logs;
     assert!(logs.iter().any(|l| l.contains("Check the disk")), "{logs:?}");
-    net.kill(Node(2));
-    net.form(&[1, 3]);
+    net.kill(Node(1));
+    net.form(&[2, 3]);
+}
+
+/// [TOTEM-3] A killed node returns beyond the survivors' reservations.
+#[test]
+fn a_returning_peer_does_not_wait_for_the_disks_of_the_survivors() {
+    for returning in [1, 3] {
+        let mut net = Net::new(12, 3);
+        net.form(&[1, 2, 3]);
+        let survivors: Vec<u32> = (1..=3).filter(|id| *id != returning).collect();
+        survivors.iter().for_each(|id| net.peer(Node(*id)).disk_hangs = true);
+        for _ in 0..20 {
+            let disk = net.kill(Node(returning));
+            net.form(&survivors);
+            net.boot(Node(returning), disk);
+            net.form(&[1, 2, 3]);
+        }
+        assert!(net.peers.values().all(|peer| peer.exit.is_none()));
+    }
 }
 
 #[test]
@@ -179,7 +198,10 @@ fn a_fresh_node_whose_disk_hangs_joins_nobody_and_disturbs_nobody() {
     let ring = net.peers[&Node(1)].totem.ring_id();
     net.new_disks_hang = true;
     net.boot(Node(3), None);
-    net.until(30_000, "it gives up", |net| net.peers[&Node(3)].exit.is_some());
+    net.run(30_000);
+    let waiting = &net.peers[&Node(3)];
+    assert!(waiting.exit.is_none() && waiting.totem.members().is_none());
+    assert!(waiting.logs.iter().any(|line| line.contains("Check the disk")), "{:?}", waiting.logs);
     assert!(net.stand(&[1, 2]));
     assert_eq!(net.peers[&Node(1)].totem.ring_id(), ring);
 }
