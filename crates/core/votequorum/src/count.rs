@@ -194,7 +194,14 @@ impl VoteQuorum {
         if quorate {
             self.note_extremes();
         }
-        quorate = quorate || self.wins_tie(votes) || self.master_wins();
+        if !quorate && self.wins_tie(votes) {
+            quorate = true;
+            // [VQ-15] The members may remember different majorities. From now on they agree.
+            if self.heard_all {
+                self.note_extremes();
+            }
+        }
+        quorate = quorate || self.master_wins();
         if quorate && !self.quorate && self.awaits_disk() {
             let text = format!("quorate as soon as {FILE} is on disk");
             return self.log(Level::Notice, text);
@@ -209,7 +216,8 @@ impl VoteQuorum {
         }
         let expected = self.own().expected_votes;
         let enough = sansio::mutant::active("VQ-2/weaken") && votes > expected / 2;
-        if votes == expected || enough {
+        // Other nodes than those that were counted may be making up a reduced number.
+        if (votes == expected && !(self.is_reduced() && self.may_be_superseded())) || enough {
             self.set_waiting(false);
             return false;
         }
@@ -235,6 +243,9 @@ impl VoteQuorum {
     }
 
     pub(crate) fn tell_decision(&mut self) {
+        if self.quorate {
+            self.last_quorate.clone_from(&self.members);
+        }
         self.out.push_back(Output::Quorum(QuorumView {
             members: self.members.clone(),
             quorate: self.quorate,
@@ -243,7 +254,7 @@ impl VoteQuorum {
         self.tell_quorum();
     }
 
-    /// Remembers the extreme members of the last partition that had a majority.
+    /// Remembers the extreme members of the last quorate partition.
     fn note_extremes(&mut self) {
         // Node numbers above 2^31 are negative to the reference, and whoever
         // breaks ties must not differ between nodes of one cluster.
@@ -268,13 +279,14 @@ impl VoteQuorum {
             return false;
         }
         // Those who came in their stead don't make up for them.
-        let gone = &self.previous_members - &self.members;
-        let votes_of = |node| self.nodes.get(node).map_or(0, |known| known.votes);
-        let gone = gone.iter().map(votes_of).fold(0, u32::saturating_add);
-        if gone >= self.quorum && !sansio::mutant::active("VQ-4/weaken") {
+        let gone = self.votes_of(&(&self.previous_members - &self.members));
+        // A node that has adopted reduced expected votes may still have the higher quorum.
+        let theirs = self.quorum.min(self.own().expected_votes / 2 + 1);
+        if gone >= theirs && !sansio::mutant::active("VQ-4/weaken") {
             return false;
         }
-        sansio::mutant::active("VQ-4/remove") || self.has_tie_breaker()
+        sansio::mutant::active("VQ-4/remove")
+            || (self.has_tie_breaker() && !self.may_be_superseded())
     }
 
     pub(crate) fn has_tie_breaker(&self) -> bool {

@@ -16,6 +16,7 @@ mod message;
 mod notify;
 mod quorum;
 mod requests;
+mod succession;
 mod sync;
 #[cfg(test)]
 mod tests;
@@ -62,6 +63,8 @@ pub const MUTANTS: &[&str] = &[
     "VQ-12/weaken",
     "VQ-13/remove",
     "VQ-13/weaken",
+    "VQ-15/remove",
+    "VQ-15/weaken",
 ];
 
 /// How long until a disk that failed is tried again.
@@ -112,6 +115,8 @@ struct Vouching {
     acted: bool,
     /// A member has decided that it acts in this ring.
     acts: bool,
+    /// This node has brought its quorum along from the previous ring.
+    was_quorate: bool,
 }
 
 /// The service of one node.
@@ -139,6 +144,8 @@ pub struct VoteQuorum {
     quorate: bool,
     members: BTreeSet<Node>,
     previous_members: BTreeSet<Node>,
+    /// The members of the last synchronized ring in which this node was quorate.
+    last_quorate: BTreeSet<Node>,
     ring: RingId,
     device: DeviceState,
     synchronizing: bool,
@@ -186,6 +193,7 @@ impl VoteQuorum {
             quorate: false,
             members: BTreeSet::new(),
             previous_members: BTreeSet::new(),
+            last_quorate: BTreeSet::new(),
             ring: RingId { rep: Node(0), seq: 0 },
             device: DeviceState::default(),
             synchronizing: false,
@@ -320,7 +328,7 @@ impl VoteQuorum {
     pub fn handle_timeout(&mut self, now: Now) -> Option<Timer> {
         let timer = self.timers.pop_due(now.mono);
         match timer {
-            Some(Timer::LastMan) => self.last_man_window_over(),
+            Some(Timer::LastMan) => self.last_man_window_over(now),
             Some(Timer::Device) => self.device_silent(),
             Some(Timer::Rewrite) => self.rewrite_highest_seen(),
             None => {}

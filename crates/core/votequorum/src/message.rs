@@ -30,6 +30,10 @@ pub mod flags {
     pub const QDEVICE_CAST_VOTE: u32 = 64;
     /// The device's vote decides alone.
     pub const QDEVICE_MASTER_WINS: u32 = 128;
+    /// Its last quorate partition may continue without this ring. Upstream ignores the flag.
+    pub const SUPERSEDED: u32 = 1 << 24;
+    /// It has not been quorate since it started. Upstream ignores the flag.
+    pub const NO_HISTORY: u32 = 1 << 25;
 }
 
 /// What a reconfiguration changes.

@@ -33,6 +33,7 @@ impl VoteQuorum {
         self.arm_last_man(now, start.members.len(), lost);
         self.previous_members = std::mem::replace(&mut self.members, start.members.clone());
         self.ring = start.ring;
+        self.check_succession(&start.came_along);
         self.await_device(now);
     }
 
@@ -54,7 +55,11 @@ impl VoteQuorum {
         self.timers.arm(Timer::LastMan, now.mono + window);
     }
 
-    pub(crate) fn last_man_window_over(&mut self) {
+    pub(crate) fn last_man_window_over(&mut self, now: Now) {
+        // The new ring has not been counted yet: a minority would take itself for the whole.
+        if self.synchronizing {
+            return self.timers.arm(Timer::LastMan, now.mono + Duration::from_millis(100));
+        }
         let anyway = sansio::mutant::active("VQ-5/remove") || sansio::mutant::active("VQ-5/weaken");
         if self.quorate || anyway {
             self.recalculate(true, true);
@@ -93,7 +98,10 @@ impl VoteQuorum {
         self.tell_decision();
         self.synchronizing = false;
         // Whoever has joined half of the votes knows only from us that it may act.
-        if self.quorate && self.vouching.strangers && self.quorum > self.member_votes().0 {
+        let is_tie = self.quorum > self.member_votes().0;
+        // [VQ-15] All members must know that this ring is their last quorate partition.
+        let is_regained = self.is_reduced() && !self.vouching.was_quorate;
+        if self.quorate && self.vouching.strangers && (is_tie || is_regained) {
             self.say_node_info(self.me);
         }
     }

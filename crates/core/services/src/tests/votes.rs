@@ -305,6 +305,19 @@ mod two_partitions {
         assert_eq!(model.quorate(), [1, 2]);
     }
 
+    #[test]
+    fn an_outdated_tie_breaker_beside_a_restarted_node() {
+        let config = Config { auto_tie_breaker: true, ..equal(4) };
+        for (config, is_split) in [(config.clone(), true), (waiting(config), false)] {
+            let mut model = formed(4, config);
+            model.become_rings(&[&[1], &[2, 3, 4]]);
+            model.boot(4);
+            model.become_rings(&[&[1, 4], &[2, 3]]);
+            assert_eq!(model.quorate().starts_with(&[1, 2]), is_split);
+            assert_eq!(model.quorate().contains(&1), is_split);
+        }
+    }
+
     fn shrunk_to_two_then_three_others_start(config: Config) -> Model {
         let mut model = formed(5, config);
         for rest in [&[1, 2, 3][..], &[1, 2][..]] {

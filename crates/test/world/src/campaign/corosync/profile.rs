@@ -79,7 +79,7 @@ impl Profile {
             "TOTEM-4" | "TOTEM-5" | "TOTEM-6" | "TOTEM-7" | "TOTEM-8" => Kind::Busy,
             "VQ-2" => Kind::WaitForAll,
             "VQ-3" if mutant.ends_with("weaken") => Kind::TwoNodeOfThree,
-            "VQ-4" => Kind::TieBreaker,
+            "VQ-4" | "VQ-15" => Kind::TieBreaker,
             "VQ-5" => Kind::LastMan { waits: true },
             "VQ-6" => Kind::Tracking,
             _ => Kind::Plain,
@@ -98,7 +98,7 @@ impl Profile {
             Kind::Weighted => &[3, 4, 5],
             Kind::TwoNode => &[2],
             Kind::TwoNodeOfThree => &[3],
-            Kind::TieBreaker => &[2, 4, 4, 4, 6],
+            Kind::TieBreaker => &[2, 3, 4, 4, 4, 5, 5, 6],
             Kind::LastMan { .. } | Kind::Downscale { .. } | Kind::Expected => &[4, 5, 5, 6],
             Kind::Tracking => &[4, 5, 6],
         };
