@@ -184,6 +184,8 @@ pub struct Controller {
     pub(crate) unattended: Promotions,
     /// How many transitions were begun.
     pub(crate) plans: u64,
+    /// The lowest number that no transition of this incarnation has had.
+    pub(crate) next_transition: u32,
     pub(crate) fencing: Fencing,
     pub(crate) attributes: Attributes,
     pub(crate) executor: Executor,
@@ -231,6 +233,7 @@ impl Controller {
             course: Course::default(),
             unattended: Promotions::default(),
             plans: 0,
+            next_transition: 0,
             fencing: Fencing::new(codec),
             attributes: Attributes::new(codec),
             executor: Executor::new(codec),
@@ -309,7 +312,7 @@ impl Controller {
             Event::Left => self.has_left(),
             Event::Lost { .. } if self.is_over() => self.has_left(),
             Event::Lost { why } => {
-                self.log(Level::Error, format!("Lost connection to cluster layer: {why}"));
+                self.log(Level::Critical, format!("Lost connection to cluster layer: {why}"));
                 let status = self.exit_status(exit::DISCONNECT);
                 self.end(status);
             }

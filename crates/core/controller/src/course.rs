@@ -49,10 +49,12 @@ pub(crate) struct Course {
 }
 
 impl Course {
-    fn of(reply: &Document) -> Result<Self, String> {
+    /// The graph gets a number of at least `first_unused`.
+    fn of(reply: &Document, first_unused: u32) -> Result<Self, String> {
         let root = reply.root();
         let element = data(root).ok_or("it has no graph")?;
-        let graph = Graph::read(element).map_err(|why| why.to_string())?;
+        let mut graph = Graph::read(element).map_err(|why| why.to_string())?;
+        graph.settings.id = graph.settings.id.max(first_unused);
         let document = Document::from_node(element);
         let sets = document.root().elements().filter(|synapse| synapse.is("synapse"));
         let sets = sets.filter_map(|synapse| synapse.child("action_set"));
@@ -161,12 +163,15 @@ impl Course {
 impl Controller {
     /// The scheduler has said what is to be done.
     pub(crate) fn carry_out(&mut self, now: Now, reply: &Document) {
-        match Course::of(reply) {
+        match Course::of(reply, self.next_transition) {
             Ok(mut course) => {
                 let reference = reply.root().attr("reference").unwrap_or_default();
                 let (number, source) = (course.number(), course.source.clone());
                 let text =
                     format!("Processing graph {number} (ref={reference}) derived from {source}");
+                // [CTRL-21] A restarted scheduler counts from the beginning again, but recurring
+                // actions still report with the keys of earlier transitions. Keys hold an i32.
+                self.next_transition = (number + 1) % i32::MAX.unsigned_abs();
                 self.plans += 1;
                 course.serial = self.plans;
                 self.course = course;

@@ -66,7 +66,7 @@ impl Controller {
         }
         if was_ready && !mutant::active("CTRL-32/remove") {
             let text = format!("Lost connection to local executor: {why}");
-            return self.fail(now, Level::Error, text);
+            return self.fail(now, Level::Critical, text);
         }
         if self.executor.line.attempts >= ATTEMPTS {
             let text = format!("Failed to connect to the local executor {ATTEMPTS} times: {why}");

@@ -42,6 +42,7 @@ mod manager;
 mod membership;
 mod news;
 mod note;
+mod option_checks;
 mod options;
 mod react;
 mod requests;

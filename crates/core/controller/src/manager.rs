@@ -244,7 +244,7 @@ impl Controller {
         }
         if was_ready && !mutant::active("CTRL-32/weaken") {
             let text = format!("Lost connection to the CIB manager, shutting down: {why}");
-            return self.fail(now, Level::Error, text);
+            return self.fail(now, Level::Critical, text);
         }
         let attempts = self.manager.line.attempts;
         if attempts >= ATTEMPTS {

@@ -247,7 +247,7 @@ impl Controller {
         let panics = self.options.panics_without_quorum && self.machine.has_sbd();
         if !quorate && was_quorate && panics {
             let text = "Quorum is lost and no-quorum-policy wants this node to reset itself";
-            self.log(Level::Error, text);
+            self.log(Level::Critical, text);
             return self.end(exit::PANIC);
         }
         (self.membership.quorate, self.membership.was_quorate) = (quorate, was_quorate || quorate);

@@ -51,6 +51,8 @@ pub(crate) struct Options {
     pub(crate) has_cluster_name: bool,
     /// After which time a node that is fenced by its watchdog is held for dead.
     pub(crate) watchdog_timeout: Option<String>,
+    /// A warning for each value that is not valid.
+    invalid: Vec<String>,
     /// Where each option stands: the ids of its set and of itself.
     places: BTreeMap<String, (String, String)>,
 }
@@ -105,6 +107,7 @@ impl Options {
             node_action_limit: number("node-action-limit").unwrap_or(0),
             has_cluster_name: values.contains_key("cluster-name"),
             watchdog_timeout: values.get("stonith-watchdog-timeout").cloned(),
+            invalid: crate::option_checks::warnings(values),
             places,
         }
     }
@@ -156,7 +159,13 @@ impl Controller {
             self.stays_down |= rc == EACCES || rc == SCHEMA_VALIDATION;
             return self.fail(now, Level::Error, text);
         };
-        self.options = Options::read(section, now);
+        let options = Options::read(section, now);
+        for warning in &options.invalid {
+            if !self.options.invalid.contains(warning) {
+                self.log(Level::Warning, warning.clone());
+            }
+        }
+        self.options = options;
         if let Some(election) = &mut self.election {
             election.set_timeout(self.options.election_timeout);
         }

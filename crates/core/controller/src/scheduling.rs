@@ -75,7 +75,7 @@ impl Controller {
         if was_ready {
             let text =
                 format!("Lost connection to the scheduler, asking again when it is back: {why}");
-            self.log(Level::Error, text);
+            self.log(Level::Critical, text);
         } else if self.scheduler.line.attempts >= ATTEMPTS {
             let text = format!("Could not connect to the scheduler {ATTEMPTS} times: {why}");
             return self.fail(now, Level::Error, text);

@@ -86,7 +86,7 @@ impl Controller {
         let Some(text) = self.options.watchdog_timeout.clone().filter(|_| is_ours) else { return };
         if let Some(why) = objection(&text, self.sbd_ms(), self.machine.has_sbd()) {
             let text = format!("Shutting down: stonith-watchdog-timeout {why}");
-            self.log(Level::Error, text);
+            self.log(Level::Critical, text);
             self.end(exit::FATAL);
         }
     }

@@ -77,7 +77,7 @@ impl Texts {
         let missing = |name: &str| ReadError(format!("{} has no {name}", element.name()));
         let id = element.attr("transition_id").ok_or_else(|| missing("transition_id"))?;
         Ok(Settings {
-            id: number(id).unwrap_or(1).max(1).unsigned_abs(),
+            id: number(id).unwrap_or(1).max(0).unsigned_abs(),
             cluster_delay: self
                 .attr(element, "cluster-delay")
                 .ok_or_else(|| missing("cluster-delay"))?,

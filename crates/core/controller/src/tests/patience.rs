@@ -47,13 +47,13 @@ fn a_promotion_waits_for_a_probe_that_waits_for_unfencing() {
 }
 
 #[test]
-fn a_history_that_is_too_large_is_not_taken_for_written() {
+fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));
     let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
     let state = element("node_state", &[("x", &noise)]);
     kit.core.ask(kit.now, Ask::modify("status", &state), Purpose::History("n2".into()));
     kit.pass(1);
-    assert_eq!((kit.exit, kit.count("log", &["PCMK_ipc_buffer"])), (Some(1), 1));
+    assert_eq!((kit.exit, kit.count("log", &["PCMK_ipc_buffer"])), (None, 0));
 }
 
 #[test]

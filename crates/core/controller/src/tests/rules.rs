@@ -196,6 +196,17 @@ fn results_of_others_confirm_nothing() {
 }
 
 #[test]
+fn a_transition_number_is_not_used_twice() {
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, ""));
+    kit.plan(&plan(50, &start(1, 2, "")));
+    kit.core.result(kit.now, result(1, 50, UUID).root(), Some("2"));
+    assert!(kit.is_under_way(1), "a result of the first transition has confirmed the second");
+    kit.core.result(kit.now, result(1, 51, UUID).root(), Some("2"));
+    assert!(!kit.is_under_way(1));
+}
+
+#[test]
 fn nothing_is_promoted_while_it_is_looked_for() {
     let mut kit = Kit::decides();
     let promotion = action(1, "promote", "id=\"db\" long-id=\"db:0\"", 3, "");
