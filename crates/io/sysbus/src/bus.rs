@@ -13,12 +13,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 
 use crate::message::{Call, HEAD, Message, Value, whole_length};
 
 /// Calls that nobody has sent yet; who wants more waits.
 const QUEUE: usize = 256;
+/// Calls that may be sent and unanswered. The system bus fails those beyond 128.
+const PENDING_MAX: usize = 100;
 /// The longest line of the handshake.
 const LINE_MAX: usize = 512;
 
@@ -73,6 +75,8 @@ pub(crate) struct Connection {
 struct Waiting {
     last_serial: u32,
     calls: BTreeMap<u32, oneshot::Sender<Result<Message, Failed>>>,
+    /// The calls that the bus counts as pending, including those that were given up.
+    sent: BTreeMap<u32, OwnedSemaphorePermit>,
     /// Why it has ended.
     ended: Option<String>,
 }
@@ -163,6 +167,7 @@ impl Drop for Answer {
 fn end(waiting: &Mutex<Waiting>, why: &str) {
     let mut waiting = lock(waiting);
     waiting.ended.get_or_insert_with(|| why.to_owned());
+    waiting.sent.clear();
     for (_, call) in std::mem::take(&mut waiting.calls) {
         let _ = call.send(Err(Failed::Lost(why.to_owned())));
     }
@@ -191,10 +196,16 @@ async fn write(
     mut queued: mpsc::Receiver<(u32, Vec<u8>)>,
     waiting: Arc<Mutex<Waiting>>,
 ) {
+    let pending = Arc::new(Semaphore::new(PENDING_MAX));
     while let Some((serial, bytes)) = queued.recv().await {
-        // An order that its giver has given up must not be carried out later.
-        if !lock(&waiting).calls.contains_key(&serial) {
-            continue;
+        let Ok(permit) = pending.clone().acquire_owned().await else { return };
+        {
+            let mut waiting = lock(&waiting);
+            // An order that its giver has given up must not be carried out later.
+            if !waiting.calls.contains_key(&serial) {
+                continue;
+            }
+            waiting.sent.insert(serial, permit);
         }
         if let Err(why) = writer.write_all(&bytes).await {
             return end(&waiting, &why.to_string());
@@ -206,7 +217,11 @@ async fn read(mut reader: OwnedReadHalf, waiting: Arc<Mutex<Waiting>>) {
     loop {
         match read_one(&mut reader).await {
             Ok(message) => {
-                let call = message.answers.and_then(|serial| lock(&waiting).calls.remove(&serial));
+                let call = message.answers.and_then(|serial| {
+                    let mut waiting = lock(&waiting);
+                    waiting.sent.remove(&serial);
+                    waiting.calls.remove(&serial)
+                });
                 if let Some(call) = call {
                     let _ = call.send(Ok(message));
                 }
@@ -229,4 +244,29 @@ async fn read_one(reader: &mut OwnedReadHalf) -> io::Result<Message> {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
     Message::read(&bytes).map_err(broken)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn calls_beyond_the_limit_wait_for_replies() {
+        let (ours, mut bus) = UnixStream::pair().unwrap();
+        let (queue, queued) = mpsc::channel(QUEUE);
+        let connection = Connection { queue, waiting: Arc::default() };
+        let (_reader, writer) = ours.into_split();
+        tokio::spawn(write(writer, queued, connection.waiting.clone()));
+        let call = Call { destination: "a.b", path: "/", interface: "a.b", member: "M", args: &[] };
+        let mut answers = Vec::new();
+        for _ in 0..=PENDING_MAX {
+            answers.push(connection.ask(&call).await.unwrap());
+        }
+        let len = call.bytes(1).len();
+        bus.read_exact(&mut vec![0; PENDING_MAX * len]).await.unwrap();
+        tokio::task::yield_now().await;
+        assert_eq!(lock(&connection.waiting).sent.len(), PENDING_MAX);
+        lock(&connection.waiting).sent.remove(&1);
+        bus.read_exact(&mut vec![0; len]).await.unwrap();
+    }
 }

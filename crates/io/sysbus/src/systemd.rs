@@ -237,8 +237,15 @@ async fn reload(bus: &Connection, unit: &str) -> Result<(), Failed> {
 /// Errors that the bus gives in systemd's place.
 fn is_away(name: &str) -> bool {
     let of_bus = name.strip_prefix("org.freedesktop.DBus.Error.").unwrap_or_default();
-    let away =
-        ["ServiceUnknown", "NameHasNoOwner", "NoReply", "Disconnected", "Timeout", "TimedOut"];
+    let away = [
+        "ServiceUnknown",
+        "NameHasNoOwner",
+        "NoReply",
+        "Disconnected",
+        "Timeout",
+        "TimedOut",
+        "LimitsExceeded",
+    ];
     away.contains(&of_bus)
 }
 

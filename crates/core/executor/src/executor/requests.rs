@@ -239,7 +239,7 @@ impl Executor {
              unset stonith-watchdog-timeout",
             wanted.unwrap_or_default()
         );
-        self.log(Level::Error, text);
+        self.log(Level::Critical, text);
         self.out
             .push(sansio::edge::Output::Exit { code: ha_types::codes::ExitCode::FATAL.status() });
         0

@@ -275,16 +275,27 @@ impl Executor {
         self.ended(now, id, standard::ended(action, event));
     }
 
-    /// What an agent wrote to standard error, line by line.
+    /// Logs the last lines of what an agent wrote. The controller logs a failed action's output
+    /// again, as a notice.
     fn log_said(&mut self, id: OpId, event: &ChildEvent) {
-        let Some(op) = self.ops.get(&id) else { return };
-        let key = standard::key(&op.rsc, &op.action, op.interval_ms);
-        let Some(said) = said(event).filter(|said| !said.stderr.is_empty()) else { return };
-        let text = String::from_utf8_lossy(&said.stderr).into_owned();
-        let lines = text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX);
-        for line in lines {
-            let line: String = line.chars().filter(|c| !c.is_control()).take(LINE_MAX).collect();
-            self.log(Level::Info, format!("{key}[{}] error output [ {line} ]", said.pid));
+        let (Some(op), Some(said)) = (self.ops.get(&id), said(event)) else { return };
+        let label = format!("{}[{}]", standard::key(&op.rsc, &op.action, op.interval_ms), said.pid);
+        let has_failed = !matches!(event, ChildEvent::Exited { code: 0, .. });
+        let stdout = if has_failed { &said.stdout[..] } else { &[] };
+        for (level, what, bytes) in
+            [(Level::Info, "error output", &said.stderr[..]), (Level::Debug, "output", stdout)]
+        {
+            let text = String::from_utf8_lossy(bytes);
+            let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
+            let skipped = lines.len().saturating_sub(LINES_MAX);
+            if skipped > 0 {
+                let limit = format!("only the last {LINES_MAX} are logged");
+                self.log(level, format!("{label} {what} has {} lines; {limit}", lines.len()));
+            }
+            for line in &lines[skipped..] {
+                let shown = line.chars().filter(|c| !c.is_control()).take(LINE_MAX);
+                self.log(level, format!("{label} {what} [ {} ]", shown.collect::<String>()));
+            }
         }
     }
 

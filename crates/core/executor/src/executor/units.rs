@@ -163,7 +163,7 @@ impl Executor {
         }
         let settled_at = work.accepted.map(|accepted| accepted + settle);
         let settled = settled_at.is_some_and(|at| at <= now.mono);
-        let was_up = matches!(state.active.as_str(), "active" | "reloading");
+        let was_up = matches!(state.active.as_str(), "active" | "reloading" | "refreshing");
         if !was_up && (settled || work.goal == Goal::Stop) {
             // The reference looks for the first time by then, and tells of this.
             op.changed_wall_s = seconds(now);

@@ -86,7 +86,7 @@ pub(crate) fn verdict(goal: Goal, state: &UnitState, settled: bool) -> Verdict {
     if mutant::active("EXE-14/remove") && goal != Goal::Status {
         return Verdict::Ended(Outcome::done(ocf::OK));
     }
-    let is_active = matches!(state.active.as_str(), "active" | "reloading");
+    let is_active = matches!(state.active.as_str(), "active" | "reloading" | "refreshing");
     let ends = mutant::active("EXE-14/weaken") && goal == Goal::Stop && !is_active;
     let changes = matches!(state.active.as_str(), "activating" | "deactivating");
     // A job of a unit that is only looked at may wait for ever: it is not ours.
@@ -172,6 +172,7 @@ mod tests {
         let table = [
             ("active", ["0", "settling", "0", "0", "changing"]),
             ("reloading", ["0", "settling", "0", "0", "changing"]),
+            ("refreshing", ["0", "settling", "0", "0", "changing"]),
             ("activating", ["changing"; 5]),
             ("deactivating", ["changing"; 5]),
             ("inactive", ["7", "1", "1", "1", "0"]),
