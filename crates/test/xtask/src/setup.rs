@@ -61,6 +61,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("resource-agents", Demo, "lab: Dummy, IPaddr2"),
     ("shellcheck", Tests, "check: shell scripts"),
     ("socat", Tests, "lab: the power switch's socket"),
+    ("strace", LongTests, "lab: slow and failing disks"),
     ("systemd-container", LongTests, "lab: full nodes"),
     ("targetcli-fb", LongTests, "interop: agent iSCSITarget"),
     ("tcpdump", Tests, "lab: looking at the wire"),

@@ -10,6 +10,7 @@ mod clients;
 mod clocks;
 mod console;
 mod days;
+mod disks;
 mod dlm;
 mod executor;
 mod faults;

@@ -61,6 +61,7 @@ pub(super) fn plan(mutant: &str, seed: u64) -> Plan {
         maker.length = 16 * SECOND;
         draw(maker, 5 * SECOND);
     };
-    let mut plans = (seed.wrapping_mul(STRIDE)..).map(|seed| super::plan(seed, None, once));
+    let seeds = (seed.wrapping_mul(STRIDE)..).filter(|seed| !super::disks::is_drawn(*seed));
+    let mut plans = seeds.map(|seed| super::plan(seed, None, once));
     plans.find(|plan| fits(&super::shape(plan))).expect("seeds do not end")
 }

@@ -2,6 +2,7 @@
 //! counts, then everything heals and the cluster must be whole in bounded time.
 
 mod dc;
+mod disks;
 mod hunts;
 mod menu;
 mod moments;
@@ -81,6 +82,7 @@ impl Subject for Cluster {
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
+            _ if disks::is_drawn(seed) => disks::draw(maker),
             true => maker.make(menu::ROUTINE),
             false if seed.is_multiple_of(CALM) => menu::calmly(maker, shape),
             false => maker.make(&menu::of(shape)),
@@ -122,7 +124,9 @@ impl Subject for Cluster {
     }
 
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
-        dc::two_decide(seen, settings).or_else(|| routine::needless_fencing(plan, seen))
+        dc::two_decide(seen, settings)
+            .or_else(|| routine::needless_fencing(plan, seen))
+            .or_else(|| disks::lost_member(plan, seen))
     }
 
     fn converge_ns(&self, _: &Plan) -> u64 {

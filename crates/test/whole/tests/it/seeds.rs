@@ -30,3 +30,18 @@ fn copies_that_went_apart_in_a_join_become_equal() {
     let summary = campaign(&Cluster, 1721, Extent::Seeds(1), None, |_| {});
     assert_eq!(summary.failed, []);
 }
+
+/// Two transitions had the same number, so a cancelled monitor of the first confirmed a pending
+/// stop of the second, and the resource was started elsewhere.
+#[test]
+fn a_refresh_during_a_move_starts_nothing_twice() {
+    let summary = campaign(&Cluster, 7_000_491, Extent::Seeds(1), None, |_| {});
+    assert_eq!(summary.failed, []);
+}
+
+#[test]
+fn members_with_bad_disks_stay_in_the_cluster() {
+    for seed in [7, 18, 29] {
+        assert_eq!(campaign(&Cluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
+    }
+}
