@@ -25,8 +25,9 @@ impl election::ProcessorTime for ThisMachine {
 
 impl controller::Machine for ThisMachine {
     fn processors(&self) -> u32 {
-        let count = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-        u32::try_from(count).unwrap_or(u32::MAX)
+        // The load average covers the whole machine, whatever this process's affinity or quota.
+        let online = sysconf(SysconfVar::_NPROCESSORS_ONLN).ok().flatten();
+        online.and_then(|count| u32::try_from(count).ok()).unwrap_or(1).max(1)
     }
 
     fn load(&self) -> Option<f64> {
@@ -43,7 +44,7 @@ impl controller::Machine for ThisMachine {
     }
 
     fn has_sbd(&self) -> bool {
-        find("sbd").is_some()
+        pcmk_daemon::sbd::runs()
     }
 }
 

@@ -111,7 +111,7 @@ fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> Result
         seed: pcmk_daemon::seed(now),
         uuid: uuid()?,
         feature_limit,
-        sbd_timeout: std::env::var("SBD_WATCHDOG_TIMEOUT").ok(),
+        sbd_timeout: pcmk_daemon::sbd::watchdog_timeout(),
         start_state: environment.option("node_start_state").map(str::to_owned),
         action_limit: environment.option("node_action_limit").and_then(|text| text.parse().ok()),
     })

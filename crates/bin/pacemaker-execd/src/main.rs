@@ -109,7 +109,7 @@ fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> execut
         cluster_user: Some(User { uid: user.uid, gid: user.gid }),
         buffer: pcmk_ipc::codec().buffer,
         seed: pcmk_daemon::seed(now),
-        sbd_timeout_ms: pcmk_daemon::sbd_timeout_ms(),
+        sbd_timeout_ms: pcmk_daemon::sbd::timeout_ms(),
         start_state: environment.option("node_start_state").map(str::to_owned),
     }
 }

@@ -133,8 +133,7 @@ fn core_config(
         seed: u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(std::process::id()) << 40,
         fail_fast: is_on("fail_fast"),
         panic_action: PanicAction::parse(settings.option("panic_action")),
-        sbd_sync: std::env::var("SBD_SYNC_RESOURCE_STARTUP")
-            .is_ok_and(|value| pcmk_daemon::is_true(&value)),
+        sbd_sync: pcmk_daemon::sbd::syncs_startup(),
         shutdown_delay: delay.map(|ms| std::time::Duration::from_millis(ms.into())),
     }
 }

@@ -1,11 +1,11 @@
 //! A server's clients: who they are, and what they may.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use sansio::edge::{Conn, Credentials, Frame};
+use sansio::edge::{Channel, Conn, Credentials, Frame};
 use sansio::{Rng, mutant};
 
-use crate::codec::{Codec, Flags, IpcError, Text};
+use crate::codec::{Codec, Flags, IpcError, Text, uncompressed};
 
 /// What the machine knows of users; handed in, as a core cannot look it up.
 pub trait Users {
@@ -53,6 +53,8 @@ pub struct Clients {
     /// The cluster's own user.
     cluster_uid: Option<u32>,
     clients: BTreeMap<Conn, Client>,
+    /// The clients that accept multipart messages.
+    multipart: BTreeSet<Conn>,
     ids: Rng,
     events: i32,
 }
@@ -60,7 +62,8 @@ pub struct Clients {
 impl Clients {
     /// Nobody is connected. `seed` makes the ids, which grant nothing.
     pub fn new(codec: Codec, cluster_uid: Option<u32>, seed: u64) -> Self {
-        Self { codec, cluster_uid, clients: BTreeMap::new(), ids: Rng::new(seed), events: 0 }
+        let (clients, multipart) = (BTreeMap::new(), BTreeSet::new());
+        Self { codec, cluster_uid, clients, multipart, ids: Rng::new(seed), events: 0 }
     }
 
     /// A client has connected.
@@ -93,6 +96,7 @@ impl Clients {
 
     /// A client has gone.
     pub fn closed(&mut self, conn: Conn) -> Option<Client> {
+        self.multipart.remove(&conn);
         self.clients.remove(&conn)
     }
 
@@ -126,6 +130,9 @@ impl Clients {
         let text = self.codec.read(frame)?;
         if let Some(client) = self.clients.get_mut(&conn) {
             client.proxied |= text.flags.has(Flags::PROXIED);
+            if crate::parts::is_marked(frame) {
+                self.multipart.insert(conn);
+            }
         }
         Ok(text)
     }
@@ -145,6 +152,9 @@ impl Clients {
         if self.get(conn).is_some_and(|client| client.proxied) {
             return self.event(flags.with(Flags::PROXIED_RESPONSE), text);
         }
+        if self.multipart.contains(&conn) {
+            return uncompressed(Channel::Response, id, flags, text);
+        }
         self.codec.response(id, flags, text)
     }
 
@@ -154,7 +164,13 @@ impl Clients {
     /// [`IpcError::TooLong`].
     pub fn event(&mut self, flags: Flags, text: &[u8]) -> Result<Frame, IpcError> {
         self.events = self.events.checked_add(1).unwrap_or(1);
-        self.codec.event(self.events, flags, text)
+        let whole =
+            || uncompressed(Channel::Event, self.events, flags.with(Flags::SERVER_EVENT), text);
+        match self.multipart.len() {
+            0 => self.codec.event(self.events, flags, text),
+            all if all == self.clients.len() => whole(),
+            _ => self.codec.event(self.events, flags, text).or_else(|_| whole()),
+        }
     }
 
     /// Random, of version 4 and the usual variant.

@@ -17,9 +17,9 @@ pub const BUFFER_DEFAULT: usize = 128 * 1024;
 /// The least that a buffer is; bytes.
 pub const BUFFER_MIN: usize = 12336;
 
-const VERSION: u8 = 1;
-const LIBQB_HEADER: usize = 24;
-const HEAD: usize = 16;
+pub(crate) const VERSION: u8 = 1;
+pub(crate) const LIBQB_HEADER: usize = 24;
+pub(crate) const HEAD: usize = 16;
 
 /// What a head says of its message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,6 +78,10 @@ pub enum IpcError {
     NoEnd,
     /// Its text cannot be decompressed.
     Compressed(CompressError),
+    /// A part does not continue the message that is being received.
+    PartOutOfOrder,
+    /// It exceeds the size limit of all messages.
+    AboveLimit,
     /// It does not fit the buffer, also compressed: EMSGSIZE.
     TooLong {
         /// The text's length, bytes.
@@ -102,6 +106,10 @@ impl fmt::Display for IpcError {
             Self::Length => f.write_str("its lengths are not those of what came"),
             Self::NoEnd => f.write_str("its text does not end at its last byte"),
             Self::Compressed(why) => write!(f, "{why}"),
+            Self::PartOutOfOrder => f.write_str("a part of a multipart message is out of order"),
+            Self::AboveLimit => {
+                write!(f, "the message exceeds the IPC limit of {} MiB", TEXT_MAX >> 20)
+            }
             Self::TooLong { len, buffer, suggested } => write!(
                 f,
                 "Could not compress {len}-byte message into less than IPC limit of {buffer} bytes; \
@@ -143,13 +151,16 @@ impl Codec {
         Self { buffer: number.map_or(BUFFER_DEFAULT, |number| number.clamp(BUFFER_MIN, most)) }
     }
 
-    /// A request with the number `id`, from 1.
+    /// A request with the number `id`, from 1. If it exceeds the buffer even when compressed,
+    /// it is returned uncompressed for [`crate::Parts`] to split.
     ///
     /// # Errors
-    /// [`IpcError::TooLong`].
+    /// [`IpcError::AboveLimit`].
     pub fn request(&self, id: i32, flags: Flags, text: &[u8]) -> Result<Frame, IpcError> {
-        let body = [&[0; 8], &self.body(flags, text)?[..]].concat();
-        Ok(Frame { channel: Channel::Request, id, error: 0, body })
+        let Ok(body) = self.body(flags, text) else {
+            return uncompressed(Channel::Request, id, flags, text);
+        };
+        Ok(Frame { channel: Channel::Request, id, error: 0, body: [&[0; 8], &body[..]].concat() })
     }
 
     /// The response to the request `id`.
@@ -176,9 +187,7 @@ impl Codec {
     /// All but [`IpcError::TooLong`].
     pub fn read(&self, frame: &Frame) -> Result<Text, IpcError> {
         let mut r = Reader::new(&frame.body);
-        if frame.channel == Channel::Request {
-            r.take(8, "the rest of a header")?;
-        }
+        r.take(header_offset(frame.channel), "the rest of a header")?;
         let (len, packed_len) = (r.u32("a length")?, r.u32("a compressed length")?);
         let flags = Flags(r.u32("flags")?);
         let version = r.u8("a version")?;
@@ -210,6 +219,25 @@ impl Codec {
         out.u32(len).u32(packed_len).u32(flags.0).u8(VERSION).raw(&[0; 3]).raw(payload);
         Ok(out.finish())
     }
+}
+
+/// Where the header begins in a frame's body.
+pub(crate) fn header_offset(channel: Channel) -> usize {
+    if channel == Channel::Request { 8 } else { 0 }
+}
+
+/// A message that may exceed the buffer.
+pub(crate) fn uncompressed(
+    channel: Channel,
+    id: i32,
+    flags: Flags,
+    text: &[u8],
+) -> Result<Frame, IpcError> {
+    let len = u32::try_from(text.len() + 1).ok().filter(|_| text.len() < TEXT_MAX);
+    let mut body = Writer::new();
+    body.raw(&[0; 8][..header_offset(channel)]).u32(len.ok_or(IpcError::AboveLimit)?).u32(0);
+    body.u32(flags.0).u8(VERSION).raw(&[0; 3]).raw(text).u8(0);
+    Ok(Frame { channel, id, error: 0, body: body.finish() })
 }
 
 fn read_text(payload: &[u8], len: u32, packed_len: u32) -> Result<Vec<u8>, IpcError> {

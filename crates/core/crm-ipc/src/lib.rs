@@ -2,7 +2,7 @@
 //! one machine, inside libqb's messages.
 //!
 //! Before each text stands a head with its lengths, flags and a version; a text
-//! too long for the connection's buffer is compressed. A client numbers its
+//! too long for the connection's buffer is compressed, or sent in [`Parts`]. A client numbers its
 //! requests, and only those that say so get a response (at least an
 //! acknowledgement); everything else that a server says is an event.
 //!
@@ -23,10 +23,15 @@
 mod ack;
 mod clients;
 mod codec;
+mod parts;
 
 pub use ack::acknowledgement;
 pub use clients::{Client, Clients, Users};
 pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, Text};
+pub use parts::Parts;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &["IPC-1/remove", "IPC-1/weaken"];
+
+/// How many messages may wait for one client before it is disconnected.
+pub const BACKLOG_MAX: usize = 250_000;

@@ -79,7 +79,7 @@ impl Supervisor {
         let s = if misses == 1 { "" } else { "s" };
         let text = format!("{name}[{pid}] is unresponsive to IPC after {misses} attempt{s}");
         if misses >= MOST_MISSES {
-            self.log(Level::Error, format!("{text} and will now be killed"));
+            self.log(Level::Critical, format!("{text} and will now be killed"));
             self.kill(ward);
             if respawns {
                 self.wards[ward].misses = 0;

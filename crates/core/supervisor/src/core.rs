@@ -47,7 +47,8 @@ pub struct Config {
     /// How the machine ends (`PCMK_panic_action`).
     pub panic_action: PanicAction,
     /// Start and end wait until sbd knows of them (`SBD_SYNC_RESOURCE_STARTUP`).
-    pub sbd_sync: bool,
+    /// None: it is not set, and sbd's behaviour shows which default it was built with.
+    pub sbd_sync: Option<bool>,
     /// Between the last daemon's end and our own (`PCMK_shutdown_delay`).
     pub shutdown_delay: Option<Duration>,
 }
@@ -106,11 +107,20 @@ pub(crate) enum Timer {
     Remind,
     /// The delay at the end, or the membership daemon's time to end.
     Exit,
+    /// sbd has had its time to show that it synchronizes.
+    Sbd,
 }
 
 impl TimerId for Timer {
-    const ALL: &'static [Self] =
-        &[Self::Check, Self::Search, Self::Cluster, Self::Escalate, Self::Remind, Self::Exit];
+    const ALL: &'static [Self] = &[
+        Self::Check,
+        Self::Search,
+        Self::Cluster,
+        Self::Escalate,
+        Self::Remind,
+        Self::Exit,
+        Self::Sbd,
+    ];
 
     fn name(self) -> &'static str {
         match self {
@@ -120,6 +130,7 @@ impl TimerId for Timer {
             Self::Escalate => "escalate",
             Self::Remind => "remind",
             Self::Exit => "exit",
+            Self::Sbd => "sbd",
         }
     }
 }
@@ -135,7 +146,7 @@ pub struct Supervisor {
     /// Whose program is looked for among the processes.
     pub(crate) questions: BTreeMap<ProcessId, usize>,
     pub(crate) sbd: Sbd,
-    /// sbd has asked for our state before we waited for that: it asks once.
+    /// sbd has asked for our state, so it synchronizes with us.
     pub(crate) sbd_asked: bool,
     /// The connection by which sbd has learnt that all have ended.
     pub(crate) reported_to: Option<Conn>,
@@ -254,7 +265,7 @@ impl Supervisor {
                     let text = format!(
                         "Could not connect to Corosync: {why}: start corosync, then pacemaker"
                     );
-                    self.log(Level::Error, text);
+                    self.log(Level::Critical, text);
                     self.out.push(Output::Exit { code: exit::UNAVAILABLE });
                 }
                 Routed::Event(_) => {}
@@ -298,6 +309,7 @@ impl Supervisor {
             Timer::Escalate => self.escalate(),
             Timer::Remind => self.remind(now),
             Timer::Exit => self.exit(),
+            Timer::Sbd => self.start_without_sbd(now),
         }
     }
 }

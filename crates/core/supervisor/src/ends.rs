@@ -40,7 +40,7 @@ impl Supervisor {
                 self.stays_down(now, ward);
             }
             ExitCode::PANIC if !mutant::active("PCMKD-2/weaken") => {
-                self.log(Level::Error, format!("{label} instructed the machine to reset"));
+                self.log(Level::Critical, format!("{label} instructed the machine to reset"));
                 let name = self.wards[ward].role.name;
                 return self.panic(name);
             }
@@ -86,7 +86,7 @@ impl Supervisor {
             "Could not execute {program} (error {errno}): the cluster's daemons end; \
              see whether the packages are whole"
         );
-        self.log(Level::Error, text);
+        self.log(Level::Critical, text);
         self.wards[ward].state = State::Down;
         self.stays_down(now, ward);
         self.ended(now, ward);

@@ -7,7 +7,7 @@ use sansio::edge::{Level, Output, ProcessId, ProcessOrder, Reset};
 use crate::core::{Phase, Supervisor};
 use crate::exit;
 
-const SBD: &str = "/usr/sbin/sbd";
+const SBD: &str = "sbd";
 const KILL: i32 = 9;
 
 /// How the machine ends.
@@ -108,11 +108,11 @@ impl Supervisor {
         self.fatal = true;
         if let Sbd::Up { process, pid } = self.sbd {
             let text = format!("Signaling sbd[{pid}] to panic the system: {why}");
-            self.log(Level::Error, text);
+            self.log(Level::Critical, text);
             self.order(ProcessOrder::Signal { process, signal: KILL });
             return self.out.push(Output::Exit { code: exit::FATAL });
         }
-        self.log(Level::Error, format!("Panicking the system directly: {why}"));
+        self.log(Level::Critical, format!("Panicking the system directly: {why}"));
         let PanicAction { reset, flush } = self.config.panic_action;
         if flush {
             self.out.push(Output::Flush);

@@ -86,6 +86,7 @@ impl Supervisor {
 
     /// What sbd has waited for, or we for it.
     fn seen_by_sbd(&mut self, now: Now, conn: Conn) {
+        self.sbd_asked = true;
         match self.phase {
             Phase::Waiting => {
                 self.log(Level::Notice, "Received startup-trigger from SBD.");
@@ -95,9 +96,12 @@ impl Supervisor {
                 self.log(Level::Notice, "Shutdown-complete-state passed to SBD.");
                 self.reported_to = Some(conn);
             }
-            // Then it waits for the CIB manager, which waits for us.
-            Phase::Connecting | Phase::Searching => self.sbd_asked = true,
-            Phase::Starting | Phase::Running | Phase::Stopping(_) | Phase::Farewell => {}
+            Phase::Connecting
+            | Phase::Searching
+            | Phase::Starting
+            | Phase::Running
+            | Phase::Stopping(_)
+            | Phase::Farewell => {}
         }
     }
 

@@ -16,6 +16,8 @@ use crate::ward::State;
 const TRIES: u32 = 4;
 /// Between tries.
 const PAUSE: Duration = Duration::from_millis(250);
+/// How long to wait for sbd's startup trigger if `SBD_SYNC_RESOURCE_STARTUP` is not set.
+const SBD_TRIGGER: Duration = Duration::from_secs(10);
 
 impl Supervisor {
     /// The membership daemon is there: sbd and the daemons are looked for.
@@ -118,19 +120,32 @@ impl Supervisor {
         if self.stop_wanted {
             return self.stop(now);
         }
-        if self.sbd.runs() && self.config.sbd_sync && !self.sbd_asked {
+        if self.sbd.runs() && self.config.sbd_sync != Some(false) && !self.sbd_asked {
             self.log(Level::Notice, "Waiting for startup-trigger from SBD.");
             self.phase = Phase::Waiting;
+            if self.config.sbd_sync.is_none() {
+                self.timers.arm(Timer::Sbd, now.mono + SBD_TRIGGER);
+            }
             // Whoever starts after us must not wait for sbd, which may be one of them.
             self.out.push(Output::Ready);
             return self.begin_checks(now);
         }
-        if self.sbd.runs() && !self.config.sbd_sync {
+        if self.sbd.runs() && self.config.sbd_sync == Some(false) {
             let text = "Enabling SBD_SYNC_RESOURCE_STARTUP would (if supported by your SBD \
                         version) improve reliability of interworking between SBD & pacemaker.";
             self.log(Level::Warning, text);
         }
         self.begin_checks(now);
         self.start(now);
+    }
+
+    /// An sbd that was built not to synchronize by default never sends the trigger.
+    pub(crate) fn start_without_sbd(&mut self, now: Now) {
+        if self.phase == Phase::Waiting {
+            let text = "Starting without a startup trigger from SBD. Set \
+                        SBD_SYNC_RESOURCE_STARTUP in SBD's configuration to avoid this delay";
+            self.log(Level::Warning, text);
+            self.start(now);
+        }
     }
 }

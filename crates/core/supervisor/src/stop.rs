@@ -106,7 +106,9 @@ impl Supervisor {
         self.phase = Phase::Stopped;
         self.timers.clear();
         self.log(Level::Notice, "Shutdown complete");
-        if !self.fatal && self.sbd.runs() && self.config.sbd_sync {
+        // An sbd that synchronizes resets the node if we exit before it has seen this state.
+        let is_watching = self.sbd_asked || self.config.sbd_sync == Some(true);
+        if !self.fatal && self.sbd.runs() && is_watching && self.config.sbd_sync != Some(false) {
             self.log(Level::Notice, "Waiting for SBD to pick up shutdown-complete-state.");
             return;
         }

@@ -320,7 +320,7 @@ fn fork(spawn: Spawn, env: &Variables, ground: &Ground) -> Result<Started, Refus
     let reads = !spawn.stdin.is_empty() || !secrets.is_empty();
     let image = Image { program: spawn.program, args: spawn.args, env, reads };
     let named = spawn.care.recorded_as.as_deref().zip(ground.book);
-    let slot = named.map(|(name, book)| book.reserve(name)).transpose().map_err(Refused::System)?;
+    let slot = named.and_then(|(name, book)| book.reserve(name));
     let part = Part { user: spawn.care.user, place: slot.as_ref().map(Slot::place) };
     let process = launch::launch(&image, ground.baseline, part).map_err(Refused::System)?;
     Ok(Started { process, slot, secrets })

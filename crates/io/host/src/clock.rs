@@ -6,11 +6,8 @@ use sansio::{Mono, Now, Wall};
 use crate::sys;
 
 const NANOS: i64 = 1_000_000_000;
-/// Time zones change their offset only at multiples of a quarter of an hour.
-const QUARTER_S: i64 = 900;
 
-/// Reads [`Now`]; looks the time zone up only when the wall clock enters
-/// another quarter of an hour.
+/// Reads [`Now`]. It checks for a new time zone once per second of the wall clock.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     zone: Option<(i64, i32)>,
@@ -26,12 +23,12 @@ impl Clock {
     /// Seconds east of UTC at `wall`.
     pub(crate) fn utc_offset_s(&mut self, wall: Wall) -> i32 {
         let wall_s = wall.0.div_euclid(NANOS);
-        let quarter = wall_s.div_euclid(QUARTER_S);
         match self.zone {
-            Some((known, offset)) if known == quarter => offset,
+            Some((known, offset)) if known == wall_s => offset,
             _ => {
+                sys::reload_time_zone();
                 let offset = sys::utc_offset_s(wall_s);
-                self.zone = Some((quarter, offset));
+                self.zone = Some((wall_s, offset));
                 offset
             }
         }
@@ -39,7 +36,6 @@ impl Clock {
 
     /// Looks the time zone up again: the administrator may have changed it.
     pub(crate) fn reload(&mut self) {
-        sys::reload_time_zone();
         self.zone = None;
     }
 }
@@ -51,6 +47,7 @@ pub fn now() -> Now {
 
 /// Seconds east of UTC of the local time zone at a moment in seconds since 1970.
 pub fn offset_at(epoch_s: i64) -> i32 {
+    sys::reload_time_zone();
     sys::utc_offset_s(epoch_s)
 }
 

@@ -27,6 +27,7 @@ use tokio::sync::mpsc;
 use crate::child::Children;
 use crate::clock::Clock;
 use crate::files::Lanes;
+use crate::framing::Framer;
 use crate::ipc::{Happened, Ipc};
 use crate::jobs::Jobs;
 use crate::log::{self, Logs};
@@ -53,6 +54,7 @@ pub(crate) struct Drive<D: Daemon> {
     pub(crate) core: D,
     pub(crate) clock: Clock,
     pub(crate) sources: Sources<Outcome<D>>,
+    pub(crate) framer: Framer,
     pub(crate) units: Option<crate::Units>,
     pub(crate) children: Children<Outcome<D>>,
     pub(crate) processes: Processes<Outcome<D>>,
@@ -156,6 +158,9 @@ impl<D: Daemon> Drive<D> {
         for _ in 0..BATCH {
             let Some(happened) = self.sources.ipc.take() else { break };
             busy = true;
+            let Some(happened) = self.framer.receive(&mut self.sources.ipc, happened) else {
+                continue;
+            };
             let named = if self.names_clients { named(&happened) } else { None };
             self.feed(input(happened));
             if let Some(named) = named {
@@ -291,9 +296,13 @@ impl<D: Daemon> Drive<D> {
         match output {
             Output::Send { link, to, bytes } => self.sources.links.send(link, to, bytes),
             Output::Connect { conn, service } => self.sources.ipc.connect(conn, service),
-            Output::Frame { conn, frame } => self.sources.ipc.send(conn, &frame),
+            Output::Frame { conn, frame } => {
+                if let Some(why) = self.framer.send(&mut self.sources.ipc, conn, frame) {
+                    let _ = self.inbox.send(Input::Closed { conn, why });
+                }
+            }
             Output::FlowControl { conn, level } => self.sources.ipc.flow_control(conn, level),
-            Output::Close { conn, why } => self.sources.ipc.close(conn, &why),
+            Output::Close { conn, why } => self.framer.close(&mut self.sources.ipc, conn, &why),
             Output::Spawn(spawn) => self.children.spawn(spawn),
             Output::Kill(child) => self.children.kill(child),
             Output::Persist { id, name, bytes } => self.persister.replace(id, name, bytes),

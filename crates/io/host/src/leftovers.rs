@@ -20,6 +20,7 @@ use std::os::fd::{AsFd, AsRawFd, RawFd};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
@@ -30,6 +31,8 @@ use crate::sys;
 
 const SLOT: usize = 128;
 const HEAD: usize = 16;
+/// How many slots get their space at the start.
+const PREALLOCATED: usize = 512;
 /// Between looks at what was killed.
 const LOOK: Duration = Duration::from_millis(5);
 /// Between lines about what does not die.
@@ -41,6 +44,8 @@ pub(crate) struct Book {
     file: File,
     /// Slots that nobody uses, and how many there are.
     free: Mutex<(Vec<u64>, u64)>,
+    /// Whether the last slot could not be written.
+    is_failing: AtomicBool,
 }
 
 /// A child's place in the book; it is empty again when this goes.
@@ -60,14 +65,22 @@ struct Entry {
 }
 
 impl Book {
+    /// Opens the registry. If that fails, agents run without it.
+    pub(crate) fn open_or_warn(path: &Path) -> Option<&'static Self> {
+        let failed = |why: &io::Error| warn_unregistered(&format!("{}: {why}", path.display()));
+        Self::open(path).inspect_err(failed).ok()
+    }
+
     /// [EXE-5] Opens the book and ends what stands in it; returns when nothing of
     /// it runs any more. What cannot be killed is waited for: to answer for it
     /// would be to lie.
     pub(crate) fn open(path: &Path) -> io::Result<&'static Self> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false);
-        let file = options.mode(0o600).custom_flags(libc::O_NOFOLLOW).open(path)?;
-        for entry in entries(&std::fs::read(path)?) {
+        let file = options.mode(0o600).custom_flags(libc::O_NOFOLLOW).open(path);
+        // A registry on a file system that has become read-only still names running agents.
+        let is_plain = path.symlink_metadata().is_ok_and(|found| found.is_file());
+        for entry in entries(&if is_plain { std::fs::read(path)? } else { Vec::new() }) {
             if mutant::active("EXE-5/remove") {
                 break;
             }
@@ -78,12 +91,19 @@ impl Book {
             }
             entry.end();
         }
-        file.set_len(0)?;
-        Ok(Box::leak(Box::new(Self { file, free: Mutex::default() })))
+        let file = file?;
+        // Overwriting keeps the space that the file has, which a full file system would not
+        // give back. If there is none, each child tries again.
+        let len = usize::try_from(file.metadata()?.len()).unwrap_or(0).max(PREALLOCATED * SLOT);
+        if file.write_all_at(&vec![0; len], 0).is_err() {
+            tracing::debug!("Cannot preallocate {}", path.display());
+        }
+        let is_failing = AtomicBool::new(false);
+        Ok(Box::leak(Box::new(Self { file, free: Mutex::default(), is_failing })))
     }
 
-    /// A place for a child that is about to be started.
-    pub(crate) fn reserve(&'static self, name: &str) -> io::Result<Slot> {
+    /// A place for a child that is about to be started. None: it has to run without one.
+    pub(crate) fn reserve(&'static self, name: &str) -> Option<Slot> {
         let mut free = self.free.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let number = free.0.pop().unwrap_or_else(|| {
             free.1 += 1;
@@ -94,9 +114,20 @@ impl Book {
         let mut text = [0; SLOT];
         let len = name.len().min(SLOT - HEAD);
         text[HEAD..HEAD + len].copy_from_slice(&name.as_bytes()[..len]);
-        self.file.write_all_at(&text, slot.offset())?;
-        Ok(slot)
+        let written = self.file.write_all_at(&text, slot.offset());
+        let was_failing = self.is_failing.swap(written.is_err(), Ordering::Relaxed);
+        if let (Err(why), false) = (&written, was_failing) {
+            warn_unregistered(&why.to_string());
+        }
+        written.ok().map(|()| slot)
     }
+}
+
+fn warn_unregistered(why: &str) {
+    tracing::warn!(
+        "Cannot write the child registry ({why}). Agents still run, but if this daemon is \
+         killed, the agents that it was running are not stopped. Check the space in /run"
+    );
 }
 
 impl Slot {

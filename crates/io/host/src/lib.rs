@@ -17,6 +17,7 @@ mod child;
 mod clock;
 mod drive;
 pub mod files;
+mod framing;
 mod ipc;
 mod jobs;
 mod launch;
@@ -31,6 +32,7 @@ mod pidfile;
 mod pipes;
 pub mod privileges;
 mod process;
+pub mod procfs;
 mod protection;
 pub mod realtime;
 pub mod recorder;
@@ -59,6 +61,7 @@ use child::Children;
 pub use child::Limits as ChildLimits;
 pub use clock::{now, offset_at};
 use drive::{Drive, Progress, Signals, Sources, Timer};
+pub use framing::Framing;
 pub use ipc::Service;
 use launch::Baseline;
 use log::{Logs, Origin, SinkConfig};
@@ -113,6 +116,8 @@ pub struct Config {
     /// killed; on a file system that a reboot empties. What stands in it is
     /// ended before anybody is served.
     pub leftovers: Option<PathBuf>,
+    /// Splits and joins large messages on local connections.
+    pub framing: Option<Box<dyn Framing>>,
     /// Who answers for the units of the service manager, if the core asks.
     pub units: Option<Units>,
     /// Whether this daemon looks after others, and must not go before them:
@@ -200,6 +205,7 @@ impl Config {
             state_mode: 0o600,
             children: ChildLimits::default(),
             leftovers: None,
+            framing: None,
             units: None,
             supervises: false,
             names_clients: false,
@@ -330,13 +336,6 @@ struct Process {
     _pid_file: Option<PidFile>,
 }
 
-/// The book of the children that a killed life left, if there is to be one.
-fn open_book(config: &Config) -> Result<Option<&'static leftovers::Book>, String> {
-    let Some(path) = &config.leftovers else { return Ok(None) };
-    let book = leftovers::Book::open(path);
-    book.map(Some).map_err(|error| format!("cannot write {}: {error}", path.display()))
-}
-
 /// Takes all descriptors that the system grants: clients are bounded by number
 /// and user, far above the usual 1024, and strangers must not be able to use up
 /// what files and children need. Children get the old limit ([`Baseline`]).
@@ -394,7 +393,7 @@ impl Process {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(system)?;
         let _context = runtime.enter();
-        let book = open_book(config).map_err(|why| (exits.cannot_start, why))?;
+        let book = config.leftovers.as_deref().and_then(leftovers::Book::open_or_warn);
         let mut clock = clock::Clock::default();
         let now = clock.now();
         let made = make(now, &self.handle);
@@ -424,6 +423,7 @@ impl Process {
             open_doors,
             inbox: inbox.clone(),
             clock,
+            framer: framing::Framer(config.framing.take()),
             units: config.units.clone(),
             supervises: config.supervises,
             names_clients: config.names_clients,

@@ -57,7 +57,7 @@ impl<R: Send + 'static> Processes<R> {
             ProcessOrder::Find { process, program } => {
                 let to = self.clone();
                 let find = move || {
-                    let pids = running(Path::new("/proc"), &program);
+                    let pids = crate::procfs::find(Path::new("/proc"), &program);
                     to.tell(ProcessEvent::Found { process, pids });
                 };
                 if std::thread::Builder::new().name("find".into()).spawn(find).is_err() {
@@ -170,40 +170,9 @@ fn ended(process: ProcessId, status: Option<ExitStatus>) -> ProcessEvent {
     }
 }
 
-/// The processes that run exactly this program, but for those whose parent does:
-/// they are its forks.
-fn running(proc: &Path, program: &str) -> Vec<u32> {
-    let entries = std::fs::read_dir(proc).into_iter().flatten().flatten();
-    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
-    let mut runs: BTreeMap<u32, u32> = pids
-        .filter(|pid| executes(&proc.join(pid.to_string()), program))
-        .filter_map(|pid| Some((pid, parent(&proc.join(pid.to_string()))?)))
-        .collect();
-    let all: Vec<u32> = runs.keys().copied().collect();
-    runs.retain(|_, parent| !all.contains(parent));
-    runs.into_keys().collect()
-}
-
-/// An update of the packages takes the file away from under its process.
-fn executes(folder: &Path, program: &str) -> bool {
-    let Ok(file) = std::fs::read_link(folder.join("exe")) else { return false };
-    let file = file.to_string_lossy();
-    file.strip_suffix(" (deleted)").unwrap_or(&file) == program
-}
-
-fn parent(folder: &Path) -> Option<u32> {
-    let stat = std::fs::read_to_string(folder.join("stat")).ok()?;
-    // The name may hold anything, also brackets; the state is first behind it.
-    let (_, rest) = stat.rsplit_once(')')?;
-    rest.split_whitespace().nth(1)?.parse().ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::symlink;
-
-    use crate::testing::Scratch;
 
     fn baseline() -> &'static Baseline {
         Baseline::capture().expect("this process can be looked at")
@@ -283,23 +252,5 @@ mod tests {
         assert_eq!(desk.next().await, missing);
         desk.processes.obey(ProcessOrder::Adopt { process: ProcessId(5), pid: u32::MAX / 4 });
         assert_eq!(desk.next().await, ProcessEvent::Gone { process: ProcessId(5) });
-    }
-
-    #[test]
-    fn a_program_is_found_by_its_file_without_its_forks() {
-        let dir = Scratch::new("find");
-        let put = |pid: u32, exe: &str, parent: u32| {
-            let folder = dir.path().join(pid.to_string());
-            std::fs::create_dir(&folder).unwrap();
-            symlink(exe, folder.join("exe")).unwrap();
-            std::fs::write(folder.join("stat"), format!("{pid} (a ) b) S {parent} 1 1 0")).unwrap();
-        };
-        put(30, "/usr/sbin/x (deleted)", 1);
-        put(7, "/usr/sbin/x", 1);
-        put(8, "/usr/sbin/x", 7);
-        put(9, "/usr/sbin/xy", 1);
-        std::fs::create_dir(dir.path().join("10")).unwrap();
-        assert_eq!(running(dir.path(), "/usr/sbin/x"), [7, 30]);
-        assert_eq!(running(dir.path(), "/usr/sbin/z"), [0; 0]);
     }
 }

@@ -106,7 +106,8 @@ fn sink(key: &str, value: &str) -> SinkConfig {
         _ => panic!("no argument {key}"),
     };
     let level = if key == "stderr" { level(value) } else { Some(Level::Info) };
-    SinkConfig::new(key, target, level)
+    // Short, so that tests can overflow it quickly.
+    SinkConfig { queue_lines: 2048, ..SinkConfig::new(key, target, level) }
 }
 
 fn level(name: &str) -> Option<Level> {

@@ -15,7 +15,9 @@
 
 mod environment;
 mod logs;
+mod multipart;
 mod program;
+pub mod sbd;
 
 use host::Config;
 use host::privileges::{Privileges, Role};
@@ -61,6 +63,7 @@ pub fn start(role: Role, environment: &Environment, options: &Options) -> Starte
     }
     let mut config = Config::new(daemon);
     config.logs = logs;
+    config.framing = Some(Box::new(multipart::Multipart::new()));
     let privileges = role.privileges();
     config.privileges = Some(match Uid::effective().is_root() {
         true => privileges,
@@ -93,14 +96,6 @@ fn setting(name: &str) -> Option<std::ffi::OsString> {
 /// A number that no other life of a daemon on this node has; it grants nothing.
 pub fn seed(now: Now) -> u64 {
     u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(std::process::id()) << 40
-}
-
-/// The timeout that sbd has given the watchdog, in milliseconds, if sbd runs.
-pub fn sbd_timeout_ms() -> Option<u64> {
-    let pid = std::fs::read_to_string("/run/sbd.pid").ok()?;
-    let runs = std::path::Path::new("/proc").join(pid.trim()).is_dir();
-    let seconds = std::env::var("SBD_WATCHDOG_TIMEOUT").ok()?.trim().parse::<u64>().ok()?;
-    runs.then(|| seconds.saturating_mul(1000))
 }
 
 /// The daemon's full name, as logs, settings and process lists have it.

@@ -3,8 +3,9 @@
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use crm_ipc::{Codec, Flags, IpcError, Text};
+use crm_ipc::{Codec, Flags, IpcError, Parts, Text};
 use qb_ipc::BlockingClient;
+use sansio::edge::Frame;
 
 use crate::users::ClusterUser;
 
@@ -53,6 +54,7 @@ impl From<IpcError> for Error {
 pub struct Client {
     connection: BlockingClient,
     codec: Codec,
+    parts: Parts,
     number: i32,
 }
 
@@ -66,7 +68,7 @@ impl Client {
         let options = crate::connect_options(user);
         let connection = BlockingClient::connect_with(service, &options)?;
         let buffer = usize::try_from(connection.max_msg_size()).unwrap_or(usize::MAX);
-        Ok(Self { connection, codec: Codec { buffer }, number: 0 })
+        Ok(Self { connection, codec: Codec { buffer }, parts: Parts::default(), number: 0 })
     }
 
     /// Sends a request that nobody answers; returns its number.
@@ -75,12 +77,19 @@ impl Client {
     /// It could not be sent.
     pub fn send(&mut self, flags: Flags, text: &[u8]) -> Result<i32, Error> {
         self.number = self.number.checked_add(1).unwrap_or(1);
-        let frame = self.codec.request(self.number, flags, text)?;
+        let message = self.codec.request(self.number, flags, text)?;
+        for frame in self.parts.split(message, self.codec.buffer)? {
+            self.send_frame(&frame)?;
+        }
+        Ok(self.number)
+    }
+
+    fn send_frame(&mut self, frame: &Frame) -> Result<(), Error> {
         let end = Instant::now() + ROOM;
         loop {
             match self.connection.send_request(frame.id, &frame.body) {
                 Err(qb_ipc::Error::Again) if Instant::now() < end => std::thread::sleep(LOOK),
-                result => return result.map(|()| self.number).map_err(Error::from),
+                result => return result.map_err(Error::from),
             }
         }
     }
@@ -95,7 +104,9 @@ impl Client {
         let end = timeout.map(|timeout| Instant::now() + timeout);
         loop {
             let left = end.map(|end| end.saturating_duration_since(Instant::now()));
-            let answer = self.codec.read(&self.connection.recv_response(left)?)?;
+            let frame = self.connection.recv_response(left)?;
+            let Some(message) = self.parts.join(frame)? else { continue };
+            let answer = self.codec.read(&message)?;
             if answer.id >= number {
                 return Ok(answer);
             }
@@ -107,7 +118,12 @@ impl Client {
     /// # Errors
     /// None came, or the connection ended.
     pub fn event(&mut self, timeout: Option<Duration>) -> Result<Text, Error> {
-        Ok(self.codec.read(&self.connection.recv_event(timeout)?)?)
+        // After a timeout, the next call continues with the parts received so far.
+        loop {
+            if let Some(message) = self.parts.join(self.connection.recv_event(timeout)?)? {
+                return Ok(self.codec.read(&message)?);
+            }
+        }
     }
 
     /// Becomes readable when an event or the end comes.

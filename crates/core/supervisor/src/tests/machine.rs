@@ -63,7 +63,7 @@ pub(super) fn config() -> Config {
         seed: 1,
         fail_fast: false,
         panic_action: PanicAction::parse(None),
-        sbd_sync: false,
+        sbd_sync: Some(false),
         shutdown_delay: None,
     }
 }
@@ -323,7 +323,9 @@ impl Machine {
                 }
             }
             ProcessOrder::Find { process, program } => {
-                let runs = self.processes.iter().filter(|(_, p)| p.program == program);
+                let runs = self.processes.iter().filter(|(_, p)| {
+                    p.program == program || p.program.rsplit('/').next() == Some(&program)
+                });
                 let pids = runs.map(|(pid, _)| *pid).collect();
                 self.inputs.push_back(Input::Process(ProcessEvent::Found { process, pids }));
             }

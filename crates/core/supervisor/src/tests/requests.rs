@@ -62,8 +62,23 @@ fn the_privileged_alone_may_stop_a_node() {
 
 #[test]
 fn sbd_is_waited_for_at_start_and_end() {
-    let mut machine = Machine::new(Config { sbd_sync: true, ..config() }, &["sbd"]);
+    synchronizes_with_sbd(Some(true), 60_000);
+    synchronizes_with_sbd(None, 5_000);
+}
+
+#[test]
+fn without_the_setting_an_sbd_that_never_asks_only_delays_the_start() {
+    let mut machine = Machine::new(Config { sbd_sync: None, ..config() }, &["sbd"]);
     machine.pass(60_000);
+    assert_eq!(machine.alive().len(), DAEMONS.len() + 1);
+    machine.input(Input::Stop);
+    machine.pass(60_000);
+    assert_eq!(machine.log.last().map(String::as_str), Some("exit 0"));
+}
+
+fn synchronizes_with_sbd(sbd_sync: Option<bool>, trigger_after_ms: u64) {
+    let mut machine = Machine::new(Config { sbd_sync, ..config() }, &["sbd"]);
+    machine.pass(trigger_after_ms);
     assert_eq!(machine.alive(), ["sbd"]);
     connect(&mut machine, 0);
     let said = request(&mut machine, "ping", "9_crmadmin");
@@ -84,7 +99,7 @@ fn sbd_is_waited_for_at_start_and_end() {
 /// It asks once, and on a slow machine before anybody waits for that.
 #[test]
 fn an_sbd_that_has_asked_early_is_not_waited_for() {
-    let mut machine = Machine::new(Config { sbd_sync: true, ..config() }, &["sbd"]);
+    let mut machine = Machine::new(Config { sbd_sync: Some(true), ..config() }, &["sbd"]);
     connect(&mut machine, 0);
     request(&mut machine, "ping", "8_sbd");
     machine.pass(60_000);
@@ -93,7 +108,7 @@ fn an_sbd_that_has_asked_early_is_not_waited_for() {
 
 #[test]
 fn nobody_waits_for_an_sbd_that_has_ended() {
-    let mut machine = Machine::new(Config { sbd_sync: true, ..config() }, &["sbd"]);
+    let mut machine = Machine::new(Config { sbd_sync: Some(true), ..config() }, &["sbd"]);
     machine.run();
     machine.end("sbd", Err(9));
     assert_eq!(machine.alive().len(), DAEMONS.len());

@@ -40,12 +40,14 @@ pub struct SinkConfig {
     /// Levels of single parts of the daemon, as lines name them; in Corosync's
     /// form what has no part of its own counts as `MAIN`.
     pub parts: BTreeMap<String, Option<Level>>,
+    /// How many lines may wait for it; more are counted as lost.
+    pub queue_lines: usize,
 }
 
 impl SinkConfig {
     /// A sink with one level for all parts.
     pub fn new(name: impl Into<String>, target: Target, level: Option<Level>) -> Self {
-        Self { name: name.into(), target, level, parts: BTreeMap::new() }
+        Self { name: name.into(), target, level, parts: BTreeMap::new(), queue_lines: QUEUE_LINES }
     }
 }
 
@@ -105,8 +107,8 @@ pub fn facility(name: &str) -> Option<u8> {
     FACILITIES.iter().find(|(known, _)| *known == name).map(|(_, number)| *number)
 }
 
-/// Lines that may wait for a sink.
-const QUEUE_LINES: usize = 2048;
+/// Lines that may wait for a sink. A large transition logs tens of thousands in one turn.
+const QUEUE_LINES: usize = 200_000;
 
 /// The running sinks: changes them and says how they do.
 #[derive(Clone)]
@@ -178,7 +180,7 @@ impl Logs {
             let is_same = |sink: &&Sink| sink.is(&config.name, &config.target);
             match running.iter().find(is_same) {
                 Some(sink) => Ok(sink.with_levels(config)),
-                None => Sink::open(config, &self.shared.origin, QUEUE_LINES),
+                None => Sink::open(config, &self.shared.origin),
             }
         };
         let sinks = configs.iter().map(next).collect::<std::io::Result<Vec<_>>>()?;

@@ -9,7 +9,7 @@ use std::os::unix::net::{UnixDatagram, UnixStream};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, AtomicUsize, Ordering};
-use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
@@ -69,7 +69,9 @@ pub(crate) struct Sink {
 /// is woken for each line, and then holds up the loop for the channel's lock.
 struct Queue {
     /// None only while it is being dropped.
-    lines: Option<SyncSender<Arc<Line>>>,
+    lines: Option<Sender<Arc<Line>>>,
+    /// How many lines may wait. The channel itself is unbounded, so that it is small when idle.
+    capacity: usize,
     thread: Thread,
     /// Lines are there of which the thread does not know.
     unannounced: AtomicBool,
@@ -79,7 +81,8 @@ impl Queue {
     /// Adds a line behind so many; false when there is no room.
     fn push(&self, line: Arc<Line>, waiting: usize) -> bool {
         let waits = WAKES_LATER.get() && line.level > Level::Warning && waiting < TOGETHER;
-        if self.lines.as_ref().is_none_or(|lines| lines.try_send(line).is_err()) {
+        let is_full = waiting > self.capacity;
+        if is_full || self.lines.as_ref().is_none_or(|lines| lines.send(line).is_err()) {
             return false;
         }
         self.unannounced.store(true, Ordering::Release);
@@ -95,6 +98,9 @@ impl Queue {
         }
     }
 }
+
+/// How much text may wait for a sink.
+const QUEUE_BYTES: usize = 32 << 20;
 
 /// So many lines wait for the end of a turn.
 const TOGETHER: usize = 64;
@@ -124,6 +130,8 @@ struct Shared {
     reopen: AtomicBool,
     /// Lines queued or being written.
     pending: AtomicUsize,
+    /// The length of their texts.
+    pending_bytes: AtomicUsize,
 }
 
 impl Sink {
@@ -134,7 +142,7 @@ impl Sink {
         queue_lines: usize,
         level: u8,
     ) -> io::Result<Self> {
-        let (queue, lines) = sync_channel(queue_lines);
+        let (queue, lines) = channel();
         let shared = Arc::new(Shared::default());
         let lost = Arc::new(AtomicU64::new(0));
         let worker = Worker {
@@ -148,6 +156,7 @@ impl Sink {
             crate::threads::small(&format!("log-{name}")).spawn(move || worker.run(&lines))?;
         let queue = Arc::new(Queue {
             lines: Some(queue),
+            capacity: queue_lines,
             thread: thread.thread().clone(),
             unannounced: AtomicBool::new(false),
         });
@@ -156,13 +165,9 @@ impl Sink {
     }
 
     /// Starts the thread of a configured sink.
-    pub(crate) fn open(
-        config: &SinkConfig,
-        origin: &Arc<Origin>,
-        queue_lines: usize,
-    ) -> io::Result<Self> {
+    pub(crate) fn open(config: &SinkConfig, origin: &Arc<Origin>) -> io::Result<Self> {
         let medium = open(&config.target, origin);
-        let sink = Self::start(&config.name, medium, queue_lines, rank(config.level))?;
+        let sink = Self::start(&config.name, medium, config.queue_lines, rank(config.level))?;
         Ok(Self { target: Some(config.target.clone()), ..sink.with_levels(config) })
     }
 
@@ -198,7 +203,10 @@ impl Sink {
     /// Queues a line, or counts it as lost; never waits.
     pub(crate) fn offer(&self, line: Arc<Line>) {
         let waiting = self.shared.pending.fetch_add(1, Ordering::Relaxed);
-        if !self.queue.push(line, waiting) {
+        let len = line.text().len();
+        let bytes = self.shared.pending_bytes.fetch_add(len, Ordering::Relaxed);
+        if bytes > QUEUE_BYTES || !self.queue.push(line, waiting) {
+            self.shared.pending_bytes.fetch_sub(len, Ordering::Relaxed);
             self.shared.pending.fetch_sub(1, Ordering::Relaxed);
             self.shared.losses.add();
             self.lost.fetch_add(1, Ordering::Relaxed);
@@ -256,6 +264,7 @@ impl Worker {
                 self.shared.losses.add();
                 self.lost.fetch_add(1, Ordering::Relaxed);
             }
+            self.shared.pending_bytes.fetch_sub(line.text().len(), Ordering::Relaxed);
             self.shared.pending.fetch_sub(1, Ordering::Relaxed);
         }
     }
@@ -266,7 +275,10 @@ impl Worker {
         for _ in 0..2 {
             if !self.usable && self.medium.open().is_err() {
                 // Don't spin on a file system that is full or a logger that restarts.
-                thread::sleep(Duration::from_millis(10));
+                // A backlog is dropped without the pause, or it would take minutes.
+                if self.shared.pending.load(Ordering::Relaxed) <= TOGETHER {
+                    thread::sleep(Duration::from_millis(10));
+                }
                 return false;
             }
             self.usable = true;

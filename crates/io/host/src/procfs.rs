@@ -1,0 +1,110 @@
+//! Finds processes in `/proc`. A host also sees the processes of its containers, which may run
+//! a cluster of their own; these are never returned.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The daemons of user 0 that have this name, without their forks. Any user can call this.
+pub fn root_daemons_named(name: &str) -> Vec<u32> {
+    find(Path::new("/proc"), name)
+}
+
+/// The processes that run `program`, without their forks. A program without a slash is
+/// matched by the name of the process, which must then belong to user 0.
+pub(crate) fn find(proc: &Path, program: &str) -> Vec<u32> {
+    let own = Process::read(&proc.join("self"));
+    let is_match = |process: &Process, directory: &Path| match program.contains('/') {
+        true => executes(directory, program),
+        false => process.name == program && process.is_root,
+    };
+    let entries = std::fs::read_dir(proc).into_iter().flatten().flatten();
+    let parents: BTreeMap<u32, u32> = entries
+        .filter_map(|entry| {
+            let (pid, directory) = (entry.file_name().to_str()?.parse().ok()?, entry.path());
+            let process = Process::read(&directory).filter(|found| is_match(found, &directory))?;
+            own.as_ref().is_none_or(|own| process.is_beside(own)).then_some((pid, process.parent))
+        })
+        .collect();
+    parents
+        .iter()
+        .filter(|(_, parent)| !parents.contains_key(parent))
+        .map(|(pid, _)| *pid)
+        .collect()
+}
+
+/// A package upgrade deletes the file of a running program.
+fn executes(directory: &Path, program: &str) -> bool {
+    let Ok(file) = std::fs::read_link(directory.join("exe")) else { return false };
+    let file = file.to_string_lossy();
+    file.strip_suffix(" (deleted)").unwrap_or(&file) == program
+}
+
+struct Process {
+    name: String,
+    parent: u32,
+    is_root: bool,
+    /// How many PID namespaces it is in. Unlike the namespace links, any user can read this.
+    depth: usize,
+    /// Its PID and network namespaces, where they can be read.
+    namespaces: [Option<std::path::PathBuf>; 2],
+}
+
+impl Process {
+    /// None: it has exited.
+    fn read(directory: &Path) -> Option<Self> {
+        let status = std::fs::read(directory.join("status")).ok()?;
+        let status = String::from_utf8_lossy(&status);
+        let field = |name: &str| status.lines().find_map(|line| line.strip_prefix(name));
+        if field("State:")?.trim_start().starts_with(['Z', 'X']) {
+            return None;
+        }
+        Some(Self {
+            name: field("Name:")?.trim().to_owned(),
+            parent: field("PPid:")?.trim().parse().ok()?,
+            is_root: field("Uid:")?.split_whitespace().next() == Some("0"),
+            depth: field("NSpid:").map_or(1, |pids| pids.split_whitespace().count()),
+            namespaces: ["ns/pid", "ns/net"].map(|ns| std::fs::read_link(directory.join(ns)).ok()),
+        })
+    }
+
+    /// Whether both run on the same cluster node.
+    fn is_beside(&self, other: &Self) -> bool {
+        let mut pairs = self.namespaces.iter().zip(&other.namespaces);
+        self.depth == other.depth && pairs.all(|(a, b)| a.is_none() || b.is_none() || a == b)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+    use crate::testing::Scratch;
+
+    fn put(proc: &Scratch, pid: &str, exe: &str, status: &str, net: &str) {
+        let directory = proc.path().join(pid);
+        std::fs::create_dir_all(directory.join("ns")).unwrap();
+        symlink(exe, directory.join("exe")).unwrap();
+        symlink(net, directory.join("ns/net")).unwrap();
+        // The first line of each name counts, so `status` overrides these.
+        let defaults = "Name:\tx\nState:\tS (sleeping)\nPPid:\t1\nUid:\t0\t0\t0\t0\nNSpid:\t5\n";
+        std::fs::write(directory.join("status"), format!("{status}\n{defaults}")).unwrap();
+    }
+
+    #[test]
+    fn a_program_is_found_without_its_forks_and_without_containers() {
+        let proc = Scratch::new("find");
+        put(&proc, "self", "/usr/sbin/pacemakerd", "", "net:[1]");
+        put(&proc, "30", "/usr/sbin/x (deleted)", "Uid:\t7\t7\t7\t7", "net:[1]");
+        put(&proc, "7", "/usr/sbin/x", "", "net:[1]");
+        put(&proc, "8", "/usr/sbin/x", "PPid:\t7", "net:[1]");
+        put(&proc, "9", "/usr/sbin/xy", "Name:\txy", "net:[1]");
+        put(&proc, "11", "/usr/sbin/x", "NSpid:\t11\t2", "net:[1]");
+        put(&proc, "12", "/usr/sbin/x", "", "net:[2]");
+        put(&proc, "13", "/usr/sbin/x", "State:\tZ (zombie)", "net:[1]");
+        std::fs::create_dir(proc.path().join("10")).unwrap();
+        assert_eq!(find(proc.path(), "/usr/sbin/x"), [7, 30]);
+        assert_eq!(find(proc.path(), "x"), [7]);
+        assert_eq!(find(proc.path(), "/usr/sbin/z"), [0; 0]);
+    }
+}
