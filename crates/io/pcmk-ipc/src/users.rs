@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::CString;
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::unistd::{Group, Uid, User, getgrouplist};
@@ -38,28 +38,53 @@ impl ClusterUser {
     }
 }
 
-/// Names of users, each looked up once: the daemon's loop must not wait for a
-/// directory server at every connection.
-#[derive(Debug, Default)]
+/// The system's user database.
+///
+/// A client's name selects its ACL role, and a uid can be given to another user at any time, so
+/// the name is looked up for each connection, as upstream does. Only root and the cluster user are
+/// cached: connections between the daemons must not wait for a directory server.
+#[derive(Debug)]
 pub struct SystemUsers {
-    known: Mutex<BTreeMap<u32, Option<String>>>,
+    find_name: fn(u32) -> Option<String>,
+    find_groups: fn(&str) -> Vec<String>,
+    privileged: Mutex<BTreeMap<u32, String>>,
     groups: Mutex<BTreeMap<String, (Instant, Vec<String>)>>,
 }
 
-/// How long a user's groups are taken to be what they were.
-const GROUPS_LAST: Duration = Duration::from_secs(60);
+/// How long a user's groups are cached. This spares a burst of CIB changes one lookup per change
+/// and listener. A new connection of the user always causes a new lookup.
+const GROUPS_LAST: Duration = Duration::from_secs(1);
 /// Users whose groups are remembered.
 const MOST_REMEMBERED: usize = 1000;
 
+impl Default for SystemUsers {
+    fn default() -> Self {
+        Self {
+            find_name: |uid| {
+                User::from_uid(Uid::from_raw(uid)).ok().flatten().map(|user| user.name)
+            },
+            find_groups: groups_of,
+            privileged: Mutex::default(),
+            groups: Mutex::default(),
+        }
+    }
+}
+
 impl crm_ipc::Users for SystemUsers {
     fn name(&self, uid: u32) -> Option<String> {
-        let mut known = self.known.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        let look_up = || User::from_uid(Uid::from_raw(uid)).ok().flatten().map(|user| user.name);
-        known.entry(uid).or_insert_with(look_up).clone()
+        if let Some(name) = locked(&self.privileged).get(&uid) {
+            return Some(name.clone());
+        }
+        let name = (self.find_name)(uid)?;
+        if uid == 0 || name == CLUSTER_USER {
+            locked(&self.privileged).insert(uid, name.clone());
+        }
+        locked(&self.groups).remove(&name);
+        Some(name)
     }
 
     fn groups(&self, user: &str) -> Vec<String> {
-        let mut known = self.groups.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+        let mut known = locked(&self.groups);
         if let Some((since, groups)) = known.get(user)
             && since.elapsed() < GROUPS_LAST
         {
@@ -68,10 +93,14 @@ impl crm_ipc::Users for SystemUsers {
         if known.len() >= MOST_REMEMBERED {
             known.clear();
         }
-        let groups = groups_of(user);
+        let groups = (self.find_groups)(user);
         known.insert(user.to_owned(), (Instant::now(), groups.clone()));
         groups
     }
+}
+
+fn locked<T>(cache: &Mutex<T>) -> MutexGuard<'_, T> {
+    cache.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The groups that list a user; none where the system does not know him.
@@ -88,6 +117,22 @@ fn groups_of(user: &str) -> Vec<String> {
 mod tests {
     use super::*;
     use crm_ipc::Users;
+
+    #[test]
+    fn a_new_connection_sees_a_reused_uid_and_changed_groups() {
+        static DATABASE: Mutex<(Option<&str>, &str)> = Mutex::new((None, "admins"));
+        let users = SystemUsers {
+            find_name: |_| locked(&DATABASE).0.map(str::to_owned),
+            find_groups: |_| vec![locked(&DATABASE).1.to_owned()],
+            ..SystemUsers::default()
+        };
+        assert_eq!(users.name(4242), None);
+        for (name, group) in [("writer", "admins"), ("reader", "admins"), ("reader", "guests")] {
+            *locked(&DATABASE) = (Some(name), group);
+            assert_eq!(users.name(4242).as_deref(), Some(name));
+            assert_eq!(users.groups(name), [group]);
+        }
+    }
 
     #[test]
     fn users_have_names() {
