@@ -33,6 +33,10 @@ impl controller::Machine for ThisMachine {
         fs::read_to_string("/proc/loadavg").ok()?.split(' ').next()?.parse().ok()
     }
 
+    fn zone_name(&self) -> Option<fn(i64) -> Option<String>> {
+        Some(pcmk_daemon::zone_name)
+    }
+
     fn time_of(&self, daemon: &str) -> Option<Duration> {
         let mut known = self.manager.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let time = known.and_then(|pid| time_of(pid, daemon));

@@ -37,5 +37,5 @@ mod timestamp;
 mod unpack;
 
 pub use event::{Event, Order, ResourceResult, orders};
-pub use timestamp::{Moment, format};
+pub use timestamp::{Moment, ZoneName, format, zone};
 pub use unpack::{Alert, Attributes, DEFAULT_FORMAT, DEFAULT_TIMEOUT_MS, Selection, unpack};

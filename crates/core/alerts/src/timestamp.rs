@@ -1,7 +1,5 @@
 //! The moment of an event, as `timestamp-format` wants it written.
 
-use std::fmt::Write as _;
-
 use ha_time::Time;
 
 /// When something happened.
@@ -13,6 +11,23 @@ pub struct Moment<'a> {
     pub microseconds: u32,
     /// The abbreviation of the local time zone, for `%Z`.
     pub zone: &'a str,
+}
+
+/// Returns the abbreviation of the local time zone, such as `CET`, at a time in seconds since 1970.
+/// The process supplies it, because a core cannot read the time zone database.
+pub type ZoneName = fn(i64) -> Option<String>;
+
+/// The text for `%Z`. Without an abbreviation it is the offset, as in the time zone database.
+pub fn zone(time: Time, name: Option<ZoneName>) -> String {
+    name.and_then(|name| name(time.epoch_s())).unwrap_or_else(|| {
+        let sign = if time.offset_s() < 0 { '-' } else { '+' };
+        let minutes = time.offset_s().abs() / 60;
+        match (minutes / 60, minutes % 60) {
+            (0, 0) => "UTC".to_owned(),
+            (hours, 0) => format!("{sign}{hours:02}"),
+            (hours, minutes) => format!("{sign}{hours:02}{minutes:02}"),
+        }
+    })
 }
 
 /// What is longer than this many bytes is not written at all, as the reference
@@ -72,26 +87,33 @@ fn conversion<'f>(behind: &'f str, moment: &Moment<'_>, text: &mut String) -> &'
         text.push_str(&format!("{:06}", moment.microseconds % 1_000_000)[..shown]);
         return rest;
     }
-    // glibc's flags for other padding, a width, and modifiers that mean nothing in
-    // the C locale.
     let from_width = behind.trim_start_matches(['_', '-', '0', '^', '#']);
-    let flag = behind[..behind.len() - from_width.len()].chars().next_back();
+    let flags = &behind[..behind.len() - from_width.len()];
     let digits = from_width.bytes().take_while(u8::is_ascii_digit).count();
-    let (width, from_letter) = from_width.split_at(digits);
-    let from_letter = from_letter.trim_start_matches(['E', 'O']);
-    let Some(letter) = from_letter.chars().next() else {
-        text.push('%');
-        text.push_str(behind);
-        return "";
+    let (width, from_modifier) = from_width.split_at(digits);
+    let style = Style {
+        pad: flags.chars().rfind(|flag| matches!(flag, '_' | '-' | '0')),
+        width: width.parse().unwrap_or(if width.is_empty() { 0 } else { MOST + 1 }).min(MOST + 1),
     };
-    let rest = &from_letter[letter.len_utf8()..];
-    match field(letter, moment) {
-        Some(field) => field.write(flag, width.parse().unwrap_or(0), text),
-        None => {
-            let whole = &behind[..behind.len() - rest.len()];
-            let _ = write!(text, "%{whole}");
-        }
-    }
+    let mut chars = from_modifier.strip_prefix(['E', 'O']).unwrap_or(from_modifier).chars();
+    let (letter, rest) = (chars.next(), chars.as_str());
+    // The modifiers mean nothing in the C locale, but glibc accepts each with some letters only.
+    let letter = letter.filter(|letter| match from_modifier.chars().next() {
+        Some('E') => "cCnpPrRstTuxXyYzZ%".contains(*letter),
+        Some('O') => "bBCdegGhHIjklmMnpPrRsStTuUVwWyzZ%".contains(*letter),
+        _ => true,
+    });
+    let unknown = || Field::Text(format!("%{}", &behind[..behind.len() - rest.len()]));
+    let written =
+        style.write(letter.and_then(|letter| field(letter, moment)).unwrap_or_else(unknown));
+    let swaps_case = flags.contains('#');
+    text.push_str(&match letter {
+        Some('P') => written,
+        Some('p' | 'Z') if swaps_case => written.to_ascii_lowercase(),
+        Some('a' | 'A' | 'b' | 'B' | 'h') if swaps_case => written.to_ascii_uppercase(),
+        _ if flags.contains('^') => written.to_ascii_uppercase(),
+        _ => written,
+    });
     rest
 }
 
@@ -100,32 +122,35 @@ enum Field {
     Text(String),
     /// A number, its width, and what fills it up.
     Number(i64, usize, char),
+    /// An offset from UTC in seconds.
+    Offset(i32),
 }
 
-impl Field {
-    fn write(self, flag: Option<char>, width: usize, text: &mut String) {
-        let width = width.min(MOST + 1);
-        match self {
-            Self::Text(plain) => {
-                let plain = if flag == Some('^') { plain.to_uppercase() } else { plain };
-                let fill = if flag == Some('0') { "0" } else { " " };
-                text.push_str(&fill.repeat(width.saturating_sub(plain.chars().count())));
-                text.push_str(&plain);
+/// The padding flag and the width of a conversion, applied as glibc's `strftime` applies them.
+#[derive(Clone, Copy)]
+struct Style {
+    pad: Option<char>,
+    width: usize,
+}
+
+impl Style {
+    fn write(self, field: Field) -> String {
+        let width = self.width;
+        match (field, self.pad) {
+            (Field::Text(text), Some('0')) => format!("{text:0>width$}"),
+            (Field::Text(text), _) => format!("{text:>width$}"),
+            (Field::Number(number, ..), Some('-')) => format!("{number:>width$}"),
+            (Field::Number(number, usual, ' '), None)
+            | (Field::Number(number, usual, _), Some('_')) => {
+                format!("{number:>width$}", width = usual.max(width))
             }
-            Self::Number(number, usual, fill) => {
-                let fill = match flag {
-                    Some('_') => ' ',
-                    Some('0') => '0',
-                    _ => fill,
-                };
-                let width = if flag == Some('-') { 0 } else { usual.max(width) };
-                let digits = number.unsigned_abs().to_string();
-                let sign = if number < 0 { "-" } else { "" };
-                let missing = width.saturating_sub(digits.len() + sign.len());
-                let filled = fill.to_string().repeat(missing);
-                let (front, middle) = if fill == '0' { (sign, filled) } else { ("", filled) };
-                let behind = if fill == '0' { "" } else { sign };
-                let _ = write!(text, "{front}{middle}{behind}{digits}");
+            (Field::Number(number, usual, _), _) => {
+                format!("{number:0width$}", width = usual.max(width))
+            }
+            (Field::Offset(seconds), _) => {
+                let sign = Field::Text(if seconds < 0 { "-" } else { "+" }.into());
+                let minutes = seconds.abs() / 60;
+                self.write(sign) + &self.write(zero(minutes / 60 * 100 + minutes % 60, 4))
             }
         }
     }
@@ -173,7 +198,7 @@ fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
         'M' => zero(minute, 2),
         'p' => Field::Text(if hour < 12 { "AM" } else { "PM" }.into()),
         'P' => Field::Text(if hour < 12 { "am" } else { "pm" }.into()),
-        's' => zero(time.epoch_s(), 1),
+        's' => Field::Number(time.epoch_s(), 1, ' '),
         'S' => zero(second, 2),
         'u' => zero(week.weekday, 1),
         'U' => zero((day_of_year + 6 - weekday) / 7, 2),
@@ -182,7 +207,7 @@ fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
         'W' => zero((day_of_year + 6 - (weekday + 6) % 7) / 7, 2),
         'y' => zero(year.rem_euclid(100), 2),
         'Y' => zero(year, 1),
-        'z' => Field::Text(offset(time.offset_s())),
+        'z' => Field::Offset(time.offset_s()),
         'Z' => Field::Text(moment.zone.to_owned()),
         'c' => return made_of("%a %b %e %H:%M:%S %Y"),
         'D' | 'x' => return made_of("%m/%d/%y"),
@@ -192,12 +217,6 @@ fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
         'T' | 'X' => return made_of("%H:%M:%S"),
         _ => return None,
     })
-}
-
-fn offset(seconds: i32) -> String {
-    let sign = if seconds < 0 { '-' } else { '+' };
-    let minutes = seconds.abs() / 60;
-    format!("{sign}{:02}{:02}", minutes / 60, minutes % 60)
 }
 
 #[cfg(test)]
@@ -223,7 +242,7 @@ mod tests {
             ("%N", None),
             ("", None),
             ("%", Some("%")),
-            ("%5", Some("%5")),
+            ("%5", Some("   %5")),
             ("a%%06N", Some("a%06N")),
         ] {
             assert_eq!(format(text, &moment()).as_deref(), written, "{text}");
@@ -245,6 +264,29 @@ mod tests {
         ] {
             assert_eq!(format(text, &moment()).as_deref(), Some(written), "{text}");
         }
+    }
+
+    /// What `strftime` of glibc 2.36 writes for the same.
+    #[test]
+    fn flags_and_modifiers_are_those_of_glibc() {
+        for (text, written) in [
+            ("%-5d|%^_5d|%0e|%_3H|%6G", "   14|   14|14| 23|002023"),
+            ("%-z|%_z|%7z", "+100|+ 100|      +0000100"),
+            ("%012s|%12s", "001700000000|  1700000000"),
+            ("%#a|%#b|%#p|%#Z|%^P|%^#Z|%0^5a", "TUE|NOV|pm|cet|pm|cet|00TUE"),
+            ("%^c|%010T|%10D", "TUE NOV 14 23:13:20 2023|0023:13:20|  11/14/23"),
+            ("%Ed|%OY|%EEy|%Ob|%5Q|%^q|%:z|%-N", "%Ed|%OY|%EEy|Nov|  %5Q|%^Q|%:z|%-N"),
+        ] {
+            assert_eq!(format(text, &moment()).as_deref(), Some(written), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_zone_has_its_abbreviation_or_else_its_offset() {
+        let at = |utc_offset_s| Time::at(Here { epoch_s: 1_700_000_000, utc_offset_s });
+        assert_eq!(zone(at(3600), Some(|at| (at == 1_700_000_000).then(|| "CET".into()))), "CET");
+        let offsets = [0, 3600, -12_600].map(|offset| zone(at(offset), None));
+        assert_eq!(offsets, ["UTC", "+01", "-0330"]);
     }
 
     #[test]

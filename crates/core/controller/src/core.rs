@@ -55,6 +55,10 @@ pub(crate) mod exit {
 
 /// What the machine is asked now and then; handed in, as a core cannot ask.
 pub trait Machine: ProcessorTime {
+    /// The source of time zone abbreviations for the timestamps of alerts.
+    fn zone_name(&self) -> Option<alerts::ZoneName> {
+        None
+    }
     /// How many processors there are.
     fn processors(&self) -> u32;
     /// The load over the last minute.

@@ -64,16 +64,6 @@ impl NodeUpdate {
     }
 }
 
-/// The local time zone as alerts have it: by its distance from UTC.
-pub(crate) fn zone(now: Now) -> String {
-    let minutes = now.utc_offset_s / 60;
-    let sign = if minutes < 0 { '-' } else { '+' };
-    match minutes.abs() {
-        0 => "UTC".into(),
-        minutes => format!("{sign}{:02}{:02}", minutes / 60, minutes % 60),
-    }
-}
-
 /// A time as the state of a node has it: 0 is "not at all".
 fn since(at: Option<Wall>) -> i64 {
     at.map_or(0, |at| at.0.div_euclid(1_000_000_000))
@@ -92,7 +82,7 @@ impl Controller {
         }));
         let local = local_resources::Node { name, id: own.uuid.clone(), is_remote: false };
         let mut resources = LocalResources::new(local);
-        resources.set_alerts(self.alerts.clone(), &zone(now));
+        resources.set_alerts(self.alerts.clone(), self.machine.zone_name());
         self.resources = Some(resources);
         self.own = Some(own);
         self.log(Level::Info, "Connected to the cluster");

@@ -165,7 +165,7 @@ impl Controller {
             find("alerts").map(|list| alerts::unpack(list, &facts, &mut Findings::default()));
         self.alerts = alerts.unwrap_or_default();
         if let Some(resources) = &mut self.resources {
-            resources.set_alerts(self.alerts.clone(), &crate::membership::zone(now));
+            resources.set_alerts(self.alerts.clone(), self.machine.zone_name());
         }
         self.has_options = true;
         self.check_watchdog(now);

@@ -139,7 +139,7 @@ pub struct LocalResources {
     pub(crate) questions: Questions,
     pub(crate) writes: Writes,
     alerts: Vec<Alert>,
-    zone: String,
+    zone_name: Option<alerts::ZoneName>,
     pub(crate) out: VecDeque<Output>,
 }
 
@@ -177,7 +177,7 @@ impl LocalResources {
             questions: Questions::default(),
             writes: Writes::default(),
             alerts: Vec::new(),
-            zone: "UTC".to_owned(),
+            zone_name: None,
             out: VecDeque::new(),
         }
     }
@@ -305,10 +305,10 @@ impl LocalResources {
     }
 
     /// The `<alerts>` of the configuration have changed, or rules in them may say
-    /// something else now. `zone` is the abbreviation of the local time zone.
-    pub fn set_alerts(&mut self, list: Vec<Alert>, zone: &str) {
+    /// something else now. `zone_name` gives the abbreviation of the local time zone.
+    pub fn set_alerts(&mut self, list: Vec<Alert>, zone_name: Option<alerts::ZoneName>) {
         self.alerts = list;
-        self.zone = zone.to_owned();
+        self.zone_name = zone_name;
     }
 
     /// Something has happened that alerts may tell of. Results of resources are
@@ -322,7 +322,7 @@ impl LocalResources {
         let moment = Moment {
             time: Time::at(here),
             microseconds: u32::try_from(microseconds).unwrap_or(0),
-            zone: &self.zone,
+            zone: &alerts::zone(Time::at(here), self.zone_name),
         };
         for order in alerts::orders(&self.alerts, event, &moment) {
             self.link.alert(&mut self.out, &order);

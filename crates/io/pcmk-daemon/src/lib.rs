@@ -16,6 +16,7 @@
 mod environment;
 mod logs;
 mod program;
+mod zone;
 
 use host::Config;
 use host::privileges::{Privileges, Role};
@@ -25,6 +26,7 @@ use sansio::Now;
 
 pub use environment::{Environment, is_true};
 pub use program::{Program, Word};
+pub use zone::zone_name;
 
 /// Where daemons stand, so that their core dumps lie together.
 pub const CORES: &str = "/var/lib/pacemaker/cores";
