@@ -128,7 +128,7 @@ impl Peers {
             return Some(key);
         }
         let text = format!("Node {node} and {other} share the same name '{name}'");
-        self.log(Level::Error, text);
+        self.log(Level::Critical, text);
         None
     }
 
@@ -138,7 +138,7 @@ impl Peers {
             "Node '{name}' and '{known}' share the same cluster nodeid {node}: \
              assuming '{name}' is correct"
         );
-        self.log(Level::Error, text);
+        self.log(Level::Critical, text);
     }
 
     fn two_entries(&mut self, by_node: PeerKey, by_name: PeerKey, name: &str) {

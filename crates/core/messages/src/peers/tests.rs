@@ -30,6 +30,7 @@ fn events(peers: &mut Peers) -> Vec<String> {
                 Some(format!("{} processes {:x}", peer.label(), peer.processes.0))
             }
             PeerEvent::Removed { peer } => Some(format!("removed {}", peer.label())),
+            PeerEvent::Log { level: Level::Critical, text } => Some(format!("crit {text}")),
             PeerEvent::Log { level: Level::Error, text } => Some(format!("error {text}")),
             PeerEvent::Log { .. } => None,
         })
@@ -145,7 +146,7 @@ fn a_renumbered_node_loses_its_old_entry() {
     peers.view(NOW, &[Node(1)], 4);
     events(&mut peers);
     let new = peers.get(5, Some("n2"));
-    let share = "error Node 5 and 2 share the same name 'n2'";
+    let share = "crit Node 5 and 2 share the same name 'n2'";
     assert_eq!(events(&mut peers), [share, "named n2", "removed n2"]);
     assert_eq!(peers.find(0, Some("n2")), Some(new));
 }
@@ -165,7 +166,7 @@ fn an_active_namesake_is_kept_and_the_number_decides() {
 fn another_name_for_a_number_is_reported_and_not_taken_over() {
     let mut peers = two(true);
     let key = peers.get(2, Some("x"));
-    let text = "error Node 'x' and 'n2' share the same cluster nodeid 2: assuming 'x' is correct";
+    let text = "crit Node 'x' and 'n2' share the same cluster nodeid 2: assuming 'x' is correct";
     assert_eq!(events(&mut peers), [text]);
     assert_eq!(peers.peer(key).expect("there").name.as_deref(), Some("n2"));
 }
