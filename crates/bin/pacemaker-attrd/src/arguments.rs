@@ -12,7 +12,7 @@ Options:
  -?, --help             print this text
  -$, --version          print the version
  -V, --verbose          log more; may be repeated
- -s, --stand-alone      write nothing to the CIB
+ -s, --stand-alone      run without the CIB, as the invoking user (for tests)
  -l, --logfile=FILE     log to FILE; may be repeated
  -Q, --quiet            accepted, as other daemons of the suite have it
 ";

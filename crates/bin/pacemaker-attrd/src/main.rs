@@ -14,7 +14,7 @@ use arguments::{Command, Run};
 use attrs::{Attrs, Config, Patterns, SERVICE};
 use cib::Level;
 use election::ProcessorTime;
-use host::privileges::Role;
+use host::privileges::{Capabilities, Role};
 use host::{Made, Service};
 use messages::Kind;
 use nix::sys::resource::{UsageWho, getrusage};
@@ -54,6 +54,16 @@ fn serve(run: Run) -> ExitCode {
     let options = Options { verbosity: run.verbose, log_files: run.log_files };
     let Started { config: mut process, warnings } =
         pcmk_daemon::start(Role::Attrd, &environment, &options);
+    if run.stand_alone
+        && let Some(privileges) = &mut process.privileges
+        && nix::unistd::Uid::effective().is_root()
+    {
+        // Without pacemakerd, nothing has told corosync to admit the cluster group. The daemon
+        // stays root, as upstream's does.
+        (privileges.user, privileges.group) = (None, None);
+        privileges.capabilities = Capabilities::All;
+    }
+    let respawned = environment.option("respawned").is_some_and(pcmk_daemon::is_true);
     process.recorder = pcmk_daemon::recorder();
     if pcmk_ipc::Client::connect(SERVICE).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
@@ -79,7 +89,9 @@ fn serve(run: Run) -> ExitCode {
         }
         let text = "Starting Pacemaker node attribute manager";
         host::log::say("main", sansio::edge::Level::Notice, text);
-        let core = Attrs::new(config(now, run.stand_alone, user));
+        let core = Attrs::new(config(now, run.stand_alone, user))
+            .respawned(respawned)
+            .with_zone_name(pcmk_daemon::zone_name);
         Ok(Made { core, setup: Vec::new() })
     })
 }

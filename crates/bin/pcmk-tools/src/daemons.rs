@@ -13,6 +13,8 @@ const ENOTCONN: ReturnCode = ReturnCode(107);
 const ECONNREFUSED: ReturnCode = ReturnCode(111);
 pub(crate) const ECONNRESET: ReturnCode = ReturnCode(104);
 const EAGAIN: ReturnCode = ReturnCode(11);
+const EACCES: ReturnCode = ReturnCode(13);
+const ETIME: ReturnCode = ReturnCode(62);
 
 /// An attribute of a node that lasts until the node leaves the cluster.
 #[derive(Clone, Copy, Debug)]
@@ -66,8 +68,27 @@ pub(crate) fn set_transient(tool: &str, attribute: Transient<'_>) -> Result<(), 
             ("attr_is_private", Some("0")),
         ],
     );
+    send_to_attrd(&message)
+}
+
+fn send_to_attrd(message: &str) -> Result<(), ReturnCode> {
     let mut attrd = Client::connect("attrd").map_err(|why| unreachable(&why))?;
-    attrd.request(&message.into_bytes(), Some(WAIT)).map(drop).map_err(|why| code(&why))
+    let ack = attrd.request(message.as_bytes(), Some(WAIT)).map_err(|why| code(&why))?;
+    Document::parse(&ack.text).map_or(Ok(()), |ack| check_attrd_ack(&ack))
+}
+
+/// Turns the attribute manager's acknowledgement into a result.
+///
+/// # Errors
+/// The request was refused, or did not reach its sync point in time.
+pub(crate) fn check_attrd_ack(ack: &Document) -> Result<(), ReturnCode> {
+    match ack.root().attr("status").and_then(|status| status.parse().ok()).map(ExitCode) {
+        Some(ExitCode::INSUFFICIENT_PRIV) => Err(EACCES),
+        Some(ExitCode::TIMEOUT) => Err(ETIME),
+        Some(ExitCode::DISCONNECT) => Err(ENOTCONN),
+        Some(ExitCode::TEMPFAIL) => Err(EAGAIN),
+        _ => Ok(()),
+    }
 }
 
 /// Failures that the attribute manager is to forget; nothing stands for all.
@@ -98,8 +119,7 @@ pub(crate) fn clear_failures(tool: &str, failures: Failures<'_>) -> Result<(), R
             ("attr_is_remote", Some(if failures.is_remote { "1" } else { "0" })),
         ],
     );
-    let mut attrd = Client::connect("attrd").map_err(|why| unreachable(&why))?;
-    attrd.request(&message.into_bytes(), Some(WAIT)).map(drop).map_err(|why| code(&why))
+    send_to_attrd(&message)
 }
 
 /// The name of this node, of the controller.

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use alerts::{Alert, Event, Moment, Order, orders, unpack};
+use alerts::{Alert, Event, Moment, Order, ZoneName, orders, unpack};
 use cib::{CallOptions, Operation};
 use cib_session::Call;
 use crm_ipc::{Codec, Flags};
@@ -41,6 +41,7 @@ enum State {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Alerts {
     list: Vec<Alert>,
+    pub(crate) zone_name: Option<ZoneName>,
     /// Questions for the section of the CIB.
     calls: BTreeSet<i32>,
     state: State,
@@ -115,14 +116,13 @@ impl Attrs {
         if self.alerts.list.is_empty() {
             return;
         }
-        let (id, current) = (value.node, value.current.as_deref());
+        let (id, current) = (self.node_id_of(value).unwrap_or(0), value.current.as_deref());
         let event = Event::Attribute { node: &value.host, id, name, value: current };
         let microseconds = now.wall.0.rem_euclid(1_000_000_000) / 1000;
-        let hours = now.utc_offset_s / 3600;
         let moment = Moment {
             time: local(now),
             microseconds: u32::try_from(microseconds).unwrap_or(0),
-            zone: &if hours == 0 { "UTC".to_owned() } else { format!("{hours:+03}") },
+            zone: &alerts::zone(local(now), self.alerts.zone_name),
         };
         for order in orders(&self.alerts.list, &event, &moment) {
             self.order(&order);

@@ -56,6 +56,10 @@ impl Attrs {
         }
     }
 
+    pub(crate) fn client_label(&self, conn: Conn) -> String {
+        self.clients.get(conn).map_or("(disconnected)", |client| client.label()).to_owned()
+    }
+
     fn conns(&self) -> Vec<Conn> {
         self.clients.iter().map(|client| client.conn).collect()
     }
@@ -83,7 +87,7 @@ impl Attrs {
         match Message::read(&text.text) {
             Ok(mut message) => {
                 set_user(&mut message, &user, privileged);
-                self.request(now, conn, &text, message);
+                self.authorize(now, conn, &text, message);
             }
             Err(why) => {
                 self.log(Level::Warning, format!("A message of client {label} is no XML: {why}"));
@@ -92,7 +96,7 @@ impl Attrs {
         }
     }
 
-    fn request(&mut self, now: Now, conn: Conn, text: &Text, message: Message) {
+    pub(crate) fn request(&mut self, now: Now, conn: Conn, text: &Text, message: Message) {
         match message.task().unwrap_or("(none)") {
             "update" | "update-both" | "update-delay" => self.ask_update(now, conn, text, message),
             "clear-failure" => {
@@ -171,8 +175,11 @@ impl Attrs {
     fn ask_update(&mut self, now: Now, conn: Conn, text: &Text, message: Message) {
         let message = self.wait_or_answer(now, conn, text, message);
         let call = number(message.attr("call-id"));
+        let task = message.task().unwrap_or_default().to_owned();
         if let Err(why) = self.prepare_update(now, message) {
-            self.log(Level::Warning, format!("A client's update is ignored: {why}"));
+            let client = self.client_label(conn);
+            let text = format!("Processed {task} request from client {client}: Error ({why})");
+            self.log(Level::Warning, text);
             if let Some(call) = call {
                 self.wait_ends(call, ExitCode::NOSUCH);
             }
@@ -221,7 +228,7 @@ impl Attrs {
     }
 
     /// An update for each attribute that a pattern matches.
-    fn expand(&mut self, pattern: &str, message: &mut Message) -> Result<(), String> {
+    pub(crate) fn expand(&self, pattern: &str, message: &mut Message) -> Result<(), String> {
         let names: Vec<&str> = self.table.attributes.keys().map(String::as_str).collect();
         let found = self.config.patterns.matching(pattern, &names);
         let found = found.map_err(|why| format!("bad pattern '{pattern}': {why}"))?;
@@ -272,16 +279,21 @@ impl Attrs {
         self.respond(conn, text, &reply.to_text());
     }
 
+    /// The node that a `peer-remove` request names, by its name or by its ID.
+    pub(crate) fn node_to_remove(&self, message: &Message) -> Option<String> {
+        let by_id = || {
+            let node = u32::try_from(number(message.attr("attr_host_id"))?).ok()?;
+            self.name_of(Node(node))
+        };
+        message.attr("attr_host").map(str::to_owned).or_else(by_id)
+    }
+
     fn ask_removal(&mut self, now: Now, mut message: Message) {
-        if message.attr("attr_host").is_none() {
-            let node =
-                number(message.attr("attr_host_id")).and_then(|node| u32::try_from(node).ok());
-            let Some(name) = node.and_then(|node| self.name_of(Node(node))) else {
-                let text = "A client's request to remove a node's values is ignored: it names none that is known";
-                return self.log(Level::Info, text.into());
-            };
-            message.set("attr_host", &name);
-        }
+        let Some(name) = self.node_to_remove(&message) else {
+            let text = "Ignoring a request to remove the attributes of an unknown node";
+            return self.log(Level::Info, text.into());
+        };
+        message.set("attr_host", &name);
         message.remove("call-id");
         self.broadcast(now, message);
     }
@@ -312,7 +324,7 @@ impl Message {
         if Task::named(attr("task").as_deref()) == Some(Task::Delay)
             && attrs.table.get(&name).is_none()
         {
-            return Err(format!("attribute {name} does not exist"));
+            return Err(format!("Attribute {name} does not exist"));
         }
         let (host, value) = (attr("attr_host"), attr("attr_value"));
         if host.is_none()

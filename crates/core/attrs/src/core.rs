@@ -12,8 +12,10 @@ use ha_types::Node;
 use sansio::edge::{self, Daemon, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Outbox};
 
+use crate::access::AccessChecks;
 use crate::alerts::Alerts;
 use crate::delays::Delays;
+use crate::restore::Restoration;
 use crate::table::Table;
 use crate::waits::Waits;
 use crate::writer::Writer;
@@ -93,6 +95,8 @@ pub struct Attrs {
     pub(crate) writes: Writes,
     pub(crate) waits: Waits,
     pub(crate) alerts: Alerts,
+    pub(crate) access: AccessChecks,
+    pub(crate) restoration: Restoration,
     /// Numbers and names by the membership daemon's list.
     pub(crate) listed: Vec<(Node, Option<String>)>,
     /// This node's controller wants to stop: others look after the CIB.
@@ -132,6 +136,8 @@ impl Attrs {
             writes: Writes::default(),
             waits: Waits::default(),
             alerts: Alerts::new(config.codec, config.cluster.first_conn + 2 * cluster::CONNS),
+            access: AccessChecks::default(),
+            restoration: Restoration::Off,
             listed: Vec::new(),
             requesting_shutdown: false,
             leaving: false,
@@ -145,6 +151,23 @@ impl Attrs {
         };
         attrs.settle(Now::default());
         attrs
+    }
+
+    /// Says whether pacemakerd started this daemon in place of one that exited. Such a daemon
+    /// restores the local node's attributes if the node has stayed a member.
+    #[must_use]
+    pub fn respawned(mut self, respawned: bool) -> Self {
+        if respawned {
+            self.restoration = Restoration::Wanted;
+        }
+        self
+    }
+
+    /// Sets the source of time zone abbreviations for the timestamps of alerts.
+    #[must_use]
+    pub fn with_zone_name(mut self, zone_name: ::alerts::ZoneName) -> Self {
+        self.alerts.zone_name = Some(zone_name);
+        self
     }
 
     pub(crate) fn log(&mut self, level: edge::Level, text: String) {
@@ -194,22 +217,26 @@ impl Attrs {
             CibEvent::Ready => {
                 self.started = true;
                 self.log(edge::Level::Info, "CIB connection active".into());
-                self.cluster.start();
+                self.start_cluster(now);
             }
             CibEvent::Answer { call, rc, message } => {
                 if self.level_calls.remove(&call) {
                     self.learn_level(rc, message.as_ref());
-                } else if !self.learn_alerts(now, call, message.as_ref()) {
+                } else if !self.learn_alerts(now, call, message.as_ref())
+                    && !self.saved_values_read(call, message.as_ref())
+                    && !self.access_checked(now, call, rc)
+                {
                     self.written(now, call, rc);
                 }
             }
             CibEvent::Notice(notice) => self.cib_changed(now, notice.root()),
             CibEvent::Lost { why } => {
+                self.discard_saved_values();
                 if !self.leaving {
                     let text = format!(
                         "Lost connection to the CIB manager ({why}): attributes are written when it is back"
                     );
-                    self.log(edge::Level::Error, text);
+                    self.log(edge::Level::Critical, text);
                 }
             }
             CibEvent::Unreachable { attempts, why } => {
@@ -238,14 +265,14 @@ impl Attrs {
             Event::Group { .. } | Event::Quorum { .. } => {}
             Event::Refused { why } => {
                 let text = format!("Could not connect to the cluster: {why}");
-                self.end(exit::FATAL, edge::Level::Error, text);
+                self.end(exit::FATAL, edge::Level::Critical, text);
             }
             Event::Lost { .. } if self.leaving => {
                 self.end(0, edge::Level::Info, "Disconnected from Corosync process group".into());
             }
             Event::Lost { why } => {
                 let text = format!("Lost connection to cluster layer, shutting down: {why}");
-                self.end(exit::DISCONNECT, edge::Level::Error, text);
+                self.end(exit::DISCONNECT, edge::Level::Critical, text);
             }
             Event::Left => {
                 self.end(0, edge::Level::Info, "The cluster's group has been left".into());
@@ -258,7 +285,9 @@ impl Attrs {
         self.writer.begin(&self.config, node, &name);
         self.own = Some(Own { node, name });
         if !self.config.stand_alone {
-            self.forget_former_life(now);
+            if !self.restore(now, node) {
+                self.forget_former_life(now);
+            }
             self.ask_level(now);
             self.ask_alerts(now);
         }

@@ -21,6 +21,7 @@
 //! Sources: `daemons/attrd` of Pacemaker 2.1.5 and 2.1.9, and their daemons as
 //! observed.
 
+mod access;
 mod alerts;
 mod clients;
 mod core;
@@ -31,6 +32,7 @@ mod message;
 mod news;
 mod peers;
 mod record;
+mod restore;
 mod table;
 #[cfg(test)]
 mod tests;

@@ -2,6 +2,8 @@
 
 use ha_xml::{Document, Form, NodeId, NodeRef};
 
+use crate::update::Update;
+
 /// The protocol that is spoken: 6 of 2.1.9.
 pub(crate) const PROTOCOL: u32 = 6;
 
@@ -67,6 +69,15 @@ impl Message {
     /// The updates in it, where it holds several.
     pub(crate) fn parts(&self) -> Vec<NodeId> {
         self.root().elements().filter(|part| part.is("op")).map(NodeRef::id).collect()
+    }
+
+    /// The message as one update, or its parts as one update each.
+    pub(crate) fn updates(&self) -> Vec<Result<Update, &'static str>> {
+        if self.root().elements().next().is_none() {
+            return vec![Update::read(self.root(), None)];
+        }
+        let read = |part| Update::read(self.part(part), Some(self.root()));
+        self.parts().into_iter().map(read).collect()
     }
 
     pub(crate) fn part(&self, part: NodeId) -> NodeRef<'_> {

@@ -152,14 +152,7 @@ impl Attrs {
 
     /// An update, or several in one message.
     fn update_all(&mut self, now: Now, from: &str, message: &Message) {
-        let parts = message.parts();
-        let whole = Some(message.root());
-        let updates: Vec<_> = if message.root().elements().next().is_none() {
-            vec![Update::read(message.root(), None)]
-        } else {
-            parts.into_iter().map(|part| Update::read(message.part(part), whole)).collect()
-        };
-        for update in updates {
+        for update in message.updates() {
             match update {
                 Ok(update) => self.update(now, from, &update),
                 Err(why) => {
@@ -230,14 +223,7 @@ impl Attrs {
 
     /// A resource's failures are forgotten: an update of the attributes that hold them.
     fn clear_failures(&mut self, now: Now, from: &str, message: &Message) {
-        let interval = message.attr("attr_clear_interval").and_then(ha_time::interval::interval_ms);
-        let operation = message.attr("attr_clear_operation");
-        let failures = Failures {
-            resource: message.attr("attr_resource"),
-            operation: operation.map(|operation| (operation, interval.unwrap_or(0))),
-        };
-        let names = self.table.attributes.keys().filter(|name| failures.has(name));
-        let names: Vec<String> = names.cloned().collect();
+        let names = self.failure_attributes(message);
         let mut update = message.clone();
         update.set("task", "update");
         update.remove("attr_value");
@@ -248,6 +234,17 @@ impl Attrs {
                 self.update(now, from, &update);
             }
         }
+    }
+
+    /// The names of the attributes that a `clear-failure` request is about.
+    pub(crate) fn failure_attributes(&self, message: &Message) -> Vec<String> {
+        let interval = message.attr("attr_clear_interval").and_then(ha_time::interval::interval_ms);
+        let operation = message.attr("attr_clear_operation");
+        let failures = Failures {
+            resource: message.attr("attr_resource"),
+            operation: operation.map(|operation| (operation, interval.unwrap_or(0))),
+        };
+        self.table.attributes.keys().filter(|name| failures.has(name)).cloned().collect()
     }
 
     fn remove_peer(&mut self, from: &str, message: &Message) {

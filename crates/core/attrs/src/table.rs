@@ -42,6 +42,8 @@ pub(crate) struct Value {
     pub(crate) remote: bool,
     /// None: it was deleted.
     pub(crate) current: Option<String>,
+    /// The user who set it, if ACLs can apply to that user. It is written in this name.
+    pub(crate) user: Option<String>,
     /// The CIB is known not to have it.
     pub(crate) absent: bool,
     /// The writer has told of it since it last told all.
@@ -53,8 +55,6 @@ pub(crate) struct Value {
 pub(crate) struct Attribute {
     pub(crate) set_type: SetType,
     pub(crate) set_id: Option<String>,
-    /// In whose name it is written.
-    pub(crate) user: Option<String>,
     /// It never goes to the CIB.
     pub(crate) private: bool,
     /// How long a change waits for further ones before it is written.
@@ -79,7 +79,6 @@ impl Attribute {
         Ok(Self {
             set_type,
             set_id: update.set_id.clone(),
-            user: update.user.clone(),
             private: update.private,
             dampening_ms,
             ..Self::default()
@@ -93,6 +92,7 @@ impl Attribute {
             node: 0,
             remote: false,
             current: None,
+            user: None,
             absent: false,
             seen: false,
         };
@@ -174,7 +174,7 @@ impl Attribute {
         set("attr_name", Some(name));
         set("attr_set_type", Some(self.set_type.name()));
         set("attr_set", self.set_id.as_deref());
-        set("attr_user", self.user.as_deref());
+        set("attr_user", value.user.as_deref());
         set("attr_host", Some(&value.host));
         if value.node > 0 {
             set("attr_host_id", Some(&value.node.to_string()));

@@ -51,6 +51,24 @@ pub(crate) struct Update {
 }
 
 impl Update {
+    /// The update that deletes a node's value of an attribute.
+    pub(crate) fn deletion(name: &str, host: &str) -> Self {
+        Self {
+            task: Task::Value,
+            name: name.to_owned(),
+            value: None,
+            host: Some(host.to_owned()),
+            node: 0,
+            dampening: None,
+            set_type: Some(SetType::Instance),
+            set_id: None,
+            user: None,
+            private: false,
+            remote: false,
+            forced: false,
+        }
+    }
+
     /// Reads one: `part` of a message, or the message itself. What the part does not
     /// say, `whole` says for all.
     pub(crate) fn read(

@@ -6,6 +6,7 @@ use sansio::Now;
 use sansio::edge::Level;
 
 use crate::Attrs;
+use crate::access::is_restricted;
 use crate::table::{Attribute, dampening_ms};
 use crate::update::{Task, Update};
 
@@ -21,7 +22,7 @@ impl Attrs {
             return false;
         };
         let own = self.table.value(&update.name, host);
-        if same(own, update.value.as_deref()) {
+        if same(own, update.value.as_deref()) || self.is_restoring() {
             return false;
         }
         let (name, own) = (&update.name, own.unwrap_or("(unset)"));
@@ -40,6 +41,9 @@ impl Attrs {
     }
 
     pub(crate) fn update(&mut self, now: Now, from: &str, update: &Update) {
+        if self.is_own(from) {
+            self.note_own_update(&update.name);
+        }
         if !self.has_attribute(from, update) {
             return;
         }
@@ -71,11 +75,16 @@ impl Attrs {
         let refused = if update.task == Task::Delay {
             "there is no such attribute".to_owned()
         } else if self.table.attributes.len() >= MOST {
-            format!("there are {MOST} already")
+            format!("the limit of {MOST} attribute names is reached")
         } else {
             match Attribute::of(update) {
                 Ok(attribute) => {
                     self.table.attributes.insert(name.clone(), attribute);
+                    let delay = update.dampening.as_deref().filter(|_| update.task == Task::Value);
+                    if let Some(delay) = delay.filter(|delay| dampening_ms(delay).is_none()) {
+                        let text = format!("Ignoring invalid delay {delay} for attribute {name}");
+                        self.log(Level::Warning, text);
+                    }
                     return true;
                 }
                 Err(why) => why,
@@ -103,10 +112,12 @@ impl Attrs {
         if attribute.dampening_ms != dampening {
             attribute.dampening_ms = dampening;
             self.delays.stop(name);
-            self.log(
-                Level::Info,
-                format!("Changes of attribute {name} wait for {dampening} ms now"),
-            );
+            let given = update.dampening.as_deref().unwrap_or_default();
+            let text = match dampening {
+                0 => format!("Update attribute {name} to remove delay"),
+                _ => format!("Update attribute {name} delay to {dampening}ms ({given})"),
+            };
+            self.log(Level::Info, text);
             self.write_or_elect(now, name);
         }
         true
@@ -126,10 +137,15 @@ impl Attrs {
             value.node = update.node;
         }
         let was = value.current.clone();
-        if same(was.as_deref(), update.value.as_deref()) {
+        let user = update.user.clone().filter(|user| is_restricted(user));
+        // The CIB may have refused this value in a restricted user's name, so it is written again
+        // when a privileged user sets it too.
+        let is_endorsed = value.user.is_some() && user.is_none();
+        if same(was.as_deref(), update.value.as_deref()) && !is_endorsed {
             attribute.forced |= update.forced && !dampening.is_zero();
         } else {
             value.current.clone_from(&update.value);
+            value.user = user;
             value.absent = false;
             self.tell_change(from, update, host, was.as_deref(), dampening);
             if update.name == SHUTDOWN && self.is_own(host) {
@@ -155,13 +171,13 @@ impl Attrs {
         was: Option<&str>,
         dampening: Duration,
     ) {
-        let delay = if dampening.is_zero() {
-            "no".to_owned()
-        } else {
-            format!("{} ms", dampening.as_millis())
+        let delay = match u64::try_from(dampening.as_millis()).unwrap_or(u64::MAX) {
+            0 => "no".to_owned(),
+            ms => ha_time::interval::readable(ms),
         };
+        let set_type = self.table.get(&update.name).map(|a| a.set_type).unwrap_or_default().name();
         let text = format!(
-            "Setting {}[{host}]: {} -> {} | from {from} with {delay} write delay",
+            "Setting {}[{host}] in {set_type}: {} -> {} | from {from} with {delay} write delay",
             update.name,
             was.unwrap_or("(unset)"),
             update.value.as_deref().unwrap_or("(unset)"),

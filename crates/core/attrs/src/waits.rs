@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crm_ipc::Text;
 use ha_types::codes::ExitCode;
-use sansio::edge::Conn;
+use sansio::edge::{Conn, Level};
 use sansio::{Mono, Now};
 
 use crate::Attrs;
@@ -32,12 +32,20 @@ impl Point {
             _ => None,
         }
     }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Local => "local",
+            Self::Cluster => "cluster",
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
 struct Wait {
     conn: Conn,
     request: Text,
+    point: Point,
     /// This node has yet to do it.
     here: bool,
     /// Names in lower case of the peers that have.
@@ -77,7 +85,7 @@ impl Attrs {
         };
         self.waits.last = self.waits.last.checked_add(1).unwrap_or(1);
         let until = now.mono + PATIENCE;
-        let wait = Wait { conn, request: request.clone(), here: true, peers, until };
+        let wait = Wait { conn, request: request.clone(), point, here: true, peers, until };
         self.waits.waiting.insert(self.waits.last, wait);
         self.waits.last
     }
@@ -106,8 +114,11 @@ impl Attrs {
     }
 
     fn tell_if_done(&mut self, call: i32) {
-        let done = |wait: &Wait| !wait.here && wait.peers.is_empty();
-        if self.waits.waiting.get(&call).is_some_and(done) {
+        let Some(wait) = self.waits.waiting.get(&call) else { return };
+        if !wait.here && wait.peers.is_empty() {
+            let (client, point) = (self.client_label(wait.conn), wait.point.name());
+            let text = format!("Alerting client {client} for reached {point} sync point");
+            self.log(Level::Notice, text);
             self.wait_ends(call, ExitCode::INDETERMINATE);
         }
     }

@@ -17,6 +17,7 @@ use sansio::edge::Level;
 
 use crate::Attrs;
 use crate::table::{Attribute, SetType, Value};
+use crate::update::Update;
 
 /// Values of one request; those of one attribute always go together.
 const VALUES: usize = 1000;
@@ -25,7 +26,7 @@ const DELETIONS: usize = 100;
 /// Before a failed write is tried again.
 const AGAIN: Duration = Duration::from_secs(2);
 
-const EACCES: i32 = -13;
+pub(crate) const EACCES: i32 = -13;
 /// What comes when the CIB is being synchronized or the DC elected.
 const PASSING: [i32; 5] = [-206, -62, -6, -107, -11];
 
@@ -35,8 +36,8 @@ pub(crate) struct Writes {
     waiting: BTreeSet<String>,
     /// Refused together with others: each is tried alone.
     alone: BTreeSet<String>,
-    /// What the last batch began with. The next begins behind it: a batch is one user's, and one
-    /// who never rests must not keep the others waiting.
+    /// The first name of the last batch. The next batch starts after it, so that an attribute that
+    /// changes constantly cannot starve the others.
     turn: String,
     calls: BTreeMap<i32, BTreeSet<String>>,
     /// Attribute and node of what is being deleted.
@@ -80,21 +81,19 @@ struct Batch {
     values: Vec<(String, Value)>,
 }
 
+/// The batches of one round, by the user in whose name they are written.
+type Batches = BTreeMap<Option<String>, Batch>;
+
 impl Batch {
     fn add(&mut self, name: &str, attribute: &Attribute, uuid: &str, value: &Value) {
-        let set_id = match &attribute.set_id {
-            Some(id) => clean(id),
-            None => clean(&format!("status-{uuid}")),
-        };
-        let id = match &attribute.set_id {
-            Some(set) => clean(&format!("{set}-{name}")),
-            None => clean(&format!("status-{uuid}-{name}")),
-        };
+        let set_id = attribute.set_id.as_deref().map_or_else(|| default_set_id(uuid), clean);
+        let id = pair_id(attribute.set_id.as_deref(), uuid, name);
         let place = Place { uuid: uuid.to_owned(), set_type: attribute.set_type, set_id };
         if value.current.is_none() && value.absent {
             // The CIB is known not to have it.
             return;
         }
+        self.names.insert(name.to_owned());
         self.values.push((name.to_owned(), value.clone()));
         match &value.current {
             Some(value) => {
@@ -169,6 +168,19 @@ fn test(name: &str, value: &str) -> String {
     }
 }
 
+/// The ID of the set that holds a node's attributes unless they name another.
+pub(crate) fn default_set_id(uuid: &str) -> String {
+    clean(&format!("status-{uuid}"))
+}
+
+/// The ID of the `nvpair` that holds a node's value.
+pub(crate) fn pair_id(set_id: Option<&str>, uuid: &str, name: &str) -> String {
+    match set_id {
+        Some(set) => clean(&format!("{set}-{name}")),
+        None => clean(&format!("status-{uuid}-{name}")),
+    }
+}
+
 /// An id without what no id may have, as the reference makes them.
 fn clean(id: &str) -> String {
     id.replace([':', '#'], ".")
@@ -223,46 +235,79 @@ impl Attrs {
         if !self.writes.calls.is_empty() || !self.cib.is_ready() {
             return;
         }
-        while let Some((batch, user)) = self.next_batch() {
-            if batch.len() > 0 {
-                return self.send_batch(now, &batch, user.as_deref());
+        while let Some(batches) = self.next_batches() {
+            for (user, batch) in batches.iter().filter(|(_, batch)| batch.len() > 0) {
+                self.send_batch(now, batch, user.as_deref());
+            }
+            if batches.values().any(|batch| batch.len() > 0) {
+                return;
             }
         }
     }
 
-    /// Attributes that are written in the same name, as many as fit.
-    fn next_batch(&mut self) -> Option<(Batch, Option<String>)> {
-        let mut batch = Batch::default();
+    /// As many waiting attributes as fit into one round of requests.
+    fn next_batches(&mut self) -> Option<Batches> {
         let names = self.writes.next_names();
-        let user = self.table.get(names.first()?).and_then(|attribute| attribute.user.clone());
+        if names.is_empty() {
+            return None;
+        }
+        let (mut batches, mut count) = (Batches::new(), 0);
         for name in names {
-            if batch.len() >= VALUES {
+            if count >= VALUES {
                 break;
             }
-            let same = self.table.get(&name).is_none_or(|attribute| attribute.user == user);
-            if same {
-                self.writes.waiting.remove(&name);
-                self.collect(&name, &mut batch);
-            }
+            self.writes.waiting.remove(&name);
+            count += self.collect(&name, &mut batches);
         }
-        Some((batch, user))
+        Some(batches)
     }
 
-    fn collect(&mut self, name: &str, batch: &mut Batch) {
-        let Some(attribute) = self.table.attributes.get_mut(name) else { return };
+    /// Adds an attribute's values to the batches of their users, and returns how many it has.
+    fn collect(&mut self, name: &str, batches: &mut Batches) -> usize {
+        let Some(attribute) = self.table.attributes.get_mut(name) else { return 0 };
         attribute.forced = false;
         attribute.homeless = false;
+        let count = attribute.values.len();
         if attribute.private || self.config.stand_alone {
-            return;
+            let set = attribute.set_id.as_deref().unwrap_or("unspecified");
+            let plural = if count == 1 { "" } else { "s" };
+            let text = format!("Processed {count} private change{plural} for {name} (set {set})");
+            if count > 0 {
+                self.log(Level::Info, text);
+            }
+            return 0;
         }
-        batch.names.insert(name.to_owned());
         let attribute = attribute.clone();
         for value in attribute.values.values() {
             match self.uuid_of(value) {
-                Some(uuid) => batch.add(name, &attribute, &uuid, value),
+                Some(uuid) => {
+                    let batch = batches.entry(value.user.clone()).or_default();
+                    batch.add(name, &attribute, &uuid, value);
+                }
                 None => self.has_no_home(name, value),
             }
         }
+        count
+    }
+
+    /// The modification of the status that would set all `targets` to `text`.
+    pub(crate) fn trial_write(&self, targets: &[Update], text: &str) -> String {
+        let mut batch = Batch::default();
+        for target in targets {
+            let known = self.table.get(&target.name).cloned();
+            let mut attribute = known.or_else(|| Attribute::of(target).ok()).unwrap_or_default();
+            let host = target.host.as_deref().unwrap_or(self.own_name());
+            let mut value = attribute.value_of(host).clone();
+            value.current = Some(text.to_owned());
+            value.remote |= target.remote;
+            // The update would store the ID that it claims for a node whose ID is not known yet.
+            if value.node == 0 && target.host.is_some() {
+                value.node = target.node;
+            }
+            let uuid = self.uuid_of(&value).unwrap_or_else(|| host.to_owned());
+            batch.add(&target.name, &attribute, &uuid, &value);
+        }
+        batch.modification()
     }
 
     fn has_no_home(&mut self, name: &str, value: &Value) {
@@ -282,8 +327,13 @@ impl Attrs {
         if value.remote {
             return Some(value.host.clone());
         }
+        self.node_id_of(value).map(|node| node.to_string())
+    }
+
+    /// The cluster ID of a value's node. Updates that name the node do not carry it.
+    pub(crate) fn node_id_of(&self, value: &Value) -> Option<u32> {
         if value.node > 0 {
-            return Some(value.node.to_string());
+            return Some(value.node);
         }
         let is = |name: &Option<String>| {
             name.as_deref().is_some_and(|name| name.eq_ignore_ascii_case(&value.host))
@@ -291,7 +341,7 @@ impl Attrs {
         let peers = self.cluster.peers();
         let peer = peers.iter().find(|(_, peer)| is(&peer.name)).and_then(|(_, peer)| peer.node);
         let listed = || self.listed.iter().find(|(_, name)| is(name)).map(|(node, _)| *node);
-        peer.or_else(listed).map(|node| node.0.to_string())
+        peer.or_else(listed).map(|node| node.0)
     }
 
     fn send_batch(&mut self, now: Now, batch: &Batch, user: Option<&str>) {
@@ -307,7 +357,7 @@ impl Attrs {
             };
             self.ask_cib(now, call, &batch.names);
         }
-        self.writes.deleting.clone_from(&batch.deleted);
+        self.writes.deleting.extend(batch.deleted.iter().cloned());
         for deletions in batch.deletions.chunks(DELETIONS) {
             let expression = deletions.join("|");
             let call = Call {

@@ -231,7 +231,7 @@ fn tell(asked: &Asked) -> Result<(), ReturnCode> {
         ("attr_is_private", is(asked.private)),
         ("attr_sync_point", asked.wait.as_deref()),
     ];
-    ask_attributes(&attributes).map(drop)
+    crate::daemons::check_attrd_ack(&ask_attributes(&attributes)?)
 }
 
 fn query(asked: &Asked, output: &mut Output) -> Result<(), End> {
@@ -280,6 +280,19 @@ mod tests {
         let args: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
         let known = [REQUIRED.options, COMMANDS.options, ADDITIONAL.options, DEPRECATED.options];
         read(&parse(&args, &known).expect("known options"))
+    }
+
+    #[test]
+    fn a_refusal_or_a_timeout_is_not_a_success() {
+        let exit = |status: u8| {
+            let ack = Document::parse(format!("<ack status='{status}'/>").as_bytes()).expect("XML");
+            crate::daemons::check_attrd_ack(&ack).map_err(ReturnCode::exit)
+        };
+        assert_eq!([exit(0), exit(112)], [Ok(()), Ok(())]);
+        assert_eq!(
+            [exit(4), exit(124)],
+            [Err(ExitCode::INSUFFICIENT_PRIV), Err(ExitCode::TIMEOUT)]
+        );
     }
 
     #[test]

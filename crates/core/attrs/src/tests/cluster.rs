@@ -54,6 +54,10 @@ pub(super) struct Member {
     inbox: VecDeque<Received>,
     /// What clients were told, by their connections.
     pub(super) told: BTreeMap<u64, Vec<String>>,
+    /// Its log lines.
+    pub(super) logs: Vec<String>,
+    /// What it sent to the executor.
+    pub(super) to_executor: Vec<String>,
     clients: Clients,
     next_conn: u64,
 }
@@ -113,6 +117,19 @@ impl World {
     /// All who are there have had every message of before when they see a node come or
     /// go, as the group promises.
     pub(super) fn start(&mut self, node: u32) {
+        self.launch(node, false);
+    }
+
+    /// Kills a node's attribute manager alone: the DC leaves its attributes in the CIB.
+    pub(super) fn crash(&mut self, node: u32) {
+        self.deliver_all();
+        self.members.remove(&node);
+        for other in self.neighbours(node) {
+            self.sees(other, node, false);
+        }
+    }
+
+    pub(super) fn launch(&mut self, node: u32, respawned: bool) {
         self.deliver_all();
         self.lives += 1;
         let attrs = Attrs::new(Config {
@@ -134,12 +151,15 @@ impl World {
             age: Arc::new(Age(1_000_000 - self.lives)),
             patterns: Arc::new(Prefixes),
             users: Arc::new(Names),
-        });
+        })
+        .respawned(respawned);
         let clients = Clients::new(Codec::default(), None, 0);
         let member = Member {
             attrs,
             inbox: VecDeque::new(),
             told: BTreeMap::new(),
+            logs: Vec::new(),
+            to_executor: Vec::new(),
             clients,
             next_conn: 1 << 32,
         };
@@ -177,12 +197,21 @@ impl World {
 
     /// A node ends; the others see it, and the DC forgets its attributes.
     pub(super) fn kill(&mut self, node: u32) {
-        self.deliver_all();
-        self.members.remove(&node);
-        for other in self.neighbours(node) {
-            self.sees(other, node, false);
-        }
+        self.crash(node);
         self.forget_in_cib(self.place(node), node);
+    }
+
+    /// Merges XML into a section of the first CIB, as another client would.
+    pub(super) fn modify_cib(&mut self, section: &str, xml: &str) {
+        let input = Document::parse(xml.as_bytes()).expect("XML");
+        let call = Call {
+            section: Some(section),
+            input: Some(input.root()),
+            options: CallOptions::CAN_CREATE,
+            ..Call::new(cib::Operation::Modify)
+        };
+        let outcome = self.cibs[0].perform(&call);
+        assert!(outcome.is_ok(), "{:?}", outcome.reason);
     }
 
     fn forget_in_cib(&mut self, part: usize, node: u32) {
@@ -265,7 +294,13 @@ impl World {
                 Some(Output::Frame { conn, frame }) if conn.0 >= 1 << 32 => {
                     self.tell(node, conn, &frame);
                 }
+                Some(Output::Frame { conn, frame }) if conn.0 > 2 * cluster::CONNS => {
+                    self.ask_executor(node, conn, &frame);
+                }
                 Some(Output::Frame { frame, .. }) => self.ask_cib(node, &frame),
+                Some(Output::Log { text, .. }) => {
+                    self.members.get_mut(&node).expect("running").logs.push(text);
+                }
                 _ => {}
             }
         }
@@ -337,6 +372,14 @@ impl World {
         self.deliver_all();
     }
 
+    fn ask_executor(&mut self, node: u32, conn: Conn, frame: &Frame) {
+        let read = Codec::default().read(frame).expect("readable");
+        let text = String::from_utf8(read.text).expect("UTF-8");
+        self.members.get_mut(&node).expect("running").to_executor.push(text);
+        let frame = Codec::default().response(read.id, Flags::NONE, b"<ok/>").expect("short");
+        self.input(node, Input::Frame { conn, frame });
+    }
+
     fn ask_cib(&mut self, node: u32, frame: &Frame) {
         let read = Codec::default().read(frame).expect("readable");
         let request = Document::parse(&read.text).expect("XML");
@@ -353,7 +396,7 @@ impl World {
     }
 
     fn perform(&mut self, part: usize, root: ha_xml::NodeRef<'_>) -> String {
-        let like = Call::new(cib::Operation::Query);
+        let like = Call { user: root.attr("cib_user"), ..Call::new(cib::Operation::Query) };
         let call = Call::of_request(root, &like).expect("an operation");
         let (rc, data) = if self.refusing && call.operation.modifies() {
             (-13, None)

@@ -174,18 +174,6 @@ fn old_peers_get_one_update_at_a_time() {
 }
 
 #[test]
-fn only_the_privileged_write_in_another_name() {
-    let mut world = World::new(1);
-    let ask = r#"<x task="update" attr_name="NAME" attr_value="1" attr_user="alice"/>"#;
-    world.ask(1, &ask.replace("NAME", "by-root"));
-    world.ask_as(1, 1000, &ask.replace("NAME", "by-bob"));
-    world.deliver_all();
-    let attrs = &world.members[&1].attrs;
-    let user = |name| attrs.table.get(name).and_then(|attribute| attribute.user.as_deref());
-    assert_eq!((user("by-root"), user("by-bob")), (Some("alice"), Some("user1000")));
-}
-
-#[test]
 fn what_the_cib_refuses_is_tried_again_when_it_changes() {
     let mut world = World::new(1);
     world.refusing = true;
@@ -292,21 +280,11 @@ fn more_parts_than_lines_of_the_log_end_nobody() {
 }
 
 #[test]
-fn parts_of_an_update_are_in_nobody_elses_name() {
-    let mut world = World::new(1);
-    let ask = r#"<x task="update"><op attr_name="terminate" attr_value="1" attr_user="root"/></x>"#;
-    world.ask_as(1, 1000, ask);
-    world.deliver_all();
-    let attribute = world.members[&1].attrs.table.get("terminate").expect("set");
-    assert_eq!(attribute.user.as_deref(), Some("user1000"));
-}
-
-#[test]
 fn clients_have_no_vote() {
     let mut world = World::new(2);
     let vote = r#"<x task="clear-failure" crm_task="vote" election-owner="2" election-id="999"
         version="3.0.0" election-age-sec="999999" election-age-nano-sec="0"/>"#;
-    world.ask_as(2, 1000, vote);
+    world.ask(2, vote);
     world.rest();
     assert_eq!(world.writers(), [1]);
 }

@@ -62,21 +62,50 @@ fn agree(lab: &Lab, attribute: &str, values: [&str; 3]) {
     }
 }
 
-fn values_on(mix: &str) {
+fn three_nodes(mix: &str) -> Spec {
     let mut spec = Spec::new(3);
     spec.mix = Mix::parse(mix).unwrap();
     spec.dist = (mix != "reference").then(tree);
-    let (lab, _machine) = light(spec);
+    spec
+}
+
+fn start(lab: &Lab) {
     lab.start_stack(&[1, 2, 3]).unwrap();
-    let online = || say(&lab, 1, "crm_mon -1").contains("Online: [ n1 n2 n3 ]");
+    let online = || say(lab, 1, "crm_mon -1").contains("Online: [ n1 n2 n3 ]");
     wait_for("all nodes online", Duration::from_secs(180), online);
+}
+
+/// Kills the attribute manager of n1 twice. The second time it cannot be the writer.
+fn values_survive_a_restart(mix: &str) {
+    let (lab, _machine) = light(three_nodes(mix));
+    start(&lab);
+    say(&lab, 1, "attrd_updater -n score -U 100");
+    say(&lab, 2, "attrd_updater -n score -U 5");
+    agree(&lab, "score", ["100", "5", "-"]);
+    for _ in 0..2 {
+        let old = say(&lab, 1, "pidof pacemaker-attrd");
+        say(&lab, 1, &format!("kill -9 {old}"));
+        let serves = "attrd_updater -Q -N n1 -n '#attrd-protocol'";
+        let back = || {
+            say(&lab, 1, "pidof pacemaker-attrd") != old
+                && say(&lab, 1, serves).contains("value=\"6\"")
+        };
+        wait_for("the respawned attribute manager", PATIENCE, back);
+        agree(&lab, "score", ["100", "5", "-"]);
+    }
+    say(&lab, 1, "attrd_updater -n score -D");
+    agree(&lab, "score", ["-", "5", "-"]);
+}
+
+fn values_on(mix: &str) {
+    let (lab, _machine) = light(three_nodes(mix));
+    start(&lab);
     let set = |node, value| say(&lab, node, &format!("attrd_updater -n load -U {value}"));
     (1..=3).for_each(|node| drop(set(node, node)));
     agree(&lab, "load", ["1", "2", "3"]);
     say(&lab, 2, "attrd_updater -n slow -B 5 -d 2s; attrd_updater -n slow -U 6");
     agree(&lab, "slow", ["-", "6", "-"]);
-    // Each in turn, so the writer is among them; what a node has said of itself is
-    // lost with its manager, as with the reference.
+    // Each in turn, so the writer is among them. Upstream's daemon loses its node's values.
     for node in 1..=3 {
         say(&lab, node, "kill -9 $(pidof pacemaker-attrd)");
         let back = || say(&lab, node, "attrd_updater -Q -n '#attrd-protocol'").contains("value");
@@ -107,6 +136,8 @@ fn who_waits_for_the_cluster_finds_his_value_everywhere() {
 
 tests! {
     values_agree_while_managers_die: values_on(TWO);
+    values_survive_a_restart_with_debians_writer: values_survive_a_restart(ONE);
+    values_survive_a_restart_on_all_nodes: values_survive_a_restart(&format!("{ALL},all:pacemakerd=ours"));
     values_agree_upstream: values_on("reference");
     values_agree_on_all_nodes: values_on(ALL);
     values_agree_on_one_node: values_on(ONE);

@@ -1,0 +1,59 @@
+//! The log lines that upstream's cts-attrd matches, and the variables of alerts.
+
+use super::cluster::World;
+
+#[test]
+fn requests_are_logged_as_upstream_logs_them() {
+    let mut world = World::new(1);
+    for (request, line) in [
+        (
+            r#"task="update-delay" attr_name="a" attr_dampening="5""#,
+            ": Error (Attribute a does not exist)",
+        ),
+        (
+            r#"task="update" attr_name="a" attr_value="1" attr_host="N1""#,
+            "Setting a[N1] in instance_attributes: (unset) -> 1 | from n1 with no write delay",
+        ),
+        (
+            r#"task="update-delay" attr_name="a" attr_dampening="5""#,
+            "Update attribute a delay to 5000ms (5)",
+        ),
+        (
+            r#"task="update" attr_name="a""#,
+            "Setting a[n1] in instance_attributes: 1 -> (unset) | from n1 with 5s write delay",
+        ),
+        (
+            r#"task="update" attr_name="b" attr_value="1" attr_set="foo" attr_is_private="1""#,
+            "Processed 1 private change for b (set foo)",
+        ),
+        (
+            r#"task="update" attr_name="c" attr_value="1" attr_sync_point="cluster""#,
+            " for reached cluster sync point",
+        ),
+        (
+            r#"task="update" attr_name="d" attr_value="1" attr_dampening="soon""#,
+            "Ignoring invalid delay soon for attribute d",
+        ),
+    ] {
+        world.ask(1, &format!("<x {request}/>"));
+        world.deliver_all();
+        let logs = std::mem::take(&mut world.members.get_mut(&1).expect("running").logs);
+        assert!(logs.iter().any(|logged| logged.ends_with(line)), "{line}: {logs:?}");
+    }
+}
+
+#[test]
+fn an_alert_has_the_id_of_a_node_that_the_update_names() {
+    let mut world = World::new(1);
+    let alerts = r#"<configuration><alerts><alert id="a" path="/a">
+        <select><select_attributes/></select></alert></alerts></configuration>"#;
+    world.modify_cib("configuration", alerts);
+    // The daemon reads the alerts when it starts.
+    world.kill(1);
+    world.start(1);
+    world.rest();
+    world.ask(1, r#"<x task="update" attr_name="a" attr_value="1" attr_host="N1"/>"#);
+    world.deliver_all();
+    let sent = world.members[&1].to_executor.concat();
+    assert!(sent.contains(r#"CRM_alert_nodeid="1""#), "{sent}");
+}
