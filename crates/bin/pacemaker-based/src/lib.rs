@@ -80,7 +80,7 @@ fn serve(run: Run) -> ExitCode {
             Ok((mut config, rule)) => {
                 config.limits.queue_blocked_messages = BACKLOG_MESSAGES;
                 config.limits.queue_blocked_bytes = BACKLOG_BYTES;
-                config.limits.queue_messages = QUEUE_MESSAGES;
+                config.limits.queue_messages = based::DAEMON_BACKLOG;
                 config.limits.queue_bytes = QUEUE_BYTES;
                 config.limits.queue_bytes_of_all = 2 * QUEUE_BYTES;
                 process.services.push(Service { config, rule, waits_for_ready: true });
@@ -103,7 +103,6 @@ fn serve(run: Run) -> ExitCode {
 /// default; daemons of the cluster may go on up to the bounds below.
 const BACKLOG_MESSAGES: usize = 500;
 const BACKLOG_BYTES: usize = 32 << 20;
-const QUEUE_MESSAGES: usize = 64 << 10;
 const QUEUE_BYTES: usize = 256 << 20;
 
 /// Ends before there is a daemon.

@@ -14,7 +14,7 @@ pub(crate) const METADATA: &str = r#"<?xml version="1.0"?>
       <content type="boolean" default="false"/>
     </parameter>
     <parameter name="cluster-ipc-limit">
-      <longdesc lang="en">How many messages may wait for a daemon of the cluster that does not read them; a client beyond it is evicted, and the log says so. The number of resources times the number of nodes is a good value where that happens.</longdesc>
+      <longdesc lang="en">How many messages may wait for a cluster daemon before it is evicted. Systole always allows 1048576 messages or 256 MiB, so this option never needs to be raised.</longdesc>
       <shortdesc lang="en">Messages that may wait for a daemon before it is evicted</shortdesc>
       <content type="integer" default="500"/>
     </parameter>

@@ -193,7 +193,7 @@ impl Based {
             Local::Forward => self.forward(now, conn, &request),
             Local::Here => {
                 let done = self.perform(now, &request, operation);
-                self.answer_when_safe(conn, &request, done);
+                self.answer_when_safe(now, conn, &request, done);
             }
         }
     }

@@ -100,6 +100,8 @@ pub struct Based {
     /// all operations until somebody repairs it and starts the daemon again.
     pub(crate) unusable: Option<i32>,
     pub(crate) disk: Disk,
+    /// The warnings about unserved settings that apply to the present CIB.
+    pub(crate) unserved: Vec<String>,
     /// A number that strangers do not know.
     pub(crate) seed: u64,
     pub(crate) timers: TimerTable<Timer>,
@@ -134,6 +136,7 @@ impl Based {
             next_digest: Mono(0),
             unusable: None,
             disk,
+            unserved: Vec::new(),
             seed: config.seed,
             timers: TimerTable::new(),
             last_timer: None,
@@ -155,6 +158,7 @@ impl Based {
             );
             self.log(edge::Level::Error, text);
         }
+        self.warn_about_unserved_settings();
         match &mut self.cluster {
             Some(cluster) => cluster.start(),
             None => {
@@ -211,14 +215,14 @@ impl Based {
             Event::NodeList { .. } | Event::Quorum { .. } => {}
             Event::Refused { why } => {
                 let text = format!("Cannot sign in to the cluster... terminating: {why}");
-                self.end(now, exit::FATAL, edge::Level::Error, text);
+                self.end(now, exit::FATAL, edge::Level::Critical, text);
             }
             Event::Lost { .. } if self.leaving.is_some() => {
                 self.end(now, 0, edge::Level::Info, "Corosync disconnection complete".into());
             }
             Event::Lost { why } => {
                 let text = format!("Lost connection to cluster layer, shutting down: {why}");
-                self.end(now, exit::DISCONNECT, edge::Level::Error, text);
+                self.end(now, exit::DISCONNECT, edge::Level::Critical, text);
             }
             Event::Left => {
                 self.end(now, 0, edge::Level::Info, "The cluster's group has been left".into());

@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
-use cib::{Call, Cib, Operation};
+use cib::{Call, Cib, Operation, Outcome};
 use cib_store::{Change, Durability, Fault, Input, Output as Wanted, Started, Store};
 use ha_xml::{Document, Form};
 use sansio::edge::{self, Conn, Level, Output};
@@ -22,6 +22,7 @@ use crate::{Based, level};
 
 /// `cib_rc` of all operations on a CIB that the schema refuses.
 const SCHEMA_VALIDATION: i32 = -203;
+const EIO: i32 = 5;
 
 /// Where the CIB's files are, and what is done with them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,6 +64,13 @@ pub(crate) struct Disk {
     durable: u64,
     /// What the store has said last.
     state: Durability,
+    /// The CIB that is on disk, while later changes are not. None if that is not known.
+    on_disk: Option<Document>,
+    /// The number of the last change that was found on disk at the start.
+    first: u64,
+    /// Set if the store had to give up at the start, for example on a read-only file system.
+    unwritable: Option<Fault>,
+    writes: bool,
     /// In the order of their changes.
     held: VecDeque<Held>,
     /// The daemon ends with this status when all is written.
@@ -77,7 +85,18 @@ impl Disk {
         let nothing = empty.document().to_text(Form::UNFORMATTED);
         let store = Store::new(cib_store::Config { folder, writes, keep_status, nothing, random });
         let state = store.durability();
-        Self { store, started: false, durable: 0, state, held: VecDeque::new(), ending: None }
+        Self {
+            store,
+            started: false,
+            durable: 0,
+            state,
+            on_disk: None,
+            first: 0,
+            unwritable: None,
+            writes,
+            held: VecDeque::new(),
+            ending: None,
+        }
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
@@ -92,8 +111,21 @@ impl Disk {
     fn fault(&self) -> Option<&Fault> {
         match &self.state {
             Durability::Waiting(fault) => Some(fault),
-            Durability::Durable | Durability::Off(_) => None,
+            Durability::Durable => None,
+            Durability::Off(_) => self.unwritable.as_ref(),
         }
+    }
+
+    fn set_state(&mut self, state: Durability) {
+        // After the start, writes are only switched off to protect a file that was edited by hand.
+        // That disk is writable, and changes are accepted as upstream accepts them [STO-9].
+        if let Durability::Off(why) = &state
+            && self.writes
+            && self.store.last_change() == self.first
+        {
+            self.unwritable = Some(Fault { why: why.clone(), errno: EIO });
+        }
+        self.state = state;
     }
 }
 
@@ -124,13 +156,15 @@ impl Based {
                 Wanted::Started(started) => self.take_up(now, *started),
                 Wanted::Refused(why) => {
                     self.log(Level::Error, why);
+                    self.log(Level::Critical, "Cannot start CIB... terminating".into());
                     self.out.push(Output::Exit { code: exit::NO_INPUT });
                 }
                 Wanted::Durable(change) => {
                     self.disk.durable = change;
+                    self.disk.on_disk = None;
                     self.answer_durable();
                 }
-                Wanted::State(state) => self.disk.state = state,
+                Wanted::State(state) => self.disk.set_state(state),
                 Wanted::Log { level, text } => self.log(level, text),
                 Wanted::Stopped => {
                     let code = self.disk.ending.unwrap_or(0);
@@ -149,6 +183,7 @@ impl Based {
         self.unusable = (!valid).then_some(SCHEMA_VALIDATION);
         self.disk.started = true;
         self.disk.durable = self.disk.store.last_change();
+        self.disk.first = self.disk.durable;
         self.disk.store.handle(now, Input::Judged { valid });
         self.start();
     }
@@ -161,6 +196,9 @@ impl Based {
         patch: Option<Document>,
     ) {
         let after = self.cib.document().snapshot();
+        if self.disk.durable == self.disk.store.last_change() {
+            self.disk.on_disk = Some(before.snapshot());
+        }
         self.disk.store.change(now, Change { before, after, patch });
         self.drain_disk(now);
     }
@@ -168,7 +206,7 @@ impl Based {
     /// [BASED-16] The answer to a client whose change is not durable yet waits
     /// for that; any other goes at once, as do those to the cluster's daemons
     /// [BASED-19].
-    pub(crate) fn answer_when_safe(&mut self, conn: Conn, request: &Request, done: Done) {
+    pub(crate) fn answer_when_safe(&mut self, now: Now, conn: Conn, request: &Request, done: Done) {
         let change = self.disk.store.last_change();
         let waits = done.stored && change > self.disk.durable && !self.is_daemon(conn);
         let impatient = mutant::active("BASED-16/remove")
@@ -177,7 +215,25 @@ impl Based {
         if !waits || impatient {
             return self.answer(conn, request, &done);
         }
+        if done.unchanged {
+            if self.is_satisfied_on_disk(now, request) {
+                return self.answer(conn, request, &done);
+            }
+            if let Some(errno) = self.disk.fault().map(|fault| fault.errno) {
+                return self.refuse(conn, request, -errno);
+            }
+        }
         self.disk.held.push_back(Held { change, conn, request: request.clone(), done });
+    }
+
+    /// Whether a request that changed nothing would not change the configuration on disk either.
+    /// Its answer then does not depend on the changes that are waiting for the disk.
+    fn is_satisfied_on_disk(&self, now: Now, request: &Request) -> bool {
+        let (Some(on_disk), Some(operation)) = (&self.disk.on_disk, request.operation()) else {
+            return false;
+        };
+        let outcome = self.try_on(Cib::new(on_disk.snapshot()), now, request, operation);
+        outcome.is_ok() && !(outcome.changed && outcome.configuration_changed)
     }
 
     fn answer_durable(&mut self) {
@@ -229,12 +285,15 @@ impl Based {
 
     /// Whether a request would change what belongs on disk.
     fn would_change(&self, now: Now, request: &Request, operation: Operation) -> bool {
-        let mut copy = self.cib.clone();
+        let outcome = self.try_on(self.cib.clone(), now, request, operation);
+        outcome.is_ok() && outcome.changed && outcome.configuration_changed
+    }
+
+    fn try_on(&self, mut copy: Cib, now: Now, request: &Request, operation: Operation) -> Outcome {
         let stamp = stamp(now);
         let groups = self.groups(request.attr("cib_user"));
         let call = self.call(request, operation, request.data(), &stamp);
-        let outcome = copy.perform(&Call { groups: &groups, ..call });
-        outcome.is_ok() && outcome.changed && outcome.configuration_changed
+        copy.perform(&Call { groups: &groups, ..call })
     }
 
     /// Ends the process when everything is on disk.

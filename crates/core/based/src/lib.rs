@@ -23,6 +23,7 @@
 //! recordings of 2.1.5's daemons.
 
 mod access;
+mod audit;
 mod clients;
 mod core;
 mod disk;
@@ -38,11 +39,13 @@ mod session;
 mod stamp;
 #[cfg(test)]
 mod tests;
+mod unserved;
 mod words;
 
 pub use core::{Based, Config, SERVICES};
 pub use disk::Files;
 pub use request::Request;
+pub use unserved::DAEMON_BACKLOG;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

@@ -147,7 +147,7 @@ impl Based {
                     self.reply_to_peer(now, &request, &done, from);
                 }
                 if let Some(conn) = self.asker_of(&request).filter(|_| notify && !done.later) {
-                    self.answer_when_safe(conn, &request, done);
+                    self.answer_when_safe(now, conn, &request, done);
                 }
             }
         }

@@ -40,6 +40,8 @@ pub(crate) struct Done {
     answer: Option<String>,
     /// It is about what belongs on disk.
     pub(crate) stored: bool,
+    /// The CIB was as requested already.
+    pub(crate) unchanged: bool,
     /// The answer comes with another message.
     pub(crate) later: bool,
 }
@@ -306,7 +308,15 @@ impl Based {
             // What was so already may be so by a change that is not safe yet.
             let was_so = !outcome.changed && !is_about_status(request);
             done.stored = outcome.configuration_changed || was_so;
+            done.unchanged = !outcome.changed;
+            if outcome.changed && !is_about_status(request) {
+                self.warn_about_unserved_settings();
+            }
             if outcome.configuration_changed && outcome.changed {
+                let patch = outcome.patch.iter();
+                for line in patch.flat_map(|patch| crate::audit::diff_lines(patch.root())) {
+                    self.log(Level::Info, line);
+                }
                 self.configuration_changed(now, before.cib, outcome.patch);
             }
         }

@@ -5,6 +5,7 @@ mod corpus;
 mod disk;
 mod hostile;
 mod kit;
+mod logs;
 mod peers;
 
 /// Every planted mistake makes one of the rules' tests fail.

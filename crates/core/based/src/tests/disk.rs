@@ -249,6 +249,42 @@ fn a_full_disk_takes_no_changes_until_it_has_room() {
     a_full_disk_takes_no_changes_of_clients();
 }
 
+#[test]
+fn a_request_that_changes_nothing_does_not_hang_on_a_full_disk() {
+    let (mut kit, _) = full();
+    let two = kit.connect("cib_rw", ROOT);
+    let by_xpath = SYNC | cib::CallOptions::XPATH.0;
+    let absent = request("cib_delete", by_xpath, "cib_section=\"//node_state[@id='9']\"", "");
+    assert_eq!(code(&kit.ask(two, &absent)), Some(0));
+    // This value is in force, but it is not on disk.
+    assert_eq!(code(&kit.ask(two, &property("waits"))), Some(ENOSPC));
+}
+
+#[test]
+fn a_start_on_a_full_disk_serves_the_status() {
+    let mut folder = configured().0.folder;
+    // Without its digest the file has to be written again at the start.
+    folder.take("cib.xml.sig");
+    folder.faults.full = true;
+    let mut kit = Kit::in_folder(folder, |config| config.files.writes = true);
+    assert!(kit.logged("successfully started"));
+    let conn = kit.connect("cib_rw", ROOT);
+    assert_eq!(code(&kit.ask(conn, &property("a"))), Some(ENOSPC));
+    assert_eq!(code(&kit.ask(conn, &state(1))), Some(0));
+}
+
+#[test]
+fn changes_are_refused_if_the_start_could_not_set_a_damaged_file_aside() {
+    let mut folder = configured().0.folder;
+    folder.put("cib.xml", b"");
+    folder.faults.fail_name = true;
+    let mut kit = Kit::in_folder(folder, |config| config.files.writes = true);
+    let (conn, daemon) = (kit.connect("cib_rw", ROOT), daemon(&mut kit));
+    assert_eq!(code(&kit.ask(conn, &property("a"))), Some(EIO));
+    assert_eq!(code(&kit.ask(conn, &state(1))), Some(0));
+    assert_eq!(code(&kit.ask(daemon, &property("b"))), Some(0));
+}
+
 fn daemons_do_not_depend_on_the_disk() {
     let (mut kit, one) = configured();
     let daemon = daemon(&mut kit);

@@ -1,0 +1,204 @@
+//! Logs configuration changes as diffs, in upstream's format and with secrets masked [BASED-21].
+
+use ha_xml::{Kind, NodeRef, patchset};
+
+/// The most lines that are logged for one change.
+pub(crate) const MAX_LINES: usize = 10_000;
+const MASK: &str = "*****";
+
+/// A name that contains one of these is taken to name a secret.
+const SECRET_PARTS: [&str; 6] =
+    ["passw", "passphrase", "secret", "token", "credential", "community"];
+/// So is a name with a word that ends in one of these.
+const SECRET_ENDINGS: [&str; 4] = ["pass", "pw", "pwd", "key"];
+
+/// The log lines for a patchset of format 2, without its changes to the status section.
+pub(crate) fn diff_lines(patch: NodeRef<'_>) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Ok(versions) = patchset::versions(patch) {
+        let format = patch.attr("format").unwrap_or("(null)");
+        let digest = patch.attr("digest").unwrap_or("(null)");
+        lines.push(format!("Diff: --- {} {format}", versions.source));
+        lines.push(format!("Diff: +++ {} {digest}", versions.target));
+    }
+    for change in patch.elements().filter(|element| element.is("change")) {
+        let path = change.attr("path").unwrap_or_default();
+        if path.starts_with("/cib/status") || lines.len() > MAX_LINES {
+            continue;
+        }
+        match (change.attr("operation"), change.attr("position")) {
+            (Some("create"), _) => {
+                for element in change.elements().filter(|element| !element.is("status")) {
+                    created(path, element, &mut lines);
+                }
+            }
+            (Some("modify"), _) => modified(path, change, &mut lines),
+            (Some("move"), Some(to)) => lines.push(format!("+~ {path} moved to offset {to}")),
+            (Some("delete"), Some(at)) => lines.push(format!("-- {path} ({at})")),
+            (Some("delete"), None) => lines.push(format!("-- {path}")),
+            _ => {}
+        }
+    }
+    if lines.len() > MAX_LINES {
+        lines.truncate(MAX_LINES);
+        lines.push(format!("The rest of this diff exceeds the limit of {MAX_LINES} logged lines"));
+    }
+    lines
+}
+
+fn modified(path: &str, change: NodeRef<'_>, lines: &mut Vec<String>) {
+    // Only the resulting element says which parameter a changed value belongs to.
+    let element = change.child("change-result").and_then(|result| result.elements().next());
+    let (mut set, mut unset) = (Vec::new(), Vec::new());
+    for attr in change.child("change-list").into_iter().flat_map(NodeRef::elements) {
+        let name = attr.attr("name").unwrap_or_default();
+        if attr.attr("operation") == Some("unset") {
+            unset.push(format!("@{name}"));
+        } else {
+            let value = attr.attr("value").unwrap_or_default();
+            let value = element.map_or(MASK, |element| shown(element, name, value));
+            set.push(format!("@{name}={value}"));
+        }
+    }
+    for (sign, attrs) in [("+ ", set), ("--", unset)] {
+        if !attrs.is_empty() {
+            lines.push(format!("{sign} {path}:  {}", attrs.join(", ")));
+        }
+    }
+}
+
+/// Adds a new element, with its content indented under the end of its path.
+fn created(path: &str, element: NodeRef<'_>, lines: &mut Vec<String>) {
+    lines.push(format!("++ {path}:  {}/>", open_tag(element)));
+    let margin = path.chars().count() + 4;
+    // The elements that are still open, each with its remaining children.
+    let mut open = Vec::new();
+    if element.first_child().is_some() {
+        open.push((element, element.children()));
+    }
+    while lines.len() <= MAX_LINES
+        && let Some((parent, children)) = open.last_mut()
+    {
+        let (parent, child) = (*parent, children.next());
+        let (depth, text) = match child {
+            Some(child) if child.is_element() && child.first_child().is_some() => {
+                open.push((child, child.children()));
+                (open.len() - 1, format!("{}>", open_tag(child)))
+            }
+            Some(child) if child.is_element() => (open.len(), format!("{}/>", open_tag(child))),
+            Some(child) if child.kind() == Kind::Comment => {
+                let text = if embeds_secret(child.content()) { MASK } else { child.content() };
+                (open.len(), format!("<!--{text}-->"))
+            }
+            Some(_) => continue,
+            None => {
+                open.pop();
+                (open.len(), format!("</{}>", parent.name()))
+            }
+        };
+        lines.push(format!("++{}{text}", " ".repeat(margin + 2 * depth)));
+    }
+}
+
+fn open_tag(element: NodeRef<'_>) -> String {
+    let mut tag = format!("<{}", element.name());
+    for attr in element.attrs() {
+        let value = shown(element, attr.name, attr.value).replace('&', "&amp;");
+        let value = value.replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
+        tag.extend([" ", attr.name, "=\"", value.as_str(), "\""]);
+    }
+    tag
+}
+
+/// The value of an element's attribute as it may be logged.
+fn shown<'a>(element: NodeRef<'_>, name: &str, value: &'a str) -> &'a str {
+    let is_secret = name == "value" && element.attr("name").is_some_and(names_secret);
+    if is_secret || embeds_secret(value) { MASK } else { value }
+}
+
+fn names_secret(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let mut words = name.split(|c: char| !c.is_ascii_alphabetic());
+    SECRET_PARTS.iter().any(|part| name.contains(part))
+        || words.any(|word| SECRET_ENDINGS.iter().any(|ending| word.ends_with(ending)))
+}
+
+/// Whether a value holds something like `password=x` or `https://user:x@host`.
+fn embeds_secret(value: &str) -> bool {
+    let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+    let mut names =
+        value.rsplit('=').skip(1).filter_map(|text| text.rsplit(|c| !is_name(c)).next());
+    let mut authorities = value.split("://").skip(1).filter_map(|rest| rest.split('/').next());
+    names.any(names_secret)
+        || authorities.any(|text| text.rsplit_once('@').is_some_and(|(user, _)| user.contains(':')))
+}
+
+#[cfg(test)]
+mod tests {
+    use ha_xml::Document;
+    use ha_xml::patchset::AttrOrder;
+
+    use super::*;
+
+    fn lines(old: &str, new: &str) -> Vec<String> {
+        let cib = |epoch: u32, inside: &str| {
+            let text =
+                format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'>{inside}</cib>");
+            Document::parse(text.as_bytes()).expect("XML")
+        };
+        let patch = patchset::diff(&cib(1, old), &cib(2, new), AttrOrder::Ignored);
+        diff_lines(patch.expect("they differ").root())
+    }
+
+    #[test]
+    fn changes_outside_the_status_have_upstreams_format() {
+        let old = "<a id='1' x='1' y='2'/><b id='2'/><status/>";
+        let new = "<a id='1' x='2'/><status><n/></status><d id='4'><e><f v='&lt;'/></e></d>";
+        let expected = [
+            "Diff: --- 0.1.0 2",
+            "Diff: +++ 0.2.0 (null)",
+            "-- /cib/b[@id='2']",
+            "+  /cib:  @epoch=2",
+            "+  /cib/a[@id='1']:  @x=2",
+            "-- /cib/a[@id='1']:  @y",
+            "++ /cib:  <d id=\"4\"/>",
+            "++          <e>",
+            "++            <f v=\"&lt;\"/>",
+            "++          </e>",
+            "++        </d>",
+        ];
+        assert_eq!(lines(old, new), expected);
+    }
+
+    #[test]
+    fn secrets_are_masked_when_created_and_when_changed() {
+        for (name, value, is_masked) in [
+            ("passwd", "hunter2", true),
+            ("snmp_priv_PASSWORD", "hunter2", true),
+            ("db-pass", "hunter2", true),
+            ("secret_key", "hunter2", true),
+            ("options", "user=a,password=hunter2", true),
+            ("url", "https://a:hunter2@example.org/", true),
+            ("options", "user=hunter2,ro", false),
+            ("ip", "hunter2", false),
+        ] {
+            let pair =
+                |value: &str| format!("<s><nvpair id='p' name='{name}' value='{value}'/></s>");
+            for old in [String::new(), pair("old")] {
+                let text = lines(&old, &pair(value)).concat();
+                assert_eq!(
+                    (text.contains(MASK), text.contains("hunter2")),
+                    (is_masked, !is_masked),
+                    "{text}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_huge_diff_ends_with_the_limit() {
+        let lines = lines("", &format!("<r>{}</r>", "<p/>".repeat(MAX_LINES)));
+        assert_eq!(lines.len(), MAX_LINES + 1);
+        assert!(lines[MAX_LINES].contains("limit of 10000"));
+    }
+}

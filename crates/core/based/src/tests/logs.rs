@@ -1,0 +1,35 @@
+//! What administrators find in the log.
+
+use super::kit::{Kit, PROPERTY, ROOT, SYNC, request};
+
+#[test]
+fn configuration_changes_are_logged_as_diffs() {
+    let mut kit = Kit::new();
+    let conn = kit.connect("cib_rw", ROOT);
+    let property = |options| request("cib_modify", options, "cib_section=\"crm_config\"", PROPERTY);
+    kit.ask(conn, &property(cib::CallOptions::DRY_RUN.0));
+    assert!(!kit.logged("Diff:"), "a dry run changes nothing");
+    kit.ask(conn, &property(SYNC));
+    assert!(kit.logged("Diff: +++ ") && kit.logged(r#"<nvpair id="s-a" name="a" value="1"/>"#));
+    kit.message("n2", &property(SYNC).replace("value=\"1\"", "value=\"2\""));
+    assert!(kit.logged("/nvpair[@id='s-a']:  @value=2"), "{:?}", kit.last);
+    let state = "<status><node_state id=\"1\"/></status>";
+    kit.ask(conn, &request("cib_modify", SYNC, "cib_section=\"status\"", state));
+    assert!(!kit.logged("Diff:"));
+}
+
+#[test]
+fn settings_that_are_not_served_get_one_warning() {
+    let mut kit = Kit::new();
+    let conn = kit.connect("cib_rw", ROOT);
+    let ports = "<cib remote-clear-port=\"9998\" remote-tls-port=\"0\"/>";
+    kit.ask(conn, &request("cib_modify", SYNC, "", ports));
+    assert!(kit.logged("Not listening on remote-clear-port=9998"));
+    assert!(!kit.logged("Not listening on remote-tls-port"));
+    let limit =
+        PROPERTY.replace("name=\"a\" value=\"1\"", "name=\"cluster-ipc-limit\" value=\"many\"");
+    kit.ask(conn, &request("cib_modify", SYNC, "cib_section=\"crm_config\"", &limit));
+    assert!(kit.logged("instead of cluster-ipc-limit=many") && !kit.logged("Not listening"));
+    let restarted = Kit::on(kit.based.cib().document(), |_| {});
+    assert!(restarted.logged("Not listening on remote-clear-port=9998"));
+}

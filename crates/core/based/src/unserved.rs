@@ -1,0 +1,46 @@
+//! Warns about settings of the CIB that this daemon does not act on [BASED-22].
+
+use ha_xml::NodeRef;
+use sansio::edge::Level;
+
+use crate::Based;
+
+/// The most messages that may wait for a cluster daemon. Every daemon gets this backlog, which
+/// satisfies any `cluster-ipc-limit` up to it.
+pub const DAEMON_BACKLOG: usize = 1 << 20;
+
+impl Based {
+    /// Logs each warning that did not apply to the previous CIB.
+    pub(crate) fn warn_about_unserved_settings(&mut self) {
+        let warnings = warnings(self.cib.document().root());
+        let previous = std::mem::replace(&mut self.unserved, warnings.clone());
+        for text in warnings.into_iter().filter(|text| !previous.contains(text)) {
+            self.log(Level::Warning, text);
+        }
+    }
+}
+
+fn warnings(cib: NodeRef<'_>) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for name in ["remote-tls-port", "remote-clear-port"] {
+        // Upstream takes 0 to mean that the listener is off.
+        if let Some(port) = cib.attr(name).filter(|port| !["", "0"].contains(&port.trim())) {
+            warnings.push(format!(
+                "Not listening on {name}={port}: remote CIB administration is not supported. \
+                 Run the tools on a cluster node, for example over SSH"
+            ));
+        }
+    }
+    let options = cib.child("configuration").and_then(|section| section.child("crm_config"));
+    let pairs = options.into_iter().flat_map(NodeRef::elements).flat_map(NodeRef::elements);
+    let limits = pairs.filter(|pair| pair.attr("name") == Some("cluster-ipc-limit"));
+    for limit in limits.filter_map(|pair| pair.attr("value")) {
+        if !limit.trim().parse().is_ok_and(|limit: usize| limit <= DAEMON_BACKLOG) {
+            warnings.push(format!(
+                "Using {DAEMON_BACKLOG} instead of cluster-ipc-limit={limit}, \
+                 which is not a number from 0 to {DAEMON_BACKLOG}"
+            ));
+        }
+    }
+    warnings
+}
