@@ -18,6 +18,7 @@ mod logs;
 mod multipart;
 mod program;
 pub mod sbd;
+mod zone;
 
 use host::Config;
 use host::privileges::{Privileges, Role};
@@ -27,6 +28,7 @@ use sansio::Now;
 
 pub use environment::{Environment, is_true};
 pub use program::{Program, Word};
+pub use zone::zone_name;
 
 /// Where daemons stand, so that their core dumps lie together.
 pub const CORES: &str = "/var/lib/pacemaker/cores";
