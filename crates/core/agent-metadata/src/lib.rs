@@ -5,6 +5,7 @@
 //! actions with which defaults ([`Metadata`]). Init scripts cannot be asked; what
 //! is known of them stands in a comment ([`lsb`]); a unit of systemd has a line about
 //! itself ([`mod@unit`]). What was read once is kept by agent ([`Cache`]).
+//! All metadata, also that of fence agents, is parsed by [`recover`], which tolerates broken XML.
 //!
 //! ```
 //! use agent_metadata::{Metadata, Standard};
@@ -24,9 +25,12 @@
 //! 2.1.9 (`daemons/controld/controld_metadata.c`) takes what agents say.
 
 mod cache;
+pub mod linux_ha;
 pub mod lsb;
 mod read;
+mod tolerant;
 pub mod unit;
 
 pub use cache::{AgentName, Cache};
 pub use read::{Action, Broken, Metadata, Parameter, Read, Standard, Uniqueness};
+pub use tolerant::{Recovered, recover};

@@ -2,15 +2,15 @@
 
 use std::cmp::Ordering;
 
-use ha_xml::{Document, NodeRef, ParseOptions};
+use ha_xml::NodeRef;
 use rules::value::compare_versions;
+
+use crate::tolerant::{Recovered, recover};
 
 /// The version of the OCF standard that is known here.
 const OCF_VERSION: &str = "1.1";
 /// Parameters that are private where an agent does not say of any.
 const PRIVATE: [&str; 3] = ["password", "passwd", "user"];
-/// What is longer is not looked at: no agent has so much to say.
-const MAX_BYTES: usize = 4 << 20;
 /// Parameters and actions beyond this many are left out.
 const MAX_ITEMS: usize = 10_000;
 
@@ -111,7 +111,14 @@ pub struct Read {
 
 /// A description that cannot be used at all, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken(String);
+pub struct Broken(pub(crate) String);
+
+impl Broken {
+    /// The output's first element is `name`, and it is not agent metadata.
+    pub fn wrong_root(name: &str) -> Self {
+        Self(format!("Metadata begins with <{name}>, not <resource-agent>"))
+    }
+}
 
 impl std::fmt::Display for Broken {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -125,18 +132,15 @@ impl Metadata {
     /// Reads what an agent has printed.
     ///
     /// # Errors
-    /// It is no XML, or none that describes an agent.
+    /// The text contains no `resource-agent` element, or is too large.
     pub fn read(standard: Standard, text: &str) -> Result<Read, Broken> {
-        let options = ParseOptions { max_bytes: MAX_BYTES, ..ParseOptions::keeping_text() };
-        let text = without_document_type(text);
-        let doc = Document::parse_with(text.trim_start().as_bytes(), options)
-            .map_err(|why| Broken(format!("Metadata is not valid XML: {why}")))?;
-        let root = doc.root();
+        let Recovered { document, repair } = recover(text.as_bytes())?;
+        let root = document.root();
         if !root.is("resource-agent") {
-            let name = root.name();
-            return Err(Broken(format!("Metadata begins with <{name}>, not <resource-agent>")));
+            return Err(Broken::wrong_root(root.name()));
         }
         let mut read = Read::default();
+        read.complaints.extend(repair.map(|what| format!("Metadata was repaired: {what}")));
         read.head(standard, root);
         read.parameters(root);
         read.actions(root);
@@ -299,18 +303,6 @@ fn is_true(element: NodeRef<'_>, name: &str) -> bool {
     yes.iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
-/// A document type names a schema that nobody reads, and agents of old have one.
-fn without_document_type(text: &str) -> String {
-    let Some((before, rest)) = text.split_once("<!DOCTYPE") else { return text.to_owned() };
-    let is_plain = |end: &usize| !rest[..*end].contains(['[', '<']);
-    match rest.find('>').filter(is_plain) {
-        Some(end) if !before.contains("<resource-agent") => {
-            format!("{before}{}", &rest[end + 1..])
-        }
-        _ => text.to_owned(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -404,16 +396,10 @@ mod tests {
     fn broken_descriptions_are_refused_and_say_why() {
         let refused =
             |text: &str| Metadata::read(Standard::Ocf, text).expect_err("refused").to_string();
-        for text in
-            ["", "usage: agent start|stop", "<resource-agent>", "<resource-agent name='\u{1}'/>"]
-        {
+        for text in ["", "usage: agent start|stop", "<!-- <resource-agent/> -->"] {
             assert!(refused(text).starts_with("Metadata is not valid XML: "), "{text}");
         }
         assert_eq!(refused("<html/>"), "Metadata begins with <html>, not <resource-agent>");
-        let bomb = "<!DOCTYPE x [<!ENTITY a 'aaaa'>]><resource-agent>&a;</resource-agent>";
-        assert!(refused(bomb).starts_with("Metadata is not valid XML: "));
-        let deep = "<resource-agent>".to_owned() + &"<x>".repeat(100_000);
-        assert!(refused(&deep).starts_with("Metadata is not valid XML: "));
     }
 
     #[test]
