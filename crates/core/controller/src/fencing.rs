@@ -71,8 +71,9 @@ struct Outcome {
     ok: bool,
     /// The same as a legacy return code, for alerts.
     code: i32,
+    /// Never `Done` for a failure.
     status: ExecStatus,
-    reason: String,
+    reason: Option<String>,
 }
 
 impl Outcome {
@@ -82,7 +83,7 @@ impl Outcome {
             node.is_element() && (node.attr("rc-code").is_some() || node.attr("st_rc").is_some())
         };
         let Some(node) = all.find(has) else {
-            let reason = "the fencer's message has no result".into();
+            let reason = Some("the fencer's message has no result".into());
             return Self { ok: false, code: GENERIC, status: ExecStatus::Error, reason };
         };
         let number = |name: &str| node.attr(name).and_then(|text| text.trim().parse::<i32>().ok());
@@ -90,10 +91,18 @@ impl Outcome {
             Some(rc) => (rc, ExecStatus::from_number(number("op-status").unwrap_or(0))),
             None => (number("st_rc").unwrap_or(-1), ExecStatus::Done),
         };
-        let reason = node.attr("exit-reason").map_or_else(|| status.to_string(), str::to_owned);
+        let reason = node.attr("exit-reason").map(str::to_owned);
         let ok = rc == 0 && status == ExecStatus::Done;
+        let status = if !ok && status == ExecStatus::Done { ExecStatus::Error } else { status };
         let code = if ok { 0 } else { number("st_rc").filter(|rc| *rc < 0).unwrap_or(GENERIC) };
         Self { ok, code, status, reason }
+    }
+
+    /// The result for logs and alerts, such as `OK` or `Timed Out (REASON)`.
+    fn text(&self) -> String {
+        let status = if self.ok { "OK".to_owned() } else { self.status.to_string() };
+        let reason = self.reason.as_ref().map(|reason| format!(" ({reason})"));
+        status + &reason.unwrap_or_default()
     }
 }
 
@@ -271,6 +280,10 @@ impl Controller {
         let mut text = element("stonith_command", &attributes);
         if let Some((name, data)) = data {
             let root = text.root().id();
+            // The fencer reads the delay from the command, not from its data.
+            if let Some((name, delay)) = data.iter().find(|(name, _)| *name == "st_delay") {
+                let _ = text.set_attr(root, name, delay);
+            }
             let wrapper = add(&mut text, root, "st_calldata", &[]);
             add(&mut text, wrapper, name, data);
         }
@@ -343,7 +356,7 @@ impl Controller {
         let late = self.fencing.calls.iter().find(|(_, call)| call.until <= now.mono);
         let Some(number) = late.map(|(number, _)| *number) else { return };
         if let Some(call) = self.fencing.calls.remove(&number) {
-            let reason = "Fencer accepted request but did not reply in time".into();
+            let reason = Some("Fencer accepted request but did not reply in time".into());
             self.fenced(
                 now,
                 &call,
@@ -360,7 +373,7 @@ impl Controller {
         let action = if is_current { self.course.action(call.at).cloned() } else { None };
         let Some(action) = action else {
             let text =
-                format!("Fencing of {target} ended after its transition: {}", outcome.reason);
+                format!("Fencing of {target} ended after its transition: {}", outcome.text());
             return self.log(Level::Info, text);
         };
         let unfences =
@@ -388,7 +401,7 @@ impl Controller {
         } else {
             (Level::Notice, "aborting transition")
         };
-        let text = format!("Fence operation for {target} failed: {} ({more})", outcome.reason);
+        let text = format!("Fence operation for {target} failed: {} ({more})", outcome.text());
         self.log(level, text);
         self.confirm_action(call.at, true);
         let next = if gives_up { Next::Wait } else { Next::Restart };
@@ -472,7 +485,7 @@ impl Controller {
         let (by, client) = (text("st_delegate", "the cluster"), text("st_clientname", "a client"));
         let (origin, id) = (text("st_origin", "?"), text("st_remote_op", ""));
         let outcome = Outcome::read(notice);
-        let result = if outcome.ok { "OK" } else { &outcome.reason };
+        let result = outcome.text();
         if let Some(resources) = &mut self.resources {
             let description = format!(
                 "Operation {action} of {target} by {by} for {client}@{origin}: {result} (ref={id})"
@@ -486,17 +499,19 @@ impl Controller {
             resources.tell_of(now, &event);
         }
         if action == "on" {
-            let (level, was) =
-                if outcome.ok { (Level::Notice, "") } else { (Level::Error, " not") };
-            let text =
-                format!("{target} was{was} unfenced by {by} at the request of {client}@{origin}");
+            let request = format!("at the request of {client}@{origin}");
+            let (level, text) = if outcome.ok {
+                (Level::Notice, format!("{target} was unfenced by {by} {request}"))
+            } else {
+                (Level::Error, format!("Unfencing of {target} by {by} failed {request}: {result}"))
+            };
             return self.log(level, text);
         }
         let stays =
             mutant::active("CTRL-26/remove") || (mutant::active("CTRL-26/weaken") && self.leading);
         if outcome.ok && target.eq_ignore_ascii_case(self.own_name()) && !stays {
             let text = format!("We were allegedly just fenced by {by} for {origin}!");
-            self.log(Level::Error, text);
+            self.log(Level::Critical, text);
             return self.end(if self.options.panics_when_fenced {
                 exit::PANIC
             } else {

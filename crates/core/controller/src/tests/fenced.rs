@@ -105,3 +105,30 @@ fn alerts_get_the_task_and_the_code_of_a_fencing() {
     let told = ["CRM_alert_task=\"st_notify_fence\"", "CRM_alert_rc=\"-62\""];
     assert_eq!(kit.count("lrmd", &told), 1, "{:?}", kit.asked);
 }
+
+#[test]
+fn a_failed_fencing_is_logged_and_alerted_as_an_error() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.event("stonith-ng", &notice("n3", 1));
+    let alert = "Operation reboot of n3 by n3 for someone@n3: Error (ref=id)";
+    assert_eq!(kit.count("lrmd", &[alert]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("log", &["Peer n3 was not terminated", "someone@n3: Error |"]), 1);
+
+    let mut kit = fencing();
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(kit.count("log", &["Fence operation for n3 failed: Error"]), 1, "{:?}", kit.asked);
+}
+
+#[test]
+fn the_priority_fencing_delay_reaches_the_fencer() {
+    let mut kit = Kit::decides();
+    let delayed = "<attributes CRM_meta_priority_fencing_delay=\"15\"";
+    kit.plan(&plan(50, &fence("").replace("<attributes", delayed)));
+    let sent =
+        kit.asked.iter().find(|(to, text)| to == "stonith-ng" && text.contains("\"st_fence\""));
+    let command = ha_xml::Document::parse(sent.expect("a request").1.as_bytes()).expect("XML");
+    assert_eq!(command.root().attr("st_delay"), Some("15"));
+}
