@@ -81,7 +81,7 @@ fn serve(run: &Run) -> ExitCode {
     process.exits.cannot_start = exit::FATAL;
     process.connect = pcmk_ipc::connect_options(user);
     let config = fencer::Config {
-        cluster: (!run.stand_alone).then(cluster),
+        cluster: (!run.stand_alone).then(|| cluster(run)),
         with_cib: !run.stand_alone && !run.without_cib,
         codec: pcmk_ipc::codec(),
         cluster_uid: Some(user.uid),
@@ -128,13 +128,14 @@ fn seed() -> Result<u64, String> {
     Ok(u64::from_le_bytes(random))
 }
 
-fn cluster() -> cluster::Config {
+fn cluster(run: &Run) -> cluster::Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     cluster::Config {
         kind: Some(Kind::STONITH_NG),
         pid: std::process::id(),
         host_name,
-        quorum: true,
+        // Only watchdog fencing needs quorum, and only the CIB can enable it.
+        quorum: !run.without_cib,
         watch: false,
         admit_gid: None,
         reaping: true,

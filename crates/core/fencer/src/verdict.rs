@@ -117,9 +117,13 @@ impl Verdict {
         self.exit == exit::OK && self.status == Some(ExecStatus::Done)
     }
 
-    /// As logs say it.
+    /// The status for logs. An agent that ran and failed is an error, not "complete".
     pub(crate) fn status_text(&self) -> String {
-        self.status.map_or_else(|| "UNKNOWN!".into(), |status| status.to_string())
+        match self.status {
+            Some(ExecStatus::Done) if !self.is_ok() => ExecStatus::Error.to_string(),
+            Some(status) => status.to_string(),
+            None => "UNKNOWN!".into(),
+        }
     }
 
     /// `: reason`, where there is one.

@@ -6,7 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use ha_xml::{Document, NodeRef, ParseOptions};
+use agent_metadata::{linux_ha, recover};
+use ha_xml::NodeRef;
 use sansio::edge::ChildEvent;
 
 use crate::run::{Run, run};
@@ -36,11 +37,12 @@ fn is_program(path: &Path) -> bool {
 }
 
 fn plugins() -> Vec<String> {
-    said(PLUGINS, &["-L"], "", &[]).lines().map(|line| line.trim().to_owned()).collect()
+    let list = said(PLUGINS, &["-L"], "", &[]);
+    String::from_utf8_lossy(&list).lines().map(|line| line.trim().to_owned()).collect()
 }
 
 /// What a program says on standard output; nothing where it fails.
-fn said(program: &str, args: &[&str], input: &str, environment: &[(String, String)]) -> String {
+fn said(program: &str, args: &[&str], input: &str, environment: &[(String, String)]) -> Vec<u8> {
     let mut env = environment.to_vec();
     if env.is_empty() {
         env.push(("PATH".to_owned(), "/usr/sbin:/usr/bin:/sbin:/bin".to_owned()));
@@ -48,8 +50,8 @@ fn said(program: &str, args: &[&str], input: &str, environment: &[(String, Strin
     let args = args.iter().map(|arg| (*arg).to_owned()).collect();
     let (program, input) = (program.to_owned(), input.to_owned());
     match run(&Run { program, args, env, input, timeout: TIMEOUT }) {
-        ChildEvent::Exited { code: 0, said } => String::from_utf8_lossy(&said.stdout).into_owned(),
-        _ => String::new(),
+        ChildEvent::Exited { code: 0, said } => said.stdout,
+        _ => Vec::new(),
     }
 }
 
@@ -57,12 +59,29 @@ fn said(program: &str, args: &[&str], input: &str, environment: &[(String, Strin
 /// which are the fencer's, and no port or plug that must be given, as the cluster
 /// fills it in.
 pub(crate) fn metadata(agent: &str, environment: &[(String, String)]) -> Option<String> {
-    if agent.contains('/') || !is_program(&Path::new(FOLDER).join(agent)) {
+    if linux_ha::is_plugin(agent) {
+        return plugin_metadata(agent, environment);
+    }
+    if !is_program(&Path::new(FOLDER).join(agent)) {
         return None;
     }
     let text = said(&format!("{FOLDER}/{agent}"), &[], "action=metadata\n", environment);
-    let doc = Document::parse_with(text.trim_start().as_bytes(), ParseOptions::keeping_text());
-    Some(adapted(doc.ok()?.root()))
+    let document = recover(&text).ok()?.document;
+    let root = document.root();
+    (root.is("resource-agent") || root.child("actions").is_some()).then(|| adapted(root))
+}
+
+/// The metadata of an installed Linux-HA plugin.
+fn plugin_metadata(plugin: &str, environment: &[(String, String)]) -> Option<String> {
+    // `stonith` makes up metadata for any external name, and passes the name to a shell.
+    if !plugins().iter().any(|installed| installed == plugin) {
+        return None;
+    }
+    let text = said(PLUGINS, &["-t", plugin, "-m"], "", environment);
+    let document = recover(&text).ok()?.document;
+    let mut text = "<?xml version=\"1.0\"?>\n".to_owned();
+    element(document.root(), false, &[], 0, &mut text);
+    Some(text)
 }
 
 fn adapted(root: NodeRef<'_>) -> String {
@@ -73,15 +92,15 @@ fn adapted(root: NodeRef<'_>) -> String {
     };
     let added: &[&str] = if has("stop") { &[] } else { &["stop", "start"] };
     let mut text = String::new();
-    element(root, added, 0, &mut text);
+    element(root, true, added, 0, &mut text);
     text
 }
 
 /// An element in the reference's layout: two blanks a level, but an element with
 /// text in one line.
-fn element(node: NodeRef<'_>, added: &[&str], depth: usize, text: &mut String) {
+fn element(node: NodeRef<'_>, is_agent: bool, added: &[&str], depth: usize, text: &mut String) {
     let (indent, name) = ("  ".repeat(depth), node.name());
-    let attributes = attributes(node);
+    let attributes = attributes(node, is_agent);
     let is_actions = name == "actions" && depth == 1;
     let children: Vec<NodeRef<'_>> = node.elements().collect();
     let inner = node.text();
@@ -97,7 +116,7 @@ fn element(node: NodeRef<'_>, added: &[&str], depth: usize, text: &mut String) {
     }
     text.push_str(&format!("{indent}<{name}{attributes}>\n"));
     for child in children {
-        element(child, added, depth + 1, text);
+        element(child, is_agent, added, depth + 1, text);
     }
     if is_actions {
         for action in added {
@@ -107,10 +126,11 @@ fn element(node: NodeRef<'_>, added: &[&str], depth: usize, text: &mut String) {
     text.push_str(&format!("{indent}</{name}>\n"));
 }
 
-/// The attributes as the cluster has them.
-fn attributes(node: NodeRef<'_>) -> String {
+/// The attributes of an element. The fencer fills in the action and the target of a fence agent,
+/// so those parameters are not required. A plugin's `port` is an ordinary parameter.
+fn attributes(node: NodeRef<'_>, is_agent: bool) -> String {
     let is_filled_in = matches!(node.attr("name"), Some("action" | "plug" | "port"));
-    let is_free = node.is("parameter") && is_filled_in;
+    let is_free = is_agent && node.is("parameter") && is_filled_in;
     let value =
         |name: &str, value: &str| escaped(if is_free && name == "required" { "0" } else { value });
     let given = node.attrs().map(|a| format!(" {}=\"{}\"", a.name, value(a.name, a.value)));
@@ -135,13 +155,32 @@ mod tests {
             <parameters>\n\t<parameter name='plug' required='1'><content type='string'  /></parameter>
             <parameter name='ip' required='1'/><parameter name='port'/></parameters>
             <actions><action name='on'/></actions></resource-agent>";
-        let doc = Document::parse_with(text.as_bytes(), ParseOptions::keeping_text()).expect("XML");
+        let doc = recover(text.as_bytes()).expect("XML").document;
         let lines = "<resource-agent name=\"fence_x\" shortdesc=\"a &lt; b\">\n  <longdesc>long\ntext</longdesc>\n  \
             <parameters>\n    <parameter name=\"plug\" required=\"0\">\n      <content type=\"string\"/>\n    \
             </parameter>\n    <parameter name=\"ip\" required=\"1\"/>\n    <parameter name=\"port\" required=\"0\"/>\n  </parameters>\n  <actions>\n    \
             <action name=\"on\"/>\n    <action name=\"stop\" timeout=\"20s\"/>\n    \
             <action name=\"start\" timeout=\"20s\"/>\n  </actions>\n</resource-agent>\n";
         assert_eq!(adapted(doc.root()), lines);
+    }
+
+    #[test]
+    fn linux_ha_plugins_have_metadata() {
+        for plugin in ["null", "ssh", "external/ssh"] {
+            let text = metadata(plugin, &[]).expect("cluster-glue is installed");
+            let read = agent_metadata::Metadata::read(agent_metadata::Standard::Other, &text);
+            let read = read.expect("metadata").metadata;
+            assert_eq!(read.name, plugin);
+            assert!(read.parameter("hostlist").is_some_and(|parameter| parameter.required));
+        }
+        assert_eq!(metadata("external/no-such-plugin", &[]), None);
+    }
+
+    #[test]
+    fn every_installed_plugin_is_recognized_by_its_name() {
+        let plugins = plugins();
+        assert!(plugins.len() > 10, "{plugins:?}");
+        assert!(plugins.iter().all(|name| linux_ha::is_plugin(name)), "{plugins:?}");
     }
 
     #[test]

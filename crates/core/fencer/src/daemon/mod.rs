@@ -115,8 +115,9 @@ impl Fencer {
             engine.begins(now);
             cib.start();
         }
-        self.log(Level::Notice, "Pacemaker fencer successfully started and accepting connections");
+        // Test suites connect as soon as they see the log message.
         self.out.push(Output::Ready);
+        self.log(Level::Notice, "Pacemaker fencer successfully started and accepting connections");
     }
 
     /// Carries out what the parts want done, until none wants anything.
@@ -203,7 +204,7 @@ impl Fencer {
             Event::Refused { why } => {
                 self.end(
                     exit::FATAL,
-                    Level::Error,
+                    Level::Critical,
                     format!("Cannot sign in to the cluster... terminating: {why}"),
                 );
             }
@@ -214,7 +215,7 @@ impl Fencer {
                 // The reference ends with 0 here, and is started again.
                 self.end(
                     0,
-                    Level::Error,
+                    Level::Critical,
                     format!("Lost connection to cluster layer, shutting down: {why}"),
                 );
             }
@@ -239,6 +240,9 @@ impl Fencer {
         let there = cluster.peers().iter().filter(|(_, peer)| peer.is_active());
         let mut names: BTreeSet<String> = there.filter_map(|(_, peer)| peer.name.clone()).collect();
         names.insert(engine.own().to_owned());
+        let known = cluster.peers().iter();
+        let known = known.filter_map(|(_, peer)| Some((peer.node?.0, peer.name.clone()?)));
+        engine.set_peer_names(known.collect());
         engine.members(now, names);
     }
 

@@ -10,7 +10,6 @@ use sansio::edge::{ChildEvent, Level};
 
 use super::device::{Traits, is_watchdog_agent};
 use super::{Engine, Runs, Wake};
-use crate::message::Message;
 
 /// How long an agent may take to describe itself.
 const TIMEOUT_MS: u64 = 10_000;
@@ -55,7 +54,8 @@ impl Agents {
 impl Engine {
     /// Sees to it that an agent's description is there, or comes.
     pub(super) fn want_agent(&mut self, agent: &str) {
-        if !is_watchdog_agent(agent) && !self.agents.known.contains_key(agent) {
+        // A failed query is not repeated while the agent has no device, so it may be due now.
+        if !is_watchdog_agent(agent) && !self.alarms.is_armed(&Wake::Agent(agent.to_owned())) {
             self.ask_agent(agent);
         }
     }
@@ -77,7 +77,13 @@ impl Engine {
         let Some(Known::Asked { pause }) = self.agents.known.get(agent) else { return };
         let pause = *pause;
         let known = match described(event) {
-            Ok(traits) => Known::Said(Arc::new(traits)),
+            Ok((traits, repair)) => {
+                if let Some(what) = repair {
+                    let text = format!("Metadata of fencing agent {agent} was repaired: {what}");
+                    self.log(Level::Warning, text);
+                }
+                Known::Said(Arc::new(traits))
+            }
             Err(why) => {
                 let text = format!("Could not retrieve metadata for fencing agent {agent}: {why}");
                 self.log(Level::Error, text);
@@ -97,7 +103,7 @@ impl Engine {
     }
 
     /// What a device's agent wants to be known for.
-    fn announce(&mut self, id: &str) {
+    pub(super) fn announce(&mut self, id: &str) {
         let Some(device) = self.devices.get(id) else { return };
         let Some(traits) = self.agents.traits(&device.def.agent) else { return };
         if device.is_required(&traits, "on") {
@@ -113,7 +119,7 @@ impl Engine {
     }
 }
 
-fn described(event: &ChildEvent) -> Result<Traits, String> {
+fn described(event: &ChildEvent) -> Result<(Traits, Option<&'static str>), String> {
     let ChildEvent::Exited { code: 0, said } = event else {
         return Err(match event {
             ChildEvent::Exited { code, .. } => format!("it ended with status {code}"),
@@ -126,6 +132,5 @@ fn described(event: &ChildEvent) -> Result<Traits, String> {
             ChildEvent::NoSecret { why } => why.clone(),
         });
     };
-    let message = Message::parse(&said.stdout)?;
-    Ok(Traits::read(message.node(message.root())))
+    Traits::parse(&said.stdout).map_err(|why| why.to_string())
 }

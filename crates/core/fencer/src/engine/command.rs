@@ -112,12 +112,15 @@ impl Engine {
         let delay = device.delay_s(&command.action, command.target.as_deref());
         let (action, target) = (command.action.clone(), command.target.clone());
         let requested_s = command.delay_s;
-        let delay_s = self.drawn(requested_s, delay, &action, device_id);
+        let traits = self.agents.traits(&device.def.agent).unwrap_or_default();
+        let timeout_s = device.own_timeout_s(&traits, &action).unwrap_or(command.timeout_s);
+        let delay = self.bounded(delay, &action, device_id);
+        let delay_s = self.drawn(requested_s, delay);
         if delay_s > 0 {
             let target = targeting(target.as_deref());
             let text = format!(
                 "Delaying '{action}' action{target} using {device_id} for {delay_s}s | \
-                 requested_delay={requested_s}s base={}s max={}s",
+                 timeout={timeout_s}s requested_delay={requested_s}s base={}s max={}s",
                 delay.base_s, delay.max_s
             );
             self.log(Level::Notice, text);
@@ -129,14 +132,9 @@ impl Engine {
         self.pump(now, device_id);
     }
 
-    /// The delay of an action: what the request wants, and something between the device's
-    /// least and most.
-    fn drawn(&mut self, requested_s: i64, delay: Delay, action: &str, device: &str) -> i64 {
-        if requested_s < 0 {
-            return 0;
-        }
+    /// A device's delay with a maximum that is set and a base that does not exceed it.
+    fn bounded(&mut self, delay: Delay, action: &str, device: &str) -> Delay {
         let max_s = if delay.max_s == 0 { delay.base_s } else { delay.max_s };
-        let base_s = delay.base_s.min(max_s);
         if delay.base_s > max_s {
             let text = format!(
                 "pcmk_delay_base ({}s) is larger than pcmk_delay_max ({max_s}s) for {action} using \
@@ -144,6 +142,14 @@ impl Engine {
                 delay.base_s
             );
             self.log(Level::Warning, text);
+        }
+        Delay { base_s: delay.base_s.min(max_s), max_s }
+    }
+
+    /// The requested delay plus a random one between the device's base and maximum.
+    fn drawn(&mut self, requested_s: i64, Delay { base_s, max_s }: Delay) -> i64 {
+        if requested_s < 0 {
+            return 0;
         }
         let room = u64::try_from(max_s - base_s).unwrap_or(0);
         let random = if room > 0 { self.rng.below(room) } else { 0 };
@@ -194,13 +200,17 @@ impl Engine {
         }
         let action = command.action.clone();
         if remapped(&traits, &action) != action {
+            let agent = &device.def.agent;
+            let (level, why) = if traits.described {
+                (Level::Notice, format!("agent '{agent}' does not support reboot"))
+            } else {
+                (Level::Warning, format!("the metadata of agent '{agent}' could not be retrieved"))
+            };
+            let target = targeting(command.target.as_deref());
             let text = format!(
-                "Remapping 'reboot' action{} using {device_id} to 'off' because agent '{}' does not \
-                 support reboot",
-                targeting(command.target.as_deref()),
-                device.def.agent
+                "Remapping 'reboot' action{target} using {device_id} to 'off' because {why}"
             );
-            self.log(Level::Notice, text);
+            self.log(level, text);
         }
         let Some((command, device)) = self.commands.get(&id).zip(self.devices.get(&device_id))
         else {
@@ -214,12 +224,20 @@ impl Engine {
         let spent = command.run.map_or(Duration::ZERO, |run| now.mono.since(run.begun));
         let left = span(timeout_s).saturating_sub(spent).as_millis();
         let agent = device.def.agent.clone();
+        if let Some(number) = number {
+            let text = format!(
+                "Passing '{number}' as nodeid with fence action '{}'{}",
+                remapped(&traits, &action),
+                targeting(command.target.as_deref())
+            );
+            self.log(Level::Info, text);
+        }
         let left_ms = u64::try_from(left).unwrap_or(u64::MAX).max(1);
         self.spawn(Runs::Command(id), &agent, told.input, told.secrets, left_ms);
     }
 
     fn number_of(&self, target: &str) -> Option<u32> {
-        let mut nodes = self.nodes.names.iter();
+        let mut nodes = self.peer_names.iter().chain(&self.nodes.names);
         nodes.find(|(_, name)| name.eq_ignore_ascii_case(target)).map(|(number, _)| *number)
     }
 
@@ -236,7 +254,7 @@ impl Engine {
             None => mutant::active("FENCE-4/weaken"),
         };
         if (is_us || mutant::active("FENCE-4/remove")) && self.watchdog.covers(self.own()) {
-            self.log(Level::Error, "This node is to be fenced and ends itself: panicking");
+            self.log(Level::Critical, "This node is to be fenced and ends itself: panicking");
             // If that hangs, the next order is to be carried out, too.
             self.commands.remove(&id);
             return self.out.push(Deed::Panic);
@@ -255,9 +273,10 @@ impl Engine {
         let device = command.device.as_deref().and_then(|device| self.devices.get(device));
         let traits = device.and_then(|device| self.agents.traits(&device.def.agent));
         let (mut timeout_s, mut tries, mut program) = (command.timeout_s, TRIES, String::new());
+        let mut action = command.action.clone();
         if let Some((device, traits)) = device.zip(traits) {
             timeout_s = device.own_timeout_s(&traits, &command.action).unwrap_or(timeout_s);
-            let action = remapped(&traits, &command.action);
+            action = remapped(&traits, &command.action).to_owned();
             let own = device.param(&format!("pcmk_{action}_retries"));
             tries = own.map_or(TRIES, |own| sched_model::text::integer(own).unwrap_or(0));
             program = spawn::program(&device.def.agent);
@@ -269,8 +288,19 @@ impl Engine {
         self.log_said(&program, event);
         let early = now.mono.since(run.begun) * 10 < span(timeout_s) * 7;
         let timed_out = verdict.status == Some(executor::ExecStatus::Timeout);
-        if !verdict.is_ok() && !timed_out && run.tries < tries && early && !program.is_empty() {
-            return self.alarms.arm(Wake::Retry(id), now.mono + BEFORE_RETRY);
+        if !verdict.is_ok() && !program.is_empty() {
+            let agent = program.rsplit('/').next().unwrap_or_default();
+            if run.tries >= tries {
+                let text = format!(
+                    "Attempted to execute agent {agent} ({action}) the maximum number of times \
+                     ({tries}) allowed"
+                );
+                self.log(Level::Info, text);
+            } else if !timed_out && early {
+                let text = format!("Attempt {} to execute {agent} ({action})", run.tries + 1);
+                self.log(Level::Info, text);
+                return self.alarms.arm(Wake::Retry(id), now.mono + BEFORE_RETRY);
+            }
         }
         self.command_ended(now, id, &verdict);
     }
@@ -279,8 +309,6 @@ impl Engine {
         let Some(command) = self.commands.get(&id) else { return };
         let known = command.device.as_ref().is_some_and(|device| self.devices.contains_key(device));
         if known {
-            let text = format!("Running '{}' again for {}", command.action, command.by());
-            self.log(Level::Info, text);
             self.begin(now, id);
         } else {
             self.command_ended(now, id, &removed());

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use agent_metadata::{Broken, Recovered, linux_ha, recover};
 use ha_xml::NodeRef;
 use sched_model::text::{interval_ms, is_true};
 
@@ -34,6 +35,20 @@ pub struct Definition {
     pub unfences: bool,
 }
 
+impl Definition {
+    /// Rewrites the definition of a Linux-HA plugin's device to use the wrapper agent, as
+    /// Pacemaker's client library does before it registers one. Other devices are unchanged.
+    #[must_use]
+    pub fn with_plugin_wrapped(mut self) -> Self {
+        if linux_ha::is_plugin(&self.agent) {
+            let plugin = std::mem::replace(&mut self.agent, linux_ha::WRAPPER.to_owned());
+            self.params.insert(linux_ha::PARAMETER.to_owned(), plugin);
+            self.namespace = Some(linux_ha::NAMESPACE.to_owned());
+        }
+        self
+    }
+}
+
 /// Bits by which peers say what a device can.
 pub(crate) mod can {
     pub(crate) const LIST: u32 = 1;
@@ -60,8 +75,18 @@ pub(crate) struct Traits {
 }
 
 impl Traits {
-    /// Reads an agent's description.
-    pub(crate) fn read(metadata: NodeRef<'_>) -> Self {
+    /// Parses an agent's metadata. Also returns what had to be repaired in it.
+    pub(crate) fn parse(output: &[u8]) -> Result<(Self, Option<&'static str>), Broken> {
+        let Recovered { document, repair } = recover(output)?;
+        let root = document.root();
+        // A usage message with a `<placeholder>` in it is not metadata.
+        if root.is("resource-agent") || root.child("actions").is_some() {
+            return Ok((Self::read(root), repair));
+        }
+        Err(Broken::wrong_root(root.name()))
+    }
+
+    fn read(metadata: NodeRef<'_>) -> Self {
         let mut traits = Self { described: true, ..Self::default() };
         for node in metadata.descendants().filter(|node| node.is_element()) {
             let name = node.attr("name").unwrap_or_default();
@@ -314,7 +339,6 @@ pub fn names(text: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Message;
 
     fn device(params: &[(&str, &str)]) -> Device {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
@@ -327,8 +351,7 @@ mod tests {
     }
 
     fn traits(text: &str) -> Traits {
-        let message = Message::parse(text.as_bytes()).expect("XML");
-        Traits::read(message.node(message.root()))
+        Traits::parse(text.as_bytes()).expect("metadata").0
     }
 
     #[test]

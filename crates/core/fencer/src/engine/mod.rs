@@ -21,6 +21,8 @@ mod registry;
 mod requests;
 mod search;
 mod spawn;
+#[cfg(test)]
+mod tests;
 mod topology;
 mod watchdog;
 
@@ -160,6 +162,8 @@ pub struct Engine {
     settings: Settings,
     /// Peers whose fencers are there, this one too, by their names.
     peers: BTreeSet<String>,
+    /// Node names by ID from the cluster layer, which knows them also without a CIB.
+    peer_names: BTreeMap<u32, String>,
     nodes: Nodes,
     devices: BTreeMap<String, Device>,
     agents: Agents,
@@ -192,6 +196,7 @@ impl Engine {
     pub fn new(settings: Settings) -> Self {
         Self {
             peers: BTreeSet::from([settings.own.clone()]),
+            peer_names: BTreeMap::new(),
             nodes: Nodes::default(),
             devices: BTreeMap::new(),
             agents: Agents::default(),
@@ -251,6 +256,11 @@ impl Engine {
             self.peer_lost(now, &name);
         }
         self.peers_changed(now);
+    }
+
+    /// Sets the node names that the cluster layer knows, by node ID.
+    pub fn set_peer_names(&mut self, names: BTreeMap<u32, String>) {
+        self.peer_names = names;
     }
 
     /// Whether this node is one of a majority.
@@ -315,7 +325,8 @@ impl Engine {
     /// The name of a node that a request names by its number.
     fn name_of(&self, target: &str, by_number: bool) -> String {
         let number = by_number.then(|| target.trim().parse::<u32>().ok()).flatten();
-        let name = number.and_then(|number| self.nodes.names.get(&number));
+        let name = number
+            .and_then(|number| self.nodes.names.get(&number).or(self.peer_names.get(&number)));
         name.cloned().unwrap_or_else(|| target.to_owned())
     }
 }

@@ -121,7 +121,7 @@ impl Engine {
         def: Definition,
         from_cib: bool,
     ) -> Result<(), String> {
-        let Some(mut def) = self.as_watchdog(def)? else {
+        let Some(mut def) = self.as_watchdog(def.with_plugin_wrapped())? else {
             self.unregister(now, WATCHDOG, from_cib);
             return Ok(());
         };
@@ -150,6 +150,7 @@ impl Engine {
             self.devices.insert(id.clone(), device);
             let count = counted(self.devices.len(), "active device");
             self.log(LogLevel::Notice, format!("Added '{id}' to device list ({count})"));
+            self.announce(&id);
         }
         if let Some(device) = self.devices.get_mut(&id) {
             device.from_cib |= from_cib;

@@ -1,13 +1,11 @@
 //! What an agent is told, and how it is started.
 
-use std::collections::BTreeMap;
-
+use agent_metadata::linux_ha;
 use executor::standard::SECRET;
 use sansio::edge::{Care, Child, Secret, Spawn};
 
 use super::device::{Definition, Device, Traits, can, contains, remapped};
 use super::{Deed, Engine, Runs};
-use crate::message::Message;
 
 /// Where agents are.
 const FOLDER: &str = "/usr/sbin";
@@ -15,6 +13,9 @@ const FOLDER: &str = "/usr/sbin";
 const SECRETS: &str = "/var/lib/pacemaker/lrm/secrets";
 /// How much of what an agent says is kept of each of its outputs, in bytes.
 const OUTPUT_MAX: u32 = 4 << 20;
+
+/// The two names that the fence agents' library has for the outlet to switch.
+const OUTLET: [&str; 2] = ["port", "plug"];
 
 /// Parameters that are the fencer's and not the agent's.
 const OWN: [&str; 9] = [
@@ -66,38 +67,60 @@ pub(super) fn told(
 ) -> Told {
     let action = remapped(traits, action);
     let called = device.param(&format!("pcmk_{action}_action")).unwrap_or(action);
-    let mut all: BTreeMap<&str, String> = BTreeMap::new();
+    let mut configured: Vec<(&str, &str)> = Vec::new();
     let mut secrets = Vec::new();
     for (name, value) in device.def.params.iter().filter(|(name, _)| !is_own(name)) {
         if value == SECRET {
             let file = format!("{SECRETS}/{}/{name}", device.def.id);
             secrets.push(Secret { variable: name.clone(), file });
         } else {
-            all.insert(name, value.clone());
+            configured.push((name.as_str(), value.as_str()));
         }
     }
-    all.insert("action", called.to_owned());
+    // An agent uses the last of two names for one option. So configured parameters follow those
+    // that the fencer adds, and `plug` follows its deprecated name `port`.
+    configured.sort_by_key(|(name, _)| *name == "plug");
+    let number = number.map(|number| number.to_string());
+    let mut all = vec![("action", called)];
     if let Some(target) = target {
-        all.entry("nodename").or_insert_with(|| target.to_owned());
-        if let Some(number) = number {
-            all.insert("nodeid", number.to_string());
+        if device.param("nodename").is_none() {
+            all.push(("nodename", target));
         }
-        let usual = if traits.has(can::PLUG) && !traits.has(can::PORT) { "plug" } else { "port" };
-        let argument = device.param("pcmk_host_argument").unwrap_or(usual);
-        let given =
-            device.param(argument).is_some_and(|value| !value.eq_ignore_ascii_case("dynamic"));
-        if device.def.agent != "fence_legacy" && !argument.eq_ignore_ascii_case("none") && !given {
-            let name = device.alias(target).unwrap_or(target);
-            all.insert(argument, name.to_owned());
-            if !traits.described && device.param("pcmk_host_argument").is_none() {
-                // Nobody knows which of its two usual words it reads: without one it may
-                // do something to nobody, and say that this went well.
-                all.entry("plug").or_insert_with(|| name.to_owned());
-            }
+        all.extend(number.as_deref().map(|number| ("nodeid", number)));
+        let names = host_arguments(device, traits);
+        configured.retain(|(name, value)| !names.contains(name) || !is_dynamic(value));
+        let is_given = |name: &&str| device.param(name).is_some_and(|value| !is_dynamic(value));
+        if !names.iter().any(is_given) {
+            // Without metadata either name may be the right one, and an agent that gets no
+            // target may report success without fencing anything.
+            let count = if traits.described { 1 } else { names.len() };
+            let outlet = device.alias(target).unwrap_or(target);
+            all.extend(names.iter().take(count).map(|name| (*name, outlet)));
         }
     }
-    let lines = all.iter().map(|(name, value)| format!("{name}={value}\n"));
+    let lines = all.iter().chain(&configured).map(|(name, value)| format!("{name}={value}\n"));
     Told { input: lines.collect::<String>().into_bytes(), secrets }
+}
+
+/// The parameter that passes the target to the agent, followed by its other name if it has one.
+fn host_arguments<'a>(device: &'a Device, traits: &Traits) -> Vec<&'a str> {
+    let usual = if traits.has(can::PLUG) && !traits.has(can::PORT) { "plug" } else { "port" };
+    let chosen = device.param("pcmk_host_argument");
+    let argument = chosen.unwrap_or(usual);
+    if device.def.agent == linux_ha::WRAPPER || argument.eq_ignore_ascii_case("none") {
+        return Vec::new();
+    }
+    let has_both = traits.has(can::PLUG | can::PORT) || (!traits.described && chosen.is_none());
+    let mut names = vec![argument];
+    if has_both && OUTLET.contains(&argument) {
+        names.extend(OUTLET.into_iter().filter(|name| *name != argument));
+    }
+    names
+}
+
+/// Whether a configured value asks the fencer to fill in the target.
+fn is_dynamic(value: &str) -> bool {
+    value.eq_ignore_ascii_case("dynamic")
 }
 
 /// What an agent is told that is to judge parameters, and the secrets of `device` that are to be
@@ -109,8 +132,7 @@ pub fn validation(
     target: &str,
     device: Option<&str>,
 ) -> (String, Vec<Secret>) {
-    let described = Message::parse(metadata.as_bytes());
-    let traits = described.map(|doc| Traits::read(doc.node(doc.root()))).unwrap_or_default();
+    let (traits, _) = Traits::parse(metadata.as_bytes()).unwrap_or_default();
     let params = params.iter().cloned().collect();
     let id = device.unwrap_or("(null)").to_owned();
     let def = Definition { id, agent: agent.to_owned(), params, ..Definition::default() };
@@ -169,7 +191,7 @@ mod tests {
     #[test]
     fn agents_are_told_what_is_theirs() {
         let all = can::REBOOT | can::PLUG | can::PORT;
-        assert_eq!(input(&[("ip", "x")], all, "reboot"), "action=reboot ip=x nodename=n1 port=n1");
+        assert_eq!(input(&[("ip", "x")], all, "reboot"), "action=reboot nodename=n1 port=n1 ip=x");
         assert_eq!(input(&[], can::PLUG, "reboot"), "action=off nodename=n1 plug=n1");
         let own = [
             ("pcmk_host_map", "n1:7"),
@@ -179,7 +201,7 @@ mod tests {
             ("CRM_meta_x", "y"),
             ("passwd", "lrm://"),
         ];
-        assert_eq!(input(&own, all, "off"), "action=cut nodename=n1 pcmk_odd_name=kept port=7");
+        assert_eq!(input(&own, all, "off"), "action=cut nodename=n1 port=7 pcmk_odd_name=kept");
     }
 
     #[test]
@@ -194,10 +216,27 @@ mod tests {
     }
 
     #[test]
+    fn plug_and_port_are_one_option() {
+        let both = |params: &[(&str, &str)]| {
+            input(params, can::PLUG | can::PORT, "off").replace("action=off nodename=n1 ", "")
+        };
+        assert_eq!(both(&[("plug", "7")]), "plug=7");
+        assert_eq!(both(&[("port", "7")]), "port=7");
+        assert_eq!(both(&[("plug", "7"), ("port", "dynamic")]), "plug=7");
+        assert_eq!(both(&[("plug", "7"), ("port", "8")]), "port=8 plug=7", "the last one wins");
+        assert_eq!(both(&[("plug", "dynamic"), ("pcmk_host_map", "n1:3")]), "port=3");
+        assert_eq!(both(&[("port", "7"), ("pcmk_host_argument", "plug")]), "port=7");
+        assert_eq!(both(&[("plug", "7"), ("pcmk_host_argument", "vm")]), "vm=n1 plug=7");
+        // For an agent that declares only one of them, the other is an unrelated parameter.
+        let plug_only = input(&[("port", "623")], can::PLUG, "off");
+        assert_eq!(plug_only, "action=off nodename=n1 plug=n1 port=623");
+    }
+
+    #[test]
     fn an_agent_that_has_not_described_itself_reads_both_words() {
         let def = Definition { id: "f".into(), agent: "fence_x".into(), ..Definition::default() };
         let told = told(&Device::new(def), &Traits::default(), "off", Some("n1"), None);
-        assert_eq!(told.input, b"action=off\nnodename=n1\nplug=n1\nport=n1\n");
+        assert_eq!(told.input, b"action=off\nnodename=n1\nport=n1\nplug=n1\n");
     }
 
     #[test]

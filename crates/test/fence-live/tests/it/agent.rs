@@ -1,4 +1,4 @@
-//! Our `fence_watchdog` beside Debian's.
+//! Systole's fence agents: `fence_watchdog` compared with Debian's, and `fence_legacy`.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -7,6 +7,9 @@ const AGENTS: [&str; 2] = [
     "/usr/sbin/fence_watchdog",
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../../agents/fence/fence_watchdog"),
 ];
+
+pub(crate) const LEGACY: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../../agents/fence/fence_legacy");
 
 /// What an agent prints, and its exit status.
 fn said(agent: &str, args: &[&str], input: &str) -> (String, Option<i32>) {
@@ -53,4 +56,34 @@ fn the_watchdogs_agent_has_the_same_parameters_and_actions() {
     let [theirs, ours] = AGENTS.map(names);
     assert_eq!(theirs, ours);
     assert!(!ours.is_empty());
+}
+
+/// With `echo` in the place of `stonith`, the output is the command line.
+fn legacy_command(input: &str) -> (String, Option<i32>) {
+    said(LEGACY, &[], &format!("stonith=/bin/echo\npassword=secret\n{input}\n"))
+}
+
+#[test]
+fn fence_legacy_keeps_parameters_off_the_command_line() {
+    for (action, arguments) in
+        [("reboot", "-T reset n1"), ("OFF", "-T off n1"), ("list", "-l"), ("monitor", "-S")]
+    {
+        let input = format!("action={action}\nplugin=external/x\nnodename=n1");
+        let expected = format!("-t external/x -E {arguments}\n");
+        assert_eq!(legacy_command(&input), (expected, Some(0)));
+    }
+}
+
+#[test]
+fn fence_legacy_refuses_names_that_a_shell_would_interpret() {
+    for input in [
+        "action=off\nplugin=null\nnodename=n1;n2",
+        "action=off\nplugin=null\nnodename=-l",
+        "action=off\nplugin=null",
+        "action=list\nplugin=external/../x",
+        "action=list\nplugin=external/x y",
+        "action=unknown\nplugin=null",
+    ] {
+        assert_eq!(legacy_command(input), (String::new(), Some(1)), "{input}");
+    }
 }

@@ -31,6 +31,9 @@ fn client(name: &str) -> Subprocess {
 fn play(fenced: &str, tool: &str, script: &Path) {
     let script = fs::read_to_string(script).expect("a script");
     let agent = fs::read(folder("agents/fence_test")).expect("an agent");
+    let is_ours = fenced != DAEMONS[0].1;
+    let wrapper = if is_ours { crate::agent::LEGACY } else { "/usr/sbin/fence_legacy" };
+    let wrapper = fs::read(wrapper).expect("a wrapper for Linux-HA plugins");
     // What lies in a folder that is about to be another one is copied first.
     let (fenced, tool) = (fs::read(fenced).expect("a fencer"), fs::read(tool).expect("a tool"));
     exec_compare::room::furnish(&folder("agents"));
@@ -40,15 +43,19 @@ fn play(fenced: &str, tool: &str, script: &Path) {
     }
     mount(Some("room"), "/usr/sbin", Some("overlay"), MsFlags::empty(), Some(layers))
         .expect("an overlay");
-    for (path, content) in
-        [("/usr/sbin/fence_test", agent), ("/run/tools/fenced", fenced), ("/run/tools/tool", tool)]
-    {
+    for (path, content) in [
+        ("/usr/sbin/fence_test", agent),
+        ("/usr/sbin/fence_legacy", wrapper),
+        ("/run/tools/fenced", fenced),
+        ("/run/tools/tool", tool),
+    ] {
         fs::write(path, content).expect("written");
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("mode");
     }
     symlink("/run/tools/tool", "/run/tools/stonith_admin").expect("a link");
     let mut daemon = Command::new("/run/tools/fenced")
         .args(["-s", "-l", "/tmp/fenced.log"])
+        .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()
@@ -93,7 +100,8 @@ fn plain(line: &str) -> String {
     line.trim_end().to_owned()
 }
 
-fn compare(name: &str) {
+/// Checks that all combinations print the same, and returns it.
+fn compare(name: &str) -> String {
     let client = &client(name);
     let all: Vec<(String, String)> = std::thread::scope(|scope| {
         let mut threads = Vec::new();
@@ -115,6 +123,7 @@ fn compare(name: &str) {
             "{name}: Debian's (-) and {who} (+)"
         );
     }
+    reference.clone()
 }
 
 /// An agent that prints without measure costs neither memory nor the result; one that judges
@@ -161,4 +170,26 @@ fn offline() {
 #[test]
 fn odd() {
     compare("odd");
+}
+
+#[test]
+fn a_configured_plug_is_the_one_that_is_switched() {
+    let output = heard(&client("plug"), DAEMONS[1].1, TOOLS[1].1);
+    assert!(output.contains("\nreboot vm-seven\n"), "{output}");
+}
+
+/// The plugin has the name of a fence agent, which must not run in its place.
+#[test]
+fn linux_ha_plugins() {
+    let output = compare("plugins");
+    assert!(output.contains("plugin reset n1 with a $(b) c\nplugin on n1"), "{output}");
+    assert!(output.contains("ls: cannot access"), "the fence agent ran: {output}");
+}
+
+#[test]
+#[ignore = "long: runs every agent of fence-agents, four times"]
+fn installed_agents_have_the_same_capabilities_and_input() {
+    let output = compare("installed");
+    let rebooted = output.lines().filter(|line| line.contains(" action=reboot "));
+    assert!(rebooted.count() > 50, "{output}");
 }

@@ -149,6 +149,7 @@ pub(crate) const TABLE: &[Entry] = &[
     program("/usr/sbin/crm_ticket", "pcmk-tools", "pcmk-tools"),
     program("/usr/sbin/crm_verify", "pcmk-tools", "pcmk-tools"),
     program("/usr/sbin/crmadmin", "pcmk-tools", "pcmk-tools"),
+    script("/usr/sbin/fence_legacy", "agents/fence/fence_legacy"),
     script("/usr/sbin/fence_watchdog", "agents/fence/fence_watchdog"),
     program("/usr/sbin/iso8601", "pcmk-tools", "pcmk-tools"),
     program("/usr/sbin/pacemakerd", "pacemakerd", "pacemakerd"),

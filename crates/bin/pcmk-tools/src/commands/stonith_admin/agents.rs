@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use agent_metadata::linux_ha;
 use executor::standard::SECRET;
 use fencer::{Verdict, engine};
 use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
@@ -15,6 +16,7 @@ use crate::xml::Element;
 
 const ENODEV: ReturnCode = ReturnCode(19);
 const ENOENT: ReturnCode = ReturnCode(2);
+const EOPNOTSUPP: ReturnCode = ReturnCode(95);
 /// Agents want a target, and what it is does not matter to them here.
 const TARGET: &str = "node1";
 
@@ -50,6 +52,11 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
         None => {
             let stderr = format!("Agent {agent} not found").into_bytes();
             (LegacyCode(-ENOENT.0), Said { stderr, ..Said::default() })
+        }
+        Some(_) if linux_ha::is_plugin(agent) => {
+            // Plugins have no action for it, and Pacemaker refuses in the same way.
+            eprintln!("Cannot validate Linux-HA fence agents: {} (95)", EOPNOTSUPP.text());
+            (LegacyCode(-EOPNOTSUPP.0), Said::default())
         }
         Some(metadata) => {
             let device = asked.devices.first().map(String::as_str);

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crm_ipc::Flags;
+use fencer::engine::Definition;
 use fencer::{Message, Verdict, options as flags};
 use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
@@ -113,15 +114,22 @@ impl Client {
         agent: &str,
         params: &[(String, String)],
     ) -> Result<(), ReturnCode> {
+        // Pacemaker's fencer expects its clients to wrap Linux-HA plugins.
+        let (id, agent, params) =
+            (id.to_owned(), agent.to_owned(), params.iter().cloned().collect());
+        let def = Definition { id, agent, params, ..Definition::default() }.with_plugin_wrapped();
         let mut device = Document::new("st_device_id").map_err(|_| ReturnCode(22))?;
         let root = device.root().id();
         let list = device.add_element(root, "attributes").map_err(|_| ReturnCode(22))?;
         let set = |device: &mut Document, node, name: &str, value: &str| {
             device.set_attr(node, name, value).map(drop).map_err(|_| ReturnCode(22))
         };
-        set(&mut device, root, "id", id)?;
-        set(&mut device, root, "agent", agent)?;
-        for (name, value) in params {
+        set(&mut device, root, "id", &def.id)?;
+        set(&mut device, root, "agent", &def.agent)?;
+        if let Some(namespace) = &def.namespace {
+            set(&mut device, root, "namespace", namespace)?;
+        }
+        for (name, value) in &def.params {
             set(&mut device, list, name, value)?;
         }
         self.change("st_device_register", &device.to_text(ha_xml::Form::UNFORMATTED))

@@ -205,6 +205,7 @@ impl Engine {
 
     /// Goes on to the next level of the topology; says whether there is one.
     pub(super) fn next_level(&mut self, id: &Arc<str>) -> bool {
+        self.undo_remap(id);
         let Some(operation) = self.operations.get(id) else { return false };
         let Some(target) = operation.target.clone() else { return false };
         let levels = self.topology.of(&target, self.settings.matches, &self.nodes.attributes);
@@ -213,7 +214,6 @@ impl Engine {
         let next = next.map(|(level, devices)| (*level, devices.clone()));
         let Some(operation) = self.operations.get_mut(id) else { return false };
         operation.asker.options |= options::TOPOLOGY;
-        operation.work.phase = Phase::Requested;
         let Some((level, devices)) = next else {
             let (target, by) = (operation.target().to_owned(), operation.asker.label().to_owned());
             let text = format!("All fencing options targeting {target} for client {by} failed");
@@ -233,6 +233,16 @@ impl Engine {
             self.log(Level::Info, text);
         }
         true
+    }
+
+    /// Turns an operation that was remapped to `off` and `on` back into a reboot.
+    pub(super) fn undo_remap(&mut self, id: &Arc<str>) {
+        let Some(operation) = self.operations.get_mut(id) else { return };
+        if std::mem::take(&mut operation.work.phase) != Phase::Requested {
+            let (target, client) = (operation.target(), operation.asker.label());
+            let text = format!("Undoing remap of reboot targeting {target} for {client}");
+            self.log(Level::Info, text);
+        }
     }
 
     /// A peer's fencer is gone. What it was seeing to nobody sees to any more: who asked for

@@ -182,7 +182,8 @@ impl Engine {
         let (target, action) = (operation.target().to_owned(), operation.current().to_owned());
         if operation.work.phase == Phase::On {
             let text = format!(
-                "Ignoring 'on' failure (no capable peers) targeting {target} after successful 'off'"
+                "Ignoring {} 'on' failure (no capable peers) targeting {target} after successful 'off'",
+                operation.work.next().unwrap_or_default()
             );
             self.log(Level::Warning, text);
             return self.device_done(now, id);
@@ -203,7 +204,16 @@ impl Engine {
         }
         // Where somebody has tried, what came of it says more than that nobody is left.
         let tried = operation.state == State::Executing && !operation.has_topology();
-        let verdict = if tried { operation.verdict.clone() } else { Verdict::no_device() };
+        let verdict = if !self.alarms.is_armed(&Wake::Query(Arc::clone(id))) {
+            // The attempts took longer than the request's timeout. Pacemaker reports that as a
+            // timeout, and scripts test for its exit status.
+            let reason = "All nodes failed, or are unable, to fence target";
+            Verdict::failed(executor::ExecStatus::Timeout, reason)
+        } else if tried {
+            operation.verdict.clone()
+        } else {
+            Verdict::no_device()
+        };
         let text = format!("Couldn't find anyone to fence ({action}) {target}");
         self.log(Level::Notice, text);
         self.fail(now, id, verdict);

@@ -127,6 +127,7 @@ impl Engine {
         let (ok, topology, phase) =
             (verdict.is_ok(), operation.has_topology(), operation.work.phase);
         let timed_out = verdict.status == Some(executor::ExecStatus::Timeout);
+        let (device, target) = (operation.work.device.clone(), operation.target().to_owned());
         operation.delegate = Some(from.to_owned());
         operation.verdict = verdict.clone();
         self.log(Level::Notice, text);
@@ -135,7 +136,12 @@ impl Engine {
         } else if ok {
             self.succeed(now, id);
         } else if phase == Phase::On {
-            let text = format!("Ignoring 'on' failure{} after successful 'off'", verdict.because());
+            let text = format!(
+                "Ignoring {} 'on' failure ({}{}) targeting {target} after successful 'off'",
+                device.unwrap_or_default(),
+                verdict.status_text(),
+                verdict.because()
+            );
             self.log(Level::Warning, text);
             self.device_done(now, id);
         } else if topology {
@@ -174,13 +180,21 @@ impl Engine {
         }
         let skips = mutant::active("FENCE-3/remove")
             || (mutant::active("FENCE-3/weaken") && work.phase == Phase::Off);
-        if work.next().is_none() && work.phase == Phase::Off {
+        let all_are_off = work.next().is_none() && work.phase == Phase::Off;
+        if all_are_off {
             // Nodes that join are switched on by devices that ask for it themselves.
             let automatic = std::mem::take(&mut work.automatic);
             work.devices.retain(|device| !automatic.contains(device));
             (work.phase, work.at) = (Phase::On, 0);
         }
         let more = work.next().is_some() && !skips;
+        if all_are_off {
+            let (target, client) = (operation.target(), operation.asker.label());
+            let text = format!(
+                "Remapped 'off' targeting {target} complete, remapping to 'on' for {client}"
+            );
+            self.log(Level::Info, text);
+        }
         if more {
             self.ask_peer(now, id, None);
         } else {
@@ -220,6 +234,7 @@ impl Engine {
     /// An operation of this node has ended: all are told, this one too.
     fn conclude(&mut self, now: Now, id: &Arc<str>, state: State, verdict: Verdict) {
         self.forget_alarms(id);
+        self.undo_remap(id);
         let Some(operation) = self.operations.get_mut(id) else { return };
         if operation.state.is_over() {
             return;

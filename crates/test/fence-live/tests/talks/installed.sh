@@ -1,0 +1,1 @@
+/run/scripts/each_agent
