@@ -51,7 +51,7 @@ impl Around for Deciding {
         let output = self.inner.poll_output();
         match &output {
             Some(Output::Log { level: Level::Error | Level::Critical, text, .. }) => {
-                self.complaint.clone_from(text)
+                self.complaint.clone_from(text);
             }
             Some(Output::Exit { code: FOR_GOOD }) => {
                 // The world starts it again, and so would hide a node that is lost to its cluster.

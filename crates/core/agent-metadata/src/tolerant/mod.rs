@@ -1,7 +1,7 @@
 //! The XML reader for agent metadata, which repairs what is not well-formed.
 //!
 //! Agents print their metadata from shell scripts, and Pacemaker parses it in libxml2's recovery
-//! mode, so many agents in use have errors that nobody has noticed. This reader accepts them too.
+//! mode, so agents with malformed metadata are in use. This reader accepts their metadata too.
 //! It uses the known structure of metadata to decide where an unclosed element ends, so an error
 //! in a description does not hide the parameters and actions that follow it.
 //!

@@ -1,6 +1,8 @@
 //! What follows a fencing, and what must not lead to one.
 
-use sansio::edge::Input;
+use crm_ipc::{Codec, Flags};
+use sansio::Core;
+use sansio::edge::{Input, Level, Output};
 
 use super::kit::{Kit, UUID, action, fence, message, plan};
 use super::rules::{START, fenced, fencing, last_call, notice};
@@ -131,4 +133,17 @@ fn the_priority_fencing_delay_reaches_the_fencer() {
         kit.asked.iter().find(|(to, text)| to == "stonith-ng" && text.contains("\"st_fence\""));
     let command = ha_xml::Document::parse(sent.expect("a request").1.as_bytes()).expect("XML");
     assert_eq!(command.root().attr("st_delay"), Some("15"));
+}
+
+#[test]
+fn being_fenced_while_alive_is_critical() {
+    let mut kit = Kit::follows();
+    let conn = kit.conn("stonith-ng").expect("connected");
+    let frame = Codec::default().event(1, Flags::NONE, notice("n1", 0).as_bytes()).expect("short");
+    Core::handle(&mut kit.core, kit.now, Input::Frame { conn, frame });
+    let level = std::iter::from_fn(|| kit.core.poll_output()).find_map(|output| match output {
+        Output::Log { level, text, .. } if text.contains("allegedly just fenced") => Some(level),
+        _ => None,
+    });
+    assert_eq!(level, Some(Level::Critical));
 }
