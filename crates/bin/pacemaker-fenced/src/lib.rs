@@ -108,6 +108,7 @@ fn serve(run: &Run) -> ExitCode {
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker fencer");
         let core = Fencer::new(now, config, Arc::new(SystemUsers::default()));
+        let core = core.with_patterns(&posix_regex::Extended);
         Ok(Made { core, setup: Vec::new() })
     })
 }

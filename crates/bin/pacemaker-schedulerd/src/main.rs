@@ -57,7 +57,8 @@ fn serve(verbosity: u32) -> ExitCode {
             host::log::say("main", Level::Warning, &warning);
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker scheduler");
-        Ok(Made { core: Schedulerd::new(core_config(now, user)), setup: Vec::new() })
+        let core = Schedulerd::new(core_config(now, user), &posix_regex::Extended);
+        Ok(Made { core, setup: Vec::new() })
     })
 }
 

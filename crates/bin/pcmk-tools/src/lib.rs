@@ -27,6 +27,7 @@ mod output;
 mod print;
 mod reports;
 mod resources;
+mod sched_view;
 mod schemas;
 mod times;
 mod users;

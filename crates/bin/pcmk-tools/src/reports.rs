@@ -12,17 +12,28 @@ pub(crate) fn tell(reports: &Reports, verbosity: usize) {
 
 /// The same without the first `known`.
 pub(crate) fn tell_from(reports: &Reports, known: usize, verbosity: usize) {
-    if verbosity == 0 {
-        return;
+    if verbosity > 0 || logs_to_stderr() {
+        reports.list().iter().skip(known).for_each(|report| tell_one(report, verbosity));
     }
-    for Report { kind, place, text } in reports.list().into_iter().skip(known) {
-        let wanted = match kind {
-            Kind::ConfigError | Kind::Error | Kind::Complaint => 1,
-            Kind::ConfigWarning | Kind::Warning | Kind::Remark => 2,
-            Kind::Notice => 3,
-        };
-        if verbosity >= wanted {
-            print_error(&format!("({place}) \t{}: {text}\n", kind.severity()));
-        }
+}
+
+/// Prints a report if the verbosity asks for its severity.
+pub(crate) fn tell_one(Report { kind, place, text, .. }: &Report, verbosity: usize) {
+    let wanted = match kind {
+        Kind::ConfigError | Kind::Error | Kind::Complaint => 1,
+        Kind::ConfigWarning | Kind::Warning | Kind::Remark => 2,
+        Kind::Notice => 3,
+        Kind::Info => 4,
+    };
+    let severity = kind.severity();
+    if logs_to_stderr() && verbosity + 1 >= wanted {
+        print_error(&format!("{place} \t{severity}: {text}\n"));
+    } else if verbosity >= wanted {
+        print_error(&format!("({place}) \t{severity}: {text}\n"));
     }
+}
+
+/// Whether `PCMK_stderr` is set, which counts as one `-V`.
+fn logs_to_stderr() -> bool {
+    sched_model::text::is_true(std::env::var("PCMK_stderr").ok().as_deref())
 }

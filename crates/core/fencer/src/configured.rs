@@ -13,6 +13,8 @@ use crate::engine::{Definition, Level, Nodes, WATCHDOG};
 pub struct Reading {
     /// The CIB.
     pub cib: Document,
+    /// The matcher for `rsc-pattern` in location constraints.
+    pub patterns: Option<&'static dyn sched_model::Patterns>,
     /// This node's name.
     pub own: String,
     /// Seconds since the epoch.
@@ -54,8 +56,8 @@ impl Job for Reading {
     }
 
     fn run(&self, _: &Cancel<'_>) -> Self::Outcome {
-        let Self { now, utc_offset_s, .. } = *self;
-        let view = View { now, utc_offset_s, without_status: true, ..View::default() };
+        let Self { now, utc_offset_s, patterns, .. } = *self;
+        let view = View { now, utc_offset_s, patterns, without_status: true, ..View::default() };
         let cluster = Cluster::unpack_at(&self.cib, view).map_err(|why| why.to_string())?;
         let mut cluster = Plan::by_location(cluster).into_cluster();
         let mut configured = Configured {

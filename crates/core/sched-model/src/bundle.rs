@@ -374,7 +374,7 @@ fn bounded_replicas(name: &str, replicas: i32, reports: &Reports) -> i32 {
     if replicas > MOST_REPLICAS {
         let text =
             format!("Using {MOST_REPLICAS} as replicas of {name} because {replicas} are too many");
-        reports.config_error("pe__unpack_bundle", text);
+        reports.tolerated_error("pe__unpack_bundle", text);
     }
     replicas.min(MOST_REPLICAS)
 }

@@ -64,6 +64,8 @@ pub struct Cluster {
     pub quorate: bool,
     /// Whether private parameters are left out when parameters are compared.
     pub sanitized: bool,
+    /// The matcher for `rsc-pattern`.
+    pub patterns: Option<&'static dyn crate::Patterns>,
     /// Nodes.
     pub nodes: Vec<Node>,
     /// Nodes in the order of their names.

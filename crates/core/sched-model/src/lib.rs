@@ -41,6 +41,7 @@ mod target_role;
 pub mod text;
 mod unpack;
 
+pub use ::rules::Patterns;
 pub use cluster::{Cluster, Whence};
 pub use definition::Kind;
 pub use flags::{ActionFlags, Relation, RscFlags};

@@ -39,7 +39,7 @@ impl Cluster {
         }
         def.meta.fill(&mut meta, &facts);
         for name in def.meta.defaulted(&facts) {
-            self.reports.config_warning(
+            self.reports.tolerated_warning(
                 "populate_hash",
                 format!(
                     "Support for setting meta-attributes (such as {name}) to the explicit value \
@@ -347,7 +347,7 @@ impl Cluster {
                 role = self.role_named(Some(word));
                 if role == Role::Unknown {
                     let text = format!("Ignoring invalid value {word} for role_after_failure");
-                    self.reports.config_error(PLACE, text);
+                    self.reports.tolerated_error(PLACE, text);
                 }
             }
         }

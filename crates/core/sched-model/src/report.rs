@@ -12,6 +12,10 @@ use std::cell::{Cell, RefCell};
 /// A document of nothing but mistakes is told of this many.
 const MOST: usize = 20_000;
 
+/// The most info-level reports. They have their own limit so that they never displace an
+/// error.
+const MOST_INFO: usize = 20_000;
+
 /// What kind of thing is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
@@ -30,6 +34,8 @@ pub enum Kind {
     Remark,
     /// A fact.
     Notice,
+    /// A state or a step of the calculation, for the detail log.
+    Info,
 }
 
 impl Kind {
@@ -39,6 +45,7 @@ impl Kind {
             Self::ConfigError | Self::Error | Self::Complaint => "error",
             Self::ConfigWarning | Self::Warning | Self::Remark => "warning",
             Self::Notice => "notice",
+            Self::Info => "info",
         }
     }
 }
@@ -52,6 +59,9 @@ pub struct Report {
     pub place: &'static str,
     /// What it says.
     pub text: String,
+    /// Whether this is about deprecated or invalid input with which the cluster still works.
+    /// `crm_verify` prints such a report as a warning and does not fail [SCHED-11].
+    pub tolerated: bool,
 }
 
 macro_rules! once {
@@ -127,13 +137,28 @@ once! {
 pub struct Reports {
     list: RefCell<Vec<Report>>,
     said: Cell<u32>,
+    wants_info: bool,
+    /// How many entries of `list` are info-level.
+    infos: Cell<usize>,
 }
 
 impl Reports {
     /// None so far, where some of the warnings have been told by an earlier life of the
     /// same program: bits by the numbers of [`Once`], as [`Reports::said`] gives them.
     pub fn after(said: u32) -> Self {
-        Self { list: RefCell::default(), said: Cell::new(said) }
+        Self { said: Cell::new(said), ..Self::default() }
+    }
+
+    /// Chooses whether info-level reports are collected. By default they are not.
+    #[must_use]
+    pub fn with_info(self, wants_info: bool) -> Self {
+        Self { wants_info, ..self }
+    }
+
+    /// Whether another info-level report would be kept.
+    #[inline]
+    pub fn wants_info(&self) -> bool {
+        self.wants_info && self.infos.get() <= MOST_INFO
     }
 
     /// Which of the warnings that are told once have been.
@@ -191,13 +216,47 @@ impl Reports {
         self.add(Kind::Notice, place, text.into());
     }
 
+    /// A line for the detail log. `text` is called only if the line is kept.
+    #[inline]
+    pub fn info(&self, place: &'static str, text: impl FnOnce() -> String) {
+        if !self.wants_info() {
+            return;
+        }
+        let text = if self.infos.replace(self.infos.get() + 1) < MOST_INFO {
+            text()
+        } else {
+            format!("Omitting further info messages for this transition (limit: {MOST_INFO})")
+        };
+        self.list.borrow_mut().push(Report { kind: Kind::Info, place, text, tolerated: false });
+    }
+
+    /// A configuration error that does not make `crm_verify` fail.
+    pub fn tolerated_error(&self, place: &'static str, text: impl Into<String>) {
+        self.push(Report { kind: Kind::ConfigError, place, text: text.into(), tolerated: true });
+    }
+
+    /// A configuration warning that does not make `crm_verify` fail.
+    pub fn tolerated_warning(&self, place: &'static str, text: impl Into<String>) {
+        self.push(Report { kind: Kind::ConfigWarning, place, text: text.into(), tolerated: true });
+    }
+
+    /// A warning about an invalid value that upstream accepts silently. It is logged, but it
+    /// changes neither the reply to the controller nor the series of the saved input.
+    pub fn invalid_value(&self, place: &'static str, text: String) {
+        self.push(Report { kind: Kind::Remark, place, text, tolerated: true });
+    }
+
     /// A warning that is told once.
     pub fn once(&self, once: Once, place: &'static str, text: impl FnOnce() -> String) {
         let bit = 1_u32 << (once as u32);
         if self.said.get() & bit == 0 {
             self.said.set(self.said.get() | bit);
-            let kind = if once == Once::Blind { Kind::Remark } else { Kind::ConfigWarning };
-            self.add(kind, place, text());
+            match once {
+                Once::Blind => self.remark(place, text()),
+                Once::NegativeThreshold => self.config_warning(place, text()),
+                // All others announce a deprecation.
+                _ => self.tolerated_warning(place, text()),
+            }
         }
     }
 
@@ -205,7 +264,7 @@ impl Reports {
     pub fn deprecated_schema(&self, name: Option<&str>) {
         let is = |other: &str| name.is_some_and(|name| name.eq_ignore_ascii_case(other));
         if name.is_none() || is("pacemaker-next") || is("none") {
-            self.config_warning(
+            self.tolerated_warning(
                 "pcmk__warn_if_schema_deprecated",
                 format!(
                     "Support for validate-with='{}' is deprecated and will be removed in a future \
@@ -229,14 +288,20 @@ impl Reports {
                 rules::Severity::Error => Kind::ConfigError,
                 rules::Severity::Warning => Kind::ConfigWarning,
             };
-            self.add(kind, "pcmk_evaluate_rule", complaint.text.clone());
+            // Pacemaker 2.1.5 accepts every rule that the schema allows.
+            let text = complaint.text.clone();
+            self.push(Report { kind, place: "pcmk_evaluate_rule", text, tolerated: true });
         }
     }
 
     fn add(&self, kind: Kind, place: &'static str, text: String) {
+        self.push(Report { kind, place, text, tolerated: false });
+    }
+
+    fn push(&self, report: Report) {
         let mut list = self.list.borrow_mut();
-        if list.len() < MOST {
-            list.push(Report { kind, place, text });
+        if list.len() - self.infos.get() < MOST {
+            list.push(report);
         }
     }
 }
@@ -256,6 +321,17 @@ mod tests {
         later.once(Once::SlaveRole, "here", || "old".into());
         later.once(Once::Blind, "here", || "blind".into());
         assert!(later.have(Kind::Remark) && !later.have(Kind::ConfigWarning));
+    }
+
+    #[test]
+    fn info_lines_are_optional_and_never_displace_errors() {
+        Reports::default().info("here", || unreachable!("the text is not needed"));
+        let reports = Reports::default().with_info(true);
+        (0..2 * MOST_INFO).for_each(|_| reports.info("here", String::new));
+        reports.error("here", "x");
+        let list = reports.list();
+        assert!(list[MOST_INFO].text.contains("limit: 20000"));
+        assert_eq!((list.len(), list[MOST_INFO + 1].kind), (MOST_INFO + 2, Kind::Error));
     }
 
     #[test]

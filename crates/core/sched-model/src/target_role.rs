@@ -12,7 +12,7 @@ impl Cluster {
         let word = self[rsc].meta("target-role")?;
         if word.eq_ignore_ascii_case("default") {
             let text = crate::unpack::deprecated_default("target-role");
-            self.reports.config_warning(PLACE, text);
+            self.reports.tolerated_warning(PLACE, text);
             return None;
         }
         let role = self.role_named(Some(word));

@@ -15,11 +15,11 @@
 
 mod actions;
 mod constraints;
+mod detail_log;
 mod explain;
 mod graph;
 mod kinds;
 mod ordering;
-mod pattern;
 mod placement;
 mod plan;
 mod report;

@@ -17,6 +17,7 @@ use transition::Graph;
 
 use crate::actions::notify::CloneNotes;
 use crate::graph::{Draft, Words};
+use crate::placement::walks::Walks;
 
 /// Where a resource should run, or should not.
 #[derive(Debug, Clone)]
@@ -226,6 +227,8 @@ pub struct Plan {
     pub(crate) drafts: Vec<Draft>,
     /// Texts that many of its actions share.
     pub(crate) words: Words,
+    /// The state of walks over colocations.
+    pub(crate) walks: Walks,
 }
 
 /// What a resource has of the tables of relations.
@@ -295,6 +298,7 @@ impl Plan {
             graph: Graph::default(),
             drafts: Vec::new(),
             words: Words::default(),
+            walks: Walks::default(),
         }
     }
 
@@ -317,7 +321,8 @@ impl Plan {
         self.schedule_fencing_and_shutdowns();
         self.apply_orderings();
         // Working out what is told gives a node to actions that have none [LOG-1].
-        self.changes();
+        let changes = self.changes();
+        self.log_unchanged(&changes);
         self.create_graph();
         self.pass_messages_on();
     }

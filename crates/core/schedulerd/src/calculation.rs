@@ -4,10 +4,10 @@ use ha_xml::{Document, EditError, Form, NodeRef, digest};
 use sansio::edge::Level;
 use sansio::{Cancel, Job};
 use sched_model::report::{Kind, Report, Reports};
-use sched_model::{Cluster, FEATURE_SET, NodeIdx, View, text};
+use sched_model::{Cluster, FEATURE_SET, NodeIdx, Patterns, RscFlags, View, text};
 use scheduler::{Plan, Telling};
 use schema::Version;
-use status::Planned;
+use status::{Planned, Show};
 
 use crate::Series;
 use crate::reply::{Reply, Verdict};
@@ -41,6 +41,8 @@ pub struct Calculation {
     pub before: Option<(String, Option<String>)>,
     /// Which warnings have been told ([`Reports::said`]).
     pub said: u32,
+    /// The matcher for `rsc-pattern`.
+    pub patterns: &'static dyn Patterns,
 }
 
 impl PartialEq for Calculation {
@@ -199,6 +201,8 @@ impl Calculation {
             sanitized: false,
             said: reports.said(),
             without_status: false,
+            patterns: Some(self.patterns),
+            with_info: true,
         };
         let cluster = match usable.then(|| Cluster::unpack_at(&cib, view)) {
             Some(Ok(cluster)) => cluster,
@@ -218,6 +222,7 @@ impl Calculation {
         let mut all = reports.list();
         let mut cluster = cluster;
         cluster.feature_set = level.as_str().into();
+        log_resources(&cluster);
         let mut plan = Plan::make(cluster, Telling::default());
         let actions = told(&mut plan);
         let (document, place) = reply.place();
@@ -284,6 +289,7 @@ fn make_usable(cib: &mut Document, reports: &Reports) -> bool {
     let newest = schema::VERSIONS.last().copied().unwrap_or(OLDEST_USABLE);
     let claimed = named.as_deref().unwrap_or("no");
     let oldest = OLDEST_USABLE.name();
+    let unnamed = named.is_none().then(|| cib.snapshot());
     let why = match schema::upgrade(cib, newest) {
         Ok(upgraded) if upgraded.to.is_some_and(|to| to >= OLDEST_USABLE) => {
             if let Some(to) = upgraded.to.filter(|to| *to < newest) {
@@ -307,11 +313,34 @@ fn make_usable(cib: &mut Document, reports: &Reports) -> bool {
             format!("it does not validate with any schema from {from} to the latest")
         }
     };
+    if let Some(original) = unnamed {
+        // A CIB that names no schema and fits none is used unchecked, as upstream does.
+        *cib = original;
+        return true;
+    }
     let text = format!(
         "Cannot upgrade configuration (claiming {claimed} schema) to at least {oldest} because {why}"
     );
     reports.config_error(PLACE, text);
     false
+}
+
+/// [SCHEDD-10] Adds the state of each resource to the info-level reports, as `crm_mon` shows it.
+fn log_resources(cluster: &Cluster) {
+    let show = Show { pending: true, ..Show::SIMULATION };
+    for rsc in cluster.top.iter().copied().take_while(|_| cluster.reports.wants_info()) {
+        if cluster[rsc].is(RscFlags::REMOVED) && !cluster.is_active(rsc, false) {
+            continue;
+        }
+        let mut text = String::new();
+        for entry in status::resource_entry(cluster, rsc, show) {
+            entry.write(1, &mut text);
+        }
+        for line in text.lines() {
+            let line = line.trim_start_matches([' ', '*']);
+            cluster.reports.info("log_resource_details", || line.to_owned());
+        }
+    }
 }
 
 /// What happens to nodes and resources, line by line.
@@ -354,6 +383,7 @@ fn lines(found: &Found) -> Vec<(Level, String)> {
         Kind::ConfigError | Kind::Error | Kind::Complaint => Level::Error,
         Kind::ConfigWarning | Kind::Warning | Kind::Remark => Level::Warning,
         Kind::Notice => Level::Notice,
+        Kind::Info => Level::Info,
     };
     let reports = found.reports.iter().map(|report| (level(report.kind), report.text.clone()));
     let actions = found.actions.iter().map(|line| (Level::Notice, line.clone()));

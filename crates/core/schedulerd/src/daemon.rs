@@ -11,6 +11,7 @@ use sansio::edge::{
     Level, Output, User,
 };
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox, mutant};
+use sched_model::Patterns;
 
 use crate::calculation::{self, Calculation, Outcome};
 use crate::reply::{Reply, Verdict};
@@ -19,7 +20,7 @@ use crate::{SERVICE, Series};
 /// Worst case of one handler: the log of one calculation, which is bounded.
 const OUTBOX: usize = 1 << 16;
 /// Lines of one calculation that are logged.
-const MOST_LINES: usize = 40_000;
+const MOST_LINES: usize = 60_000;
 /// Requests that may wait.
 const MOST_WAITING: usize = 16;
 /// How long the disk has at the end.
@@ -66,6 +67,7 @@ pub struct Schedulerd {
     /// The digest of the last input, and where that is kept.
     before: Option<(String, Option<String>)>,
     said: u32,
+    patterns: &'static dyn Patterns,
     /// Programs of file steps that are under way.
     writing: BTreeSet<FilesId>,
     last_files: u64,
@@ -85,7 +87,7 @@ impl Users for NoNames {
 
 impl Schedulerd {
     /// A scheduler that has just come up; it serves when it has read its numbers.
-    pub fn new(config: Config) -> Self {
+    pub fn new(config: Config, patterns: &'static dyn Patterns) -> Self {
         let codec = Codec { buffer: config.buffer.max(crm_ipc::BUFFER_MIN) };
         let uid = config.cluster_user.map(|user| user.uid);
         let mut scheduler = Self {
@@ -97,6 +99,7 @@ impl Schedulerd {
             next: [0; 3],
             before: None,
             said: 0,
+            patterns,
             writing: BTreeSet::new(),
             last_files: START.0,
             ends_at: None,
@@ -235,6 +238,7 @@ impl Schedulerd {
             next: self.next,
             before: self.before.clone(),
             said: self.said,
+            patterns: self.patterns,
         };
         self.current = self.waiting.pop_front();
         self.out.push(Output::Job { id, job });

@@ -10,15 +10,24 @@
 use std::ffi::CString;
 use std::mem::MaybeUninit;
 
-use libc::{REG_EXTENDED, REG_ICASE, REG_NOSUB, regcomp, regerror, regex_t, regexec, regfree};
+use libc::{REG_EXTENDED, REG_ICASE, regcomp, regerror, regex_t, regexec, regfree, regmatch_t};
+use rules::{Groups, Patterns};
 
-/// The longest pattern in bytes. The C library's compiler recurses and takes
-/// memory beyond any measure for long ones.
-pub const LONGEST_PATTERN: usize = 4096;
+mod limits;
 
-/// The highest number of repetitions in one pattern, all its bounds multiplied:
-/// each is carried out by copying.
-const MOST_COPIES: u64 = 4096;
+/// Rules can refer to the whole match and nine groups, as `%0` to `%9`.
+const GROUPS: usize = 10;
+
+/// The C library's matcher, for cores that take one as a parameter.
+#[derive(Clone, Copy, Debug)]
+pub struct Extended;
+
+impl Patterns for Extended {
+    fn captures(&self, pattern: &str, names: &[&str]) -> Result<Vec<Option<Groups>>, String> {
+        let regex = Regex::new(pattern, false)?;
+        Ok(names.iter().map(|name| regex.captures(name)).collect())
+    }
+}
 
 /// An expression, ready to be matched.
 pub struct Regex {
@@ -31,14 +40,9 @@ impl Regex {
     /// # Errors
     /// What is wrong with it, in the C library's words.
     pub fn new(pattern: &str, ignore_case: bool) -> Result<Self, String> {
-        if pattern.len() > LONGEST_PATTERN {
-            return Err(format!("longer than {LONGEST_PATTERN} bytes"));
-        }
-        if copies(pattern) > MOST_COPIES {
-            return Err(format!("more than {MOST_COPIES} repetitions"));
-        }
+        limits::check(pattern)?;
         let text = CString::new(pattern).map_err(|_| "a zero byte in it".to_owned())?;
-        let flags = REG_EXTENDED | REG_NOSUB | if ignore_case { REG_ICASE } else { 0 };
+        let flags = REG_EXTENDED | if ignore_case { REG_ICASE } else { 0 };
         let mut compiled: Box<MaybeUninit<regex_t>> = Box::new(MaybeUninit::zeroed());
         // SAFETY: regcomp() writes the structure and reads the text up to its end.
         let code = unsafe { regcomp(compiled.as_mut_ptr(), text.as_ptr(), flags) };
@@ -52,13 +56,31 @@ impl Regex {
     /// Whether it matches anywhere in the text. One with a zero byte ends there,
     /// as in C.
     pub fn matches(&self, text: &str) -> bool {
-        let end = text.find('\0').unwrap_or(text.len());
-        let text = CString::new(&text[..end]).expect("cut at the first zero byte");
+        let text = c_string(text);
         // SAFETY: the expression is compiled, no place for parts is asked for.
         unsafe {
             regexec(&raw const *self.compiled, text.as_ptr(), 0, std::ptr::null_mut(), 0) == 0
         }
     }
+
+    /// The leftmost longest match and its first nine groups.
+    fn captures(&self, text: &str) -> Option<Groups> {
+        let text = c_string(text);
+        let mut found = [regmatch_t { rm_so: -1, rm_eo: -1 }; GROUPS];
+        // SAFETY: the expression is compiled, and regexec() writes at most GROUPS entries.
+        let code = unsafe {
+            regexec(&raw const *self.compiled, text.as_ptr(), GROUPS, found.as_mut_ptr(), 0)
+        };
+        let range = |group: &regmatch_t| {
+            Some(usize::try_from(group.rm_so).ok()?..usize::try_from(group.rm_eo).ok()?)
+        };
+        (code == 0).then(|| found.iter().map(range).collect())
+    }
+}
+
+fn c_string(text: &str) -> CString {
+    let end = text.find('\0').unwrap_or(text.len());
+    CString::new(&text[..end]).expect("cut at the first zero byte")
 }
 
 impl Drop for Regex {
@@ -82,16 +104,6 @@ fn why(code: i32, compiled: &MaybeUninit<regex_t>) -> String {
     String::from_utf8_lossy(&text[..end]).into_owned()
 }
 
-/// The upper bounds of all `{...}` multiplied: what nested ones may come to.
-fn copies(pattern: &str) -> u64 {
-    let bounds = pattern.split('{').skip(1).filter_map(|rest| {
-        let bound = rest.split('}').next()?;
-        let numbers = bound.split(',').filter_map(|number| number.trim().parse::<u64>().ok());
-        numbers.max()
-    });
-    bounds.fold(1, |all, bound| all.saturating_mul(bound.max(1)))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -112,13 +124,21 @@ mod tests {
     }
 
     #[test]
+    fn the_longest_alternative_is_captured() {
+        let found = Extended.captures("^(web|webdb)(x)?", &["webdb1", "db"]).unwrap();
+        assert_eq!(found[0].as_ref().unwrap()[..3], [Some(0..5), Some(0..5), None]);
+        assert_eq!(found[1], None);
+        assert!(Extended.captures("(", &[]).is_err());
+    }
+
+    #[test]
     fn mistakes_are_told_and_hostile_ones_refused() {
         for pattern in ["[", "(a", "a\0"] {
             let why = Regex::new(pattern, false).map(drop);
             assert!(why.is_err_and(|why| !why.is_empty()), "{pattern}");
         }
         for pattern in
-            ["x".repeat(5000), "((((a{200}){200}){200}){200})".into(), "a{0,65000}".into()]
+            ["x".repeat(20_000), "((((a{200}){200}){200}){200})".into(), "a{0,65000}".into()]
         {
             assert!(Regex::new(&pattern, false).is_err());
         }

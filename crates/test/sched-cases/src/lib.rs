@@ -16,3 +16,6 @@ mod resources;
 pub mod shrink;
 pub mod tree;
 pub mod versions;
+
+/// The real matcher, for tests of core crates, which cannot depend on the io tier.
+pub use posix_regex::Extended;

@@ -232,7 +232,7 @@ impl Whole {
             settings,
             reset: Reset::Reboot,
         };
-        Fencer::new(boot.now, config, Arc::new(Root))
+        Fencer::new(boot.now, config, Arc::new(Root)).with_patterns(&posix_regex::Extended)
     }
 
     fn attributes(&self, boot: &Boot<'_>) -> Attrs {
@@ -297,7 +297,7 @@ impl Stack for Whole {
                     cluster_user: None,
                     seed: seed(boot),
                 };
-                Inputs::wanted(driven(Schedulerd::new(config)), boot)
+                Inputs::wanted(driven(Schedulerd::new(config, &posix_regex::Extended)), boot)
             }
             CONTROLLER => {
                 Box::new(Deciding::new(Box::new(Driven::new(self.controller(boot), None))))

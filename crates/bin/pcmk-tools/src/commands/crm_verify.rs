@@ -5,6 +5,11 @@
 //! that are none. Where there is a status section, what is said of the cluster is
 //! shown too: the first `-V` shows errors, the second warnings, the third facts. XML has
 //! all that is wrong with the configuration beside its status, as in 2.1.9.
+//!
+//! Deprecated or invalid input with which the cluster still works is printed as a warning and
+//! does not fail the check, because crmsh commits nothing while `crm_verify` fails.
+
+use std::collections::BTreeSet;
 
 use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
@@ -19,7 +24,7 @@ use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
 use crate::input::Origin;
 use crate::output::Output;
 use crate::print::print_error;
-use crate::reports::tell;
+use crate::reports::tell_one;
 use crate::schemas::{self, Verdict};
 
 const DATA: &[Opt] = &[
@@ -96,13 +101,19 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     }
     let file = started.given.value("xml-file").filter(|_| !started.given.has("live-check"));
     let verbosity = started.verbosity().saturating_sub(started.given.has("quiet").into());
-    let findings = &mut Findings { output: &mut started.output, verbosity };
-    let is_right = judge(&cib, file, findings) && can_be_used(&mut cib, findings);
-    let found = if is_right { schedule(&cib, without_status, findings) } else { Found::Errors };
+    let quiet = started.given.has("quiet");
+    let findings = &mut Findings { output: &mut started.output, verbosity, quiet };
+    let is_valid = judge(&cib, file, findings);
+    let is_usable = is_valid && can_be_used(&mut cib, findings);
+    let found = if is_usable { schedule(&cib, without_status, findings) } else { Found::Errors };
+    // The XML output of 2.1.9 has this line after every error, whatever found it.
+    if !is_valid || (found == Found::Errors && findings.output.is_xml()) {
+        findings.error("main", "CIB did not pass schema validation".into());
+    }
     let mut what = match found {
         Found::Nothing => return Ok(()),
         Found::Errors => "Errors found during check: config not valid".to_string(),
-        Found::Warnings => "Warnings found during check: config may not be valid".to_string(),
+        Found::Warnings => "Warnings found during check: config not valid".to_string(),
     };
     if started.verbosity() == 0 && !started.output.is_xml() {
         what.push_str("\n-V may provide more details");
@@ -114,6 +125,7 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
 struct Findings<'a> {
     output: &'a mut Output,
     verbosity: usize,
+    quiet: bool,
 }
 
 impl Findings<'_> {
@@ -125,12 +137,21 @@ impl Findings<'_> {
     }
 
     fn report(&mut self, reports: &Reports) {
-        if !self.output.is_xml() {
-            return tell(reports, self.verbosity);
-        }
-        for Report { kind, text, .. } in reports.list() {
-            if matches!(kind, Kind::ConfigError | Kind::ConfigWarning) {
-                self.say(&format!("{}: {text}", kind.severity()));
+        // A rule is reported again for each node and resource that it is evaluated for.
+        let mut warned = BTreeSet::new();
+        for report in reports.list() {
+            let Report { kind, place, text, tolerated } = &report;
+            if *tolerated && !warned.insert(text.clone()) {
+                continue;
+            }
+            match (self.output.is_xml(), tolerated) {
+                (true, true) => self.say(&format!("warning: {text}")),
+                (true, false) if matches!(kind, Kind::ConfigError | Kind::ConfigWarning) => {
+                    self.say(&format!("{}: {text}", kind.severity()));
+                }
+                (false, true) if !self.quiet => self.say(&format!("({place}) \twarning: {text}")),
+                (false, false) => tell_one(&report, self.verbosity),
+                _ => {}
             }
         }
     }
@@ -158,7 +179,7 @@ fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -
         now: now.wall.0.div_euclid(1_000_000_000),
         utc_offset_s: now.utc_offset_s,
         without_status,
-        ..View::default()
+        ..crate::sched_view::base()
     };
     let cluster = match Cluster::unpack_at(cib, view) {
         Ok(cluster) => cluster,
@@ -175,26 +196,15 @@ fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -
         if without_status { Plan::check(cluster) } else { Plan::make(cluster, Telling::default()) };
     let reports = &plan.cluster().reports;
     findings.report(reports);
-    if reports.have(Kind::ConfigError) {
+    let list = reports.list();
+    let fails_with = |kind| list.iter().any(|report| report.kind == kind && !report.tolerated);
+    if fails_with(Kind::ConfigError) {
         Found::Errors
-    } else if reports.list().iter().any(is_doubtful) {
+    } else if fails_with(Kind::ConfigWarning) {
         Found::Warnings
     } else {
         Found::Nothing
     }
-}
-
-/// Whether something in the configuration counts otherwise than written. Former names are
-/// told of and count: crmsh 4.4 writes them itself (`ms`), and commits nothing that fails here.
-fn is_doubtful(report: &Report) -> bool {
-    const FORMER: &[&str] = &[
-        "Support for <master> ",
-        "Support for the master-max ",
-        "Support for the master-node-max ",
-        "Support for the Master role ",
-        "Support for the Slave role ",
-    ];
-    report.kind == Kind::ConfigWarning && !FORMER.iter().any(|text| report.text.starts_with(text))
 }
 
 fn read(given: &Parsed) -> Result<Document, Failure> {
@@ -237,7 +247,6 @@ fn judge(cib: &Document, file: Option<&str>, findings: &mut Findings<'_>) -> boo
             }
         }
     }
-    findings.error("main", "CIB did not pass schema validation".into());
     false
 }
 

@@ -78,7 +78,14 @@ fn xml_has_the_findings() {
     both.put("unfenced.xml", &CIB.replace("stonith-enabled", "maintenance-mode"));
     for (line, parts) in [
         ("-x wrong.xml", &["<error>wrong.xml:", "<error>error: CIB did not pass schema"][..]),
-        ("-x unfenced.xml", &["<error>error: Resource start-up disabled", "not valid</error>"]),
+        (
+            "-x unfenced.xml",
+            &[
+                "<error>error: Resource start-up disabled",
+                "did not pass schema",
+                "not valid</error>",
+            ],
+        ),
         ("-x nothing.xml", &["<error>Couldn't parse input"]),
         ("", &["<error>No configuration source"]),
     ] {
@@ -127,6 +134,8 @@ const OF_OTHER_VERSIONS: &[&str] = &[
     // Members of sets that are not there: other words since 2.1.7.
     "and later resources in set",
     "No resource found for",
+    // Our own warnings about values that upstream reads silently as false or zero.
+    "warning: Invalid value '",
     // Of values that cannot be read 2.1.5 also says this.
     "Using 0 instead of",
     "Unknown role: ",
@@ -317,4 +326,70 @@ fn mistakes_in_a_configuration() {
         }
     }
     assert!(different.is_empty(), "{} differ:\n{}", different.len(), different.join("\n"));
+}
+
+/// Edits of [`WHOLE`] with which the cluster still works, and a part of the warning for each.
+fn working_configurations() -> Vec<(String, &'static str)> {
+    let option = |name: &str, value: &str| {
+        WHOLE.replace("\"batch-limit\" value=\"30\"", &format!("\"{name}\" value=\"{value}\""))
+    };
+    let meta = |name: &str, value: &str| {
+        WHOLE.replace("\"priority\" value=\"1\"", &format!("\"{name}\" value=\"{value}\""))
+    };
+    let rules = |rules: &str| {
+        WHOLE.replace(" node=\"a\" score=\"5\"/>", &format!(">{rules}</rsc_location>"))
+    };
+    let rule = |id: &str| {
+        format!(
+            "<rule id='{id}' score='5'><expression id='{id}e' attribute='x' operation='defined'/></rule>"
+        )
+    };
+    let bad_range = "<rule id='r' score='5'><date_expression id='e' operation='date_spec'>\
+                     <date_spec id='h' hours='noon'/></date_expression></rule>";
+    vec![
+        (rules(&(rule("r1") + &rule("r2"))), "multiple rule elements"),
+        (rules(bad_range), "'noon' is not a valid range"),
+        (WHOLE.replace("id=\"s1\"", "id=\"s1\" ordering=\"listed\""), "'ordering' other than"),
+        (option("crmd-transition-delay", "2s"), "legacy name 'crmd-transition-delay'"),
+        (option("dc-deadtime", "soon"), "'dc-deadtime' because 'soon' is invalid"),
+        (option("fence-reaction", "panik"), "'panik' for cluster option 'fence-reaction'"),
+        (meta("priority", "#default"), "explicit value '#default'"),
+        (meta("is-managed", "default"), "explicit value 'default'"),
+        (meta("resource-stickiness", "high"), "'high' is not a valid value"),
+        (meta("is-managed", "ture"), "'ture' for is-managed of A"),
+        (meta("failure-timeout", "soon"), "'soon' for failure-timeout of A"),
+        (meta("migration-threshold", "few"), "'few' for migration-threshold of A"),
+    ]
+}
+
+#[test]
+fn a_working_configuration_passes_with_a_warning() {
+    let both = Both::new();
+    for (cib, warning) in working_configurations() {
+        both.put("cib.xml", &cib);
+        let [ours, theirs] = both.each(|place| place.run("crm_verify", &words("-x cib.xml"), ""));
+        assert_eq!((ours.code, theirs.code), (Some(0), Some(0)), "{warning}: {}", ours.err);
+        let lines: Vec<&str> = ours.err.lines().collect();
+        let is_warning = |line: &str| line.contains("\twarning: ") && line.contains(warning);
+        assert!(matches!(lines[..], [line] if is_warning(line)), "{warning}: {lines:?}");
+    }
+}
+
+#[test]
+fn deprecations_that_2_1_5_refused_pass_too() {
+    let place = crate::beside::Place::new(crate::beside::Side::Ours);
+    place.put("cib.xml", &WHOLE.replace("kind=\"Optional\"", "score=\"0\""));
+    let did = place.run("crm_verify", &words("-x cib.xml"), "");
+    assert_eq!((did.code, did.err.contains("'score' in rsc_order")), (Some(0), true), "{did:?}");
+    let did = place.run("crm_verify", &words("--quiet -x cib.xml"), "");
+    assert_eq!((did.code, did.err.as_str()), (Some(0), ""));
+}
+
+#[test]
+fn pcmk_stderr_shows_errors_without_verbose() {
+    let mut place = crate::beside::Place::new(crate::beside::Side::Ours);
+    place.set("PCMK_stderr", "1");
+    place.put("cib.xml", &CIB.replace("stonith-enabled", "maintenance-mode"));
+    let did = place.run("crm_verify", &words("-x cib.xml"), "");
+    assert!(did.err.contains("unpack_resources \terror: Resource start-up disabled"), "{did:?}");
 }

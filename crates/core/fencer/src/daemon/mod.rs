@@ -56,6 +56,7 @@ pub struct Fencer {
     cib: Option<CibCopy>,
     clients: Clients,
     users: Arc<dyn Users>,
+    patterns: Option<&'static dyn sched_model::Patterns>,
     sessions: BTreeMap<Conn, Session>,
     job: JobSlot,
     /// The configuration has changed since it was last read.
@@ -77,6 +78,7 @@ impl Fencer {
             cib: config.with_cib.then(cib),
             clients: Clients::new(config.codec, config.cluster_uid, config.settings.seed),
             users,
+            patterns: None,
             sessions: BTreeMap::new(),
             job: JobSlot::default(),
             changed: false,
@@ -279,6 +281,12 @@ impl Fencer {
         }
     }
 
+    /// Sets the matcher for `rsc-pattern` in location constraints on fencing devices.
+    #[must_use]
+    pub fn with_patterns(self, patterns: &'static dyn sched_model::Patterns) -> Self {
+        Self { patterns: Some(patterns), ..self }
+    }
+
     /// Has the scheduler's rules find out what the configuration says for this node.
     fn read_configuration(&mut self, now: Now) {
         self.changed = false;
@@ -289,6 +297,7 @@ impl Fencer {
         };
         let reading = Reading {
             cib: cib.snapshot(),
+            patterns: self.patterns,
             own: engine.own().to_owned(),
             now: now.wall.0.div_euclid(1_000_000_000),
             utc_offset_s: now.utc_offset_s,

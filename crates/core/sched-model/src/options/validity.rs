@@ -76,6 +76,24 @@ const FORMER: &[(&str, &str)] = &[
     ("transition-delay", "crmd-transition-delay"),
 ];
 
+/// Options that `crm_verify` of Pacemaker 2.1.5 does not check, because its scheduler does
+/// not read them. An invalid value must not block configuration changes after an upgrade.
+const TOLERATED: &[&str] = &[
+    "cluster-ipc-limit",
+    "cluster-recheck-interval",
+    "dc-deadtime",
+    "election-timeout",
+    "enable-acl",
+    "join-finalization-timeout",
+    "join-integration-timeout",
+    "load-threshold",
+    "node-action-limit",
+    "node-pending-timeout",
+    "shutdown-escalation",
+    "stonith-max-attempts",
+    "transition-delay",
+];
+
 impl Must {
     fn allows(self, word: &str) -> bool {
         let infinite = |signs: &[&str]| {
@@ -104,7 +122,7 @@ pub(super) fn keep_valid(all: &mut Attrs, reports: &Reports) {
         if let (None, Some(former)) = (value(all, name), former)
             && let Some(word) = value(all, former).map(str::to_owned)
         {
-            reports.config_warning(
+            reports.tolerated_warning(
                 PLACE,
                 format!(
                     "Support for legacy name '{former}' for cluster option '{name}' is deprecated \
@@ -114,12 +132,26 @@ pub(super) fn keep_valid(all: &mut Attrs, reports: &Reports) {
             put(all, name, &word);
         }
         let Some(word) = value(all, name).filter(|word| !must.allows(word)) else { continue };
-        reports.config_error(
-            PLACE,
-            format!("Using default value for cluster option '{name}' because '{word}' is invalid"),
-        );
+        let text =
+            format!("Using default value for cluster option '{name}' because '{word}' is invalid");
+        if TOLERATED.contains(name) {
+            reports.tolerated_error(PLACE, text);
+        } else {
+            reports.config_error(PLACE, text);
+        }
         all.remove(*name);
     }
+    // Other daemons decide what an invalid value of these two options means.
+    let check = |name: &str, is_valid: &dyn Fn(&str) -> bool| {
+        if let Some(word) = value(all, name).filter(|word| !is_valid(word)) {
+            reports.invalid_value(
+                PLACE,
+                format!("Invalid value '{word}' for cluster option '{name}'"),
+            );
+        }
+    };
+    check("fence-reaction", &|word| Must::OneOf(&["stop", "panic"]).allows(word));
+    check("stonith-watchdog-timeout", &|word| Must::Interval.allows(word.trim_start_matches('-')));
 }
 
 /// What valid options are complained of for.
@@ -150,6 +182,16 @@ pub(super) fn complain(document: &Document, all: &Attrs, reports: &Reports) {
         }
     } else if policy == "ignore" {
         reports.notice(PLACE, "On loss of quorum: Ignore");
+    }
+    if !yes("enable-startup-probes", true) {
+        reports.info(PLACE, || "Startup probes: disabled (dangerous)".into());
+    }
+    if yes("have-watchdog", false) {
+        reports.info(PLACE, || {
+            "Watchdog-based self-fencing will be performed via SBD if fencing is required and \
+             stonith-watchdog-timeout is nonzero"
+                .into()
+        });
     }
     if yes("remove-after-stop", false) {
         reports.once(Once::RemoveAfterStop, PLACE, || {

@@ -44,6 +44,7 @@ impl Cluster {
                 )
             });
         }
+        self.complain_of_invalid_values(rsc);
         self.complain_of_score(rsc, "priority");
         self.complain_of_default(rsc, "is-managed");
         if resource.meta("restart-type").is_some_and(|word| word.eq_ignore_ascii_case("restart")) {
@@ -75,6 +76,70 @@ impl Cluster {
         }
     }
 
+    /// Names the invalid values that upstream silently reads as false or as zero.
+    fn complain_of_invalid_values(&self, rsc: RscIdx) {
+        let resource = &self[rsc];
+        let id = &resource.def.id;
+        // The instances of a clone share one definition.
+        if self.first_made.get(id) != Some(&rsc) {
+            return;
+        }
+        let check = |owner: &str, name: &str, word: &str| {
+            if let Some(expected) = self.expected_instead(name, word) {
+                let text =
+                    format!("Invalid value '{word}' for {name} of {owner}: expected {expected}");
+                self.reports.invalid_value(PLACE, text);
+            }
+        };
+        for (name, word) in &resource.meta {
+            if resource.parent.is_none_or(|parent| self[parent].meta(name) != Some(&**word)) {
+                check(id, name, word);
+            }
+        }
+        for op in &resource.def.ops {
+            for name in ["interval", "timeout", "start-delay", "enabled"] {
+                if let Some(word) = op.attr(name) {
+                    check(op.attr("id").unwrap_or(id), name, word);
+                }
+            }
+        }
+    }
+
+    /// What a meta-attribute's value should be, if it is invalid.
+    fn expected_instead(&self, name: &str, word: &str) -> Option<&'static str> {
+        let (is_valid, expected) = match name {
+            // This value has its own deprecation warning.
+            "is-managed" | "migration-threshold" if word.eq_ignore_ascii_case("default") => {
+                return None;
+            }
+            "is-managed"
+            | "maintenance"
+            | "critical"
+            | "allow-migrate"
+            | "notify"
+            | "globally-unique"
+            | "promotable"
+            | "interleave"
+            | "ordered"
+            | "allow-unhealthy-nodes"
+            | "enabled" => (text::boolean(word).is_some(), "true or false"),
+            "clone-max" | "clone-node-max" | "clone-min" | "promoted-max" | "promoted-node-max"
+            | "master-max" | "master-node-max" | "remote-port" => {
+                (text::integer(word).is_some(), "an integer")
+            }
+            "migration-threshold" => {
+                (text::score(word, &self.options.colours).is_some(), "an integer or INFINITY")
+            }
+            "failure-timeout"
+            | "remote-connect-timeout"
+            | "interval"
+            | "timeout"
+            | "start-delay" => (ha_time::interval::interval_ms(word).is_some(), "a duration"),
+            _ => return None,
+        };
+        (!is_valid).then_some(expected)
+    }
+
     fn complain_of_score(&self, rsc: RscIdx, name: &str) {
         let resource = &self[rsc];
         let Some(word) = resource.meta(name) else { return };
@@ -84,7 +149,7 @@ impl Cluster {
                  Invalid argument",
                 resource.id
             );
-            self.reports.config_warning(PLACE, text);
+            self.reports.tolerated_warning(PLACE, text);
         }
     }
 
@@ -93,7 +158,7 @@ impl Cluster {
         let is_default =
             self[rsc].meta(name).is_some_and(|word| word.eq_ignore_ascii_case("default"));
         if is_default {
-            self.reports.config_warning(PLACE, deprecated_default(name));
+            self.reports.tolerated_warning(PLACE, deprecated_default(name));
         }
         is_default
     }

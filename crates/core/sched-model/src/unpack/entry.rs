@@ -81,7 +81,7 @@ impl Cluster {
         let ignored = |which: &str, why: &str| {
             let (rsc, node) = (&self[rsc].id, &self[node].name);
             let text = format!("Ignoring resource history entry{which} for {rsc} on {node} {why}");
-            self.reports.config_error("unpack_rsc_op", text);
+            self.reports.tolerated_error("unpack_rsc_op", text);
         };
         let Some(id) = read.id() else {
             ignored("", "without ID");

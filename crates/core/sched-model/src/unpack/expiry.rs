@@ -149,11 +149,18 @@ impl Cluster {
                 "Expected result not found for {key} on {} (corrupt or obsolete CIB?)",
                 self[look.node].name
             );
-            self.reports.config_warning("remap_operation", text);
+            self.reports.tolerated_warning("remap_operation", text);
         }
         let as_expected = look.expected >= 0 && look.rc == look.expected;
         look.status = if as_expected { Status::DONE } else { Status::ERROR };
         self.remap_by_rc(look, on_fail, expired);
+    }
+
+    fn log_probe_found(&self, look: &Look, state: &str) {
+        self.reports.info("remap_operation", || {
+            let (rsc, node) = (&self[look.rsc].id, &self[look.node].name);
+            format!("Probe found {rsc} {state} on {node} at {}", self.when(look))
+        });
     }
 
     fn remap_by_rc(&mut self, look: &mut Look, on_fail: &mut OnFail, expired: bool) {
@@ -163,6 +170,7 @@ impl Cluster {
             ocf::OK => {
                 if is_probe && look.expected == ocf::NOT_RUNNING {
                     look.status = Status::DONE;
+                    self.log_probe_found(look, "active");
                 }
             }
             ocf::NOT_RUNNING => {
@@ -177,6 +185,7 @@ impl Cluster {
             ocf::PROMOTED => {
                 if is_probe && look.rc != look.expected {
                     look.status = Status::DONE;
+                    self.log_probe_found(look, "active and promoted");
                 }
                 if !expired || look.rc == look.expected {
                     self[rsc].role = Role::Promoted;

@@ -27,7 +27,7 @@ impl Cluster {
         let complain = |why: &str| {
             let id = read.id().unwrap_or_default();
             let text = format!("Ignoring resource history entry {id} {why}");
-            self.reports.config_error("get_migration_node_names", text);
+            self.reports.tolerated_error("get_migration_node_names", text);
         };
         let (Some(source_name), Some(target_name)) = (read.migrate_source(), read.migrate_target())
         else {

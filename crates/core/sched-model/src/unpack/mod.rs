@@ -27,7 +27,7 @@ use crate::names::Names;
 use crate::reasons::Ledger;
 use crate::report::Reports;
 use crate::rules::Facts;
-use crate::{history, options, text};
+use crate::{Patterns, history, options, text};
 
 /// The highest feature set whose documents are understood.
 pub const FEATURE_SET: &str = "3.19.6";
@@ -49,7 +49,7 @@ impl std::fmt::Display for TooNew {
 impl std::error::Error for TooNew {}
 
 /// How a CIB is looked at.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct View {
     /// The time, in seconds since the epoch.
     pub now: i64,
@@ -62,6 +62,11 @@ pub struct View {
     pub said: u32,
     /// The configuration alone is looked at.
     pub without_status: bool,
+    /// The matcher for `rsc-pattern`. A caller that reads constraints must set it: without
+    /// it, each constraint with a pattern is reported as an error.
+    pub patterns: Option<&'static dyn Patterns>,
+    /// Whether info-level reports are collected. Only the scheduler daemon logs them.
+    pub with_info: bool,
 }
 
 impl Cluster {
@@ -95,7 +100,7 @@ impl Cluster {
         view: View,
         reasons: Option<Box<Ledger>>,
     ) -> Result<Self, TooNew> {
-        let View { now, utc_offset_s, sanitized, said, without_status } = view;
+        let View { now, utc_offset_s, sanitized, said, without_status, patterns, with_info } = view;
         let document = Arc::new(document.snapshot());
         let root = document.root();
         if let Some(theirs) = root.attr("crm_feature_set")
@@ -107,7 +112,7 @@ impl Cluster {
         let defaults = |section: Option<NodeRef<'_>>, name: &str| {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };
-        let reports = Reports::after(said);
+        let reports = Reports::after(said).with_info(with_info);
         let facts = Facts { now, utc_offset_s, reports: Some(&reports), ..Facts::default() };
         let mut cluster = Self {
             now,
@@ -117,6 +122,7 @@ impl Cluster {
             reports: Reports::default(),
             quorate: text::is_true(root.attr("have-quorum")),
             sanitized,
+            patterns,
             nodes: Vec::new(),
             node_order: Vec::new(),
             have_remote_nodes: false,

@@ -32,7 +32,7 @@ impl Cluster {
                     "Using 0 as score for node {name} because '{word}' is not a valid score: \
                      Invalid argument"
                 );
-                self.reports.config_warning("unpack_nodes", text);
+                self.reports.tolerated_warning("unpack_nodes", text);
             }
             let score = score.and_then(|(_, score)| score).unwrap_or(0);
             self.complain_of_type(xml);
@@ -146,7 +146,7 @@ impl Cluster {
         utilization.fill(&mut capacities, &facts);
         for (name, value) in &capacities {
             if text::integer(value).is_none() {
-                reports.config_warning("utilization_value", bad_utilization(value));
+                reports.tolerated_warning("utilization_value", bad_utilization(value));
             }
             let amount = text::int_at_least(Some(value), i32::MIN);
             let amount = if text::integer(value).is_none() { 0 } else { amount };

@@ -79,6 +79,7 @@ impl Cluster {
             self.fence_node(node, "peer failed Pacemaker membership criteria", false);
         } else if self.termination_requested(node) {
             if member <= 0 && online <= 0 && join == Some("down") {
+                self.log_membership(node, "was fenced as requested");
                 return false;
             }
             self.fence_node(node, "fencing was requested", false);
@@ -89,6 +90,7 @@ impl Cluster {
             } else if member > 0 || online > 0 {
                 self[node].standby = true;
                 self[node].pending = true;
+                self.log_membership(node, "is not ready to run resources");
             }
         } else if member <= 0 {
             self.fence_node(node, "peer is no longer part of the cluster", true);
@@ -97,10 +99,18 @@ impl Cluster {
         } else if matches!(join, Some("pending" | "down")) {
             self[node].standby = true;
             self[node].pending = true;
+            self.log_membership(node, "is not ready to run resources");
         } else if join != Some("member") {
             self.fence_node(node, "peer was in an unknown state", false);
+        } else {
+            self.log_membership(node, "is active");
         }
         member > 0
+    }
+
+    fn log_membership(&self, node: NodeIdx, state: &str) {
+        self.reports
+            .info("determine_online_status_fencing", || format!("{} {state}", self[node].name));
     }
 
     fn termination_requested(&self, node: NodeIdx) -> bool {

@@ -141,7 +141,7 @@ impl Cluster {
         for (name, value) in &utilization {
             if text::integer(value).is_none() {
                 let text = super::nodes::bad_utilization(value);
-                self.reports.config_warning("utilization_value", text);
+                self.reports.tolerated_warning("utilization_value", text);
             }
             let amount =
                 text::integer(value).map_or(0, |_| text::int_at_least(Some(value), i32::MIN));
@@ -379,7 +379,7 @@ impl Cluster {
                 "Using {MOST_INSTANCES} as clone-max of {} because {} are too many",
                 resource.id, clone.max
             );
-            self.reports.config_error("clone_unpack", text);
+            self.reports.tolerated_error("clone_unpack", text);
             clone.max = MOST_INSTANCES;
         }
         if !unique && clone.node_max > 1 {

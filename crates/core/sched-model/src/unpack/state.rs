@@ -23,7 +23,7 @@ impl Cluster {
     ) -> Option<RscIdx> {
         let Some(name) = history.id.as_deref() else {
             let text = "Ignoring invalid lrm_resource entry: No id";
-            self.reports.config_error("unpack_lrm_resource", text);
+            self.reports.tolerated_error("unpack_lrm_resource", text);
             return None;
         };
         let no_entries = history.entries().len() == 0;

@@ -52,6 +52,13 @@ impl Cluster {
             if let Some(when) = state.attr("last-granted") {
                 ticket.last_granted = Some(text::integer(when).unwrap_or(0));
             }
+            let have = if ticket.granted { "have" } else { "do not have" };
+            self.reports.info("unpack_ticket_state", || format!("We {have} ticket '{id}'"));
+            if ticket.granted && ticket.standby {
+                self.reports.info("unpack_ticket_state", || {
+                    format!("Granted ticket '{id}' is in standby-mode")
+                });
+            }
         }
     }
 
@@ -59,7 +66,7 @@ impl Cluster {
         let state = &self.histories.states[at];
         let Some(id) = state.id.clone() else {
             let text = "Ignoring invalid node_state entry without id";
-            self.reports.config_error("unpack_node_state", text);
+            self.reports.tolerated_error("unpack_node_state", text);
             return;
         };
         let Some(node) = self.node_with(&id, state.name.as_deref()) else {
@@ -84,7 +91,7 @@ impl Cluster {
                  discovery is not allowed for cluster nodes",
                 self[node].name
             );
-            self.reports.config_warning("unpack_transient_attributes", text);
+            self.reports.tolerated_warning("unpack_transient_attributes", text);
         }
         self[node].unclean = false;
         self[node].unseen = false;
@@ -92,19 +99,39 @@ impl Cluster {
         if self[node].unclean {
             let text = format!("{} is unclean", self[node].name);
             self.reports.warning("determine_online_status", text);
+        } else if self[node].online {
+            self.log_online(node);
         }
         if !self.quorate && self[node].online && self.options.no_quorum == NoQuorum::Fence {
             self.fence_node(node, "cluster does not have quorum", false);
         }
     }
 
+    fn log_online(&self, node: NodeIdx) {
+        let node = &self[node];
+        let states = [
+            (node.shutdown, "shutting down"),
+            (node.pending, "pending"),
+            (node.standby, "standby"),
+            (node.maintenance, "maintenance"),
+        ];
+        let state = states.into_iter().find(|(is, _)| *is).map_or("online", |(_, state)| state);
+        self.reports.info("determine_online_status", || format!("{} is {state}", node.name));
+    }
+
     /// Standby and maintenance, as a node's attributes ask for them.
     fn read_wishes(&mut self, node: NodeIdx) {
         if text::is_true(self.own_attr(node, "standby")) {
             self[node].standby = true;
+            self.reports.info("unpack_transient_attributes", || {
+                format!("{} is in standby mode", self[node].name)
+            });
         }
         if text::is_true(self.own_attr(node, "maintenance")) {
             self[node].maintenance = true;
+            self.reports.info("unpack_transient_attributes", || {
+                format!("{} is in maintenance mode", self[node].name)
+            });
         }
     }
 
@@ -185,7 +212,7 @@ impl Cluster {
                  fencing is disabled",
                 self[node].name
             );
-            self.reports.config_warning(PLACE, text);
+            self.reports.tolerated_warning(PLACE, text);
         }
     }
 

@@ -113,6 +113,7 @@ impl Plan {
         let entry = &self.histories[id];
         let task = entry.task.as_deref().unwrap_or_default().to_owned();
         let (interval_ms, call_id) = (entry.interval_ms, entry.call_id_text().map(str::to_owned));
+        self.log_cancel(rsc, node, &task, interval_ms);
         let cancel = self.cancel_action(rsc, &task, interval_ms, Some(node));
         if let Some(call_id) = call_id {
             self.actions[cancel].set_meta("call-id", &call_id);
@@ -144,6 +145,11 @@ impl Plan {
             );
             self.messages.push(told);
             return false;
+        }
+        if matches!(digest.verdict, Verdict::Restart | Verdict::Mismatch) {
+            self.reports.info("rsc_action_digest_cmp", || {
+let (id, node) = (&self[rsc].id, &self[node].name);
+format!("Parameters to {interval_ms}ms-interval {task} action for {id} on {node} changed") });
         }
         match digest.verdict {
             Verdict::Match => return false,

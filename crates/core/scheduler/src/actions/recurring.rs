@@ -128,6 +128,12 @@ impl Plan {
         let up = node.is_some_and(|node| self[node].online && !self[node].unclean);
         if !up || !self.actions[start].is(ActionFlags::RUNNABLE) {
             self.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
+        } else if let (Some(node), false) = (node, optional) {
+            self.reports.info("recurring_op_for_active", || {
+                let interval = sched_model::text::readable_interval(op.interval_ms);
+                let (id, node) = (&self[rsc].id, &self[node].name);
+                format!("Start {interval}-interval {} for {id} on {node}", op.name)
+            });
         }
         if next_role == Role::Promoted {
             self.actions[monitor].expected_rc = Some("8");

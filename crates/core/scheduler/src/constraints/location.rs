@@ -10,7 +10,6 @@ use sched_model::text;
 use sched_model::{NodeIdx, Role, RscIdx};
 
 use super::sets::Named;
-use crate::pattern::Pattern;
 use crate::plan::{Location, Plan};
 
 /// What a constraint says of one resource.
@@ -80,18 +79,25 @@ impl Plan {
             Some(rest) => (true, rest),
             None => (false, pattern),
         };
-        let Some(compiled) = Pattern::new(pattern) else {
-            let id = xml.attr("id").unwrap_or_default();
-            let text = format!(
-                "Ignoring constraint '{id}' because rsc-pattern has invalid value '{pattern}'"
-            );
-            self.reports.config_error("unpack_simple_location", text);
-            return;
+        let names: Vec<&str> = self.top.iter().map(|rsc| &*self[*rsc].id).collect();
+        let captures = match self.patterns {
+            Some(patterns) => patterns.captures(pattern, &names),
+            None => Err("this program has no regular expression matcher".to_owned()),
         };
-        let pattern = compiled;
-        for rsc in self.top.clone() {
+        let captures = match captures {
+            Ok(captures) => captures,
+            Err(why) => {
+                let id = xml.attr("id").unwrap_or_default();
+                let text = format!(
+                    "Ignoring constraint '{id}' because rsc-pattern has invalid value \
+                     '{pattern}': {why}"
+                );
+                return self.reports.config_error("unpack_simple_location", text);
+            }
+        };
+        for (rsc, groups) in self.top.clone().into_iter().zip(captures) {
             let id = self[rsc].id.clone();
-            match pattern.groups(&id) {
+            match groups {
                 Some(groups) if !inverted => {
                     let matched = Match { text: &id, groups: &groups };
                     self.locate(xml, rsc, Said { matched: Some(matched), ..Said::default() });
@@ -107,7 +113,14 @@ impl Plan {
         let score = said.score.or_else(|| xml.attr("score"));
         if let (Some(node), Some(score)) = (xml.attr("node"), score) {
             let score = self.score_of(score);
-            let Some(node) = self.node_named(node) else { return };
+            let Some(node) = self.node_named(node) else {
+                return self.reports.info("unpack_rsc_location", || {
+                    let id = xml.attr("id").unwrap_or_default();
+                    format!(
+                        "Ignoring location constraint {id} because '{node}' is not a known node"
+                    )
+                });
+            };
             let role = said.role.or_else(|| xml.attr("role"));
             if let (Some(word), None) = (role, self.location_role(role)) {
                 let id = xml.attr("id").unwrap_or_default();
@@ -173,7 +186,7 @@ impl Plan {
                 "Location constraint rule {id} has invalid boolean-op value '{word}', using \
                  default 'and'"
             );
-            self.reports.config_warning(PLACE, text);
+            self.reports.tolerated_warning(PLACE, text);
         }
         let by_attribute = rule.attr("score").is_none();
         let score = rule.attr("score").or_else(|| rule.attr("score-attribute"));
@@ -260,6 +273,9 @@ impl Plan {
             if health == 0 {
                 continue;
             }
+            self.reports.info("pcmk__apply_node_health", || {
+                format!("Overall system health of {} is {health}", self[node].name)
+            });
             for rsc in self.top.clone() {
                 if health < 0 && text::is_true(self[rsc].meta("allow-unhealthy-nodes")) {
                     continue;

@@ -40,7 +40,7 @@ impl Plan {
                     "Support for 'lifetime' element (in {id}) is deprecated and will be dropped in \
                      a later release"
                 );
-                self.reports.config_warning(PLACE, text);
+                self.reports.tolerated_warning(PLACE, text);
             }
             if lifetime.is_some_and(|lifetime| !applies(lifetime, &facts)) {
                 continue;

@@ -263,6 +263,17 @@ impl Plan {
 
     /// Whether an action comes round to itself through one of its inputs.
     pub(crate) fn has_loop(&mut self, begin: ActionIdx, at: ActionIdx, input: usize) -> bool {
+        self.leads_back(begin, at, input, &mut std::collections::BTreeSet::new())
+    }
+
+    /// `searched` keeps the search linear where many paths lead to one action.
+    fn leads_back(
+        &mut self,
+        begin: ActionIdx,
+        at: ActionIdx,
+        input: usize,
+        searched: &mut std::collections::BTreeSet<ActionIdx>,
+    ) -> bool {
         let other = self.actions[at].before[input].action;
         if self.actions[other].is(ActionFlags::DETECT_LOOP)
             || !self.input_belongs_in_graph(at, input)
@@ -272,9 +283,12 @@ impl Plan {
         if other == begin {
             return true;
         }
+        if !searched.insert(other) {
+            return false;
+        }
         self.actions[other].flags.set(ActionFlags::DETECT_LOOP);
         let inputs = self.actions[other].before.len();
-        let found = (0..inputs).rev().any(|input| self.has_loop(begin, other, input));
+        let found = (0..inputs).rev().any(|input| self.leads_back(begin, other, input, searched));
         self.actions[other].flags.clear(ActionFlags::DETECT_LOOP);
         found
     }

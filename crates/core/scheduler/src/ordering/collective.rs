@@ -204,6 +204,13 @@ impl Plan {
                         );
                         Cause::new("order", text).of(cluster, first_rsc).of(cluster, then_rsc)
                     });
+                    self.reports.info("unassign_if_mandatory", || {
+                        format!(
+                            "Inhibiting {} from being active because there is no {} instance to \
+                             interleave",
+                            self[then_instance].id, self[first_rsc].id
+                        )
+                    });
                     self.refuse(then_instance);
                     changed.then = true;
                 }

@@ -34,7 +34,7 @@ impl Plan {
                     "Invalid ordering constraint between {} and {}",
                     self[first].id, self[then].id
                 );
-                self.reports.config_warning("ordering_is_invalid", text);
+                self.reports.tolerated_warning("ordering_is_invalid", text);
             }
             return true;
         }

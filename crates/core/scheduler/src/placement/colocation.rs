@@ -92,7 +92,7 @@ impl Plan {
         self.node_attr(node, attr, target, true)
     }
 
-    fn same_coloc_value(one: Option<&str>, two: Option<&str>) -> bool {
+    pub(super) fn same_coloc_value(one: Option<&str>, two: Option<&str>) -> bool {
         match (one, two) {
             (None, None) => true,
             (Some(one), Some(two)) => one.eq_ignore_ascii_case(two),
@@ -192,6 +192,8 @@ impl Plan {
             self[dependent].allowed = work;
             self.because_of_colocation(index);
             self.settle(dependent);
+        } else {
+            self.log_rollback(dependent, primary);
         }
     }
 
@@ -330,7 +332,10 @@ impl Plan {
     }
 
     pub(crate) fn add_own_coloc_scores(&mut self, source: RscIdx, gather: &mut Gather) {
-        if self[source].is(RscFlags::UPDATING_NODES) || self.adds_nothing(source, gather) {
+        if self[source].is(RscFlags::UPDATING_NODES)
+            || !self.may_visit(source, gather.factor)
+            || self.adds_nothing(source, gather)
+        {
             return;
         }
         self[source].flags.set(RscFlags::UPDATING_NODES);
@@ -396,7 +401,7 @@ impl Plan {
             active: true,
             something_from: None,
         };
-        self.add_coloc_scores(dependent, &mut gather);
+        self.walk_colocations(dependent, &mut gather);
         if let Some(nodes) = gather.nodes {
             self[target].allowed = nodes;
             self.because_of_colocation(index);
@@ -424,7 +429,7 @@ impl Plan {
             active,
             something_from: None,
         };
-        self.add_coloc_scores(other, &mut gather);
+        self.walk_colocations(other, &mut gather);
         gather.nodes.unwrap_or_default()
     }
 

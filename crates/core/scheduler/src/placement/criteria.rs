@@ -77,6 +77,9 @@ impl Plan {
         }
         let counting = Counting { effective: true, fillers: true };
         let failures = self.failures(node, rsc, counting, None).count;
+        if failures > 0 {
+            self.log_fail_count(rsc, node, failures);
+        }
         if failures <= 0 || threshold > failures {
             return None;
         }

@@ -269,11 +269,21 @@ impl Plan {
         role: Role,
         current: bool,
     ) -> bool {
-        if role != Role::Unknown && role != self.state(instance, current) {
-            return false;
+        self.node_in_role(instance, role, current) == Some(node)
+    }
+
+    /// The node of an instance, if the instance has this role and is not blocked.
+    pub(super) fn node_in_role(
+        &self,
+        instance: RscIdx,
+        role: Role,
+        current: bool,
+    ) -> Option<NodeIdx> {
+        let has_role = role == Role::Unknown || role == self.state(instance, current);
+        if !has_role || self.any_has(instance, RscFlags::BLOCKED) {
+            return None;
         }
-        let whence = if current { Whence::Current } else { Whence::Assigned };
-        !self.any_has(instance, RscFlags::BLOCKED) && self.location(instance, whence) == Some(node)
+        self.location(instance, if current { Whence::Current } else { Whence::Assigned })
     }
 
     /// The instance that another resource's instance is paired with.

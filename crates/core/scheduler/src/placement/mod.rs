@@ -13,3 +13,4 @@ mod primitive;
 mod promotable;
 mod together;
 mod utilization;
+pub(crate) mod walks;

@@ -34,13 +34,16 @@ impl Plan {
             return Some(source);
         }
         let mut waiting = vec![source];
-        // Where many lead to many, looking is no cheaper than adding.
-        let mut left = self.resources.len();
+        let mut seen = vec![0_u64; self.resources.len().div_ceil(64)];
         while let Some(rsc) = waiting.pop() {
-            if left == 0 || !self.is_indifferent(rsc, &nodes) {
+            let (word, bit) = (&mut seen[rsc.at() / 64], 1 << (rsc.at() % 64));
+            if *word & bit != 0 {
+                continue;
+            }
+            *word |= bit;
+            if !self.is_indifferent(rsc, &nodes) {
                 return Some(rsc);
             }
-            left -= 1;
             for index in &self.of[rsc.at()].with_this {
                 let colocation = &self.colocations[*index];
                 if !colocation.is_by_node() {

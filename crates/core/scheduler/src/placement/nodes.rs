@@ -75,7 +75,7 @@ impl Plan {
         }
         let mut tables = [one, two].map(|rsc| {
             let mut gather = Gather::of_itself();
-            self.add_coloc_scores(rsc, &mut gather);
+            self.walk_colocations(rsc, &mut gather);
             gather.nodes.unwrap_or_default()
         });
         let [first, second] = &mut tables;

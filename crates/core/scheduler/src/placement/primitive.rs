@@ -48,6 +48,7 @@ impl Plan {
         } else {
             self.assign_best(rsc, prefer, stop_if_fail);
         }
+        self.log_assignment(rsc, stop_if_fail);
         self[rsc].flags.clear(RscFlags::ASSIGNING);
         if self[rsc].is_remote_node {
             self.connection_assigned(rsc);
@@ -95,6 +96,9 @@ impl Plan {
         {
             self[rsc].allowed = archive;
             self.take_back(rsc, mark);
+            self.reports.info("apply_this_with", || {
+let (rsc, primary) = (&self[rsc].id, &self[primary].id);
+format!("{rsc}: Reverting scores from colocation with {primary} because no nodes allowed") });
         }
     }
 

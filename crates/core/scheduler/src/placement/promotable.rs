@@ -133,6 +133,10 @@ impl Plan {
         for instance in self[clone].children.clone() {
             self.set_instance_role(instance, &mut promoted);
         }
+        self.reports.info("pcmk__set_instance_roles", || {
+            let most = self[clone].as_clone().map_or(0, |data| data.promoted_max);
+            format!("{}: Promoted {promoted} instances of a possible {most}", self[clone].id)
+        });
     }
 
     fn set_instance_priority(&mut self, instance: RscIdx, clone: RscIdx) {
@@ -271,6 +275,10 @@ impl Plan {
                 if let Some(entry) = self[clone].allowed.get_mut(chosen) {
                     entry.count += 1;
                 }
+                self.reports.info("set_instance_role", || {
+                    let (id, role) = (&self[instance].id, self[instance].role.text());
+                    format!("Choosing {id} ({role}) on {} for promotion", self[chosen].name)
+                });
                 self.set_next_promoted(instance);
                 *promoted += 1;
             }
@@ -387,8 +395,8 @@ impl Plan {
         clone: RscIdx,
         index: ColocationIdx,
     ) -> i32 {
-        let Colocation { score, primary_role, .. } = self.colocations[index];
-        if self.compatible_instance(dependent, clone, primary_role, false).is_some() {
+        let score = self.colocations[index].score;
+        if self.has_colocated_instance(dependent, clone, index) {
             self[dependent].priority = add_scores(self[dependent].priority, score);
             return score;
         }
@@ -397,5 +405,30 @@ impl Plan {
             return -INFINITY;
         }
         0
+    }
+
+    /// Whether the clone has an instance in the colocation's primary role on the dependent's
+    /// node, or on a node with the same value of the colocation's node attribute [PROMOTE-1].
+    fn has_colocated_instance(
+        &self,
+        dependent: RscIdx,
+        clone: RscIdx,
+        index: ColocationIdx,
+    ) -> bool {
+        let colocation = &self.colocations[index];
+        let role = colocation.primary_role;
+        if colocation.is_by_node() {
+            return self.compatible_instance(dependent, clone, role, false).is_some();
+        }
+        let candidates = match self.location(dependent, Whence::Assigned) {
+            Some(node) => vec![node],
+            None => self[dependent].allowed.nodes(),
+        };
+        self[clone].children.iter().any(|instance| {
+            let value = |node| self.coloc_attr(node, &colocation.attribute, *instance);
+            self.node_in_role(*instance, role, false).is_some_and(|own| {
+                candidates.iter().any(|node| Self::same_coloc_value(value(own), value(*node)))
+            })
+        })
     }
 }

@@ -55,3 +55,25 @@ fn instances_are_notified() {
     assert!(told("each_pre_notify_start_0 one"), "{actions:?}");
     assert!(told("post_notify_start_0 two"), "{actions:?}");
 }
+
+#[test]
+fn promotion_follows_a_colocation_by_node_attribute() {
+    let app = format!(
+        r#"<clone id="apps"><meta_attributes id="a"><nvpair id="a1" name="promotable" value="true"/>
+        <nvpair id="a2" name="promoted-max" value="4"/></meta_attributes>{}</clone>"#,
+        primitive("app", &[], "")
+    );
+    let mut small = quiet(4).resource(&clone(&[("promotable", "true")])).resource(&app).constraint(
+        r#"<rsc_colocation id="site" rsc="apps" rsc-role="Promoted" with-rsc="all"
+        with-rsc-role="Promoted" node-attribute="site" score="INFINITY"/>"#,
+    );
+    for (node, site) in ["a", "A", "b", "b"].into_iter().enumerate() {
+        small = small.attribute(node, "site", site).attribute(node, "master-app", "10");
+    }
+    let actions = small.attribute(0, "master-each", "100").actions();
+    let promotions = actions.iter().filter(|action| action.starts_with("app"));
+    let mut nodes: Vec<&str> =
+        promotions.filter_map(|action| Some(action.split_once("promote_0 ")?.1)).collect();
+    nodes.sort_unstable();
+    assert_eq!(nodes, ["one", "two"], "{actions:?}");
+}

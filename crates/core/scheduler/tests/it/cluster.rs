@@ -1,7 +1,7 @@
 //! Small clusters and what is asked of plans.
 
 use ha_xml::Document;
-use sched_model::Cluster;
+use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 
 /// A cluster in the making: nodes one, two, ... that are all there.
@@ -122,7 +122,7 @@ impl Small {
 
     pub(crate) fn plan(&self) -> Plan {
         let document = self.parsed();
-        let cluster = Cluster::unpack(&document, 1_700_000_000, false).unwrap();
+        let cluster = Cluster::unpack_at(&document, view(1_700_000_000, false)).unwrap();
         Plan::make(cluster, Telling { scores: true, utilization: true })
     }
 
@@ -130,6 +130,11 @@ impl Small {
     pub(crate) fn actions(&self) -> Vec<String> {
         done(&self.plan())
     }
+}
+
+/// The view of a CIB at this time, with the real matcher.
+pub(crate) fn view(now: i64, sanitized: bool) -> View {
+    View { now, sanitized, patterns: Some(&sched_cases::Extended), ..View::default() }
 }
 
 /// What is done in a plan.

@@ -48,7 +48,7 @@ impl Known {
 }
 
 fn view(now: i64) -> View {
-    View { now, sanitized: true, ..View::default() }
+    crate::cluster::view(now, true)
 }
 
 /// What is wrong with the explanation of a plan.
@@ -58,7 +58,7 @@ fn wrong(document: &Document, now: i64, compare: bool) -> Vec<String> {
     let mut plan = Plan::make(cluster, telling);
     let mut wrong = Vec::new();
     if compare {
-        let plain = Cluster::unpack(document, now, true).expect("a known version");
+        let plain = Cluster::unpack_at(document, view(now)).expect("a known version");
         let plain = Plan::make(plain, telling);
         if plain.graph() != plan.graph() || plain.told() != plan.told() {
             wrong.push("another plan with reasons than without".to_owned());

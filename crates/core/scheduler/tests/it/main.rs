@@ -6,4 +6,5 @@ mod explain;
 mod hostile;
 mod moves;
 mod nodes;
+mod paths;
 mod relations;

@@ -126,3 +126,24 @@ fn a_pattern_bans_what_it_matches() {
     );
     assert_eq!(small.actions(), ["db-1_start_0 one"]);
 }
+
+#[test]
+fn patterns_are_posix_extended_expressions() {
+    let preferring_two = |id: &str, pattern: &str| {
+        let location =
+            format!(r#"<rsc_location id="l" rsc-pattern="{pattern}" node="two" score="100"/>"#);
+        quiet(2).primitive(id, &[], "").constraint(&location).actions()
+    };
+    assert_eq!(preferring_two("web1", r"^web\w+"), ["web1_start_0 two"]);
+    let long = "customerportalproductiondatabaseprimaryfile";
+    assert_eq!(preferring_two(long, "^([a-z]+-?)+_ip$"), [format!("{long}_start_0 one")]);
+    let small = quiet(2)
+        .primitive("webdb1", &[], "")
+        .attribute(0, "s-web", "100")
+        .attribute(1, "s-webdb", "100")
+        .constraint(
+            r##"<rsc_location id="l" rsc-pattern="^(web|webdb)"><rule id="r" score-attribute="s-%1">
+            <expression id="e" attribute="#uname" operation="defined"/></rule></rsc_location>"##,
+        );
+    assert_eq!(small.actions(), ["webdb1_start_0 two"]);
+}

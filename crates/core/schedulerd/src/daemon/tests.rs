@@ -19,7 +19,8 @@ struct Kit {
 impl Kit {
     fn new() -> Self {
         let user = Some(User { uid: 189, gid: 190 });
-        let core = Schedulerd::new(Config { buffer: 1 << 17, cluster_user: user, seed: 1 });
+        let config = Config { buffer: 1 << 17, cluster_user: user, seed: 1 };
+        let core = Schedulerd::new(config, &sched_cases::Extended);
         let mut kit = Self { core, codec: Codec { buffer: 1 << 17 }, number: 0 };
         let outputs = kit.drain();
         assert!(matches!(&outputs[..], [Output::Files { id: START, .. }]));
@@ -222,4 +223,43 @@ fn every_mutant_is_found() {
         sansio::mutant::set(None);
         assert!(found, "{mutant} survives");
     }
+}
+
+#[test]
+fn the_log_explains_a_resource_that_cannot_run() {
+    let dummy =
+        |id| format!("<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'/>");
+    let cib = format!(
+        "<crm_xml><cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1'>\
+         <configuration><crm_config><cluster_property_set id='o'>\
+         <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
+         <nodes><node id='1' uname='n1'/></nodes><resources>{}{}</resources><constraints>\
+         <rsc_location id='l' rsc-pattern='^w\\w+' node='n1' score='-INFINITY'/></constraints>\
+         </configuration><status><node_state id='1' uname='n1' in_ccm='true' crmd='online' \
+         join='member' expected='member'><transient_attributes id='1'><instance_attributes id='a'>\
+         <nvpair id='c' name='fail-count-db#monitor_10000' value='2'/></instance_attributes>\
+         </transient_attributes></node_state></status></cib></crm_xml>",
+        dummy("web"),
+        dummy("db")
+    );
+    let mut kit = Kit::started(["", "", ""]);
+    kit.connect(CLIENT, ROOT);
+    let (_, outputs) = kit.send(CLIENT, &request("pe_calc", &cib));
+    let outputs = kit.work(&outputs);
+    let lines = outputs.iter().filter_map(|output| match output {
+        Output::Log { level: Level::Info, text, .. } => Some(text.as_str()),
+        _ => None,
+    });
+    let lines: Vec<&str> = lines.collect();
+    for line in [
+        "n1 is online",
+        "web\t(ocf:pacemaker:Dummy):\t Stopped",
+        "db has failed 2 times on n1",
+        "db can fail 999998 more times on n1 before reaching migration threshold (1000000)",
+        "Resource web cannot run anywhere",
+        "Leave   web\t(Stopped)",
+    ] {
+        assert!(lines.contains(&line), "{line}: {lines:#?}");
+    }
+    assert!(!lines.iter().any(|line| line.starts_with("Leave   db")), "{lines:#?}");
 }

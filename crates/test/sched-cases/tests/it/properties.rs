@@ -22,7 +22,7 @@ fn seeds(default: u64) -> std::ops::Range<u64> {
 /// The plan for a cluster; none where it cannot be read.
 fn plan(cib: &Element) -> Option<Plan> {
     let document = Document::parse(cib.text().as_bytes()).ok()?;
-    let cluster = Cluster::unpack(&document, NOW, true).ok()?;
+    let cluster = Cluster::unpack_at(&document, crate::view(NOW)).ok()?;
     Some(Plan::make(cluster, Telling { scores: true, utilization: true }))
 }
 

@@ -20,7 +20,7 @@ fn text(options: &str, resources: &str, state: &str, history: &str) -> String {
 
 fn read(text: &str) -> Cluster {
     let document = Document::parse(text.as_bytes()).expect("a document");
-    Cluster::unpack(&document, NOW, true).expect("a cluster")
+    Cluster::unpack_at(&document, crate::view(NOW)).expect("a cluster")
 }
 
 fn cluster(options: &str, resources: &str, state: &str, history: &str) -> Cluster {

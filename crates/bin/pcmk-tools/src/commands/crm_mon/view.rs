@@ -44,7 +44,8 @@ pub(super) enum Shown {
 pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown, Refusal> {
     let here = crate::times::here();
     let cib = usable("crm_mon", seen.cib, None)?;
-    let view = View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..View::default() };
+    let view =
+        View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..crate::sched_view::base() };
     let cluster = Cluster::unpack_at(&cib, view);
     let mut cluster = cluster.map_err(|why| (ExitCode::CONFIG, format!("crm_mon: {why}")))?;
     tell(&cluster.reports, settings.verbosity);

@@ -156,7 +156,7 @@ pub(super) fn query(cib: &mut CibSource) -> Result<Document, ReturnCode> {
 /// How a CIB is looked at: now.
 pub(super) fn view() -> View {
     let here = crate::times::here();
-    View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..View::default() }
+    View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..crate::sched_view::base() }
 }
 
 /// Reads a CIB as it is now.

@@ -22,7 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(300);
 const CHANGES: u64 = 30;
 
 fn plan(document: &Document) -> Option<Plan> {
-    let cluster = Cluster::unpack(document, NOW, false).ok()?;
+    let cluster = Cluster::unpack_at(document, crate::cluster::view(NOW, false)).ok()?;
     let plan = Plan::make(cluster, Telling { scores: true, utilization: true });
     plan.graph().to_document().expect("a graph is XML");
     plan.drawing(true, true);

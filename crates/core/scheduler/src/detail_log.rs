@@ -1,0 +1,108 @@
+//! Info-level lines that explain a calculation in the detail log [SCHED-12].
+//!
+//! The texts are those of Pacemaker 2.1.9, because administrators search for them. No text is
+//! built unless the caller set `View::with_info`.
+
+use sched_model::text::{readable_interval, readable_score};
+use sched_model::{NodeIdx, RscFlags, RscIdx};
+
+use crate::plan::Plan;
+use crate::report::Change;
+
+impl Plan {
+    /// Logs a fail count, and how far it is from the migration threshold.
+    pub(crate) fn log_fail_count(&self, rsc: RscIdx, node: NodeIdx, failures: i32) {
+        let plural = |count: i32| if count == 1 { "" } else { "s" };
+        let (resource, node) = (&self[rsc], &self[node].name);
+        let (id, threshold) = (&resource.id, resource.migration_threshold);
+        self.reports.info("pe_get_failcount", || {
+            let count = readable_score(failures);
+            format!("{id} has failed {count} time{} on {node}", plural(failures))
+        });
+        if threshold > failures {
+            let left = threshold - failures;
+            self.reports.info("pcmk__threshold_reached", || {
+                format!(
+                    "{id} can fail {left} more time{} on {node} before reaching migration \
+                     threshold ({threshold})",
+                    plural(left)
+                )
+            });
+        }
+    }
+
+    /// Logs a primitive that is unmanaged or that no node can run.
+    pub(crate) fn log_assignment(&self, rsc: RscIdx, is_final: bool) {
+        const PLACE: &str = "pcmk__primitive_assign";
+        let resource = &self[rsc];
+        let (id, node) = (&resource.id, resource.assigned_node());
+        if !resource.is(RscFlags::MANAGED) {
+            self.reports.info(PLACE, || {
+                let state = match node {
+                    None => "inactive",
+                    Some(_) if resource.role == sched_model::Role::Promoted => "promoted",
+                    Some(_) if resource.is(RscFlags::FAILED) => "failed",
+                    Some(_) => "active",
+                };
+                let node = node.map_or("no node", |node| &self[node].name);
+                format!("Unmanaged resource {id} assigned to {node}: {state}")
+            });
+        } else if node.is_some() || !is_final {
+            // A clone tries its instances on their current nodes before it gives up on them.
+        } else if !resource.is(RscFlags::REMOVED) {
+            self.reports.info(PLACE, || format!("Resource {id} cannot run anywhere"));
+        } else if !resource.running_on.is_empty() {
+            self.reports.info(PLACE, || format!("Stopping removed resource {id}"));
+        }
+    }
+
+    /// Logs that an optional colocation was dropped because it left no node.
+    pub(crate) fn log_rollback(&self, dependent: RscIdx, primary: RscIdx) {
+        self.reports.info("pcmk__apply_coloc_to_scores", || {
+            let (dependent, primary) = (&self[dependent].id, &self[primary].id);
+            format!("{dependent}: Rolling back scores from {primary} (no available nodes)")
+        });
+    }
+
+    /// Logs that a recurring operation is cancelled.
+    pub(crate) fn log_cancel(&self, rsc: RscIdx, node: NodeIdx, task: &str, interval_ms: u32) {
+        self.reports.info("pcmk__schedule_cancel", || {
+            let in_maintenance = self[rsc].is(RscFlags::MAINTENANCE) || self[node].maintenance;
+            format!(
+                "Recurring {}-interval {task} for {} will be stopped on {}: {}",
+                readable_interval(interval_ms),
+                self[rsc].id,
+                self[node].name,
+                if in_maintenance { "maintenance mode" } else { "orphan" }
+            )
+        });
+    }
+
+    /// Logs a `Leave` line for each primitive that the transition does not change.
+    pub(crate) fn log_unchanged(&self, changes: &[Change]) {
+        if !self.reports.wants_info() {
+            return;
+        }
+        let mut changed = vec![false; self.resources.len()];
+        changes.iter().for_each(|change| changed[change.rsc.at()] = true);
+        let mut waiting: Vec<RscIdx> = self.top.iter().rev().copied().collect();
+        while let Some(rsc) = waiting.pop() {
+            let resource = &self[rsc];
+            waiting.extend(resource.children.iter().rev());
+            let is_gone = resource.is(RscFlags::REMOVED) && resource.running_on.is_empty();
+            if resource.kind() != sched_model::Kind::Primitive || changed[rsc.at()] || is_gone {
+                continue;
+            }
+            self.reports.info("rsc_action_default", || {
+                let (id, role) = (&resource.id, resource.role.text());
+                match resource.assigned_node() {
+                    _ if !resource.is(RscFlags::MANAGED) => {
+                        format!("Leave   {id}\t({role} unmanaged)")
+                    }
+                    Some(node) => format!("Leave   {id}\t({role} {})", self[node].name),
+                    None => format!("Leave   {id}\t({role})"),
+                }
+            });
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Bounds the work of gathering scores from colocated resources [COLOCATION-2].
+//!
+//! Upstream follows every path through the colocations, and a resource contributes its scores
+//! once for each path that reaches it. A set with a negative score, or a chain of diamonds,
+//! has exponentially many paths. We follow the same paths, and so compute the same scores,
+//! until the plan's budget for repeated visits is spent. After that a walk soon stops
+//! repeating visits. The budget counts steps and not time, so every node decides alike.
+
+use sched_model::RscIdx;
+
+/// The budget of a plan: repeated visits, each multiplied by the number of nodes.
+const PLAN_BUDGET: usize = 8_000_000;
+/// Repeated visits that each walk gets for free, so that small graphs stay exact beside a
+/// large one.
+const FREE_REPEATS: usize = 256;
+
+/// What the walks of one plan have visited and spent.
+#[derive(Debug, Default)]
+pub(crate) struct Walks {
+    /// The number of the current walk.
+    current: usize,
+    /// For each resource, the last walk that reached it and the strengths with which it did.
+    visits: Vec<(usize, u8)>,
+    /// Repeated visits in the current walk.
+    repeats: usize,
+    spent: usize,
+}
+
+impl Walks {
+    /// Starts a walk in which no resource has been visited yet.
+    fn begin(&mut self, resources: usize) {
+        self.visits.resize(resources, (0, 0));
+        self.current += 1;
+        self.repeats = 0;
+    }
+
+    /// Records a visit, and returns whether the walk may make it.
+    fn admit(&mut self, rsc: RscIdx, factor: f32, nodes: usize) -> bool {
+        // An optional path must not hide a mandatory one that reaches the resource later.
+        let strength = match factor {
+            1.0.. => 1,
+            ..=-1.0 => 2,
+            _ => 4,
+        };
+        let (walk, strengths) = &mut self.visits[rsc.at()];
+        if *walk != self.current {
+            (*walk, *strengths) = (self.current, 0);
+        }
+        if *strengths & strength == 0 {
+            *strengths |= strength;
+            return true;
+        }
+        self.repeats += 1;
+        if self.repeats <= FREE_REPEATS {
+            return true;
+        }
+        // A visit has a fixed cost of about four nodes.
+        self.spent = self.spent.saturating_add(nodes.max(4));
+        self.spent <= PLAN_BUDGET
+    }
+}
+
+impl crate::plan::Plan {
+    /// Adds the scores of a resource and of everything colocated with it.
+    pub(super) fn walk_colocations(&mut self, rsc: RscIdx, gather: &mut super::colocation::Gather) {
+        let had_budget = self.walks.spent <= PLAN_BUDGET;
+        self.walks.begin(self.cluster.resources.len());
+        self.add_coloc_scores(rsc, gather);
+        if had_budget && self.walks.spent > PLAN_BUDGET {
+            let text = format!(
+                "Colocations around {} form too many paths to follow each one (limit: \
+                 {PLAN_BUDGET} steps), so indirect preferences are approximated",
+                self[rsc].id
+            );
+            self.reports.notice("pcmk__add_colocated_node_scores", text);
+        }
+    }
+
+    /// Whether the current walk may visit a resource with this factor.
+    pub(super) fn may_visit(&mut self, rsc: RscIdx, factor: f32) -> bool {
+        self.walks.admit(rsc, factor, self.cluster.nodes.len())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_budget_only_new_strengths_and_free_repeats_are_admitted() {
+        let rsc = RscIdx::new(0);
+        let mut walks = Walks { spent: PLAN_BUDGET, ..Walks::default() };
+        for _ in 0..2 {
+            walks.begin(1);
+            let admitted = (0..1000).filter(|_| walks.admit(rsc, 0.5, 2)).count();
+            assert_eq!(admitted, 1 + FREE_REPEATS);
+            assert!(walks.admit(rsc, 1.0, 2) && walks.admit(rsc, -1.0, 2));
+            assert!(!walks.admit(rsc, 1.0, 2));
+        }
+    }
+}

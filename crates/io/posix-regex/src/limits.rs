@@ -1,0 +1,113 @@
+//! Limits that keep the C library's compiler within its stack and memory.
+//!
+//! The compiler recurses over groups and operators, and it expands `+` and `{m,n}` by
+//! copying their operand, so nested repetitions multiply.
+
+/// The longest pattern, in bytes.
+const MOST_BYTES: usize = 16_384;
+/// The most `(`, `|`, `?`, `*`, `+` and `{` in a pattern.
+const MOST_OPERATORS: usize = 4096;
+/// The deepest nesting of groups.
+const MOST_DEPTH: usize = 256;
+/// The most items that expanding the repetitions may add.
+const MOST_COPIES: usize = 4096;
+
+/// Checks a pattern against the limits. Syntax errors are left to the C library.
+///
+/// # Errors
+/// The limit that the pattern exceeds.
+pub(crate) fn check(pattern: &str) -> Result<(), String> {
+    if pattern.len() > MOST_BYTES {
+        return Err(format!("longer than {MOST_BYTES} bytes"));
+    }
+    // `size` counts items after expansion, and `operand` is where the last operand began.
+    let (mut size, mut operand, mut copies, mut operators) = (0_usize, 0, 0_usize, 0);
+    let mut groups = Vec::new();
+    let mut rest = pattern.as_bytes();
+    while let Some((byte, tail)) = rest.split_first() {
+        rest = tail;
+        operators += usize::from(b"(|?*+{".contains(byte));
+        match byte {
+            b'(' => groups.push(size),
+            b')' => operand = groups.pop().unwrap_or(size),
+            b'|' | b'?' | b'*' => {}
+            b'+' | b'{' => {
+                let times = if *byte == b'+' { 2 } else { take_bound(&mut rest) };
+                let added = (size - operand).saturating_mul(times.saturating_sub(1));
+                copies = copies.saturating_add(added);
+                size = size.saturating_add(added);
+            }
+            _ => {
+                operand = size;
+                match byte {
+                    b'\\' => rest = rest.get(1..).unwrap_or_default(),
+                    b'[' => rest = after_bracket(rest),
+                    _ => {}
+                }
+            }
+        }
+        if copies > MOST_COPIES {
+            return Err(format!("repetitions expand to more than {MOST_COPIES} items"));
+        }
+        if groups.len() > MOST_DEPTH {
+            return Err(format!("groups are nested more than {MOST_DEPTH} deep"));
+        }
+        size += usize::from(!b"+{".contains(byte));
+    }
+    if operators > MOST_OPERATORS {
+        return Err(format!("more than {MOST_OPERATORS} operators"));
+    }
+    Ok(())
+}
+
+/// Consumes the rest of `{m,n}` and returns how many copies of the operand it needs.
+fn take_bound(rest: &mut &[u8]) -> usize {
+    let end = rest.iter().position(|byte| *byte == b'}').unwrap_or(rest.len());
+    let bound = String::from_utf8_lossy(&rest[..end]).into_owned();
+    *rest = rest.get(end + 1..).unwrap_or_default();
+    let numbers = bound.split(',').filter_map(|number| number.trim().parse::<usize>().ok());
+    numbers.max().unwrap_or(1).saturating_add(usize::from(bound.ends_with(',')))
+}
+
+/// Skips the rest of a bracket expression, in which operators are ordinary characters.
+fn after_bracket(rest: &[u8]) -> &[u8] {
+    let rest = rest.strip_prefix(b"^").unwrap_or(rest);
+    let mut rest = rest.strip_prefix(b"]").unwrap_or(rest);
+    loop {
+        rest = match rest {
+            [] => return rest,
+            [b']', tail @ ..] => return tail,
+            [b'[', mark @ (b':' | b'.' | b'='), tail @ ..] => {
+                let end = tail.windows(2).position(|pair| pair == [*mark, b']']);
+                end.map_or(tail, |end| &tail[end + 2..])
+            }
+            [_, tail @ ..] => tail,
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::check;
+
+    #[test]
+    fn consecutive_repetitions_and_long_lists_are_accepted() {
+        assert_eq!(check("^[a-z]{1,63}-[[:alnum:](]{1,63}-[0-9]{1,4}$"), Ok(()));
+        let names: Vec<String> = (0..1000).map(|number| format!("service{number}")).collect();
+        assert_eq!(check(&format!("^({})$", names.join("|"))), Ok(()));
+    }
+
+    #[test]
+    fn each_limit_is_named() {
+        for (pattern, limit) in [
+            ("x".repeat(20_000), "16384 bytes"),
+            ("a?".repeat(5000), "4096 operators"),
+            ("(".repeat(300), "256 deep"),
+            ("(a{200}[)]){200}".to_owned(), "4096 items"),
+            ("a{200}{200}".to_owned(), "4096 items"),
+            (format!("{}a{}", "(".repeat(30), ")+".repeat(30)), "4096 items"),
+        ] {
+            assert!(check(&pattern).is_err_and(|why| why.contains(limit)), "{limit}");
+        }
+    }
+}
