@@ -188,11 +188,20 @@ fn files(place: &Place) {
     place.put("dated.xml", &CIB.replace("<cib ", "<cib execution-date=\"1600000000\" "));
 }
 
+fn with_retried_starts() -> String {
+    let option = "<nvpair id=\"o-9\" name=\"start-failure-is-fatal\" value=\"false\"/>";
+    CIB.replace("</cluster_property_set>", &format!("{option}</cluster_property_set>"))
+}
+
 fn differences(lines: &[String], input: &str) -> Vec<String> {
     let mut different = Vec::new();
     for line in lines {
         let both = Both::new();
         both.0.iter().for_each(files);
+        if line.contains("_start_0@") {
+            // 2.1.5 counts a failed start as 1, which is right only with this option.
+            both.put("in.xml", &with_retried_starts());
+        }
         let args = words(line);
         let [ours, theirs] =
             both.each(|place| comparable(&place.run("crm_simulate", &args, input)));
@@ -213,7 +222,8 @@ fn command_lines() {
 /// A command line from a seed.
 fn line(rng: &mut Rng) -> String {
     let nodes = ["n1", "n2", "n3"];
-    let operations = ["monitor_0", "monitor_10000", "start_0", "stop_0", "promote_0"];
+    // 2.1.5 miscounts failed stops, so `failures_are_counted_as_in_a_cluster` covers them.
+    let operations = ["monitor_0", "monitor_10000", "start_0", "start_0", "promote_0"];
     let resources = ["p1", "p2", "p3", "g1", "g2", "c:0", "c:1", "m:0", "m", "f"];
     let mut line = String::from("-x in.xml -O out.xml -I saved.xml");
     let modes = [" -S", " -S", " -R", " -SQ", " -A", " -Sc", " -S --output-as=xml"];
@@ -380,4 +390,79 @@ fn contributions_add_up_to_the_scores_that_are_printed() {
     );
     assert!(did.out.contains("+100 location l1 [l1]"), "{}", did.out);
     assert!(!did.out.contains("* p3: "), "{}", did.out);
+}
+
+#[test]
+fn failures_are_counted_as_in_a_cluster() {
+    let place = Place::new(crate::beside::Side::Ours);
+    place.put("in.xml", CIB);
+    place.put("retried.xml", &with_retried_starts());
+    for (line, count) in [
+        ("-x in.xml -i p1_start_0@n1=1", "fail-count-p1#start_0=INFINITY "),
+        ("-x retried.xml -i p1_start_0@n1=1", "fail-count-p1#start_0=1 "),
+        ("-x retried.xml -i p1_stop_0@n1=1", "fail-count-p1#stop_0=INFINITY "),
+        ("-x in.xml -i p1_monitor_10000@n1=7", "fail-count-p1#monitor_10000=1 "),
+        (
+            "-x in.xml -F p2_start_0@n1=1 -F p2_start_0@n2=1 -F p2_start_0@n3=1",
+            "fail-count-p2#start_0=INFINITY ",
+        ),
+    ] {
+        let did = place.run("crm_simulate", &words(line), "");
+        assert!(did.out.contains(count), "{line}: {did:?}");
+    }
+}
+
+#[test]
+fn node_names_are_case_insensitive() {
+    let place = Place::new(crate::beside::Side::Ours);
+    place.put("in.xml", CIB);
+    let saved = |change: &str| {
+        let did =
+            place.run("crm_simulate", &words(&format!("-x in.xml -I saved.xml {change}")), "");
+        assert_eq!(did.code, Some(0), "{change}: {did:?}");
+        known(&did.files["saved.xml"])
+    };
+    for change in ["-u N1", "-d N2", "-f N2", "-i p1_monitor_10000@N1=7"] {
+        assert_eq!(saved(change), saved(&change.to_lowercase()), "{change}");
+    }
+}
+
+#[test]
+fn in_place_writes_to_the_shadow_copy_or_cib_file() {
+    for (variable, value) in [("CIB_shadow", "s"), ("CIB_file", "shadow.s")] {
+        let mut place = Place::new(crate::beside::Side::Ours);
+        place.set("CIB_shadow_dir", ".");
+        place.set(variable, value);
+        place.put("shadow.s", CIB);
+        let did = place.run("crm_simulate", &words("-LS -u n4"), "");
+        assert_eq!(did.files["shadow.s"], CIB, "{variable}");
+        let did = place.run("crm_simulate", &words("-LX -u n4"), "");
+        assert!(did.files["shadow.s"].contains("<node_state id=\"n4\""), "{variable}: {did:?}");
+    }
+}
+
+#[test]
+fn an_invalid_cib_that_names_no_schema_is_simulated_unchecked() {
+    let place = Place::new(crate::beside::Side::Ours);
+    let cib = CIB.replace(" validate-with=\"pacemaker-3.7\"", "");
+    place.put("in.xml", &cib.replace("<nodes>", "<nonsense/><nodes>"));
+    let did = place.run("crm_simulate", &words("-x in.xml -S"), "");
+    assert_eq!(did.code, Some(0), "{did:?}");
+    assert!(did.err.starts_with("Schema validation of configuration is disabled"), "{did:?}");
+}
+
+#[test]
+fn every_tool_that_reads_constraints_matches_patterns() {
+    let mut place = Place::new(crate::beside::Side::Ours);
+    let ban = r#"<rsc_location id="by-pattern" rsc-pattern="^\w$" node="n1" score="-INFINITY"/>"#;
+    place.put("in.xml", &CIB.replace("</constraints>", &format!("{ban}</constraints>")));
+    place.set("CIB_file", "in.xml");
+    for (tool, line, expected) in [
+        ("crm_simulate", "-LsQ", " f allocation score on n1: -INFINITY"),
+        ("crm_mon", "-1 --include=bans", "by-pattern"),
+        ("crm_resource", "-a -r f", "by-pattern"),
+    ] {
+        let did = place.run(tool, &words(line), "");
+        assert!(did.out.contains(expected), "{tool}: {did:?}");
+    }
 }

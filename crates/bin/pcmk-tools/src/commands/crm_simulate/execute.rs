@@ -130,7 +130,7 @@ impl Thought<'_> {
             self.said
                 .say(Said::Info(format!("Pretending action {number} failed with rc={result}")));
             let of = (&**known_as, &*action.header.operation, action.interval_ms());
-            inject::fail_count(self.imagined, state, of, rc, self.now, self.said)?;
+            inject::fail_count(self.imagined, self.cluster, state, of, rc, self.now, self.said)?;
         }
         let outcome = Outcome {
             rsc: &resource.id,

@@ -8,6 +8,7 @@ use std::hash::{BuildHasher, RandomState};
 use ha_types::codes::ExitCode;
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use sched_model::key::{notify_key, op_key};
+use sched_model::text::{Colours, score};
 use transition::{Action, Resource};
 
 use super::Failure;
@@ -178,6 +179,8 @@ impl Imagined {
     /// # Errors
     /// It is there twice, or nobody knows the node.
     pub(super) fn node_state(&mut self, node: &str, uuid: Option<&str>) -> Result<NodeId, Failure> {
+        let spelling = self.spelling(node);
+        let node = spelling.as_deref().unwrap_or(node);
         if self.adds_nodes {
             self.configure_node(node)?;
         }
@@ -200,6 +203,18 @@ impl Imagined {
         self.set(state, &[("id", &uuid), ("uname", node)])?;
         self.count()?;
         Ok(state)
+    }
+
+    /// How the CIB spells a node's name, since names are case-insensitive. An exact match wins.
+    fn spelling(&self, name: &str) -> Option<String> {
+        let root = self.document.root();
+        let nodes = root.child("configuration").and_then(|section| section.child("nodes"));
+        let entries = root.child("status").into_iter().chain(nodes).flat_map(NodeRef::elements);
+        let names = entries.filter_map(|entry| entry.attr("uname"));
+        let alike = names.filter(|known| known.eq_ignore_ascii_case(name));
+        let known = alike.min_by_key(|known| *known != name).map(str::to_owned);
+        // The id of a remote or guest node is its name.
+        known.or_else(|| self.known_uuid(name).filter(|id| id.eq_ignore_ascii_case(name)))
     }
 
     fn section(&mut self, name: &str) -> Result<NodeId, Failure> {
@@ -309,13 +324,15 @@ impl Imagined {
     }
 
     /// How often an operation failed on a node, by its attribute.
-    pub(super) fn fail_count(&self, state: NodeId, name: &str) -> i64 {
+    pub(super) fn fail_count(&self, state: NodeId, name: &str) -> i32 {
         let attributes = self.document.node(state).child("transient_attributes");
         let pairs = attributes.into_iter().flat_map(NodeRef::descendants);
         let mut pairs = pairs.filter(|pair| pair.is("nvpair") && pair.attr("name") == Some(name));
         let first = pairs.next();
         match pairs.next() {
-            None => first.and_then(|pair| pair.attr("value")?.parse().ok()).unwrap_or(0),
+            None => {
+                first.and_then(|pair| score(pair.attr("value")?, &Colours::default())).unwrap_or(0)
+            }
             Some(_) => 0,
         }
     }

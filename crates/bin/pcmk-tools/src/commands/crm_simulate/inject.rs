@@ -4,6 +4,7 @@ use cib_client::CallOptions;
 use ha_types::codes::ExitCode;
 use sched_model::Cluster;
 use sched_model::key::parse_op_key;
+use sched_model::text::INFINITY;
 
 use super::Failure;
 use super::imagined::{Agent, Imagined, Outcome};
@@ -194,7 +195,7 @@ fn operation(
         kind: agent.map(|(.., kind)| kind),
     };
     let state = imagined.node_state(node, None)?;
-    fail_count(imagined, state, (rsc, task, interval_ms), rc, now, said)?;
+    fail_count(imagined, cluster, state, (rsc, task, interval_ms), rc, now, said)?;
     let history = match imagined.history(state, rsc, rsc, &agent) {
         Ok(history) => history,
         Err(why) => {
@@ -215,9 +216,11 @@ fn operation(
     imagined.note(history, &outcome, now)
 }
 
-/// One failure more of an operation on a node, unless it is none.
+/// Counts a failed operation as the controller does: a failed stop, and a failed start if
+/// `start-failure-is-fatal` is set, count as `INFINITY`, and any other failure as one more.
 pub(super) fn fail_count(
     imagined: &mut Imagined,
+    cluster: &Cluster,
     state: ha_xml::NodeId,
     (rsc, task, interval_ms): (&str, &str, u32),
     rc: i32,
@@ -229,8 +232,11 @@ pub(super) fn fail_count(
     }
     let count = format!("fail-count-{rsc}#{task}_{interval_ms}");
     let failures = imagined.fail_count(state, &count).saturating_add(1);
+    let is_fatal = task == "stop" || (task == "start" && cluster.options.start_failure_fatal);
+    let failures =
+        if is_fatal || failures >= INFINITY { "INFINITY".to_owned() } else { failures.to_string() };
     let last = format!("last-failure-{rsc}#{task}_{interval_ms}");
-    for (name, value) in [(count, failures.to_string()), (last, now.to_string())] {
+    for (name, value) in [(count, failures), (last, now.to_string())] {
         let id = imagined.document().node(state).attr("id").unwrap_or_default();
         let text = format!("Injecting attribute {name}={value} into /node_state '{id}'");
         let element = Element::new("inject_attr").with("name", &*name).with("value", &*value);

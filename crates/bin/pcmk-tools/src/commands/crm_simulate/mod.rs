@@ -69,8 +69,16 @@ fn simulate(settings: &Settings<'_>, output: &mut Output) -> Result<(), Failure>
         profile::run(folder, settings, &mut screen);
         return Ok(());
     }
-    let document = source::read(&settings.source)?;
-    let saved = settings.output_file();
+    let in_place = settings.in_place_file();
+    let document = match &in_place {
+        // A query would leave out what ACLs hide from CIB_user, and saving would then delete it.
+        Some(file) => source::read(&Source::File(file.clone()))?,
+        None => source::read(&settings.source)?,
+    };
+    if in_place.is_none() && settings.given.has("in-place") {
+        print_error("crm_simulate: --in-place has no effect without a file or shadow copy\n");
+    }
+    let saved = in_place.as_deref().or(settings.given.value("save-output"));
     if let Some(file) = saved {
         // It is there also when nothing comes of the rest.
         source::save(file, &document).map_err(|why| not_created(file, &why))?;
@@ -254,7 +262,7 @@ impl Moment {
     /// How a CIB is looked at; private parameters are known of a running cluster only.
     fn view(&self, source: &Source) -> View {
         let (now, utc_offset_s) = (self.now, self.utc_offset_s);
-        View { now, utc_offset_s, sanitized: *source != Source::Live, ..View::default() }
+        View { now, utc_offset_s, sanitized: *source != Source::Live, ..crate::sched_view::base() }
     }
 }
 

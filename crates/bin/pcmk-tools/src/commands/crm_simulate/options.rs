@@ -3,6 +3,7 @@
 use ha_types::codes::ExitCode;
 
 use crate::arguments::{Opt, Parsed};
+use crate::cib_source::Place;
 use crate::common::{Group, OUTPUT_GROUP};
 use crate::explain::Asked;
 
@@ -17,7 +18,7 @@ const fn with(long: &'static str, short: char, value: &'static str, help: &'stat
 const OPERATIONS: &[Opt] = &[
     flag("run", 'R', "Work out what the cluster would do"),
     flag("simulate", 'S', "And let it be done in thought, and show what comes of it"),
-    flag("in-place", 'X', "And write what comes of it into the file that was read"),
+    flag("in-place", 'X', "Simulate and write the result to the input file or shadow copy"),
     flag("show-attrs", 'A', "Print the attributes of nodes"),
     flag("show-failcounts", 'c', "Print how often resources failed, and what failed"),
     flag("show-scores", 's', "Print the scores of resources on nodes"),
@@ -154,11 +155,17 @@ impl<'a> Settings<'a> {
         of_name.map(|(_, value)| value.as_str())
     }
 
-    /// Where the CIB is written that comes of it.
-    pub(super) fn output_file(&self) -> Option<&str> {
+    /// The file that `--in-place` reads and writes: that of `--xml-file`, or with
+    /// `--live-check` the active shadow copy or `CIB_file`. A running cluster has none.
+    pub(super) fn in_place_file(&self) -> Option<String> {
         match &self.source {
-            Source::File(file) if self.given.has("in-place") => Some(file),
-            _ => self.given.value("save-output"),
+            _ if !self.given.has("in-place") => None,
+            Source::File(file) => Some(file.clone()),
+            Source::Live => match Place::of_environment() {
+                Place::File(path) => Some(path.to_string_lossy().into_owned()),
+                Place::Live => None,
+            },
+            Source::Standard => None,
         }
     }
 }
