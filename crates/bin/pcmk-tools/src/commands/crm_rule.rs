@@ -129,6 +129,6 @@ fn cib(started: &Started) -> Result<Document, (ExitCode, String)> {
         if started.verbosity() > 0 {
             eprintln!("crm_rule: {why}");
         }
-        (ExitCode::DATAERR, format!("crm_rule: {complaint}\n"))
+        (ExitCode::DATAERR, format!("crm_rule: {complaint}"))
     })
 }
