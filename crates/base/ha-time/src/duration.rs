@@ -1,6 +1,7 @@
 //! Amounts of time by calendar units.
 
 use crate::ParseError;
+use crate::error::{Subject, excerpt};
 use crate::scan::is_space;
 
 /// An amount of time. What a year or a month is depends on the day that it is
@@ -26,10 +27,10 @@ impl Duration {
     /// # Errors
     /// Something else, no unit behind a number, a number beyond 31 bits.
     pub fn parse(text: &str) -> Result<Self, ParseError> {
-        let refuse = |why: &str| ParseError::new(text, "duration", why);
+        let refuse = |why: &str| ParseError::new(text, Subject::Duration, why);
         let units = text.strip_prefix('P').ok_or_else(|| refuse("it does not begin with 'P'"))?;
         if units.is_empty() || units.starts_with(is_space) {
-            return Err(refuse("nothing follows the 'P'"));
+            return Err(refuse("nothing follows 'P'"));
         }
         let end = units.find(|c| c == '/' || is_space(c)).unwrap_or(units.len());
         let mut rest = &units[..end];
@@ -41,10 +42,12 @@ impl Duration {
                 rest = behind;
                 continue;
             }
-            let (value, behind) = number(rest).map_err(refuse)?;
+            let (value, behind) = number(rest).map_err(|why| {
+                refuse(&format!("{why} at '{}'", excerpt(&units[end - rest.len()..])))
+            })?;
             let unit =
                 behind.chars().next().ok_or_else(|| refuse("the last number has no unit"))?;
-            amount.add(value, unit, in_time).map_err(refuse)?;
+            amount.add(value, unit, in_time).map_err(|why| refuse(&why))?;
             rest = &behind[unit.len_utf8()..];
         }
         Ok(amount)
@@ -60,7 +63,7 @@ impl Duration {
         (years + months + days) * crate::time::DAY_S + i64::from(self.seconds)
     }
 
-    fn add(&mut self, value: i32, unit: char, in_time: bool) -> Result<(), &'static str> {
+    fn add(&mut self, value: i32, unit: char, in_time: bool) -> Result<(), String> {
         let (part, factor) = match unit {
             'Y' => {
                 self.years = value;
@@ -75,16 +78,16 @@ impl Duration {
             'H' => (&mut self.seconds, 3600),
             'M' => (&mut self.seconds, 60),
             'S' => (&mut self.seconds, 1),
-            _ => return Err("there is a unit that none is"),
+            _ => return Err(format!("'{unit}' is not a valid time unit")),
         };
         let sum = i64::from(*part) + i64::from(value) * factor;
-        *part = i32::try_from(sum).map_err(|_| TOO_LARGE)?;
+        *part = i32::try_from(sum).map_err(|_| TOO_LARGE.to_owned())?;
         Ok(())
     }
 }
 
 const TOO_LARGE: &str = "a number is too large";
-const NO_NUMBER: &str = "there is no number before a unit";
+const NO_NUMBER: &str = "no valid integer";
 
 /// At most ten digits with a sign; or a fraction, which counts as nothing.
 fn number(text: &str) -> Result<(i32, &str), &'static str> {
@@ -143,7 +146,7 @@ mod tests {
             "P1\u{e9}",
         ] {
             let why = Duration::parse(text).expect_err(text).to_string();
-            assert!(why.contains("is no ISO 8601 duration"), "{why}");
+            assert!(why.contains("ISO 8601 time duration"), "{why}");
         }
     }
 

@@ -3,6 +3,7 @@
 use crate::calendar::{
     days_before_month, days_in_month, days_in_year, january_first, weeks_in_year,
 };
+use crate::error::Subject;
 use crate::scan::{ANY, is_space, numbers};
 use crate::time::DAY_S;
 use crate::{Here, ParseError, Time};
@@ -18,7 +19,7 @@ impl Time {
     /// # Errors
     /// Another form, or a day or time that does not exist.
     pub fn parse(text: &str, here: Here) -> Result<Self, ParseError> {
-        let refuse = |why: &str| ParseError::new(text, "date or time", why);
+        let refuse = |why: &str| ParseError::new(text, Subject::Date, why);
         if text.is_empty() {
             return Err(refuse("it is empty"));
         }
@@ -28,16 +29,16 @@ impl Time {
         let (date, time) = match bare_time {
             Some(time) => (Self::at(here), Some(time)),
             None if is_epoch(text) => return Ok(Self::from_epoch(0)),
-            None => (date(text).map_err(refuse)?, time_behind(text)),
+            None => (date(text).map_err(|why| refuse(&why))?, time_behind(text)),
         };
         let parsed = match time {
-            Some(time) => date.with_time(time, here).map_err(refuse)?,
+            Some(time) => date.with_time(time, here)?,
             None => date,
         };
         if parsed.exists() { Ok(parsed) } else { Err(refuse("there is no such day")) }
     }
 
-    fn with_time(self, text: &str, here: Here) -> Result<Self, &'static str> {
+    fn with_time(self, text: &str, here: Here) -> Result<Self, ParseError> {
         let second = time_of_day(text)?;
         let offset = text
             .find('Z')
@@ -61,7 +62,7 @@ fn is_epoch(text: &str) -> bool {
 }
 
 /// The date at the beginning, at midnight in UTC.
-fn date(text: &str) -> Result<Time, &'static str> {
+fn date(text: &str) -> Result<Time, String> {
     let (mut fields, _) = numbers(text, [ANY; 3], &["-", "-"]);
     if fields.len() == 1 {
         fields = numbers(text, [4, 2, 2], &["", ""]).0;
@@ -75,35 +76,35 @@ fn date(text: &str) -> Result<Time, &'static str> {
     if let [year, week, day] = numbers(text, [ANY; 3], &["-W", "-"]).0[..] {
         return week_date(year, week, day);
     }
-    Err("it has none of the forms")
+    Err("it has none of the known forms".to_owned())
 }
 
 /// The day may be 0 or less, as in 2.1.5: so many before the first.
-fn calendar_date(year: i32, month: i32, day: i32) -> Result<Time, &'static str> {
+fn calendar_date(year: i32, month: i32, day: i32) -> Result<Time, String> {
     if !(1..=12).contains(&month) {
-        return Err("there is no such month");
+        return Err(format!("'{month}' is not a valid month"));
     }
     let month = month.unsigned_abs();
     if day > days_in_month(month, year) {
-        return Err("the month has no such day");
+        return Err(format!("'{day}' is not a valid day of the month"));
     }
     ordinal_date(year, day.saturating_add(days_before_month(month, year)))
 }
 
-fn ordinal_date(year: i32, day: i32) -> Result<Time, &'static str> {
+fn ordinal_date(year: i32, day: i32) -> Result<Time, String> {
     if day > days_in_year(year) {
-        return Err("the year has no such day");
+        return Err(format!("year {year} has no day {day}"));
     }
     Ok(Time { year, day, second: 0, offset_s: 0 })
 }
 
 /// The week may be 0 or less, as in 2.1.5: so many before the first.
-fn week_date(year: i32, week: i32, day: i32) -> Result<Time, &'static str> {
+fn week_date(year: i32, week: i32, day: i32) -> Result<Time, String> {
     if week > weeks_in_year(year) {
-        return Err("the year has no such week");
+        return Err(format!("year {year} has no week {week}"));
     }
     if !(1..=7).contains(&day) {
-        return Err("the week has no such day");
+        return Err(format!("a week has no day {day}"));
     }
     let first = i64::from(january_first(year));
     let monday = if first <= 4 { 1 - first } else { 8 - first };
@@ -118,7 +119,8 @@ fn time_behind(text: &str) -> Option<&str> {
 }
 
 /// Seconds of the day, up to a whole day for 24:00:00. Nothing is midnight.
-fn time_of_day(text: &str) -> Result<i32, &'static str> {
+fn time_of_day(text: &str) -> Result<i32, ParseError> {
+    let refuse = |why: &str| ParseError::new(text, Subject::TimeOfDay, why);
     let (mut fields, mut ended) = numbers(text, [ANY; 3], &[":", ":"]);
     if fields.len() == 1 {
         let (again, _) = numbers(text, [2; 3], &["", ""]);
@@ -126,24 +128,24 @@ fn time_of_day(text: &str) -> Result<i32, &'static str> {
         ended = false;
     }
     if fields.is_empty() && !ended {
-        return Err("the time does not begin with a number");
+        return Err(refuse("it does not begin with a number"));
     }
     fields.resize(3, 0);
     let (hour, minute, second) = (fields[0], fields[1], fields[2]);
     if !(0..24).contains(&hour) && (hour, minute, second) != (24, 0, 0) {
-        return Err("there is no such hour");
+        return Err(refuse(&format!("{hour} is not a valid hour")));
     }
     if !(0..60).contains(&minute) {
-        return Err("there is no such minute");
+        return Err(refuse(&format!("{minute} is not a valid minute")));
     }
     if !(0..60).contains(&second) {
-        return Err("there is no such second");
+        return Err(refuse(&format!("{second} is not a valid second")));
     }
     Ok(hour * 3600 + minute * 60 + second)
 }
 
 /// An offset east of UTC; anything that is none counts as UTC.
-fn parse_offset(text: &str) -> Result<i32, &'static str> {
+fn parse_offset(text: &str) -> Result<i32, ParseError> {
     match text.chars().next() {
         Some('-') => time_of_day(&text[1..]).map(|seconds| -seconds),
         Some('+') => time_of_day(&text[1..]),
@@ -219,7 +221,7 @@ mod tests {
             "\u{e9}\u{e9}",
         ] {
             let why = Time::parse(text, HERE).expect_err(text).to_string();
-            assert!(why.contains("is no ISO 8601"), "{why}");
+            assert!(why.contains(" ISO 8601 "), "{why}");
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Spans between two moments.
 
+use crate::error::Subject;
 use crate::{Duration, Here, ParseError, Time};
 
 /// From one moment to another.
@@ -18,13 +19,13 @@ impl Period {
     /// # Errors
     /// A part that is none, two durations, a start alone, an end that is no day.
     pub fn parse(text: &str, here: Here) -> Result<Self, ParseError> {
-        let refuse = |why: &str| ParseError::new(text, "period", why);
+        let refuse = |why: &str| ParseError::new(text, Subject::Period, why);
         let second = text.split_once('/').map(|(_, second)| second);
         let is_duration = |part: &str| part.starts_with('P');
         let period = match second {
             _ if text.is_empty() => return Err(refuse("it is empty")),
             Some(end) if is_duration(text) && is_duration(end) => {
-                return Err(refuse("both parts are durations"));
+                return Err(refuse("it has two durations"));
             }
             Some(end) if is_duration(text) => {
                 let length = Duration::parse(text)?;
@@ -42,13 +43,13 @@ impl Period {
             }
             None => {
                 Time::parse(text, here)?;
-                return Err(refuse("neither an end nor a duration follows"));
+                return Err(refuse("it has no duration or ending time"));
             }
         };
         match (period.start.exists(), period.end.exists()) {
             (true, true) => Ok(period),
-            (false, _) => Err(refuse("it begins on no day")),
-            (_, false) => Err(refuse("it ends on no day")),
+            (false, _) => Err(refuse("its start is not a valid date")),
+            (_, false) => Err(refuse("its end is not a valid date")),
         }
     }
 }
@@ -57,6 +58,22 @@ impl Period {
 mod tests {
     use super::*;
     use crate::Style;
+
+    #[test]
+    fn errors_name_the_part_that_is_wrong() {
+        for (text, place, ending) in [
+            ("", "crm_time_parse_period", "No ISO 8601 time period given"),
+            ("2019-01-01/", "parse_date", "No ISO 8601 date/time specification given"),
+            ("2019-13-01/P1M", "parse_date", "because '13' is not a valid month"),
+            ("2019-10-01T25:00Z/P1M", "crm_time_parse_sec", "because 25 is not a valid hour"),
+            ("P1Z/2019-02-20", "crm_time_parse_duration", "'Z' is not a valid time unit"),
+            ("P1YM/2019-02-20", "crm_time_parse_duration", "no valid integer at 'M/2019-02-20'"),
+        ] {
+            let why = Period::parse(text, Here::default()).expect_err(text);
+            assert_eq!(why.place(), place, "{text}");
+            assert!(why.to_string().ends_with(ending), "{why}");
+        }
+    }
 
     #[test]
     fn all_forms() {

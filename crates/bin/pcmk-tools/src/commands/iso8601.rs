@@ -2,12 +2,14 @@
 //!
 //! Behaviour as of Pacemaker 2.1.5; output as XML as of 2.1.9.
 
-use ha_time::{Duration, Form, Period, Style, Time};
+use ha_time::{Duration, Form, ParseError, Period, Style, Time};
 use ha_types::codes::ExitCode;
+use sched_model::report::Reports;
 
 use crate::arguments::{Opt, Parsed};
 use crate::common::{OUTPUT_GROUP, Started, Tool};
 use crate::output::Output;
+use crate::reports::tell;
 use crate::times::here;
 use crate::xml::Element;
 
@@ -67,24 +69,30 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
 fn print(given: &Parsed, output: &mut Output) -> Result<bool, String> {
     let here = here();
     let style = style(given);
-    let invalid = |what: &str, text: &str| format!("Invalid {what} specified: {text}");
+    let verbosity = given.options.iter().filter(|(name, _)| *name == "verbose").count();
+    let invalid = |what: &str, text: &str, why: ParseError| {
+        let reports = Reports::default();
+        reports.complaint(why.place(), why.to_string());
+        tell(&reports, verbosity);
+        format!("Invalid {what} specified: {text}")
+    };
     let mut time = None;
     if let Some((label, text)) = asked(given) {
         let read = match text {
             None => Ok(Time::at(here)),
-            Some(text) => Time::parse(text, here).map_err(|_| invalid("date/time", text)),
+            Some(text) => Time::parse(text, here).map_err(|why| invalid("date/time", text, why)),
         }?;
         show(output, label, "date", &read.show(style));
         time = Some(read);
     }
     let mut end = None;
     if let Some(text) = given.value("duration") {
-        let duration = Duration::parse(text).map_err(|_| invalid("duration", text))?;
+        let duration = Duration::parse(text).map_err(|why| invalid("duration", text, why))?;
         show(output, "Duration", "duration", &duration.show());
         end = time.map(|time| time.plus(duration));
     }
     if let Some(text) = given.value("period") {
-        let period = Period::parse(text, here).map_err(|_| invalid("interval", text))?;
+        let period = Period::parse(text, here).map_err(|why| invalid("interval", text, why))?;
         let (start, end) = (period.start.show(style), period.end.show(style));
         output.line(&format!("Period: {start} to {end}"));
         let part = |name, text: &str| Element::new(name).text(text);
