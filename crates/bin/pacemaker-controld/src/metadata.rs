@@ -11,10 +11,10 @@ const ADVANCED: &str = "*** Advanced Use Only ***";
 /// Names, types and defaults are the reference's; the words are our own.
 #[rustfmt::skip]
 const OPTIONS: &[Described] = &[
-    Described("dc-version", "string", "none",
+    Described("dc-version", "string", "",
         "The version of the node that decides",
         "Set by the cluster"),
-    Described("cluster-infrastructure", "string", "corosync",
+    Described("cluster-infrastructure", "string", "",
         "What tells the cluster who is in it",
         "Set by the cluster"),
     Described("cluster-name", "string", "",
@@ -26,13 +26,7 @@ const OPTIONS: &[Described] = &[
     Described("cluster-recheck-interval", "time", "15min",
         "After which time the cluster is looked at although nothing has happened",
         "For rules with dates, and in case that something was overlooked; 0 is never"),
-    Described("load-threshold", "percentage", "80%",
-        "From which load on a node gets less to do at once",
-        ""),
-    Described("node-action-limit", "integer", "0",
-        "How many actions a node takes at once",
-        "0 is twice the number of its processors"),
-    Described("fence-reaction", "string", "stop",
+    Described("fence-reaction", "select", "stop",
         "What a node does that hears of its own fencing",
         "stop ends the cluster software there and keeps it down, panic restarts the machine"),
     Described("election-timeout", "time", "2min", ADVANCED,
@@ -51,22 +45,16 @@ const OPTIONS: &[Described] = &[
     Described("stonith-max-attempts", "integer", "10",
         "How often the fencing of a node may fail before it is given up for now",
         ""),
-    Described("no-quorum-policy", "select", "stop",
-        "What happens to resources on nodes without quorum",
-        "Allowed values: stop, freeze, ignore, demote, suicide"),
-    Described("shutdown-lock", "boolean", "false",
-        "Whether resources stay with a node that is shut down in good order",
+    Described("load-threshold", "percentage", "80%",
+        "From which load on a node gets less to do at once",
         ""),
-    Described("shutdown-lock-limit", "time", "0",
-        "How long resources wait for a node that was shut down",
-        "0 is without end"),
-    Described("node-pending-timeout", "time", "0",
-        "How long a node may take to join before it is fenced",
-        "0 is without end"),
+    Described("node-action-limit", "integer", "0",
+        "How many actions a node takes at once",
+        "0 is twice the number of its processors"),
 ];
 
-/// Values of the one that has a choice.
-const POLICIES: [&str; 6] = ["stop", "freeze", "ignore", "demote", "fence", "suicide"];
+/// The values of `fence-reaction`, the only option of type `select`.
+const REACTIONS: [&str; 2] = ["stop", "panic"];
 
 /// What `metadata` prints.
 pub(crate) fn metadata() -> String {
@@ -90,7 +78,7 @@ pub(crate) fn metadata() -> String {
         );
         if *kind == "select" {
             text.push_str(">\n");
-            for value in POLICIES {
+            for value in REACTIONS {
                 let _ = writeln!(text, "        <option value=\"{value}\" />");
             }
             text.push_str("      </content>\n");

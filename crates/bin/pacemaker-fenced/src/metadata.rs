@@ -37,8 +37,8 @@ const ROWS: [Row; 7] = [
     ),
     (
         "pcmk_host_check",
-        "string",
-        "dynamic-list",
+        "select",
+        "",
         false,
         "How it is found out which nodes the device can fence",
         "static-list: those of pcmk_host_list and pcmk_host_map; dynamic-list: the agent lists them; status: the agent is asked about one; none: it can fence all.",
@@ -68,6 +68,9 @@ const ROWS: [Row; 7] = [
         "-1 is any number. The cluster option concurrent-fencing must be on for more than one to be of use.",
     ),
 ];
+
+/// The values of `pcmk_host_check`, the only parameter of type `select`.
+const HOST_CHECKS: [&str; 4] = ["dynamic-list", "static-list", "status", "none"];
 
 const ACTIONS: [&str; 6] = ["reboot", "off", "on", "list", "monitor", "status"];
 
@@ -112,11 +115,36 @@ fn parameter(
 ) {
     let escaped = |text: &str| text.replace('\'', "&apos;");
     let (short, long) = (escaped(short), escaped(long));
+    let default =
+        if default.is_empty() { String::new() } else { format!(" default=\"{default}\"") };
     // Writing to a string does not fail.
     let _ = write!(
         text,
         "    <parameter name=\"{name}\">\n      <longdesc lang=\"en\">{long}</longdesc>\n      \
-         <shortdesc lang=\"en\">{short}</shortdesc>\n      <content type=\"{kind}\" \
-         default=\"{default}\"/>\n    </parameter>\n"
+         <shortdesc lang=\"en\">{short}</shortdesc>\n      <content type=\"{kind}\"{default}"
     );
+    if kind == "select" {
+        text.push_str(">\n");
+        for value in HOST_CHECKS {
+            let _ = writeln!(text, "        <option value=\"{value}\"/>");
+        }
+        text.push_str("      </content>\n");
+    } else {
+        text.push_str("/>\n");
+    }
+    text.push_str("    </parameter>\n");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::metadata;
+
+    #[test]
+    fn the_host_check_is_a_choice_and_no_default_is_empty() {
+        let text = metadata();
+        let choice = "<content type=\"select\">\n        <option value=\"dynamic-list\"/>\n";
+        assert!(text.contains(choice) && text.contains("<option value=\"none\"/>"), "{text}");
+        assert!(text.contains("<content type=\"time\" default=\"60s\"/>"), "{text}");
+        assert!(!text.contains("default=\"\""), "{text}");
+    }
 }

@@ -26,18 +26,24 @@ fn metadata(program: &str) -> Vec<(String, String, String, Vec<String>)> {
     told
 }
 
-/// What 2.1.9 has more than 2.1.5 is known.
+/// The metadata is that of 2.1.9, which differs from 2.1.5's in three ways.
 #[test]
 fn metadata_names_the_same_options() {
-    let mut ours = metadata(OURS);
-    let newer = ["node-pending-timeout", "shutdown-lock-limit"];
-    ours.retain(|(name, ..)| !newer.contains(&name.as_str()));
-    for (name, _, _, values) in &mut ours {
-        if name == "no-quorum-policy" {
-            values.retain(|value| value != "fence");
+    let mut expected = metadata(REFERENCE);
+    // The scheduler's metadata lists these.
+    expected.retain(|(name, ..)| !["no-quorum-policy", "shutdown-lock"].contains(&name.as_str()));
+    for (name, kind, default, values) in &mut expected {
+        match name.as_str() {
+            // The cluster sets these itself.
+            "dc-version" | "cluster-infrastructure" => default.clear(),
+            "fence-reaction" => {
+                *kind = "select".to_owned();
+                *values = vec!["stop".to_owned(), "panic".to_owned()];
+            }
+            _ => {}
         }
     }
-    assert_eq!(ours, metadata(REFERENCE));
+    assert_eq!(metadata(OURS), expected);
 }
 
 #[test]
