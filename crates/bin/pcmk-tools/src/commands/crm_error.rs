@@ -13,6 +13,17 @@ const OPTIONS: &[Opt] = &[
     Opt { long: "rc", short: Some('r'), value: None, help: "The numbers are return codes" },
 ];
 
+/// Return codes that Pacemaker added after 2.1.5. None of our programs returns one, but they
+/// appear in upstream's logs.
+const NEWER_CODES: [(i32, &str, &str); 6] = [
+    (-1039, "pcmk_rc_compression", "Compression/decompression error"),
+    (-1038, "pcmk_rc_ns_resolution", "Nameserver resolution error"),
+    (-1037, "pcmk_rc_no_transaction", "No active transaction found"),
+    (-1036, "pcmk_rc_bad_xml_patch", "Bad XML patch format"),
+    (-1035, "pcmk_rc_bad_input", "Bad input value provided"),
+    (-1034, "pcmk_rc_disabled", "Disabled"),
+];
+
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
         called,
@@ -84,7 +95,10 @@ impl Kind {
         match self {
             Self::Legacy => LegacyCode::all().map(|code| code.0).collect(),
             Self::Exit => ExitCode::all().map(|code| code.0).collect(),
-            Self::Return => ReturnCode::all().map(|code| code.0).collect(),
+            Self::Return => {
+                let newer = NEWER_CODES.iter().map(|(number, ..)| *number);
+                newer.chain(ReturnCode::all().map(|code| code.0)).collect()
+            }
         }
     }
 
@@ -92,7 +106,10 @@ impl Kind {
         match self {
             Self::Legacy => (LegacyCode(number).name(), LegacyCode(number).text()),
             Self::Exit => (ExitCode(number).name(), ExitCode(number).text().to_string()),
-            Self::Return => (ReturnCode(number).name(), ReturnCode(number).text()),
+            Self::Return => match NEWER_CODES.into_iter().find(|(known, ..)| *known == number) {
+                Some((_, name, text)) => (name, text.to_owned()),
+                None => (ReturnCode(number).name(), ReturnCode(number).text()),
+            },
         }
     }
 }

@@ -1,8 +1,11 @@
-use crate::same;
+use crate::{OURS, run, same};
+
+/// The return codes that 2.1.9 has and 2.1.5 lacks.
+const NEWER: std::ops::RangeInclusive<i32> = -1039..=-1034;
 
 /// Every number that means something, and many that do not, as one command.
 fn numbers() -> Vec<String> {
-    let ranges = (-1060..=-990).chain(-260..=330);
+    let ranges = (-1060..=-990).filter(|number| !NEWER.contains(number)).chain(-260..=330);
     let odd = ["2147483647", "2147483648", "-2147483648", "-2147483649", "99999999999999999999"];
     let odd = odd.into_iter().chain(["", "x", "1x", "0x10", " 7", "+7", "a b", "it's", "q\"<&>"]);
     ranges.map(|number| number.to_string()).chain(odd.map(str::to_string)).collect()
@@ -18,10 +21,29 @@ fn every_number_in_every_form() {
                 [&[][..], &["--output-as=text"], &["--output-as", "xml"], &["--output-as=none"]]
             {
                 same("crm_error", &[kind, name, form, &["--"], &numbers].concat());
-                same("crm_error", &[form, kind, &["-l"], name].concat());
+                same_list(&[form, kind, &["-l"], name].concat());
             }
         }
     }
+}
+
+/// Compares a list with that of 2.1.5, apart from the newer return codes.
+fn same_list(args: &[&str]) {
+    let [ours, theirs] = [OURS, "/usr/sbin/crm_error"].map(|tool| run(tool, "crm_error", args));
+    let is_older = |line: &&str| !NEWER.clone().any(|number| line.contains(&number.to_string()));
+    let listed = String::from_utf8_lossy(&ours.stdout);
+    let listed: String = listed.split_inclusive('\n').filter(is_older).collect();
+    assert_eq!(listed, String::from_utf8_lossy(&theirs.stdout), "{args:?}");
+    assert_eq!((ours.status, ours.stderr), (theirs.status, theirs.stderr), "{args:?}");
+}
+
+#[test]
+fn the_return_codes_of_2_1_9_are_known() {
+    let printed = |args| String::from_utf8(run(OURS, "crm_error", args).stdout).expect("text");
+    assert_eq!(printed(&["-n", "-r", "--", "-1034"][..]), "pcmk_rc_disabled - Disabled\n");
+    let list = printed(&["-r", "-l"][..]);
+    let numbers = list.lines().take(7).filter_map(|line| line.split(':').next()?.parse().ok());
+    assert_eq!(numbers.collect::<Vec<i32>>(), (-1039..=-1033).collect::<Vec<_>>());
 }
 
 #[test]
