@@ -9,6 +9,7 @@ use std::io::Write;
 
 use ha_types::codes::ExitCode;
 
+use crate::print::print_error;
 use crate::xml::Element;
 
 /// The version of the schema that XML output follows, as of Pacemaker 2.1.5.
@@ -72,6 +73,24 @@ impl Target {
         let Some(name) = name.filter(|name| *name != "-") else { return Ok(Self::Standard) };
         File::create(name).map(Self::File).map_err(|why| of_system(&why))
     }
+
+    /// Writes and flushes. A reader that closed its pipe, such as `head`, is not a failure.
+    ///
+    /// # Errors
+    /// Any other write error, such as a full disk.
+    pub(crate) fn write(&mut self, text: &str) -> std::io::Result<()> {
+        let written = match self {
+            Self::Standard => {
+                let mut out = std::io::stdout().lock();
+                out.write_all(text.as_bytes()).and_then(|()| out.flush())
+            }
+            Self::File(file) => file.write_all(text.as_bytes()),
+        };
+        match written {
+            Err(why) if why.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+            written => written,
+        }
+    }
 }
 
 /// An error in the system's words.
@@ -86,6 +105,8 @@ pub(crate) struct Output {
     root: Element,
     errors: Vec<Element>,
     quiet: bool,
+    /// The first error that kept a result from being written.
+    write_error: Option<std::io::Error>,
 }
 
 impl Output {
@@ -117,6 +138,7 @@ impl Output {
             root: root.with("request", request),
             errors: Vec::new(),
             quiet: false,
+            write_error: None,
         }
     }
 
@@ -132,8 +154,9 @@ impl Output {
 
     /// A line for people that says what was done.
     pub(crate) fn info(&mut self, text: &str) {
-        if !self.quiet {
-            self.line(text);
+        if !self.quiet && self.format == Format::Text {
+            // The work is done even if its description cannot be written.
+            let _ = self.target.write(&format!("{text}\n"));
         }
     }
 
@@ -187,8 +210,20 @@ impl Output {
         }
     }
 
-    /// Prints what is to be printed at the end, and hands the status on.
+    /// Prints the XML document, if that is the format, and returns the exit status: `code`, or
+    /// an I/O error in place of success if the results could not be written.
     pub(crate) fn finish(mut self, code: ExitCode) -> ExitCode {
+        if self.format == Format::Xml {
+            let document = self.document(code);
+            self.write(&document);
+        }
+        let Some(why) = &self.write_error else { return code };
+        print_error(&format!("Could not write the output: {}\n", of_system(why)));
+        if code == ExitCode::OK { ExitCode::IOERR } else { code }
+    }
+
+    /// Completes the XML document with the exit status and the errors, and returns its text.
+    pub(crate) fn document(&mut self, code: ExitCode) -> String {
         let status = Element::new("status").with("code", code.0.to_string());
         let mut status = status.with("message", code.text());
         let errors = std::mem::take(&mut self.errors);
@@ -197,18 +232,12 @@ impl Output {
             status = status.child(errors);
         }
         self.element(status);
-        if self.format == Format::Xml {
-            let document = self.root.print(0);
-            self.write(&document);
-        }
-        code
+        self.root.print(0)
     }
 
-    /// Nobody reads any more: that is no mistake of ours.
     fn write(&mut self, text: &str) {
-        let _ = match &mut self.target {
-            Target::Standard => std::io::stdout().write_all(text.as_bytes()),
-            Target::File(file) => file.write_all(text.as_bytes()),
-        };
+        if let Err(why) = self.target.write(text) {
+            self.write_error.get_or_insert(why);
+        }
     }
 }

@@ -42,7 +42,7 @@ pub use html::html;
 pub use nodes::{node_list, node_list_for_html, node_list_xml, node_name};
 pub use planned::{Planned, planned, planned_xml};
 pub use report::{Clock, Launcher, Report, health_line};
-pub use resources::{resource_entry, resource_line, resource_list};
+pub use resources::{include_offline_members, resource_entry, resource_line, resource_list};
 pub use sections::Sections;
 pub use xml::{resource_list_xml, resource_xml_alone as resource_xml};
 
@@ -71,6 +71,8 @@ pub struct Show {
     pub descriptions: bool,
     /// Without the nodes that resources are on.
     pub resource_only: bool,
+    /// XML follows API version 2.38 (Pacemaker 2.1.9) instead of 2.25 (Pacemaker 2.1.5).
+    pub newer_api: bool,
 }
 
 impl Show {
@@ -86,6 +88,7 @@ impl Show {
         feature_sets: false,
         descriptions: false,
         resource_only: false,
+        newer_api: false,
     };
 }
 

@@ -102,8 +102,6 @@ pub struct Report<'a> {
     pub now: i64,
     /// How moments are shown.
     pub clock: Clock<'a>,
-    /// XML has what the schema of 2.1.9 has more than that of 2.1.5.
-    pub is_newer: bool,
 }
 
 impl Report<'_> {

@@ -141,7 +141,7 @@ impl Report<'_> {
         let has = |section| self.sections.any(section);
         let mut elements = Vec::new();
         if has(Sections::STACK) {
-            let state = self.launcher.filter(|_| self.is_newer).map(Launcher::name);
+            let state = self.launcher.filter(|_| self.show.newer_api).map(Launcher::name);
             let stack = Element::new("stack").with("type", facts.stack);
             elements.push(stack.given("pacemakerd-state", state));
         }
@@ -149,7 +149,7 @@ impl Report<'_> {
             elements.push(coordinator_xml(cluster, &facts));
         }
         if has(Sections::TIMES) {
-            let here = self.here.filter(|_| self.is_newer);
+            let here = self.here.filter(|_| self.show.newer_api);
             let updated = Element::new("last_update").with("time", (self.clock.ctime)(self.now));
             elements.push(updated.given("origin", here));
             let [time, user, client, origin] = facts.changed.map(Option::unwrap_or_default);

@@ -1,4 +1,4 @@
-//! Resources as XML, by the schema of version 2.25.
+//! Resources as XML, by the API schema of version 2.25 or 2.38.
 
 use sched_model::definition::Kind;
 use sched_model::{Cluster, Resource, RscFlags, RscIdx};
@@ -43,6 +43,11 @@ fn description(resource: &Resource, show: Show) -> Option<&str> {
     resource.def.attr("description").filter(|_| show.resource_only || show.descriptions)
 }
 
+/// Schema 2.25 has no such attribute, and pcs refuses output that does not validate.
+fn maintenance(resource: &Resource, show: Show) -> Option<String> {
+    show.newer_api.then(|| resource.is(RscFlags::MAINTENANCE).to_string())
+}
+
 fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
     let resource = &cluster[rsc];
     let (class, provider, kind) = resource.def.agent().unwrap_or(("unknown", None, "unknown"));
@@ -59,6 +64,7 @@ fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
         .flag("active", cluster.is_active(rsc, true))
         .flag("orphaned", resource.is(RscFlags::REMOVED))
         .flag("blocked", resource.is(RscFlags::BLOCKED))
+        .given("maintenance", maintenance(resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("failed", resource.is(RscFlags::FAILED))
         .flag("failure_ignored", resource.is(RscFlags::IGNORE_FAILURE))
@@ -78,12 +84,13 @@ fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
 fn group_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Element> {
     let resource = &cluster[rsc];
     let members = resources::shown_members(cluster, rsc, only, show);
-    if members.is_empty() {
-        return None;
-    }
+    let first = members.first()?;
+    // Pacemaker 2.1.9 counts from the first member that is shown, 2.1.5 counts all members.
+    let counted = resource.children.iter().skip_while(|child| show.newer_api && *child != first);
     let element = Element::new("group")
         .with("id", &*resource.id)
-        .with("number_resources", resource.children.len().to_string())
+        .with("number_resources", counted.count().to_string())
+        .given("maintenance", maintenance(resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("disabled", cluster.is_disabled(rsc))
         .given("description", description(resource, show));
@@ -100,6 +107,7 @@ fn clone_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<
         .with("id", &*resource.id)
         .flag("multi_state", resource.is(RscFlags::PROMOTABLE))
         .flag("unique", resource.is(RscFlags::UNIQUE))
+        .given("maintenance", maintenance(resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("disabled", cluster.is_disabled(rsc))
         .flag("failed", resource.is(RscFlags::FAILED))
@@ -120,6 +128,7 @@ fn bundle_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option
         .with("type", configured.agent.name())
         .given("image", configured.image.as_deref())
         .flag("unique", resource.is(RscFlags::UNIQUE))
+        .given("maintenance", maintenance(resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("failed", resource.is(RscFlags::FAILED))
         .given("description", description(resource, show));

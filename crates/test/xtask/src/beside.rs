@@ -74,12 +74,22 @@ fn judge(tools: &Path, folder: &Path, case: &str, worker: usize) -> Verdicts {
         let theirs = Command::new(format!("/usr/sbin/{tool}"));
         let said = [said(ours, &args, &input, &copy), said(theirs, &args, &older, &copy)];
         let both_ran = said.iter().all(Option::is_some);
-        (*name, both_ran && (said[0] == said[1] || versions::explain(&said, &input, case)))
+        let is_explained = || {
+            versions::explain(&said, &input, case)
+                || versions::shows_offline_members(&said, &input, || status(tools, &input, &copy))
+        };
+        (*name, both_ran && (said[0] == said[1] || is_explained()))
     };
     let (tool, args) = others::of(case);
     let verdicts = LINES.iter().chain([&(OTHER, tool, args)]).map(equal).collect();
     let _ = std::fs::remove_file(&copy);
     verdicts
+}
+
+/// Our XML status of an input.
+fn status(tools: &Path, input: &str, copy: &Path) -> String {
+    let args = ["crm_mon", "--output-as=xml"].map(str::to_owned);
+    said(Command::new(tools), &args, input, copy).map(|[out, ..]| out).unwrap_or_default()
 }
 
 /// The first value of an attribute in the first element of a kind.

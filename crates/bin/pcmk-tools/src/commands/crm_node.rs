@@ -11,6 +11,7 @@ use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
 
 use crate::arguments::Opt;
+use crate::attributes::search;
 use crate::cib_source::CibSource;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
 use crate::enquiry::{Silence, Whom, ask, ask_attributes, tell, tell_fencer};
@@ -102,7 +103,7 @@ fn info(command: &str, value: &str, output: &mut Output) -> Result<(), End> {
     if command == "name"
         && let Ok(name) = std::env::var("OCF_RESKEY_CRM_meta_on_node")
     {
-        show_name(&name, output);
+        show_name(&name, "0", output);
         return Ok(());
     }
     let id = value.trim().parse::<u32>().ok().filter(|id| command == "name-for-id" && *id > 0);
@@ -124,7 +125,7 @@ fn info(command: &str, value: &str, output: &mut Output) -> Result<(), End> {
             let quorate = if quorate { "true" } else { "false" };
             output.element(Element::new("cluster-info").with("quorum", quorate));
         }
-        _ => show_name(name, output),
+        _ => show_name(name, node.attr("id").unwrap_or("0"), output),
     }
     Ok(())
 }
@@ -133,9 +134,9 @@ fn is_true(text: &str) -> bool {
     ["true", "on", "yes", "y", "1"].iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-fn show_name(name: &str, output: &mut Output) {
+fn show_name(name: &str, id: &str, output: &mut Output) {
     output.line(name);
-    output.element(Element::new("node-info").with("nodeid", "0").with("uname", name));
+    output.element(Element::new("node-info").with("nodeid", id).with("uname", name));
 }
 
 /// Every node that was ever seen: name, number, and `member` or `lost`.
@@ -221,7 +222,17 @@ fn refuse_member(node: &str) -> Result<(), End> {
 fn remove(node: &str) -> Result<(), End> {
     refuse_member(node)?;
     let is_id = node.parse::<i64>().is_ok_and(|id| id > 0);
-    let known_as = if is_id { ("id", node) } else { ("uname", node) };
+    let label = if is_id { "by ID" } else { node };
+    let cannot = |whom: &str, code: ReturnCode| {
+        (code.exit(), format!("{NAME}: Could not purge node {label} from {whom}: {}", code.text()))
+    };
+    let mut cib = CibSource::open(NAME).map_err(|code| cannot("CIB", code.modern()))?.looking();
+    let spellings = match is_id {
+        true => vec![node.to_owned()],
+        false => spellings(&mut cib, node).map_err(|code| cannot("CIB", code))?,
+    };
+    let node = spellings.first().map_or(node, String::as_str);
+    let known_as = (if is_id { "id" } else { "uname" }, node);
     tell(NAME, Whom::Controller, "rm_node_cache", &[known_as]).map_err(end)?;
     let by = if is_id { "attr_host_id" } else { "attr_host" };
     let attributes = [
@@ -231,17 +242,28 @@ fn remove(node: &str) -> Result<(), End> {
         ("reap", Some("true")),
         (by, Some(node)),
     ];
-    let label = if is_id { "by ID" } else { node };
-    let cannot = |whom: &str, code: ReturnCode| {
-        (code.exit(), format!("{NAME}: Could not purge node {label} from {whom}: {}", code.text()))
-    };
     ask_attributes(&attributes).map_err(|code| cannot("attribute manager", code))?;
     tell_fencer(NAME, &[known_as]).map_err(|code| cannot("fencer", code))?;
-    forget(known_as).map_err(|code| cannot("CIB", code))
+    for spelling in &spellings {
+        forget(&mut cib, (known_as.0, spelling)).map_err(|code| cannot("CIB", code))?;
+    }
+    cib.finish().map_err(|code| cannot("CIB", code.modern()))
 }
 
-fn forget((attribute, value): (&str, &str)) -> Result<(), ReturnCode> {
-    let mut cib = CibSource::open(NAME).map_err(ha_types::codes::LegacyCode::modern)?;
+/// The ways in which the CIB spells a node's name, the configured one first. Deletes match
+/// attribute values exactly, while node names are case-insensitive.
+fn spellings(cib: &mut CibSource, name: &str) -> Result<Vec<String>, ReturnCode> {
+    let whole = search(cib, "/cib")?;
+    let nodes = whole.root().child("configuration").and_then(|all| all.child("nodes"));
+    let sections = nodes.into_iter().chain(whole.root().child("status"));
+    let names = sections.flat_map(ha_xml::NodeRef::elements).filter_map(|node| node.attr("uname"));
+    let mut spellings: Vec<String> =
+        names.filter(|known| known.eq_ignore_ascii_case(name)).map(str::to_owned).collect();
+    spellings.dedup();
+    Ok(spellings)
+}
+
+fn forget(cib: &mut CibSource, (attribute, value): (&str, &str)) -> Result<(), ReturnCode> {
     for (section, element) in [("nodes", "node"), ("status", "node_state")] {
         let mut input = Document::new(element).map_err(|_| ReturnCode(22))?;
         let root = input.root().id();
@@ -253,12 +275,29 @@ fn forget((attribute, value): (&str, &str)) -> Result<(), ReturnCode> {
             return Err(code.modern());
         }
     }
-    cib.finish().map_err(ha_types::codes::LegacyCode::modern)
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::by_number;
+    use super::*;
+
+    #[test]
+    fn a_node_is_removed_however_its_name_is_spelled() {
+        let text = r#"<cib validate-with="pacemaker-3.9" crm_feature_set="3.16.1" epoch="1"
+            num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes>
+            <node id="1" uname="Alpha"/><node id="2" uname="beta"/></nodes><resources/>
+            <constraints/></configuration><status><node_state id="1" uname="alpha"/></status>
+            </cib>"#;
+        let mut cib = CibSource::in_memory(NAME, Document::parse(text.as_bytes()).expect("XML"));
+        let found = spellings(&mut cib, "ALPHA").expect("a query");
+        assert_eq!(found, ["Alpha", "alpha"]);
+        for spelling in &found {
+            forget(&mut cib, ("uname", spelling)).expect("a delete");
+        }
+        assert_eq!(spellings(&mut cib, "alpha"), Ok(vec![]));
+        assert_eq!(spellings(&mut cib, "BETA"), Ok(vec!["beta".to_owned()]));
+    }
 
     #[test]
     fn names_are_in_the_order_of_people() {

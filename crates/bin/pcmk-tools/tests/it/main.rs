@@ -22,6 +22,7 @@ mod live;
 mod restart;
 mod settles;
 mod status;
+mod status_faults;
 mod versions;
 mod wrappers;
 

@@ -7,6 +7,7 @@ use std::path::Path;
 use ha_xml::Document;
 use sched_model::Cluster;
 
+mod api;
 mod mon;
 
 fn name(file: &Path) -> String {

@@ -115,7 +115,12 @@ fn tools_whose_daemon_vanishes_say_so_and_end() {
     };
     let mut found = Vec::new();
     for (daemon, line) in UNANSWERED {
-        let (theirs, ours) = (ask(PATH, daemon, line), ask(&site.ours, daemon, line));
+        let (mut theirs, ours) = (ask(PATH, daemon, line), ask(&site.ours, daemon, line));
+        if line.starts_with("crm_mon ") && theirs[0] == "Some(0)" {
+            // Upstream exits with 0 although it could not read the CIB.
+            assert_ne!(ours[0], "Some(0)", "{line} succeeds without {daemon}");
+            theirs[0].clone_from(&ours[0]);
+        }
         found.extend(difference(&format!("{line} without {daemon}"), &theirs, &ours));
         assert_ne!(ours[0], "Some(124)", "{line} hangs without {daemon}");
     }

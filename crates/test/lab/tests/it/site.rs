@@ -102,9 +102,23 @@ pub(crate) fn comparable(text: &str) -> String {
         let line = line.replace(" pacemakerd-state=\"running\"", "");
         // 25f5eaa35a: there are patterns, too.
         let line = line.replace("--name or --pattern argument", "--name argument");
-        lines.push(without_moments(&line));
+        // 2.1.9 ends this sentence of the warning about a ban with a period.
+        let line = line.replace("an appropriate tool.", "an appropriate tool");
+        lines.push(without_moments(&as_api_2_25(line)));
     }
     lines.join("\n").trim_end().to_owned()
+}
+
+/// Removes the attributes that API version 2.38 adds to resources (87ad7d1da5) and to
+/// colocations (6c642c207c).
+fn as_api_2_25(line: String) -> String {
+    match line.trim_start().split(' ').next() {
+        Some("<resource" | "<group" | "<clone" | "<bundle") => {
+            line.replace(" maintenance=\"false\"", "").replace(" maintenance=\"true\"", "")
+        }
+        Some("<rsc_colocation") => line.replace(" node-attribute=\"#uname\"", ""),
+        _ => line,
+    }
 }
 
 /// Masks what is another at each run.

@@ -9,6 +9,9 @@ use super::Said;
 /// The highest feature set that 2.1.5 knows.
 const KNOWN_SET: [u32; 3] = [3, 16, 1];
 
+/// What the tools print for a file that is not a valid CIB.
+const UNREADABLE: &str = "Could not connect to the CIB: ";
+
 /// Inputs of which the scheduler of 2.1.9 says something else, and the change that made it.
 const READ_OTHERWISE: [(&str, &str); 4] = [
     // A failure that has expired blocks nothing.
@@ -48,6 +51,16 @@ fn without_time(tag: &str, attribute: &str, [never, since]: [&str; 2]) -> String
 /// Whether changes between the versions are all that differs between our answer and Debian's.
 pub(super) fn explain(said: &[Said; 2], input: &str, case: &str) -> bool {
     let [Some(ours), Some(theirs)] = said else { return false };
+    // Upstream exits with 0 after a warning for monitoring software; the status for one is 1.
+    if ours[0].starts_with("CLUSTER WARN: ") {
+        let is_same = ours[0] == theirs[0] || READ_OTHERWISE.iter().any(|(name, _)| *name == case);
+        return is_same && ours[2] == "Some(1)";
+    }
+    // Upstream's crm_mon also exits with 0 if it cannot read the file.
+    let is_unread = |said: &[String; 4]| said[..2].iter().any(|text| text.contains(UNREADABLE));
+    if is_unread(theirs) && theirs[2] == "Some(0)" {
+        return is_unread(ours) && ours[2] != "Some(0)";
+    }
     // It writes no CIB of a newer set (281e375625 and later raise it).
     let is_refused = ["Protocol violated", "Protocol not supported"]
         .iter()
@@ -61,6 +74,45 @@ pub(super) fn explain(said: &[Said; 2], input: &str, case: &str) -> bool {
     let without =
         |said: &[String; 4]| said.clone().map(|text| without_changes(&older(&text), input));
     without(ours) == without(theirs)
+}
+
+/// Whether our answer only adds the groups, clones and bundles that upstream hides, or lists as
+/// stopped, while an unmanaged member is active on an offline node (fixed by e1e330d6db in 3.0.1).
+/// `status` gives our XML status of the input.
+pub(super) fn shows_offline_members(
+    said: &[Said; 2],
+    input: &str,
+    status: impl FnOnce() -> String,
+) -> bool {
+    let [Some(ours), Some(theirs)] = said else { return false };
+    let adds_only = |at: usize| {
+        let [ours, theirs] = [ours, theirs]
+            .map(|said| without_changes(&older(&said[at]), input).replace('<', "\n<"));
+        let is_denial = |line: &str| {
+            ["Stopped: [", "No active resources", "No resources", " is NOT running"]
+                .iter()
+                .any(|words| line.contains(words))
+        };
+        let mut ours = ours.lines().map(str::trim);
+        let theirs = theirs.lines().map(str::trim);
+        theirs.filter(|line| !line.is_empty() && !is_denial(line)).all(|line| {
+            // HTML items and lists close at other places when lines are added or removed.
+            ["<li>", "</li>", "</ul>"].contains(&line) || ours.any(|own| own == line)
+        })
+    };
+    ours[2..] == theirs[2..] && adds_only(0) && adds_only(1) && has_offline_member(&status())
+}
+
+/// Whether an XML status has an unmanaged resource on an offline node inside another resource.
+fn has_offline_member(status: &str) -> bool {
+    let mut is_unmanaged_member = false;
+    status.lines().any(|line| {
+        if line.trim_start().starts_with("<resource ") {
+            // A resource at the top of the list is indented by four blanks.
+            is_unmanaged_member = line.starts_with("      ") && line.contains(" managed=\"false\"");
+        }
+        is_unmanaged_member && line.contains(" cached=\"false\"")
+    })
 }
 
 fn feature_set(input: &str) -> [u32; 3] {
@@ -96,6 +148,8 @@ fn without_changes(text: &str, input: &str) -> String {
             "disabled (support for validate-with set to \"none\" is deprecated and will be removed \
              in a future release)",
         ),
+        // The second sentence of the warning about a ban has a period.
+        ("with an appropriate tool.\n", "with an appropriate tool\n"),
         // Each names its version.
         ("<crm_mon version=\"2.1.9\">", "<crm_mon version=\"2.1.5\">"),
         // Reasons are escaped once.
@@ -197,6 +251,30 @@ mod tests {
         assert!(explains("b not moved: active in 3 x", "b not moved: active in 6 x", keyed));
         let failed = "* a probe on b could not be executed (Error)\n";
         assert!(explains(failed, "", "") && !explains(failed, "", keyed));
+    }
+
+    #[test]
+    fn a_warning_must_have_status_1() {
+        let warning = "CLUSTER WARN: No DC\n";
+        assert!(explain(&[said(warning, "", 1), said(warning, "", 0)], "", "case"));
+        assert!(!explain(&[said(warning, "", 1), said("CLUSTER OK", "", 0)], "", "case"));
+    }
+
+    #[test]
+    fn a_file_that_neither_side_reads_must_be_a_failure() {
+        let theirs = said("", UNREADABLE, 0);
+        assert!(explain(&[said("", UNREADABLE, 78), theirs.clone()], "", "case"));
+        assert!(!explain(&[said("status", "", 0), theirs], "", "case"));
+    }
+
+    #[test]
+    fn groups_may_be_added_only_for_unmanaged_members_on_offline_nodes() {
+        let member = "      <resource managed=\"false\">\n        <node cached=\"false\"/>\n";
+        let added = [said("a\ngroup\nb\n", "", 0), said("a\nb\n", "", 0)];
+        assert!(shows_offline_members(&added, "", || member.to_owned()));
+        assert!(!shows_offline_members(&added, "", || member[2..].to_owned()));
+        let lost = [said("a\ngroup\n", "", 0), said("a\nb\n", "", 0)];
+        assert!(!shows_offline_members(&lost, "", || member.to_owned()));
     }
 
     #[test]

@@ -5,8 +5,10 @@ use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{MetadataExt, fchown};
 
+use crate::output::Target;
+
 /// A file that takes the place of another when it is whole.
-pub(super) struct Replacement<'a> {
+struct Replacement<'a> {
     name: &'a str,
     /// Nothing where the other one is written itself.
     new: Option<String>,
@@ -20,13 +22,28 @@ pub(super) fn check(name: &str) -> io::Result<()> {
     OpenOptions::new().append(true).create(true).open(name).map(drop)
 }
 
+/// Replaces the content of a file. If the write fails, a plain file keeps its old content.
+///
+/// # Errors
+/// The file cannot be opened, written or replaced.
+pub(super) fn replace(name: &str, text: &str) -> io::Result<()> {
+    let (replacement, file) = Replacement::open(name)?;
+    if let Err(why) = Target::File(file).write(text) {
+        if let Some(new) = &replacement.new {
+            let _ = std::fs::remove_file(new);
+        }
+        return Err(why);
+    }
+    replacement.settle()
+}
+
 impl<'a> Replacement<'a> {
     /// A new file beside the one of this name, with its owner and mode. What is no plain file, or
     /// where there may be no other one beside it, is written in its place.
     ///
     /// # Errors
     /// It cannot be written.
-    pub(super) fn open(name: &'a str) -> io::Result<(Self, File)> {
+    fn open(name: &'a str) -> io::Result<(Self, File)> {
         if let Ok((new, file)) = beside(name) {
             return Ok((Self { name, new: Some(new) }, file));
         }
@@ -37,7 +54,7 @@ impl<'a> Replacement<'a> {
     ///
     /// # Errors
     /// The other one cannot be replaced; it is as it was.
-    pub(super) fn settle(self) -> io::Result<()> {
+    fn settle(self) -> io::Result<()> {
         let Some(new) = self.new else { return Ok(()) };
         let moved = std::fs::rename(&new, self.name);
         if moved.is_err() {

@@ -30,6 +30,8 @@ use options::{Format, GROUPS, MAIN, Mode, Settings};
 use page::Head;
 use view::{Seen, Shown, show};
 
+/// A cluster without a DC or with an offline node, for monitoring software.
+const WARNING: ExitCode = ExitCode(1);
 /// A cluster that cannot be reached, for monitoring software.
 const CRITICAL: ExitCode = ExitCode(2);
 
@@ -118,34 +120,37 @@ fn once(settings: &Settings, place: &Place, screen: &mut Screen) -> ExitCode {
     let seen = match place {
         Place::Live => live(settings, screen),
         Place::File(_) => {
-            // The reference tells what is wrong with a file, and that all is well.
-            let cib = in_file(place).map_err(|why| (ExitCode::OK, vec![why]));
-            cib.map(|cib| Seen { cib, launcher: None, here: None, fencing: None })
+            in_file(place).map(|cib| Seen { cib, launcher: None, here: None, fencing: None })
         }
     };
     match seen {
         Ok(seen) => screen.show(settings, seen),
         Err((code, why)) if settings.format == Format::Line && code != ExitCode::OK => {
-            let why = why.last().map(String::as_str).unwrap_or_default();
-            let why = why.trim_start_matches("crm_mon: ");
-            print_error(&format!("crm_mon: CLUSTER CRIT: {why}\n"));
-            CRITICAL
+            critical(why.last().map(String::as_str).unwrap_or_default())
         }
         Err((code, why)) => screen.fail(code, &why),
     }
 }
 
-/// The CIB of a file, or why there is none.
-fn in_file(place: &Place) -> Result<Document, String> {
-    let source = CibSource::at(place, "crm_mon");
-    let source =
-        source.map_err(|code| format!("Could not connect to the CIB: {}", code.modern().text()))?;
-    cib_source::whole_of(source).map_err(|(_, why)| why)
+/// Tells monitoring software that the cluster's status is not available.
+fn critical(why: &str) -> ExitCode {
+    print_error(&format!("crm_mon: CLUSTER CRIT: {}\n", why.trim_start_matches("crm_mon: ")));
+    CRITICAL
+}
+
+/// Reads the CIB of a file. Upstream prints these messages too, but exits with 0; the statuses
+/// are those that its other tools use for the same causes.
+fn in_file(place: &Place) -> Result<Document, Failure> {
+    let source = CibSource::at(place, "crm_mon").map_err(|code| {
+        let code = code.modern();
+        (code.exit(), vec![format!("Could not connect to the CIB: {}", code.text())])
+    })?;
+    cib_source::whole_of(source).map_err(|(code, why)| (code.exit(), vec![why]))
 }
 
 /// What the running cluster's daemons know. Where they do not run yet, or no more, the
-/// state of `pacemakerd` is shown, and that is no failure. Where they run and the CIB
-/// cannot be had, that is said beside it, and is no failure either.
+/// state of `pacemakerd` is shown, and that is no failure. If they run and the CIB
+/// cannot be read, the state is shown with the error, and that is a failure.
 fn live(settings: &Settings, screen: &Screen) -> Result<Seen, Failure> {
     let told = |why: Unreachable| {
         let (code, why) = why.told();
@@ -163,14 +168,13 @@ fn live(settings: &Settings, screen: &Screen) -> Result<Seen, Failure> {
         Err(broken) => (broken, None, ""),
     };
     let (Some(launcher), false) = (launcher, is_line) else { return Err(told(failed)) };
-    let why = match failed {
-        Unreachable::Down(code, _) | Unreachable::Broken(code) if launcher.serves() => {
-            Some(format!("{step}: {}", code.text()))
-        }
-        _ => None,
+    let (Unreachable::Down(cause, _) | Unreachable::Broken(cause)) = failed;
+    let why = launcher.serves().then(|| format!("{step}: {}", cause.text()));
+    let code = match launcher {
+        Launcher::Running | Launcher::Remote => cause.exit(),
+        _ => ExitCode::OK,
     };
-    screen.launcher(launcher, why.as_slice());
-    Err((ExitCode::OK, Vec::new()))
+    Err((screen.launcher(launcher, why.as_slice(), code), Vec::new()))
 }
 
 /// Where the cluster is shown.
@@ -196,37 +200,27 @@ impl Screen {
     fn show(&mut self, settings: &Settings, seen: Seen) -> ExitCode {
         match show(settings, &self.head, seen) {
             Ok(Shown::Line(line, is_well)) => {
-                self.write(&format!("{line}\n"));
-                if !is_well {
-                    // The reference calls it a failure, and yet ends with success.
-                    print_error("Error outputting status info from the fencer or CIB\n");
-                }
-                ExitCode::OK
+                self.write(&format!("{line}\n"), if is_well { ExitCode::OK } else { WARNING })
             }
-            Ok(Shown::Text(text) | Shown::Page(text)) => {
-                if self.format != Format::None {
-                    self.write(&text);
-                }
-                ExitCode::OK
-            }
+            Ok(Shown::Text(_)) if self.format == Format::None => ExitCode::OK,
+            Ok(Shown::Text(text) | Shown::Page(text)) => self.write(&text, ExitCode::OK),
             Ok(Shown::Elements(elements)) => self.elements(elements, &[], ExitCode::OK),
+            Err((_, why)) if self.format == Format::Line => critical(&why),
             Err((code, why)) => self.fail(code, &[why]),
         }
     }
 
     fn elements(&self, elements: Vec<Element>, errors: &[String], code: ExitCode) -> ExitCode {
         if self.format == Format::OldXml {
+            // This format has no element for errors.
+            errors.iter().for_each(|why| print_error(&format!("{why}\n")));
             let root = Element::new("crm_mon").with("version", VERSION);
-            self.write(&root.containing(elements).print(0));
-            return code;
+            return self.write(&root.containing(elements).print(0), code);
         }
-        let written = self.written(|target| {
-            let mut output = Output::new(output::Format::Xml, target, self.request.clone());
-            elements.into_iter().for_each(|element| output.element(element));
-            errors.iter().for_each(|why| output.error(why));
-            output.finish(code);
-        });
-        if written { code } else { ExitCode::CANTCREAT }
+        let mut output = Output::new(output::Format::Xml, Target::Standard, self.request.clone());
+        elements.into_iter().for_each(|element| output.element(element));
+        errors.iter().for_each(|why| output.error(why));
+        self.write(&output.document(code), code)
     }
 
     /// The cluster as text, or why it cannot be shown.
@@ -239,36 +233,34 @@ impl Screen {
     }
 
     /// Shows the state of `pacemakerd` in the place of the cluster, and why there is no more.
-    fn launcher(&self, launcher: Launcher, why: &[String]) {
+    fn launcher(&self, launcher: Launcher, why: &[String], code: ExitCode) -> ExitCode {
         let now = with_offset(crate::times::here().epoch_s);
         let name = if launcher == Launcher::Remote { "pacemaker-remoted" } else { "pacemakerd" };
         let text = format!("Status of {name}: '{}' (last updated {now})", launcher.sentence());
         let element = Element::new("pacemakerd").with("sys_from", name);
         let element = element.with("state", launcher.name()).with("last_updated", now);
-        self.say(&text, element, why);
+        self.say(&text, element, why, code)
     }
 
     /// Says that there is no cluster to show, where it is followed.
     fn disconnected(&self, text: &str) {
         if self.file.is_some() {
-            self.say(text, Element::new("crm-mon-disconnected").with("description", text), &[]);
+            let element = Element::new("crm-mon-disconnected").with("description", text);
+            self.say(text, element, &[], ExitCode::OK);
         }
     }
 
-    fn say(&self, text: &str, element: Element, errors: &[String]) {
+    fn say(&self, text: &str, element: Element, errors: &[String], code: ExitCode) -> ExitCode {
         match self.format {
-            Format::Xml | Format::OldXml => {
-                self.elements(vec![element], errors, ExitCode::OK);
+            Format::Xml | Format::OldXml => self.elements(vec![element], errors, code),
+            Format::Html => {
+                let entries = [Entry::Item { text: text.to_owned(), class: None }];
+                self.write(&page::page(&self.head, &entries, errors), code)
             }
-            Format::Html => self.write(&page::page(
-                &self.head,
-                &[Entry::Item { text: text.to_owned(), class: None }],
-                errors,
-            )),
-            Format::None => {}
+            Format::None => code,
             Format::Console | Format::Text | Format::Line => {
                 errors.iter().for_each(|why| print_error(&format!("{why}\n")));
-                self.write(&format!("{text}\n"));
+                self.write(&format!("{text}\n"), code)
             }
         }
     }
@@ -276,41 +268,28 @@ impl Screen {
     /// Says why there is nothing to show.
     fn fail(&self, code: ExitCode, why: &[String]) -> ExitCode {
         match self.format {
-            Format::Xml | Format::OldXml if !why.is_empty() => {
-                return self.elements(Vec::new(), why, code);
-            }
-            _ if why.is_empty() => {}
-            Format::Xml | Format::OldXml => {}
-            Format::Html => self.write(&page::page(&self.head, &[], why)),
-            Format::None => {}
+            _ if why.is_empty() => code,
+            Format::Xml | Format::OldXml => self.elements(Vec::new(), why, code),
+            Format::Html => self.write(&page::page(&self.head, &[], why), code),
+            Format::None => code,
             Format::Console | Format::Text | Format::Line => {
                 why.iter().for_each(|line| print_error(&format!("{line}\n")));
+                code
             }
         }
-        code
     }
 
-    fn write(&self, text: &str) {
-        self.written(|target| match target {
-            Target::Standard => print(text),
-            Target::File(mut file) => drop(std::io::Write::write_all(&mut file, text.as_bytes())),
-        });
-    }
-
-    /// Lets something write to where the cluster is shown; whether it could.
-    fn written(&self, write: impl FnOnce(Target)) -> bool {
-        let Some(name) = &self.file else {
-            write(Target::Standard);
-            return true;
+    /// Writes the output and returns `code`, or an I/O error in place of success if the write
+    /// fails.
+    fn write(&self, text: &str, code: ExitCode) -> ExitCode {
+        let written = match &self.file {
+            None => Target::Standard.write(text),
+            Some(name) => file::replace(name, text),
         };
-        let replaced = file::Replacement::open(name).and_then(|(replacement, file)| {
-            write(Target::File(file));
-            replacement.settle()
-        });
-        if let Err(why) = &replaced {
-            print_error(&format!("crm_mon: {name}: {why}\n"));
-        }
-        replaced.is_ok()
+        let Err(why) = written else { return code };
+        let name = self.file.as_deref().unwrap_or("standard output");
+        print_error(&format!("crm_mon: {name}: {}\n", output::of_system(&why)));
+        if code == ExitCode::OK { ExitCode::IOERR } else { code }
     }
 }
 

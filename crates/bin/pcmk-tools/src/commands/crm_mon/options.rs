@@ -247,6 +247,7 @@ fn show(given: &Parsed, is_xml: bool) -> Show {
         feature_sets: detail,
         descriptions: has("show-description") || detail,
         resource_only: false,
+        newer_api: is_xml && crate::output::api_is_newer(),
     }
 }
 

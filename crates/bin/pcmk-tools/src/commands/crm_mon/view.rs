@@ -12,7 +12,7 @@ use crate::commands::crm_simulate::usable;
 use crate::reports::tell;
 use crate::times::CLOCK;
 use crate::xml::Element;
-use crate::{explain, output, resources};
+use crate::{explain, resources};
 
 /// What is known of a cluster at a moment.
 pub(super) struct Seen {
@@ -47,7 +47,9 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
     let view = View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..View::default() };
     let cluster = Cluster::unpack_at(&cib, view);
     let mut cluster = cluster.map_err(|why| (ExitCode::CONFIG, format!("crm_mon: {why}")))?;
-    tell(&cluster.reports, settings.verbosity);
+    if settings.format != Format::Console {
+        tell(&cluster.reports, settings.verbosity);
+    }
     if settings.format == Format::Line {
         let (line, is_well) = health_line(&cluster);
         return Ok(Shown::Line(line, is_well));
@@ -63,6 +65,7 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
         bans = banned(&plan);
         cluster = plan.into_cluster();
     }
+    status::include_offline_members(&mut cluster);
     let mut fencing = seen.fencing;
     let is_xml = matches!(settings.format, Format::Xml | Format::OldXml);
     let is_reduced =
@@ -84,7 +87,6 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
         here: seen.here.as_deref(),
         now: here.epoch_s,
         clock: CLOCK,
-        is_newer: output::api_is_newer(),
     };
     Ok(match settings.format {
         _ if is_xml => {

@@ -68,10 +68,10 @@ pub(super) fn set(scene: &mut Scene, asked: &Asked, output: &mut Output) -> Resu
     let name = asked.resource.clone().unwrap_or_default();
     let mut update =
         Update { scene, asked, output, value, seen: BTreeSet::new(), done: Vec::new() };
-    update.run(rsc, &name, wanted).map_err(refused)?;
+    let result = update.run(rsc, &name, wanted);
     let done = update.done;
     tell(&done, output);
-    Ok(ExitCode::OK)
+    result.map(|()| ExitCode::OK).map_err(refused)
 }
 
 fn refused(code: ReturnCode) -> End {
@@ -111,7 +111,7 @@ impl Update<'_> {
     fn run(&mut self, rsc: RscIdx, name: &str, wanted: Wanted<'_>) -> Result<(), ReturnCode> {
         let mut result = Ok(());
         for rsc in self.targets(rsc, name, wanted)? {
-            result = self.set_on(rsc, wanted);
+            result = result.and(self.set_on(rsc, wanted));
             if !self.asked.recursive || wanted.kind != SetKind::Meta {
                 continue;
             }
@@ -119,8 +119,8 @@ impl Update<'_> {
             for (dependent, name) in self.dependents(rsc) {
                 if !self.seen.contains(&dependent) {
                     let wanted = Wanted { set: None, id: None, ..wanted };
-                    // One that cannot be changed does not keep others from it.
-                    let _ = self.run(dependent, &name, wanted);
+                    // A dependent that cannot be changed fails the command, after the others.
+                    result = result.and(self.run(dependent, &name, wanted));
                 }
             }
         }
@@ -420,8 +420,9 @@ fn delete_on(
         for (name, value) in [("id", wanted.id.unwrap_or(&found)), ("name", wanted.name)] {
             pair.set_attr(root, name, value).map_err(|_| EINVAL)?;
         }
-        result = search.scene.change("cib_delete", RESOURCES, pair.root());
-        if result.is_ok() {
+        let deleted = search.scene.change("cib_delete", RESOURCES, pair.root());
+        result = result.and(deleted);
+        if deleted.is_ok() {
             let set = wanted.set.map(|set| format!(" set={set}")).unwrap_or_default();
             let name = wanted.name;
             search.output.info(&format!("Deleted '{id}' option: id={found}{set} name={name}"));
@@ -513,9 +514,27 @@ pub(super) fn delete_resource(scene: &mut Scene, asked: &Asked) -> Result<ExitCo
         return Err(End::failed(ENXIO.exit(), "You need to specify a resource type with -t"));
     };
     let id = asked.resource.as_deref().unwrap_or_default();
+    check_deletable(scene, element, id)?;
     let input = element_with(element, &[("id", id)]).map_err(|_| refused(EINVAL))?;
     let deleted = scene.change("cib_delete", RESOURCES, input.root());
     deleted.map(|()| ExitCode::OK).map_err(refused)
+}
+
+/// Refuses a delete that would leave a configured resource in place. The CIB manager reports
+/// success for a delete that matches nothing.
+fn check_deletable(scene: &Scene, element: &str, id: &str) -> Result<(), End> {
+    let own_id = &*scene.cluster[scene.resource()?].def.id;
+    let configuration = scene.cluster.document.root().child("configuration");
+    let resources = configuration.and_then(|all| all.child(RESOURCES));
+    let mut elements = resources.into_iter().flat_map(NodeRef::descendants);
+    match elements.find(|one| one.is_element() && one.attr("id") == Some(own_id)) {
+        Some(found) if own_id != id || !found.is(element) => {
+            let name = found.name();
+            let why = format!("There is no {element} '{id}'; use -t {name} -r {own_id}");
+            Err(End::failed(ExitCode::NOSUCH, why))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn element_with(name: &str, attributes: &[(&str, &str)]) -> Result<Document, EditError> {

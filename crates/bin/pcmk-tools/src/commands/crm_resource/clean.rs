@@ -270,10 +270,8 @@ fn one(
     all: bool,
 ) -> Result<ExitCode, End> {
     let rsc = if cleaner.asked.force { rsc } else { cleaner.cluster.uber_parent(rsc) };
-    // What went wrong has been said; the reference ends well all the same.
-    if cleaner.clean(rsc, node, all).is_err() {
-        return Ok(ExitCode::OK);
-    }
+    // The cause has been printed. Pacemaker 2.1.9 exits with 0 here although the failure remains.
+    cleaner.clean(rsc, node, all).map_err(|code| End::code(code.exit()))?;
     if !cleaner.asked.quiet {
         let checked = check(cleaner.cluster, rsc, node, cleaner.output);
         cleaner.output.element(checked);
@@ -305,11 +303,10 @@ pub(super) fn refresh(scene: &Scene, asked: &Asked, output: &mut Output) -> Resu
     }
     let cleared = cleaner.forget_failures(scene.node, None, false);
     let router = router.map(|router| &*cluster[router].name);
-    if let Some(controller) = &mut cleaner.controller
-        && controller.reprobe(host, router).is_ok()
-    {
-        cleaner.wait()?;
+    if let Some(controller) = &mut cleaner.controller {
+        controller.reprobe(host, router).map_err(|code| End::code(code.exit()))?;
     }
+    cleaner.wait()?;
     cleared.map(|()| ExitCode::OK).map_err(|code| End::code(code.exit()))
 }
 

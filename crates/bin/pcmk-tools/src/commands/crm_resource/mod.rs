@@ -231,13 +231,12 @@ fn act(
             Ok(execute::execute(&wanted, output))
         }
         (Command::Execute { shown, action }, None) => {
-            let mut scene = Scene::open(asked)?;
+            let mut scene = Scene::open(asked, verbosity)?;
             configured::execute(&mut scene, (shown, action), overrides, verbosity, output, asked)
         }
         (Command::Cluster { option: "wait", .. }, _) => repeat::wait(asked, output),
         (Command::Cluster { option, .. }, _) => {
-            let scene = Scene::open(asked)?;
-            crate::reports::tell(&scene.cluster.reports, verbosity);
+            let scene = Scene::open(asked, verbosity)?;
             of_cluster(option, scene, asked, overrides, output)
         }
     }
@@ -253,6 +252,9 @@ fn of_cluster(
 ) -> Result<ExitCode, End> {
     if matches!(option, "constraints" | "stack") {
         return reasons::constraints(scene, asked, output);
+    }
+    if matches!(option, "list" | "locate" | "query-xml" | "query-xml-raw") {
+        status::include_offline_members(&mut scene.cluster);
     }
     let on = &mut scene;
     let done = match option {

@@ -1,5 +1,7 @@
 //! Constraints that move resources, keep them from nodes, and are removed again.
 
+use std::collections::BTreeSet;
+
 use ha_time::{Duration, Here, Style, Time};
 use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
@@ -101,7 +103,7 @@ fn ban_from(
         "WARNING: Creating rsc_location constraint 'cli-ban-{rsc}-on-{node}' with a score of \
          -INFINITY for resource {rsc} on {node}.\n\
          \tThis will prevent {rsc} from {what} on {node} until the constraint is removed using the \
-         clear option or by editing the CIB with an appropriate tool\n\
+         clear option or by editing the CIB with an appropriate tool.\n\
          \tThis will be the case even if {node} is the last node in the cluster"
     ));
     let wish = Wish { rsc, node, promoted, until: until.as_deref() };
@@ -190,15 +192,16 @@ fn move_to(
     let host = cluster[dest].name.to_string();
     let from = current.map(|node| cluster[node].name.to_string());
     let until = end_of(asked.lifetime.as_deref(), output)?;
-    // What failed to be removed is overruled, or refused again below.
+    // An old preference that cannot be removed is overwritten below, but a ban from the
+    // destination that stays would defeat the move.
     let _ = clear_everywhere(scene, &name, false, asked.force);
-    let _ = clear_on(scene, &name, &host, true, asked.force);
+    clear_on(scene, &name, &host, true, asked.force).map_err(refused)?;
     let wish = Wish { rsc: &name, node: &host, promoted, until: until.as_deref() };
-    let preferred = add(scene, wish, preference);
+    add(scene, wish, preference).map_err(refused)?;
     if asked.force && !is_there {
         match from {
             Some(from) => {
-                let _ = ban_from(scene, asked, (&name, &from), promoted, output);
+                ban_from(scene, asked, (&name, &from), promoted, output)?;
             }
             None if count > 1 => {
                 let what = if promoted { "promoted" } else { "active" };
@@ -213,7 +216,7 @@ fn move_to(
             None => {}
         }
     }
-    preferred.map(|()| ExitCode::OK).map_err(refused)
+    Ok(ExitCode::OK)
 }
 
 /// When a constraint ends that is made now; nothing for never.
@@ -362,8 +365,33 @@ pub(super) fn clear_everywhere(
     nodes.iter().try_for_each(|node| clear_on(scene, rsc, node, with_bans, force))
 }
 
-/// Removes what tools have said of a resource and a node.
+/// Removes the constraints of `--move` and `--ban` for a resource and a node, however they spell
+/// the node's name.
 fn clear_on(
+    scene: &mut Scene,
+    rsc: &str,
+    node: &str,
+    with_bans: bool,
+    force: bool,
+) -> Result<(), ReturnCode> {
+    let configuration = scene.cluster.document.root().child("configuration");
+    let section = configuration.and_then(|all| all.child(CONSTRAINTS));
+    let locations = section.into_iter().flat_map(NodeRef::elements);
+    let locations = locations.filter(|location| location.attr("rsc") == Some(rsc));
+    let names = locations.flat_map(node_names).filter(|name| name.eq_ignore_ascii_case(node));
+    let spellings: BTreeSet<String> = names.chain([node]).map(str::to_owned).collect();
+    spellings.iter().try_for_each(|node| clear_spelling(scene, rsc, node, with_bans, force))
+}
+
+/// The nodes that a location names, directly or in a rule about `#uname`.
+fn node_names(location: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    let tests = location
+        .descendants()
+        .filter(|element| element.is("expression") && element.attr("attribute") == Some("#uname"));
+    location.attr("node").into_iter().chain(tests.filter_map(|element| element.attr("value")))
+}
+
+fn clear_spelling(
     scene: &mut Scene,
     rsc: &str,
     node: &str,
@@ -428,14 +456,7 @@ fn clear_expired(scene: &mut Scene, asked: &Asked) -> Result<(), ReturnCode> {
 /// Whether a location is about the resource, the node and the role that were named.
 fn is_meant(location: NodeRef<'_>, asked: &Asked) -> bool {
     let role = location.attr("role");
-    let here = |node: &String| {
-        location.attr("node") == Some(node)
-            || location.descendants().any(|element| {
-                element.is("expression")
-                    && element.attr("attribute") == Some("#uname")
-                    && element.attr("value") == Some(node)
-            })
-    };
+    let here = |node: &String| node_names(location).any(|name| name.eq_ignore_ascii_case(node));
     asked.resource.as_deref().is_none_or(|rsc| location.attr("rsc") == Some(rsc))
         && (!asked.promoted || matches!(role, Some("Promoted" | "Master")))
         && asked.node.as_ref().is_none_or(here)

@@ -138,6 +138,9 @@ impl<'a> Told<'a> {
         if !self.seen.insert(rsc) {
             return;
         }
+        // Pacemaker 2.1.9 prints the default attribute too (6c642c207c).
+        let shows_default = crate::output::api_is_newer();
+        let is_shown = |attribute: &&str| shows_default || *attribute != "#uname";
         let found: Vec<(RscIdx, Element)> = self
             .colocations(rsc, dependents)
             .into_iter()
@@ -148,7 +151,7 @@ impl<'a> Told<'a> {
                     .with("rsc", self.id(one.dependent.0))
                     .with("with-rsc", self.id(one.primary.0))
                     .with("score", readable_score(one.score))
-                    .given("node-attribute", Some(one.attribute).filter(|name| *name != "#uname"))
+                    .given("node-attribute", Some(one.attribute).filter(is_shown))
                     .given("rsc-role", role(one.dependent.1))
                     .given("with-rsc-role", role(one.primary.1));
                 (other, element)

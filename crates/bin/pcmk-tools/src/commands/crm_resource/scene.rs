@@ -27,15 +27,16 @@ impl Scene {
     ///
     /// # Errors
     /// There is no cluster, or no such resource or node.
-    pub(super) fn open(asked: &Asked) -> Result<Self, End> {
+    pub(super) fn open(asked: &Asked, verbosity: usize) -> Result<Self, End> {
         let mut cib = open_cib()?;
         let document = match &asked.xml_file {
             None => query(&mut cib).map_err(|code| End::code(code.exit()))?,
-            Some(file) => input::file(std::path::Path::new(file)).map_err(|why| {
+            Some(file) => input::Origin::File(file.clone()).read().map_err(|why| {
                 End::failed(ReturnCode::CIB_CORRUPT.exit(), format!("{TOOL}: {why}"))
             })?,
         };
         let cluster = read(document)?;
+        crate::reports::tell(&cluster.reports, verbosity);
         let mut scene = Self { cib, cluster, rsc: None, node: None };
         if let Some(base) = base_name(&asked.command) {
             scene.rsc = scene.named(asked, base)?;

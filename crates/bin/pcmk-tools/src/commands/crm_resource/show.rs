@@ -18,7 +18,7 @@ use crate::xml::Element;
 
 /// `--list`
 pub(super) fn list(scene: &Scene, output: &mut Output) -> Result<ExitCode, End> {
-    let show = Show { inactive: true, pending: true, resource_only: true, ..Show::default() };
+    let show = Show { inactive: true, resource_only: true, ..with_pending() };
     let (cluster, only) = (&scene.cluster, Only::default());
     let entries = status::resource_list(cluster, &only, show, true);
     print(&entries, output, true);
@@ -28,6 +28,10 @@ pub(super) fn list(scene: &Scene, output: &mut Output) -> Result<ExitCode, End> 
         None => {}
     }
     Ok(ExitCode::OK)
+}
+
+fn with_pending() -> Show {
+    Show { pending: true, newer_api: crate::output::api_is_newer(), ..Show::default() }
 }
 
 /// Lists as text: with titles and stars, or lines alone.
@@ -250,7 +254,7 @@ pub(super) fn configuration(
     output: &mut Output,
 ) -> Result<ExitCode, End> {
     let (cluster, rsc) = (&scene.cluster, scene.resource()?);
-    let show = Show { pending: true, ..Show::default() };
+    let show = with_pending();
     let mut text = written(cluster, rsc, expanded);
     if let Some(number) = instance(cluster, rsc) {
         text = marked(&text, number);

@@ -173,7 +173,8 @@ pub(super) fn cluster(
     sections: Sections,
 ) -> (Vec<Entry>, Element) {
     let only = Only::default();
-    let show = Show { pending: sections.pending, ..Show::SIMULATION };
+    let newer_api = crate::output::api_is_newer();
+    let show = Show { pending: sections.pending, newer_api, ..Show::SIMULATION };
     let mut entries = status::cluster_status(cluster, &only, show);
     let mut elements = status::cluster_status_xml(cluster, &only, show);
     if sections.attributes {

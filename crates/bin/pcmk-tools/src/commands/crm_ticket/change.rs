@@ -9,7 +9,7 @@ use crate::cib_source::CibSource;
 use crate::output::Output;
 
 use super::tickets::{Tickets, is_true};
-use super::{Asked, End, state, unknown};
+use super::{Asked, End, each, state, unknown};
 
 const EINVAL: ReturnCode = ReturnCode(22);
 
@@ -30,7 +30,8 @@ pub(super) fn cleanup(
         Err(ENXIO) => return Ok(()),
         Err(code) => return Err(End::because("Could not clean up ticket", code)),
     };
-    let done = call(cib, "cib_delete", found.root());
+    // Duplicate states come inside a wrapper element, which itself matches nothing in the CIB.
+    let done = each(&found, "ticket_state").try_for_each(|state| call(cib, "cib_delete", state));
     done.map_err(|code| End::because("Could not clean up ticket", code))?;
     output.line(&format!("Cleaned up {name}"));
     Ok(())

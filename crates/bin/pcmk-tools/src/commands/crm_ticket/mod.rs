@@ -222,7 +222,7 @@ fn open_and_act(asked: &Asked, output: &mut Output) -> Result<(), End> {
         .map_err(|code| End::because("Could not connect to the CIB", code.modern()))?;
     cib = cib.looking();
     let document = match &asked.file {
-        Some(file) => input::file(file.as_ref()).map_err(|_| {
+        Some(file) => input::Origin::File(file.clone()).read().map_err(|_| {
             End::new(ExitCode::CONFIG, "Could not update local CIB to latest schema version")
         })?,
         None => whole(&mut cib)?,

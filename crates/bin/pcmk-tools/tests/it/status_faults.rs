@@ -1,0 +1,133 @@
+//! Where `crm_mon`, `crm_resource` and `crm_ticket` must do better than upstream: they report no
+//! success for work that was not done, and they hide no active resource.
+
+use crate::beside::{Did, Place, Side, words};
+
+const CIB: &str = include_str!("simulate.xml");
+
+fn place(cib: &str) -> Place {
+    let mut place = Place::new(Side::Ours);
+    place.put("cib.xml", cib);
+    place.set("CIB_file", "cib.xml");
+    place.set("LC_ALL", "C");
+    place
+}
+
+fn run(place: &Place, line: &str) -> Did {
+    let all = words(line);
+    place.run(&all[0], &all[1..], "")
+}
+
+#[test]
+fn crm_mon_fails_in_every_format_if_it_cannot_read_the_file() {
+    let mut place = place("this is not XML");
+    for (file, code) in [("missing.xml", 105), ("cib.xml", 78)] {
+        place.set("CIB_file", file);
+        for format in ["text", "xml", "html", "none"] {
+            let did = run(&place, &format!("crm_mon --output-as={format}"));
+            assert_eq!(did.code, Some(code), "{file} as {format}: {did:?}");
+        }
+        let did = run(&place, "crm_mon --as-xml");
+        assert!(did.code == Some(code) && did.err.contains("Could not connect"), "{did:?}");
+        let did = run(&place, "crm_mon -s");
+        assert!(did.code == Some(2) && did.err.contains("CLUSTER CRIT"), "{did:?}");
+    }
+}
+
+#[test]
+fn a_warning_for_monitoring_software_has_its_exit_status() {
+    let did = run(&place(&CIB.replace(" dc-uuid=\"1\"", "")), "crm_mon -s");
+    assert_eq!((did.code, did.out.as_str()), (Some(1), "CLUSTER WARN: No DC\n"));
+}
+
+#[test]
+fn results_that_cannot_be_written_are_a_failure() {
+    let place = place(CIB);
+    for line in ["crm_mon -1", "crm_mon --output-as=xml", "crm_resource -L", "crm_ticket -l"] {
+        let did = run(&place, &format!("{line} --output-to=/dev/full"));
+        assert!(did.code == Some(74) && did.err.contains("No space left"), "{line}: {did:?}");
+    }
+}
+
+#[test]
+fn a_delete_with_the_wrong_type_fails() {
+    let place = place(CIB);
+    let did = run(&place, "crm_resource -D -r cl -t primitive");
+    assert!(did.code == Some(105) && did.err.contains("use -t clone -r cl"), "{did:?}");
+    let did = run(&place, "crm_resource -D -r cl -t clone");
+    assert!(did.code == Some(0) && !did.files["cib.xml"].contains("id=\"cl\""), "{did:?}");
+}
+
+#[test]
+fn a_cleanup_removes_all_states_of_a_ticket() {
+    let states =
+        "<tickets><ticket_state id=\"t\" a=\"1\"/><ticket_state id=\"t\" a=\"2\"/></tickets>";
+    let place = place(&CIB.replace("<status>", &format!("<status>{states}")));
+    let did = run(&place, "crm_ticket -t t -C -f");
+    assert!(did.code == Some(0) && !did.files["cib.xml"].contains("ticket_state"), "{did:?}");
+}
+
+#[test]
+fn node_names_are_case_insensitive_and_written_as_configured() {
+    let old = "<rsc_location id=\"cli-ban-p1-on-N3\" rsc=\"p1\" node=\"N3\" score=\"-INFINITY\"/>";
+    let place = place(&CIB.replace("<constraints>", &format!("<constraints>{old}")));
+    let after = |line: &str| {
+        let did = run(&place, &format!("crm_resource -r p1 {line}"));
+        assert_eq!(did.code, Some(0), "{line}: {did:?}");
+        did.files["cib.xml"].clone()
+    };
+    assert!(!after("--clear -N n3").contains("cli-ban"));
+    assert!(after("--ban -N N2 --lifetime=PT-1H").contains("\"cli-ban-p1-on-n2\""));
+    assert!(!after("--clear --expired -N N2").contains("cli-ban"));
+    assert!(after("--move -N N2").contains("node=\"n2\""));
+    assert!(run(&place, "crm_mon -1 --node=N1").out.contains("Online: [ n1 ]"));
+}
+
+#[test]
+fn xml_file_can_be_standard_input() {
+    let place = place(CIB);
+    let other = CIB.replace("\"cl\"", "\"piped\"").replace("ticket=\"t\"", "ticket=\"piped\"");
+    for (tool, args) in [("crm_resource", "-L -x -"), ("crm_ticket", "-w -x -")] {
+        let did = place.run(tool, &words(args), &other);
+        assert!(did.code == Some(0) && did.out.contains("piped"), "{tool}: {did:?}");
+    }
+}
+
+/// The cluster in maintenance mode, with a resource that was last seen on `n2`, which is offline.
+fn left_on_offline_node(rsc: &str) -> Place {
+    let key = "1:1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    let online =
+        "uname=\"n2\" in_ccm=\"true\" crmd=\"online\" join=\"member\" expected=\"member\"/>";
+    let offline = format!(
+        "uname=\"n2\" in_ccm=\"false\" crmd=\"offline\" join=\"down\" expected=\"down\">\
+         <lrm id=\"2\"><lrm_resources><lrm_resource id=\"{rsc}\" class=\"ocf\" \
+         provider=\"heartbeat\" type=\"Dummy\"><lrm_rsc_op id=\"{rsc}_last_0\" \
+         operation_key=\"{rsc}_start_0\" operation=\"start\" call-id=\"5\" rc-code=\"0\" \
+         op-status=\"0\" interval=\"0\" crm_feature_set=\"3.16.1\" transition-key=\"{key}\" \
+         transition-magic=\"0:0;{key}\"/></lrm_resource></lrm_resources></lrm></node_state>"
+    );
+    let cib = CIB.replace(online, &offline);
+    place(&cib.replace("name=\"stonith-enabled\"", "name=\"maintenance-mode\""))
+}
+
+#[test]
+fn unmanaged_groups_and_clones_on_offline_nodes_are_shown() {
+    let group = left_on_offline_node("g1");
+    let shown = run(&group, "crm_mon -1").out;
+    assert!(shown.contains("Resource Group: g ") && shown.contains("Started n2"), "{shown}");
+    assert_eq!(run(&group, "crm_resource -W -r g").out, "resource g is running on: n2\n");
+    let shown = run(&group, "crm_simulate -L").out;
+    assert!(shown.contains("Resource Group: g "), "{shown}");
+
+    let shown = run(&left_on_offline_node("c"), "crm_mon -1 -r --resource=cl").out;
+    assert!(shown.contains("Started n2") && shown.contains("Stopped: [ n1 n3 ]"), "{shown}");
+}
+
+#[test]
+fn verbose_errors_name_their_cause() {
+    let place = place(&CIB.replace("class=\"stonith\"", "class=\"lsb\""));
+    let logged = run(&place, "crm_resource -V -W -r nobody").err;
+    assert!(logged.starts_with("(unpack_resources) \terror: Resource start-up"), "{logged}");
+    let logged = run(&place, "iso8601 -V -d 2019-13-01").err;
+    assert!(logged.starts_with("(parse_date) \terror: '2019-13-01' is not a valid"), "{logged}");
+}
