@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use agent_metadata::{AgentName, Metadata, Standard as Form};
+use agent_metadata::{AgentName, Metadata, Standard as Form, linux_ha};
 use executor::standard::{Agent as Program, Standard};
 use sansio::Now;
 use sansio::edge::{Care, Child, ChildEvent, Level, Spawn};
@@ -92,6 +92,16 @@ impl LocalResources {
                 let program = Program { standard: Standard::Ocf, provider, name: &agent.name };
                 let (env, _) = program.environment(&self.places, &agent.name, &[]);
                 (program.programs(&self.places), vec!["meta-data".to_owned()], "", env)
+            }
+            Some(Standard::Stonith) if linux_ha::is_plugin(&agent.name) => {
+                // cluster-glue passes the name of an external plugin to a shell.
+                let is_safe = |c: char| c.is_ascii_alphanumeric() || "_./+-".contains(c);
+                if !agent.name.chars().all(is_safe) || agent.name.contains("..") {
+                    return Vec::new();
+                }
+                let arguments = vec!["-t".to_owned(), agent.name.clone(), "-m".to_owned()];
+                let env = self.places.environment.clone();
+                (vec![format!("{FENCE_AGENTS}/stonith")], arguments, "", env)
             }
             Some(Standard::Stonith) if is_plain(&agent.name) => {
                 let program = format!("{FENCE_AGENTS}/{}", agent.name);

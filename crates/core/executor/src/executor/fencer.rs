@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use agent_metadata::linux_ha;
 use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, NodeRef};
 use sansio::Now;
@@ -185,8 +186,16 @@ impl Executor {
     fn register_device(&mut self, id: OpId) {
         let Some(op) = self.ops.get(&id).cloned() else { return };
         let rsc = self.resources.get(&op.rsc);
-        let agent = rsc.and_then(|rsc| rsc.agent.clone()).unwrap_or_default();
-        let namespace = rsc.and_then(|rsc| rsc.provider.clone());
+        let mut agent = rsc.and_then(|rsc| rsc.agent.clone()).unwrap_or_default();
+        let mut namespace = rsc.and_then(|rsc| rsc.provider.clone());
+        let mut parameters = op.parameters.to_vec();
+        // Pacemaker's fencer expects its clients to wrap Linux-HA plugins.
+        if linux_ha::is_plugin(&agent) {
+            let plugin = std::mem::replace(&mut agent, linux_ha::WRAPPER.to_owned());
+            parameters.retain(|(name, _)| name != linux_ha::PARAMETER);
+            parameters.push((linux_ha::PARAMETER.to_owned(), plugin));
+            namespace = Some(linux_ha::NAMESPACE.to_owned());
+        }
         let (_, text) = self.call("st_device_register", SYNC_CALL, 0, |text| {
             let root = text.root();
             let wrapper = text.add(root, "st_calldata");
@@ -197,7 +206,7 @@ impl Executor {
             if let Some(namespace) = namespace.filter(|name| is_namespace(name)) {
                 text.set_of(device, "namespace", &namespace);
             }
-            text.parameters(device, &op.parameters);
+            text.parameters(device, &parameters);
         });
         self.ask_fencer(&text, Some(Asked::Register(id)));
     }
