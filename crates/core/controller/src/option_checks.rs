@@ -42,11 +42,6 @@ fn expected_instead(name: &str, value: &str) -> Option<String> {
         "load-threshold" => {
             (value.trim_end_matches('%').parse::<f64>().is_ok(), "a percentage such as 80%".into())
         }
-        // It asks for a minimum, and every client has the maximum.
-        "cluster-ipc-limit" => {
-            let is_met = value.parse().is_ok_and(|limit: usize| limit <= crm_ipc::BACKLOG_MAX);
-            (is_met, format!("a number up to {}", crm_ipc::BACKLOG_MAX))
-        }
         "stonith-watchdog-timeout" if value.starts_with('-') => return None,
         _ if DURATIONS.contains(&name) => {
             (interval_ms(value).is_some(), "a duration such as 30s".into())
@@ -68,7 +63,6 @@ mod tests {
             ("stonith-watchdog-timeout", "-1", "auto"),
             ("stonith-max-attempts", "INFINITY", "0"),
             ("load-threshold", "0%", "high"),
-            ("cluster-ipc-limit", "5000", "9000000"),
         ] {
             let of = |value: &str| warnings(&[(name.to_owned(), value.to_owned())].into());
             assert_eq!(of(valid), [""; 0]);

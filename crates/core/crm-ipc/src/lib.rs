@@ -32,6 +32,3 @@ pub use parts::Parts;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &["IPC-1/remove", "IPC-1/weaken"];
-
-/// How many messages may wait for one client before it is disconnected.
-pub const BACKLOG_MAX: usize = 250_000;
