@@ -32,8 +32,8 @@
 //! # What differs from libxml2
 //! Namespaces are not resolved: a name with a colon is a name. Processing
 //! instructions and what stands beside the root are not kept. A document that
-//! is not well-formed is refused as a whole; Pacemaker takes what libxml2
-//! recovers of it.
+//! is not well-formed is refused as a whole. Files go through the crate
+//! `xml-file`, which repairs unambiguous mistakes first.
 //!
 //! ```
 //! use ha_xml::{Document, Form};

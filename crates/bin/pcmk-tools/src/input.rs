@@ -1,20 +1,20 @@
 //! XML that a tool is given: in a file, in an argument, on standard input.
 
+use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
 use ha_xml::{Document, ParseOptions};
+use xml_file::{Parsed, ReadError, RepairKind};
 
 use crate::journal;
 use crate::output::of_system;
-
-/// The longest document that is taken, decompressed, in bytes: as the parser's.
-const MOST: u64 = 256 << 20;
+use crate::print::print_error;
 
 /// Where a document comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Origin {
-    /// A file; `-` is standard input, `*.bz2` is compressed.
+    /// A file; `-` is standard input, and the content may be compressed.
     File(String),
     /// The text itself.
     Text(String),
@@ -29,47 +29,59 @@ impl Origin {
     /// Why not, with file and line.
     pub(crate) fn read(&self) -> Result<Document, String> {
         match self {
-            Self::Text(text) => {
-                parse(text.as_bytes(), ParseOptions::keeping_text(), "the text given")
-            }
-            Self::Standard => standard(),
-            Self::File(name) if name == "-" => standard(),
+            Self::Text(text) => accept(
+                xml_file::read_argument(text, ParseOptions::keeping_text()),
+                "the text given",
+            ),
+            Self::Standard => stream(std::io::stdin().lock(), "standard input"),
             Self::File(name) => file(Path::new(name)),
         }
     }
 }
 
 /// Reads a document's file, as Pacemaker reads them: without character data. A
-/// CIB manager's file comes with what is in the journal beside it.
+/// CIB manager's file comes with what is in the journal beside it. `-` is
+/// standard input.
 ///
 /// # Errors
 /// Why not, with file and line.
 pub(crate) fn file(path: &Path) -> Result<Document, String> {
+    if path == Path::new("-") {
+        return Origin::Standard.read();
+    }
+    // libxml2 opens file URLs too.
+    let url = path.to_str().and_then(|text| text.strip_prefix("file://"));
+    let path = url.map_or(path, Path::new);
     if let Some(document) = journal::read(path)? {
         return Ok(document);
     }
-    let text = bytes(path).map_err(|why| format!("{}: {}", path.display(), of_system(&why)))?;
-    parse(&text, ParseOptions::default(), &path.display().to_string())
-}
-
-fn standard() -> Result<Document, String> {
-    let mut text = Vec::new();
-    let read = std::io::stdin().lock().take(MOST + 1).read_to_end(&mut text);
-    read.map_err(|why| format!("standard input: {}", of_system(&why)))?;
-    parse(&text, ParseOptions::keeping_text(), "standard input")
-}
-
-fn bytes(path: &Path) -> std::io::Result<Vec<u8>> {
-    if path.extension().is_none_or(|extension| extension != "bz2") {
-        return std::fs::read(path);
+    let name = path.display().to_string();
+    let file = File::open(path).map_err(|why| format!("{name}: {}", of_system(&why)))?;
+    let limit = ParseOptions::default().max_bytes;
+    if file.metadata().is_ok_and(|metadata| metadata.len() > limit as u64) {
+        return accept(Err(ReadError::TooLarge { limit }), &name);
     }
-    let mut text = Vec::new();
-    let packed = std::fs::File::open(path)?;
-    bzip2::read::MultiBzDecoder::new(packed).take(MOST + 1).read_to_end(&mut text)?;
-    Ok(text)
+    stream(file, &name)
 }
 
-fn parse(text: &[u8], options: ParseOptions, what: &str) -> Result<Document, String> {
-    Document::parse_with(text, options)
-        .map_err(|why| format!("{what}, line {}, column {}: {}", why.line, why.column, why.what))
+fn stream(source: impl Read, name: &str) -> Result<Document, String> {
+    let options = ParseOptions::default();
+    let mut content = Vec::new();
+    // One byte beyond the limit is enough to refuse an endless pipe.
+    let read = source.take(options.max_bytes as u64 + 1).read_to_end(&mut content);
+    read.map_err(|why| format!("{name}: {}", of_system(&why)))?;
+    accept(xml_file::read(&content, options), name)
+}
+
+/// The document, or the message for its error. Only a repair that involves a
+/// guess is reported, because scripts take any output on stderr for a failure.
+fn accept(read: Result<Parsed, ReadError>, name: &str) -> Result<Document, String> {
+    let parsed = read.map_err(|error| match error {
+        ReadError::Malformed(error) => format!("{name}, {error}"),
+        other => format!("{name}: {other}"),
+    })?;
+    for repair in parsed.repairs.iter().filter(|it| it.kind == RepairKind::GuessedEncoding) {
+        print_error(&format!("warning: {name}, {repair}\n"));
+    }
+    Ok(parsed.document)
 }
