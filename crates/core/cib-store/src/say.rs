@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ha_xml::Document;
 use sansio::edge::{FileError, FilesFailed, Level};
+use xml_file::Repair;
 
 use crate::Config;
 use crate::journal::Journal;
@@ -73,6 +74,9 @@ fn fault(why: &Unusable, name: &str) -> String {
         Unusable::Missing => "it is not there".into(),
         Unusable::Empty => "it is empty".into(),
         Unusable::Malformed(error) => format!("it is not well-formed XML ({error})"),
+        Unusable::Misplaced => {
+            "its resources are not inside <configuration> and <resources>; check the tags".into()
+        }
         Unusable::NoDigest => format!("its digest {name}.sig is empty"),
         Unusable::WrongDigest { expected, calculated } => format!(
             "its digest is {calculated}, {name}.sig says {expected}: it was changed by hand or \
@@ -102,13 +106,27 @@ pub(crate) fn unusable(
     (Level::Error, text)
 }
 
+pub(crate) fn repaired(config: &Config, repair: Repair) -> String {
+    format!("{} was repaired while reading it, {repair}", at(config, XML))
+}
+
+/// Why the daemon does not start rather than run without resources.
+pub(crate) fn would_lose_resources(config: &Config, why: &Unusable, from: &From) -> String {
+    let fallback = match from {
+        From::Archive(name) => format!("The newest usable archive, {name}, has no resources"),
+        From::File | From::Nothing => "There is no usable archive".into(),
+    };
+    format!(
+        "{} cannot be used: {}. {fallback}, so this node does not start, and no file was changed. \
+         Correct the file, check it with crm_verify --xml-file, remove {SIG} if it exists, and \
+         start again. To get the configuration from the other nodes instead, move both files away",
+        at(config, XML),
+        fault(why, XML)
+    )
+}
+
 /// What is run on, when it is not `cib.xml`.
-pub(crate) fn origin(
-    config: &Config,
-    primary: Option<&Unusable>,
-    from: &From,
-    said: &mut Vec<(Level, String)>,
-) {
+pub(crate) fn origin(config: &Config, from: &From, said: &mut Vec<(Level, String)>) {
     match from {
         From::File => {}
         From::Archive(name) => said.push((
@@ -120,13 +138,11 @@ pub(crate) fn origin(
             ),
         )),
         From::Nothing => {
-            let is_new = primary == Some(&Unusable::Missing);
-            let level = if is_new { Level::Notice } else { Level::Error };
             let text = format!(
                 "Continuing with an empty configuration: {} holds no usable one",
                 config.folder
             );
-            said.push((level, text));
+            said.push((Level::Notice, text));
         }
     }
 }

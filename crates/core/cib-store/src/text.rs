@@ -2,8 +2,9 @@
 
 use ha_xml::digest;
 use ha_xml::patchset::Version;
-use ha_xml::{Document, Escaping, Form, NodeRef};
+use ha_xml::{Document, Escaping, Form, NodeRef, ParseOptions};
 use wire::{Malformed, Reader, Writer};
+use xml_file::{Parsed, Repair};
 
 use crate::journal::{Check, TEXT_MAX};
 
@@ -14,6 +15,8 @@ pub struct Read {
     pub document: Document,
     /// Its digest, by which journals name it.
     pub digest: Check,
+    /// The mistakes of a hand edit that were repaired while reading.
+    pub repairs: Vec<Repair>,
 }
 
 /// Why a file cannot be used, as the reference decides it.
@@ -25,6 +28,9 @@ pub enum Unusable {
     Empty,
     /// It is no XML.
     Malformed(String),
+    /// It was written by hand, no schema validates it, and its resources are not
+    /// where the cluster looks for them.
+    Misplaced,
     /// The file with its digest has no content.
     NoDigest,
     /// It has another digest.
@@ -47,17 +53,50 @@ pub fn read(content: Option<&[u8]>, signature: Option<&[u8]>) -> Result<Read, Un
     if content.is_empty() {
         return Err(Unusable::Empty);
     }
-    let document =
-        Document::parse(content).map_err(|error| Unusable::Malformed(error.to_string()))?;
+    let Parsed { mut document, repairs } = xml_file::read(content, ParseOptions::default())
+        .map_err(|error| Unusable::Malformed(error.to_string()))?;
     if document.root().name() != "cib" {
         return Err(Unusable::Malformed(format!("its root is <{}>", document.root().name())));
     }
-    let calculated = digest_of(&document);
-    if let Some(signature) = signature {
-        verify(&document, signature, &calculated)?;
+    let mut calculated = digest_of(&document);
+    match signature.map(|signature| (signature, verify(&document, signature, &calculated))) {
+        // A daemon that was sent namespace declarations stored and digested them,
+        // and the tolerant reader has removed them.
+        Some((signature, Err(why))) => {
+            document = Document::parse(content).map_err(|_| why.clone())?;
+            calculated = digest_of(&document);
+            verify(&document, signature, &calculated).map_err(|_| why)?;
+        }
+        None if has_misplaced_resources(document.root()) => return Err(Unusable::Misplaced),
+        Some((_, Ok(()))) | None => {}
     }
-    let digest = unhex(&calculated);
-    Ok(Read { document, digest })
+    Ok(Read { document, digest: unhex(&calculated), repairs })
+}
+
+/// Whether the cluster would find any resource in this CIB.
+pub(crate) fn has_resources(cib: NodeRef<'_>) -> bool {
+    let resources = cib.child("configuration").and_then(|parent| parent.child("resources"));
+    resources.is_some_and(|resources| resources.elements().next().is_some())
+}
+
+/// Whether a file is readable and defines no resource, in any place.
+pub(crate) fn is_known_without_resources(content: &[u8]) -> bool {
+    let parsed = xml_file::read(content, ParseOptions::default());
+    parsed.is_ok_and(|parsed| {
+        let root = parsed.document.root();
+        root.is("cib") && !defines_resources(root)
+    })
+}
+
+fn defines_resources(cib: NodeRef<'_>) -> bool {
+    has_resources(cib) || cib.descendants().any(|node| node.is("primitive") || node.is("bundle"))
+}
+
+/// A mistyped section name hides every resource. The schema reports that,
+/// unless validation is off.
+fn has_misplaced_resources(cib: NodeRef<'_>) -> bool {
+    let is_validated = cib.attr("validate-with").is_some_and(|schema| schema != "none");
+    !is_validated && !has_resources(cib) && defines_resources(cib)
 }
 
 fn verify(document: &Document, signature: &[u8], calculated: &str) -> Result<(), Unusable> {

@@ -86,9 +86,10 @@ pub fn current(folder: &Path) -> Result<Option<Document>, String> {
     for _ in 0..TRIES {
         let before = look()?;
         let mut desk = Desk::new(config(folder, false)?, Folder::shared(folder));
-        let started = desk.start()?;
+        let started = desk.start();
         // A file that is replaced while the others are read makes a mixture.
         if look()? == before {
+            let started = started?;
             return Ok((started.from != From::Nothing).then_some(started.cib));
         }
     }

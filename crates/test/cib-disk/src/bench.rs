@@ -126,7 +126,8 @@ impl Bench {
             }
             bench.step_lane(1)?;
         }
-        let started = bench.started.as_ref().ok_or("it does not start")?;
+        let started = bench.started.as_ref();
+        let started = started.ok_or_else(|| format!("it does not start: {:?}", bench.said))?;
         let history = History::new(&started.cib);
         bench.durable = bench.store.last_change();
         bench.files.insert(bench.durable, history.file().text);

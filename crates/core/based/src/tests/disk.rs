@@ -294,7 +294,13 @@ fn a_silent_disk_is_like_a_failing_one() {
 
 #[test]
 fn a_start_chooses_among_what_it_finds() {
-    let (mut kit, one) = configured();
+    // An archive without resources would be no fallback for a damaged file [STO-15].
+    let mut kit = Kit::on_disk();
+    let one = kit.connect("cib_rw", ROOT);
+    let resource = r#"<primitive id="r" class="ocf" provider="pacemaker" type="Dummy"/>"#;
+    let create = request("cib_create", SYNC, "cib_section=\"resources\"", resource);
+    assert_eq!(code(&kit.ask(one, &create)), Some(0));
+    kit.pass(Duration::from_secs(1));
     assert_eq!(code(&kit.ask(one, &property("second"))), Some(0));
     kit.pass(Duration::from_secs(1));
     let good = kit.folder.clone();

@@ -43,7 +43,7 @@ pub(super) fn decide(
         Some((name, _)) => From::Archive(name.clone()),
         None => From::Nothing,
     };
-    say::origin(config, start.primary.as_ref(), &from, &mut said);
+    say::origin(config, &from, &mut said);
     let digest = chosen.as_ref().map(|(_, read)| read.digest);
     let is_whole = from == From::File && start.has(names::SIG);
     let mut cib = match chosen {

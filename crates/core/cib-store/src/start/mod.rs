@@ -144,7 +144,9 @@ impl Start {
                 if !self.read.contains_key(names::SIG) {
                     self.said.push((Level::Warning, say::no_digest(config)));
                 }
-                Next::Decided(Box::new(self.decide(Some((names::XML.into(), read)), config)))
+                let repairs = read.repairs.iter().map(|repair| say::repaired(config, *repair));
+                self.said.extend(repairs.map(|text| (Level::Warning, text)));
+                self.decide(Some((names::XML.into(), read)), config)
             }
             Err(why) => {
                 self.primary = Some(why);
@@ -159,7 +161,7 @@ impl Start {
                 let sig = names::signature(&name);
                 Next::Ask(self.ask([(name, XML_MAX), (sig, SIG_MAX)]))
             }
-            None => Next::Decided(Box::new(self.decide(None, config))),
+            None => self.decide(None, config),
         }
     }
 
@@ -168,7 +170,7 @@ impl Start {
         self.keep(found);
         let sig = self.content(&names::signature(&name));
         match text::read(self.content(&name), sig) {
-            Ok(read) => Next::Decided(Box::new(self.decide(Some((name, read)), config))),
+            Ok(read) => self.decide(Some((name, read)), config),
             Err(why) => {
                 self.said.push((Level::Warning, say::archive_unusable(config, &name, &why)));
                 self.next_archive(config)
@@ -177,8 +179,23 @@ impl Start {
     }
 
     /// The file that was chosen, with what the journal has beyond it.
-    fn decide(&mut self, chosen: Option<(String, Read)>, config: &Config) -> Outcome {
-        choose::decide(self, chosen, config)
+    fn decide(&mut self, chosen: Option<(String, Read)>, config: &Config) -> Next {
+        let outcome = choose::decide(self, chosen, config);
+        match &self.primary {
+            Some(why) if self.would_lose_resources(&outcome.started) => {
+                Next::Refused(say::would_lose_resources(config, why, &outcome.started.from))
+            }
+            Some(_) | None => Next::Decided(Box::new(outcome)),
+        }
+    }
+
+    /// [STO-15] Whether the fallback for an unusable `cib.xml` may turn a cluster
+    /// with resources into one without. A missing file was removed on purpose.
+    fn would_lose_resources(&self, fallback: &Started) -> bool {
+        let Some(unusable) = self.content(names::XML) else { return false };
+        fallback.from == From::Nothing
+            || !(text::has_resources(fallback.cib.root())
+                || text::is_known_without_resources(unusable))
     }
 
     /// Whether a listing has the name.

@@ -16,7 +16,7 @@ use sansio::edge::Level;
 
 use crate::live::Live;
 
-const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o-a" name="a" value="it's &lt;here&gt;"/></cluster_property_set></crm_config><nodes/><resources/><constraints/></configuration></cib>"#;
+const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o-a" name="a" value="it's &lt;here&gt;"/></cluster_property_set></crm_config><nodes/><resources><primitive id="r" class="ocf" provider="pacemaker" type="Dummy"/></resources><constraints/></configuration></cib>"#;
 
 /// A directory of hacluster's.
 struct Folder(PathBuf);

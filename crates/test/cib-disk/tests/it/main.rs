@@ -3,5 +3,6 @@
 
 mod cases;
 #[cfg(debug_assertions)]
+mod hand_edits;
 mod mutants;
 mod power;
