@@ -18,8 +18,12 @@ const FIRST_SET: &str = "cib-bootstrap-options";
 /// and never off.
 pub fn needed(doc: &Document, user: &str) -> bool {
     let named_alike = mutant::active("ACL-1/weaken") && user.starts_with("root");
-    let is_privileged = user.is_empty() || PRIVILEGED.contains(&user) || named_alike;
-    !is_privileged && is_enabled(doc) && !mutant::active("ACL-1/remove")
+    !(is_privileged(user) || named_alike) && is_enabled(doc) && !mutant::active("ACL-1/remove")
+}
+
+/// Whether a user is exempt from access control. The empty name is a daemon's.
+pub fn is_privileged(user: &str) -> bool {
+    user.is_empty() || PRIVILEGED.contains(&user)
 }
 
 fn is_enabled(doc: &Document) -> bool {

@@ -27,7 +27,7 @@ mod rules;
 mod view;
 
 pub use access::Access;
-pub use config::needed;
+pub use config::{is_privileged, needed};
 pub use denied::{Act, Denied};
 pub use patch::{ReadablePatch, readable_patch};
 pub use rules::Acl;

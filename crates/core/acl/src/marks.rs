@@ -94,7 +94,7 @@ impl<'a> Marks<'a> {
         let mut marks = Self {
             doc,
             patterns: Vec::new(),
-            evaluation: Evaluation::new(doc, budget(doc)),
+            evaluation: Evaluation::new(doc, budget(acl, doc)),
             searched: BTreeMap::new(),
             lines: RefCell::default(),
         };
@@ -176,8 +176,8 @@ impl<'a> Marks<'a> {
 
     /// Steps that were taken so far.
     #[cfg(test)]
-    pub(crate) fn spent(&self) -> u64 {
-        budget(self.doc) - self.evaluation.left()
+    pub(crate) fn spent(&self, acl: &Acl) -> u64 {
+        budget(acl, self.doc) - self.evaluation.left()
     }
 
     fn keep(&self, node: NodeId, line: &Line) {
@@ -189,9 +189,10 @@ impl<'a> Marks<'a> {
     }
 }
 
-/// What all permissions of a user may cost on a document: about a second.
-fn budget(doc: &Document) -> u64 {
-    STEPS / 4 + 256 * doc.count() as u64
+/// The steps that all permissions of a user may take on a document. Expressions
+/// that pass over the document once fit, however many and long they are.
+fn budget(acl: &Acl, doc: &Document) -> u64 {
+    STEPS / 4 + (256 + acl.expression_bytes as u64 / 2) * doc.count() as u64
 }
 
 /// The element that a selection is about: the one that has an attribute or

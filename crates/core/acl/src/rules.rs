@@ -6,7 +6,7 @@ use ha_xml::xpath::{Pattern, XPath};
 use ha_xml::{Document, NodeRef};
 
 /// Permissions of one user; with more he has none.
-const MOST_RULES: usize = 1024;
+const MOST_RULES: usize = 16_384;
 
 /// What a permission says of what it selects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,7 +39,11 @@ pub(crate) enum Selection {
 pub struct Acl {
     pub(crate) user: String,
     pub(crate) rules: Vec<Rule>,
+    /// A limit was exceeded. Ignoring a `deny` would widen the user's access, so
+    /// nothing is permitted.
     pub(crate) too_many: bool,
+    /// The total length of the expressions, which the step budget grows with.
+    pub(crate) expression_bytes: usize,
     /// Whether the document has any permission for him, usable or not.
     pub(crate) has_any: bool,
     complaints: Vec<String>,
@@ -58,6 +62,7 @@ impl Acl {
             user: user.into(),
             rules: Vec::new(),
             too_many: false,
+            expression_bytes: 0,
             has_any: false,
             complaints: Vec::new(),
         };
@@ -139,16 +144,24 @@ impl Acl {
         self.has_any = true;
         let selects = match XPath::parse(&text) {
             Ok(xpath) => xpath.pattern().map_or(Selection::Search(xpath), Selection::Pattern),
+            Err(error) if error.is_limit() => return self.exceed(&format!("{label}: {error}")),
             Err(error) => {
                 self.complaints.push(format!("{label} is ignored, {text:?} is wrong: {error}"));
                 return;
             }
         };
         if self.rules.len() >= MOST_RULES {
-            self.too_many = true;
-            return;
+            return self.exceed(&format!("{label} exceeds the limit of {MOST_RULES} permissions"));
         }
+        self.expression_bytes += text.len();
         self.rules.push(Rule { kind, label, selects });
+    }
+
+    fn exceed(&mut self, why: &str) {
+        if !self.too_many {
+            self.complaints.push(format!("{why}; user {:?} is denied all access", self.user));
+        }
+        self.too_many = true;
     }
 }
 

@@ -183,7 +183,8 @@ impl Based {
             return self.refuse(conn, &request, rc::EINVAL);
         };
         request.set("src", &self.own.clone());
-        if let Err(code) = self.may(conn, operation) {
+        if let Err(code) = self.may(conn, operation).and_then(|()| self.admit(&request, operation))
+        {
             return self.refuse(conn, &request, code);
         }
         if let Some(code) = self.refused_for_the_disk(now, conn, &request, operation) {
@@ -196,6 +197,22 @@ impl Based {
                 self.answer_when_safe(conn, &request, done);
             }
         }
+    }
+
+    /// [CIB-14] Refuses a request that other nodes would misread, before they get it.
+    fn admit(&mut self, request: &Request, operation: Operation) -> Result<(), i32> {
+        let by_xpath = operation.modifies() && request.options().has(CallOptions::XPATH);
+        if !by_xpath && operation != Operation::CommitTransaction {
+            return Ok(());
+        }
+        let groups = self.groups(request.attr("cib_user"));
+        let call =
+            cib::Call { groups: &groups, ..self.call(request, operation, request.data(), "") };
+        self.cib.admit(&call).map_err(|refusal| {
+            let reason = refusal.reason.as_deref().unwrap_or_default();
+            self.log(Level::Notice, format!("{} is refused: {reason}", operation.name()));
+            refusal.code.0
+        })
     }
 
     /// [BASED-1] Who connected to read changes nothing, and only root and the

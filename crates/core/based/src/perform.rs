@@ -190,6 +190,7 @@ impl Based {
             schema_max: request.attr("cib_schema_max").and_then(Version::named),
             digest: digest.zip(request.attr("crm_feature_set").or(Some(HIGHEST))),
             counts: !request.is_update() && !options.has(CallOptions::INHIBIT_BROADCAST),
+            admitted: true,
             ..Call::new(operation)
         }
     }

@@ -240,6 +240,10 @@ pub struct Call<'a> {
     /// Steps that expressions may still take, where several requests have them
     /// together; else each has its own.
     pub budget: Option<&'a Cell<u64>>,
+    /// The node that received the request has admitted it already. It is then
+    /// executed as Pacemaker 2.1 would, so that all nodes get the same CIB. See
+    /// [`crate::Cib::admit`].
+    pub admitted: bool,
 }
 
 impl Call<'_> {
@@ -264,6 +268,7 @@ impl Call<'_> {
             counts: true,
             digests: false,
             budget: None,
+            admitted: false,
         }
     }
 

@@ -1,5 +1,7 @@
 //! The CIB and the way of a request through it.
 
+use std::cell::Cell;
+
 use ha_types::codes::ReturnCode;
 use ha_xml::patchset::{self, AttrOrder, Version};
 use ha_xml::{Changes, Document, EditError, ParseError};
@@ -121,6 +123,32 @@ impl Cib {
     fn answer(&self, call: &Call<'_>) -> Result<Document, Refusal> {
         let view = access::view(&self.document, call)?;
         operations::query(view.as_ref().unwrap_or(&self.document), call)
+    }
+
+    /// [CIB-14] Checks a client's request before it is sent to the other nodes.
+    /// Pacemaker 2.1 deletes an element when an XPath selects its attribute, so a
+    /// later refusal would leave the nodes of a mixed cluster with different CIBs.
+    ///
+    /// # Errors
+    /// The code and reason of the refusal.
+    pub fn admit(&self, call: &Call<'_>) -> Result<(), Box<Outcome>> {
+        let budget = Cell::new(operations::budget(&self.document, call));
+        let call = &Call { budget: Some(&budget), ..*call };
+        let calls: Vec<Call<'_>> = match (call.operation, call.input) {
+            (Operation::CommitTransaction, Some(input)) => {
+                input.elements().filter_map(|request| Call::of_request(request, call)).collect()
+            }
+            _ => vec![*call],
+        };
+        let mut removals = calls.iter().filter(|call| operations::removes(call)).peekable();
+        if removals.peek().is_none() {
+            return Ok(());
+        }
+        // A user who may read nothing matches nothing, and is refused on execution.
+        let Ok(view) = access::view(&self.document, call) else { return Ok(()) };
+        let document = view.as_ref().unwrap_or(&self.document);
+        let checked = removals.try_for_each(|call| operations::check_removal(document, call));
+        checked.map_err(|refusal| Box::new(refusal.into()))
     }
 
     /// [CIB-1] Carries a request out, or refuses it and leaves everything as it

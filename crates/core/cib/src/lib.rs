@@ -52,6 +52,7 @@ pub use call::{Call, CallOptions, Operation, Outcome, Refresh};
 pub use document::Cib;
 pub use ha_xml::patchset::Version;
 pub use level::Level;
+pub use score::expand_itself as increment_from_zero;
 
 #[cfg(test)]
 mod tests;

@@ -20,9 +20,10 @@ pub(crate) fn expand(level: Level, name: &str, value: &str, old: Option<&str>) -
     Some(sum(level, score(old), add).to_string())
 }
 
-/// An increment of something that was not set: from 0 on. Only 2.1.7 and
-/// older do so, to whatever they find in the CIB.
-pub(crate) fn expand_itself(name: &str, value: &str) -> Option<String> {
+/// The result of an increment such as `value++` on an attribute that is not set,
+/// counted from 0; nothing if `value` is no increment. Pacemaker 2.1.7 and older
+/// apply this to whatever they find in the CIB.
+pub fn expand_itself(name: &str, value: &str) -> Option<String> {
     expand(Level::LOWEST, name, value, Some("0"))
 }
 

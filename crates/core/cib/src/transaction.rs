@@ -7,7 +7,6 @@
 use std::cell::Cell;
 
 use ha_types::codes::ReturnCode;
-use ha_xml::xpath::STEPS;
 use ha_xml::{NodeRef, Outer};
 
 use crate::access;
@@ -20,15 +19,14 @@ use crate::version::FIELDS;
 /// How many requests a transaction may have.
 const MOST: usize = 10_000;
 
-/// Steps that the expressions of a transaction may take together: some two seconds.
-const STEPS_MOST: u64 = 2 * STEPS;
-
 impl Cib {
     /// Carries a transaction out: `<cib_transaction>` with a `<cib_command>`
     /// for each request. The outer request says whose rights count.
     pub(crate) fn commit_transaction(&mut self, call: &Call<'_>) -> Outcome {
         let mut undo = Vec::new();
-        let budget = Cell::new(call.budget.map_or(STEPS_MOST, Cell::get));
+        // The expressions of a transaction share twice the budget of a single one.
+        let steps = 2 * crate::operations::budget(&self.document, call);
+        let budget = Cell::new(call.budget.map_or(steps, Cell::get));
         let call = &Call { budget: Some(&budget), ..*call };
         self.document.begin();
         match self.all(call, &mut undo) {

@@ -49,6 +49,8 @@ impl Validity {
                 return Ok(Judged::Anew(Self(None)));
             }
             Some("none") => return Ok(Judged::Anew(Self(None))),
+            // Pacemaker's schema for features under development extends its newest one.
+            Some("pacemaker-next") => newest,
             Some(name) => {
                 let known = Version::named(name).filter(|v| VERSIONS.contains(v) && *v <= newest);
                 known.ok_or_else(|| unknown(name, newest))?

@@ -114,7 +114,7 @@ impl<'a> Evaluation<'a> {
     pub(super) fn eval(&self, expr: &Expr, context: Context) -> Result<Val, XPathError> {
         self.spend(1)?;
         match expr {
-            Expr::Binary(..) => self.chain(expr, context),
+            Expr::Chain(first, rest) => self.chain(first, rest, context),
             Expr::Neg(inner) => Ok(Val::Number(-self.number(inner, context)?)),
             Expr::Literal(text) => Ok(Val::Text(text.clone())),
             Expr::Number(number) => Ok(Val::Number(*number)),
@@ -146,22 +146,26 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    /// Operators are carried out from the left without recursion: a chain of
-    /// them may be long.
-    fn chain(&self, expr: &Expr, context: Context) -> Result<Val, XPathError> {
-        let mut rights = Vec::new();
-        let mut first = expr;
-        while let Expr::Binary(op, left, right) = first {
-            rights.push((*op, right));
-            first = left;
-        }
+    fn chain(
+        &self,
+        first: &Expr,
+        rest: &[(Op, Expr)],
+        context: Context,
+    ) -> Result<Val, XPathError> {
         let mut val = self.eval(first, context)?;
-        for (op, right) in rights.into_iter().rev() {
-            val = self.binary(op, val, right, context)?;
+        // A run of unions is sorted once, which keeps a long union linear.
+        for run in rest.chunk_by(|a, b| a.0 == b.0) {
+            for (op, right) in run {
+                val = self.binary(*op, val, right, context)?;
+            }
+            if let (Op::Union, Val::Nodes(set)) = (run[0].0, &mut val) {
+                self.sort(set)?;
+            }
         }
         Ok(val)
     }
 
+    /// Applies one operator. The result of a union is left for the caller to sort.
     fn binary(&self, op: Op, left: Val, right: &Expr, context: Context) -> Result<Val, XPathError> {
         let numbers = |f: fn(f64, f64) -> f64| -> Result<Val, XPathError> {
             Ok(Val::Number(f(self.as_number(&left)?, self.number(right, context)?)))
@@ -181,7 +185,10 @@ impl<'a> Evaluation<'a> {
             Op::Union => {
                 let mut set = only_nodes(left)?;
                 set.items.extend(self.nodes(right, context)?.items);
-                self.sort(&mut set)?;
+                // Operands that overlap must not use more memory than the document justifies.
+                if set.items.len() > 16 * self.doc.count() {
+                    self.sort(&mut set)?;
+                }
                 set.flat = false;
                 Ok(Val::Nodes(set))
             }

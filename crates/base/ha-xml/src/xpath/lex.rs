@@ -21,11 +21,8 @@ pub(super) enum Token {
 /// The tokens, each with the character that it starts at, from 1.
 pub(super) type Tokens = Vec<(usize, Token)>;
 
-/// The longest expression in bytes.
-const LONGEST: usize = 64 * 1024;
-
-/// The most tokens, which bounds how deep the tree of an expression can be.
-const MOST: usize = 2000;
+/// The longest expression in bytes: eight times what fits into a command-line argument.
+const LONGEST: usize = 1 << 20;
 
 const SIGNS: [&str; 21] = [
     "::", "//", "..", "!=", "<=", ">=", "(", ")", "[", "]", ".", "@", ",", "/", "|", "+", "-", "=",
@@ -34,14 +31,16 @@ const SIGNS: [&str; 21] = [
 
 pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
     if text.len() > LONGEST {
-        return Err(syntax(1, format!("the expression is longer than {LONGEST} bytes")));
+        return Err(XPathError::TooLong { limit: LONGEST });
     }
     let mut tokens = Tokens::new();
     let mut rest = text;
+    let mut column = 1;
     loop {
-        rest = rest.trim_start_matches([' ', '\t', '\r', '\n']);
+        let trimmed = rest.trim_start_matches([' ', '\t', '\r', '\n']);
+        column += rest.len() - trimmed.len();
+        rest = trimmed;
         let Some(c) = rest.chars().next() else { return Ok(tokens) };
-        let column = text[..text.len() - rest.len()].chars().count() + 1;
         let may_operate = tokens.last().is_some_and(|(_, token)| ends_operand(token));
         let (token, len) = match c {
             '"' | '\'' => literal(rest, c).ok_or_else(|| syntax(column, "a text is not closed"))?,
@@ -56,9 +55,7 @@ pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
             },
         };
         tokens.push((column, token));
-        if tokens.len() > MOST {
-            return Err(syntax(column, format!("the expression has more than {MOST} parts")));
-        }
+        column += rest[..len].chars().count();
         rest = &rest[len..];
     }
 }

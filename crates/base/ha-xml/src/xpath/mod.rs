@@ -72,6 +72,16 @@ pub enum XPathError {
         /// What is wrong.
         what: String,
     },
+    /// The expression is longer than the limit.
+    TooLong {
+        /// The limit in bytes.
+        limit: usize,
+    },
+    /// Parentheses, predicates and arguments are nested deeper than the limit.
+    TooDeep {
+        /// The limit in levels.
+        limit: usize,
+    },
     /// Values of a kind that an operator or function does not take.
     Type(String),
     /// It took more steps than it was given.
@@ -82,6 +92,12 @@ impl fmt::Display for XPathError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Syntax { column, what } => write!(f, "character {column}: {what}"),
+            Self::TooLong { limit } => {
+                write!(f, "the expression is longer than the limit of {limit} bytes")
+            }
+            Self::TooDeep { limit } => {
+                write!(f, "the expression is nested deeper than the limit of {limit} levels")
+            }
             Self::Type(what) => f.write_str(what),
             Self::TooCostly => f.write_str("the expression takes too many steps on this document"),
         }
@@ -90,13 +106,27 @@ impl fmt::Display for XPathError {
 
 impl std::error::Error for XPathError {}
 
+impl XPathError {
+    /// Whether a limit was exceeded. The expression may be valid then, so the
+    /// caller must not treat it as one that matches nothing.
+    pub fn is_limit(&self) -> bool {
+        matches!(self, Self::TooLong { .. } | Self::TooDeep { .. } | Self::TooCostly)
+    }
+}
+
 impl XPath {
     /// Reads an expression.
     ///
     /// # Errors
-    /// [`XPathError::Syntax`], also for what is not supported.
+    /// [`XPathError::Syntax`], also for what is not supported;
+    /// [`XPathError::TooLong`] and [`XPathError::TooDeep`].
     pub fn parse(text: &str) -> Result<Self, XPathError> {
         Ok(Self { expr: parse::parse(text)? })
+    }
+
+    /// Whether its form shows that it selects only elements, on any document.
+    pub fn selects_only_elements(&self) -> bool {
+        self.expr.union_operands().into_iter().all(Expr::ends_in_elements)
     }
 
     /// Evaluates it on the whole document, with [`STEPS`].

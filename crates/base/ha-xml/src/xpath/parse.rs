@@ -5,7 +5,7 @@ use super::lex::{Token, Tokens, syntax, tokens};
 use super::tree::{Axis, Expr, Function, Op, Step, Test};
 
 /// How deep parentheses, predicates and arguments may be nested.
-const DEEPEST: usize = 64;
+const DEEPEST: usize = 128;
 
 /// Operators by level, the loosest first; the last level has the union.
 const LEVELS: [&[(&str, Op)]; 7] = [
@@ -65,7 +65,7 @@ impl Parser {
     fn expr(&mut self) -> Result<Expr, XPathError> {
         self.depth += 1;
         if self.depth > DEEPEST {
-            return Err(self.fault(format!("nested deeper than {DEEPEST} levels")));
+            return Err(XPathError::TooDeep { limit: DEEPEST });
         }
         let expr = self.level(0);
         self.depth -= 1;
@@ -94,7 +94,7 @@ impl Parser {
         let mut left = self.path()?;
         while self.operator(UNION).is_some() {
             let right = self.path()?;
-            left = Expr::Binary(Op::Union, Box::new(left), Box::new(right));
+            left = left.then(Op::Union, right);
         }
         Ok(match (signs, negative) {
             (0, _) => left,
@@ -311,11 +311,11 @@ fn simpler(op: Op, left: Expr, right: Expr) -> Expr {
     let (path, literal) = match (&left, &right) {
         (path @ Expr::Path { .. }, Expr::Literal(text))
         | (Expr::Literal(text), path @ Expr::Path { .. }) => (path, text),
-        _ => return Expr::Binary(op, Box::new(left), Box::new(right)),
+        _ => return left.then(op, right),
     };
     if let (Some(name), Op::Eq | Op::Ne) = (path.own_attr(), op) {
         let (name, value) = (name.to_owned(), literal.clone());
         return Expr::AttrIs { name, value, equal: op == Op::Eq };
     }
-    Expr::Binary(op, Box::new(left), Box::new(right))
+    left.then(op, right)
 }

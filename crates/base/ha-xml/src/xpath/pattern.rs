@@ -6,7 +6,7 @@
 //! not the size of the document.
 
 use super::eval::{Context, Evaluation, Item};
-use super::tree::{Axis, Expr, Op, Step, Test};
+use super::tree::{Axis, Expr, Step, Test};
 use super::{XPath, XPathError};
 use crate::document::NodeRef;
 
@@ -48,14 +48,8 @@ impl XPath {
     /// assert_eq!(selected, [false, false, true]);
     /// ```
     pub fn pattern(&self) -> Option<Pattern> {
-        let mut paths = Vec::new();
-        let mut left = &self.expr;
-        while let Expr::Binary(Op::Union, more, right) = left {
-            paths.push(path_of(right)?);
-            left = more;
-        }
-        paths.push(path_of(left)?);
-        Some(Pattern { paths })
+        let paths = self.expr.union_operands().into_iter().map(path_of);
+        Some(Pattern { paths: paths.collect::<Option<_>>()? })
     }
 }
 

@@ -137,11 +137,9 @@ fn what_is_not_known_is_refused_with_its_place() {
 fn hostile_expressions_are_bounded() {
     let doc = Document::parse(CIB.as_bytes()).unwrap();
     let deep = "(".repeat(5000) + &")".repeat(5000);
-    for text in [deep, "a[".repeat(3000), "-".repeat(70_000), "a or ".repeat(1900) + "a"] {
-        assert!(XPath::parse(&text).is_err());
+    for text in [deep, "a[".repeat(3000), "-".repeat((1 << 20) + 1)] {
+        assert!(XPath::parse(&text).unwrap_err().is_limit());
     }
-    let long = "a or ".repeat(900) + "a";
-    assert!(XPath::parse(&long).unwrap().evaluate(&doc).is_ok());
     let costly = "//*".to_owned() + &"[//*".repeat(20) + &"]".repeat(20);
     let evaluation = Evaluation::new(&doc, 1_000_000);
     assert_eq!(evaluation.value(&XPath::parse(&costly).unwrap()), Err(XPathError::TooCostly));
@@ -230,5 +228,27 @@ fn what_counts_or_walks_elsewhere_is_no_pattern() {
         "cib",
     ] {
         assert!(XPath::parse(text).unwrap().pattern().is_none(), "{text}");
+    }
+}
+
+#[test]
+fn long_and_nested_expressions_select_their_matches() {
+    let doc = Document::parse(CIB.as_bytes()).unwrap();
+    let union: String = (0..5000).map(|n| format!("//op[@id='x{n}'] | ")).collect();
+    assert_eq!(eval(&doc, &format!("//lrm | {union}//op | //op[@n=1]")), "a-1 a-2 b-1 a");
+    let any: String = (0..20_000).map(|n| format!("@id='x{n}' or ")).collect();
+    assert_eq!(eval(&doc, &format!("//op[{any}@id='b-1']")), "b-1");
+    let nested = format!("//op[{}@n=2{}]", "(".repeat(100), " or @x)".repeat(100));
+    assert_eq!(eval(&doc, &nested), "a-2");
+    assert_eq!(eval(&doc, "(1 + 2) * 3 - 2 * 2"), "5");
+    assert_eq!(eval(&doc, "(//op/@n | //@type) = 3"), "true");
+}
+
+#[test]
+fn expressions_for_elements_are_known_by_their_form() {
+    let only_elements = |text| XPath::parse(text).unwrap().selects_only_elements();
+    assert!(only_elements("//a[@b] | /c/*"));
+    for text in ["//a/@b", "//a | //@b", "//text()", "//comment()", "//node()", "(//@b)[1]"] {
+        assert!(!only_elements(text), "{text}");
     }
 }

@@ -21,7 +21,9 @@ pub(super) enum Op {
 
 #[derive(Debug, Clone)]
 pub(super) enum Expr {
-    Binary(Op, Box<Expr>, Box<Expr>),
+    /// An operand and the operators applied to it from left to right. The list is
+    /// flat, so that a long union does not make the tree deep.
+    Chain(Box<Expr>, Vec<(Op, Expr)>),
     Neg(Box<Expr>),
     Literal(String),
     Number(f64),
@@ -171,6 +173,37 @@ impl Function {
 }
 
 impl Expr {
+    /// This expression with one more operator applied to its value.
+    pub(super) fn then(self, op: Op, right: Self) -> Self {
+        match self {
+            Self::Chain(first, mut rest) => {
+                rest.push((op, right));
+                Self::Chain(first, rest)
+            }
+            first => Self::Chain(Box::new(first), vec![(op, right)]),
+        }
+    }
+
+    /// The operands of a union; any other expression is its own single operand.
+    pub(super) fn union_operands(&self) -> Vec<&Self> {
+        match self {
+            Self::Chain(first, rest) if rest.iter().all(|(op, _)| *op == Op::Union) => {
+                std::iter::once(&**first).chain(rest.iter().map(|(_, operand)| operand)).collect()
+            }
+            other => vec![other],
+        }
+    }
+
+    /// Whether this is a path whose last step can match nothing but elements.
+    pub(super) fn ends_in_elements(&self) -> bool {
+        let Self::Path { steps, .. } = self else { return false };
+        steps.last().is_some_and(|last| {
+            last.axis != Axis::Attribute
+                && !matches!(last.axis, Axis::Itself | Axis::AncestorOrSelf)
+                && matches!(last.test, Test::Name(_) | Test::Any)
+        })
+    }
+
     /// The name when this is `@name`, an attribute of the context itself.
     pub(super) fn own_attr(&self) -> Option<&str> {
         let Self::Path { absolute: false, steps } = self else { return None };
@@ -193,8 +226,8 @@ impl Expr {
     fn may_be_number(&self) -> bool {
         match self {
             Self::Number(_) | Self::Neg(_) => true,
-            Self::Binary(op, ..) => {
-                matches!(op, Op::Add | Op::Sub | Op::Mul | Op::Div | Op::Mod)
+            Self::Chain(_, rest) => {
+                matches!(rest.last(), Some((Op::Add | Op::Sub | Op::Mul | Op::Div | Op::Mod, _)))
             }
             Self::Call(function, _) => matches!(
                 function,
@@ -219,7 +252,9 @@ impl Expr {
         match self {
             Self::Call(Function::Last | Function::Position, _) => true,
             Self::Call(_, args) => args.iter().any(Self::asks_position),
-            Self::Binary(_, a, b) => a.asks_position() || b.asks_position(),
+            Self::Chain(first, rest) => {
+                first.asks_position() || rest.iter().any(|(_, operand)| operand.asks_position())
+            }
             Self::Neg(a) => a.asks_position(),
             Self::Filter { base, .. } => base.asks_position(),
             Self::Literal(_) | Self::Number(_) | Self::Path { .. } | Self::AttrIs { .. } => false,

@@ -270,6 +270,6 @@ fn judging_costs_what_was_touched() {
     let node = changes.with_attrs_changed(&after).next().unwrap();
     marks.standing(after.node(node.id())).unwrap();
     // Each permission at each element of the way down, with its predicate.
-    assert!(marks.spent() < 180 * 7 * 4, "{} steps", marks.spent());
+    assert!(marks.spent(&acl) < 180 * 7 * 4, "{} steps", marks.spent(&acl));
     assert_eq!(acl.judge(&after, &changes), Ok(()));
 }

@@ -144,7 +144,21 @@ fn hostile_permissions_permit_nothing() {
     assert!(acl.readable(&doc).is_none());
     let refused = super::refusal(&doc, |doc| super::set(doc, "b", "type", "x"));
     assert!(refused.contains("too many or too costly"), "{refused}");
-    let many = alices(&"write /cib\n".repeat(2000));
+    let many = alices(&"write /cib\n".repeat(16_385));
     assert!(super::alice(&many).readable(&many).is_none());
     assert!(super::judged(&many, |doc| super::set(doc, "b", "type", "x")).is_err());
+}
+
+#[test]
+fn a_long_deny_is_enforced_and_one_beyond_a_limit_denies_everything() {
+    let change = |doc: &mut ha_xml::Document| super::set(doc, "b", "type", "x");
+    let union: String = (0..500).map(|n| format!("//primitive[@id='x{n}']|")).collect();
+    assert!(super::judged(&alices(&format!("write /cib\ndeny {union}//nothing")), change).is_ok());
+    assert!(
+        super::judged(&alices(&format!("write /cib\ndeny {union}//*[@id='b']")), change).is_err()
+    );
+    let deep = format!("{}//nothing{}", "(".repeat(200), ")".repeat(200));
+    let doc = alices(&format!("write /cib\ndeny {deep}"));
+    assert!(super::judged(&doc, change).is_err());
+    assert!(super::alice(&doc).complaints()[0].contains("the limit of 128 levels"));
 }

@@ -45,7 +45,7 @@ fn add(
 ) -> Result<(), Refusal> {
     let Some(top) = top else {
         let what = format!("section {} is not there once", call.section.unwrap_or(""));
-        return Err(refused(new, Refusal::new(errno::EINVAL, what)));
+        return Err(refused(call, new, Refusal::new(errno::EINVAL, what)));
     };
     let id = editor.document.find_name("id").zip(new.xml_id());
     let can_be_there = new.is_element() && (new.xml_id().is_none() || id.is_some());
@@ -56,7 +56,7 @@ fn add(
         || is_comment && has_comment()
     {
         let what = format!("{} is already there", named(new));
-        return Err(refused(new, Refusal::new(errno::EEXIST, what)));
+        return Err(refused(call, new, Refusal::new(errno::EEXIST, what)));
     }
     if editor.level.is_lenient() {
         return grow(editor, Merge::of(call), top, new);
@@ -100,11 +100,11 @@ fn grow(
 }
 
 /// What could not be created, as it is answered.
-fn refused(new: NodeRef<'_>, refusal: Refusal) -> Refusal {
-    Refusal { answer: failed(new, &refusal).ok().map(Box::new), ..refusal }
+fn refused(call: &Call<'_>, new: NodeRef<'_>, refusal: Refusal) -> Refusal {
+    Refusal { answer: failed(call, new, &refusal).ok().map(Box::new), ..refusal }
 }
 
-fn failed(new: NodeRef<'_>, refusal: &Refusal) -> Result<Document, EditError> {
+fn failed(call: &Call<'_>, new: NodeRef<'_>, refusal: &Refusal) -> Result<Document, EditError> {
     let mut answer = Document::new("failed")?;
     let top = answer.root().id();
     let update = answer.add_element(top, "failed_update")?;
@@ -113,7 +113,9 @@ fn failed(new: NodeRef<'_>, refusal: &Refusal) -> Result<Document, EditError> {
         answer.set_attr(update, "id", id)?;
     }
     let name = if new.is_element() { new.name() } else { "comment" };
-    answer.set_attr(update, "object_type", name)?;
+    // Pacemaker 2.1.8 changed the spelling.
+    let attribute = if call.level.is_lenient() { "object_type" } else { "object-type" };
+    answer.set_attr(update, attribute, name)?;
     answer.set_attr(update, "operation", "cib_create")?;
     answer.set_attr(update, "reason", &refusal.code.legacy().text())?;
     Ok(answer)

@@ -22,6 +22,7 @@ use crate::editor::Editor;
 use crate::section;
 
 pub(crate) use query::query;
+pub(crate) use xpath::{budget, check_removal, removes};
 
 /// What an operation did.
 #[derive(Debug, Default)]

@@ -1,49 +1,114 @@
 //! Changes of what an expression selects.
 
 use std::cell::Cell;
+use std::fmt::Display;
 
 use ha_xml::xpath::{Evaluation, Found, STEPS, Value, XPath, XPathError};
-use ha_xml::{Document, Kind, NodeId, NodeRef};
+use ha_xml::{Document, NodeId, NodeRef};
 
 use super::merge::Merge;
 use super::{Done, modify};
 use crate::call::{Call, CallOptions, Operation, Refusal, errno};
 use crate::editor::Editor;
 
-/// The elements that an expression selects; of attributes, texts and comments
-/// the element that has them. An expression that is none selects nothing, as
-/// in the reference.
+/// Further steps for each node of the CIB: about a thousand passes over it.
+const STEPS_PER_NODE: u64 = 1024;
+
+/// The steps that one expression may take. Evaluation blocks the daemon, so only
+/// privileged users get a budget that grows with the CIB.
+pub(crate) fn budget(document: &Document, call: &Call<'_>) -> u64 {
+    match call.user.is_none_or(acl::is_privileged) {
+        true => STEPS + STEPS_PER_NODE * document.count() as u64,
+        false => STEPS,
+    }
+}
+
+/// The elements that an expression selects. An attribute, text or comment stands
+/// for the element that has it, as in Pacemaker 2.1.
 pub(super) fn select<'a>(
     document: &'a Document,
     call: &Call<'_>,
 ) -> Result<Vec<NodeRef<'a>>, Refusal> {
-    let Some(Ok(read)) = call.section.map(XPath::parse) else { return Ok(Vec::new()) };
-    let evaluation = Evaluation::new(document, call.budget.map_or(STEPS, Cell::get));
-    let value = evaluation.value(&read);
+    let found = matches(document, call)?;
+    Ok(found.into_iter().filter_map(|found| element_of(document, found)).collect())
+}
+
+/// Refuses a deletion or replacement that would not do what its expression says.
+pub(crate) fn check_removal(document: &Document, call: &Call<'_>) -> Result<(), Refusal> {
+    let parsed = XPath::parse(call.section.unwrap_or(""));
+    if parsed.is_ok_and(|xpath| xpath.selects_only_elements()) {
+        return Ok(());
+    }
+    only_elements(&matches(document, call)?, call)
+}
+
+/// Whether the request deletes or replaces what an expression selects.
+pub(crate) fn removes(call: &Call<'_>) -> bool {
+    call.has(CallOptions::XPATH) && matches!(call.operation, Operation::Delete | Operation::Replace)
+}
+
+/// What the expression selects. An exceeded limit is always an error. An invalid
+/// expression selects nothing, as in Pacemaker, except in a deletion, which would
+/// then report success.
+fn matches<'a>(document: &'a Document, call: &Call<'_>) -> Result<Vec<Found<'a>>, Refusal> {
+    let Some(text) = call.section else { return Ok(Vec::new()) };
+    let steps = call.budget.map_or_else(|| budget(document, call), Cell::get);
+    let evaluation = Evaluation::new(document, steps);
+    let value = XPath::parse(text).and_then(|xpath| evaluation.value(&xpath));
     if let Some(budget) = call.budget {
         budget.set(evaluation.left());
     }
-    let found = match value {
-        Ok(Value::Nodes(found)) => found,
-        Ok(_) => Vec::new(),
-        Err(error @ XPathError::TooCostly) => {
-            return Err(Refusal::new(errno::ETIME, error.to_string()));
-        }
-        Err(XPathError::Syntax { .. } | XPathError::Type(_)) => Vec::new(),
+    let invalid = |why: &dyn Display| match call.operation {
+        Operation::Delete => Err(Refusal::new(errno::EINVAL, format!("invalid XPath: {why}"))),
+        _ => Ok(Vec::new()),
     };
-    let element = |found: Found<'a>| match found {
+    match value {
+        Ok(Value::Nodes(found)) => Ok(found),
+        Ok(_) => invalid(&"it selects a value, not elements"),
+        Err(error @ XPathError::TooCostly) => {
+            Err(Refusal::new(errno::ETIME, format!("{error}; the limit is {steps}")))
+        }
+        Err(error) if error.is_limit() => Err(Refusal::new(errno::EMSGSIZE, error.to_string())),
+        Err(error) => invalid(&error),
+    }
+}
+
+fn element_of<'a>(document: &'a Document, found: Found<'a>) -> Option<NodeRef<'a>> {
+    match found {
         Found::Document => Some(document.root()),
         Found::Attr(node, _) => Some(node),
-        Found::Node(node) if node.kind() == Kind::Element => Some(node),
+        Found::Node(node) if node.is_element() => Some(node),
         Found::Node(node) => node.parent(),
-    };
-    Ok(found.into_iter().filter_map(element).collect())
+    }
+}
+
+/// [CIB-14] Refuses to remove an element in place of its attribute, text or comment.
+fn only_elements(found: &[Found<'_>], call: &Call<'_>) -> Result<(), Refusal> {
+    let affected = if call.has(CallOptions::MULTIPLE) { found.len() } else { 1 };
+    for found in found.iter().take(affected) {
+        let what = match found {
+            Found::Attr(_, attr) => format!("the attribute {}", attr.name),
+            Found::Node(node) if !node.is_element() => "a comment or text".to_owned(),
+            Found::Node(_) | Found::Document => continue,
+        };
+        let why = format!(
+            "the XPath selects {what}, but only elements can be deleted or replaced; replace the \
+             element that contains it instead"
+        );
+        return Err(Refusal::new(errno::EINVAL, why));
+    }
+    Ok(())
 }
 
 pub(super) fn change(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
     // Elements of the view are those of the document.
-    let found = select(editor.view.as_ref().unwrap_or(editor.document), call)?;
-    let mut found: Vec<NodeId> = found.into_iter().map(NodeRef::id).collect();
+    let document = editor.view.as_ref().unwrap_or(editor.document);
+    let found = matches(document, call)?;
+    if removes(call) && !call.admitted {
+        only_elements(&found, call)?;
+    }
+    let elements = found.into_iter().filter_map(|found| element_of(document, found));
+    let mut found: Vec<NodeId> = elements.map(NodeRef::id).collect();
     if found.is_empty() && call.operation != Operation::Delete {
         let what = format!("nothing matches {}", call.section.unwrap_or(""));
         return Err(Refusal::new(errno::ENXIO, what));

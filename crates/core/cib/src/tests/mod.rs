@@ -3,6 +3,7 @@
 
 mod access;
 mod corpus;
+mod expressions;
 mod transactions;
 
 use ha_types::codes::LegacyCode;
@@ -178,7 +179,7 @@ fn what_is_there_is_not_created_and_what_is_not_is_not_modified() {
     let answer = outcome.answer.unwrap().to_text(Form::UNFORMATTED);
     assert_eq!(
         answer,
-        "<failed><failed_update id=\"1\" object_type=\"node\" operation=\"cib_create\" \
+        "<failed><failed_update id=\"1\" object-type=\"node\" operation=\"cib_create\" \
          reason=\"File exists\"><node id=\"1\" uname=\"x\"/></failed_update></failed>"
     );
     assert_eq!(code(&run(&mut cib, Operation::Modify, "nodes", "<node id='9' uname='x'/>")), -6);

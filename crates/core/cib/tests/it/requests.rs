@@ -69,6 +69,8 @@ const EXPRESSIONS: [&str; 12] = [
     "//node | //nodes",
 ];
 
+const NOT_ELEMENTS: [&str; 4] = ["//nvpair/@value", "//comment()", "//[", "count(//op)"];
+
 const VALUES: [&str; 9] =
     ["", "x", "1", "INFINITY", "value++", "value+=5", "score++", "a'b\"<&", "é"];
 
@@ -78,7 +80,14 @@ pub(crate) fn request(document: &Document, rng: &mut Rng) -> Request {
     let mut request = Request { operation, section: None, options: CallOptions::NONE, input: None };
     if rng.chance(250) && operation != Operation::ApplyPatch {
         request.options = request.options.with(CallOptions::XPATH);
-        request.section = Some(expression(document, rng));
+        let mut expression = expression(document, rng);
+        // Pacemaker removes the enclosing element or reports success for these, and
+        // Systole refuses them [CIB-14].
+        let removes = matches!(operation, Operation::Delete | Operation::Replace);
+        if removes && NOT_ELEMENTS.contains(&expression.as_str()) {
+            "//nosuch".clone_into(&mut expression);
+        }
+        request.section = Some(expression);
     } else if rng.chance(600) && operation != Operation::ApplyPatch {
         request.section = Some((*rng.pick(&SECTIONS).unwrap()).to_owned());
     }
