@@ -134,6 +134,11 @@ pub(crate) fn update(
         Err(ENXIO) => None,
         Err(code) => return Err(code.into()),
     };
+    // The CIB increments only a value that exists, and would store `value++` as text.
+    let is_unset = found.as_ref().is_none_or(|pair| pair.value.is_none());
+    let increments = is_unset && options.has(CallOptions::SCORE_UPDATE);
+    let first = cib::increment_from_zero("value", value).filter(|_| increments);
+    let value = first.as_deref().unwrap_or(value);
     let mut set = wanted.set.map(str::to_owned);
     let (input, section) = match found {
         Some(pair) => {

@@ -128,6 +128,11 @@ impl CibSource {
         self
     }
 
+    /// Whether it is the running cluster's CIB.
+    pub(crate) fn is_live(&self) -> bool {
+        matches!(self.kind, Kind::Live(_))
+    }
+
     /// How long a call may take, if it is of the cluster.
     pub(crate) fn set_timeout(&mut self, timeout: Duration) {
         if let Kind::Live(client) = &mut self.kind {

@@ -11,6 +11,8 @@ use crate::cib_source::CibSource;
 pub(crate) struct Node {
     /// Its id there.
     pub(crate) id: String,
+    /// Its name as the CIB spells it.
+    pub(crate) name: Option<String>,
     /// It is one of Pacemaker Remote.
     pub(crate) is_remote: bool,
 }
@@ -21,18 +23,22 @@ pub(crate) struct Node {
 /// # Errors
 /// [`ENXIO`] when there is none.
 pub(crate) fn named(cib: &mut CibSource, name: &str) -> Result<Node, ReturnCode> {
-    let found = search(cib, &places(&name.to_ascii_lowercase())).map_err(|_| ENXIO)?;
+    let found = search(cib, &places(name)).map_err(|_| ENXIO)?;
     let root = found.root();
     let is_list = root.name().eq_ignore_ascii_case("xpath-query");
     let node = if is_list { root.first_child().ok_or(ENXIO)? } else { root };
     read(node).ok_or(ENXIO)
 }
 
+/// An XPath predicate that compares an attribute with a node name, ignoring case.
+pub(crate) fn name_predicate(attribute: &str, name: &str) -> String {
+    let upper = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    let (lower, name) = (upper.to_ascii_lowercase(), name.to_ascii_lowercase());
+    format!("[translate(@{attribute},'{upper}','{lower}')='{name}']")
+}
+
 fn places(name: &str) -> String {
-    let lower = |attribute: &str| {
-        let upper = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
-        format!("[translate(@{attribute},'{upper}','{}')='{name}']", upper.to_lowercase())
-    };
+    let lower = |attribute: &str| name_predicate(attribute, name);
     let resources = "/cib/configuration/resources/primitive";
     let remote = "[@class='ocf'][@provider='pacemaker'][@type='remote']";
     [
@@ -55,7 +61,8 @@ fn read(found: NodeRef<'_>) -> Option<Node> {
         "node_state" => (attr("uname"), true),
         _ => return None,
     };
-    Some(Node { id: id?, is_remote })
+    let name = if is_remote { id.clone() } else { attr("uname") };
+    Some(Node { id: id?, name, is_remote })
 }
 
 /// The node that a resource agent runs for, from what the cluster gave it in the

@@ -52,7 +52,10 @@ pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
     if name == "none" {
         return Verdict::Unchecked;
     }
-    let version = Version::named(name).filter(|v| VERSIONS.contains(v) && *v <= newest);
+    let version = match name {
+        "pacemaker-next" => Some(newest),
+        _ => Version::named(name).filter(|v| VERSIONS.contains(v) && *v <= newest),
+    };
     match version {
         Some(version) => match Validator::new(version).validate(document) {
             Ok(_) => Verdict::Valid,

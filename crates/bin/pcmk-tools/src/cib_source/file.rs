@@ -2,6 +2,7 @@
 //!
 //! Source: Pacemaker 2.1.5's tools with `CIB_file`, and `lib/cib/cib_file.c`.
 
+use std::cell::Cell;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -17,7 +18,13 @@ use crate::print::print_error;
 use crate::{schemas, users};
 
 const ENXIO: LegacyCode = LegacyCode(-6);
+const EACCES: LegacyCode = LegacyCode(-13);
+const EEXIST: LegacyCode = LegacyCode(-17);
 const EPROTONOSUPPORT: LegacyCode = LegacyCode(-93);
+
+/// The steps that an XPath may take on a file. No daemon is blocked meanwhile, so
+/// this is far more than the CIB manager allows.
+const XPATH_STEPS: u64 = 500 * ha_xml::xpath::STEPS;
 
 /// What can be done to a file.
 const OPERATIONS: &[Operation] = &[
@@ -85,13 +92,18 @@ impl FileCib {
         };
         let outcome = self.perform(operation, &call);
         self.dirty |= outcome.is_ok() && operation.modifies();
-        let told = self.is_looking && outcome.code == ENXIO;
-        if let Some(reason) = outcome.reason.as_ref().filter(|_| !told) {
-            print_error(&format!("{}: {reason}\n", self.tool));
-        }
         if outcome.code == ReturnCode::SCHEMA_VALIDATION.legacy() {
             tell(self.tool, &self.path, &outcome);
             return Reply::of(outcome.code);
+        }
+        // For these codes the tool's own message says as much as the reason does.
+        let is_plain = match outcome.code {
+            ENXIO => self.is_looking,
+            EACCES => operation == Operation::Query,
+            code => code == EEXIST || code == ReturnCode::OLD_DATA.legacy(),
+        };
+        if let Some(reason) = outcome.reason.as_ref().filter(|_| !is_plain) {
+            print_error(&format!("{}: {reason}\n", self.tool));
         }
         Reply::with(outcome.code, outcome.answer)
     }
@@ -99,7 +111,9 @@ impl FileCib {
     fn perform(&mut self, operation: Operation, call: &Call<'_>) -> Outcome {
         let options = CallOptions::NO_MTIME.with(CallOptions::SCOPE_LOCAL);
         let groups = call.user.map(users::groups).unwrap_or_default();
+        let budget = Cell::new(XPATH_STEPS);
         let call = cib::Call {
+            budget: Some(&budget),
             groups: &groups,
             section: call.section,
             input: of_section(call),

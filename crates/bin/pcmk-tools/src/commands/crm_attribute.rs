@@ -178,6 +178,7 @@ fn read(given: &Parsed) -> Asked {
                 asked.promotion = true;
                 let resource = value().filter(|resource| !resource.is_empty());
                 let resource = resource.or_else(|| std::env::var("OCF_RESOURCE_INSTANCE").ok());
+                let resource = resource.filter(|resource| !resource.is_empty());
                 asked.name = resource.map(|resource| format!("master-{resource}"));
             }
             "set-name" => asked.set = value(),
@@ -322,7 +323,7 @@ fn by_manager(
         return false;
     };
     let attribute = Transient {
-        node: Some(uname.as_str()),
+        node: Some(node.name.as_deref().unwrap_or(uname)),
         is_remote: node.is_remote,
         name,
         is_pattern: asked.pattern.is_some(),
@@ -390,13 +391,12 @@ fn matching(
     pattern: &str,
 ) -> Result<Vec<Pair>, ReturnCode> {
     let found = attributes::find(cib, Wanted { id: None, name: None, ..wanted })?;
-    let attributes::Found::Several(pairs) = found else { return Ok(Vec::new()) };
     let pattern = Regex::new(pattern, false);
     let fits = |pair: &Pair| {
         let name = pair.name.as_deref();
         pattern.as_ref().is_ok_and(|regex| name.is_some_and(|name| regex.matches(name)))
     };
-    Ok(pairs.into_iter().filter(fits).collect())
+    Ok(found.pairs().iter().filter(|pair| fits(pair)).cloned().collect())
 }
 
 fn query(
@@ -513,7 +513,7 @@ fn update(
     if wanted.name.is_none() && wanted.id.is_none() {
         return Err(ReturnCode(22));
     }
-    match attributes::update(cib, wanted, value, asked.options) {
+    match attributes::update(cib, wanted, value, asked.options.with(CallOptions::SCORE_UPDATE)) {
         Ok(()) => Ok(()),
         Err(Trouble::Several(pairs)) => {
             tell_several(wanted, &pairs, output);

@@ -1,6 +1,6 @@
 //! `crm_shadow`: copies of the configuration to try things on.
 //!
-//! Options, messages and exit statuses are those of Pacemaker 2.1.5; the XML output is 2.1.9's.
+//! Options, messages and exit statuses are those of Pacemaker 2.1.9.
 
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
@@ -64,6 +64,8 @@ const OPTIONS: &[Opt] = &[
     },
 ];
 
+const LEAVE_SHELL: &str = "Press Ctrl+D to exit the crm_shadow shell";
+
 /// What is to be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Action {
@@ -115,8 +117,6 @@ struct Asked {
     all: bool,
     force: bool,
     batch: bool,
-    /// One that asks for `--force` was given, if not as the last.
-    dangerous: bool,
     options: CallOptions,
 }
 
@@ -132,7 +132,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     match Output::open(asked.format.as_deref(), asked.destination.as_deref(), request) {
         Ok(mut output) => {
             let code = act(&asked, &mut output).unwrap_or_else(|(code, why)| {
-                output.error(&why);
+                output.error(&format!("crm_shadow: {why}"));
                 code
             });
             output.finish(code)
@@ -195,7 +195,6 @@ impl Asked {
                 self.action = Action::named(name);
                 let is_of_active = self.action.is_some_and(Action::is_of_active);
                 self.shadow = if is_of_active { std::env::var(ACTIVE).ok() } else { value };
-                self.dangerous |= matches!(name, "commit" | "delete");
             }
         }
     }
@@ -214,14 +213,19 @@ fn help() -> String {
     )
 }
 
-const FORCE: &str = "  To prevent accidental destruction of the cluster, the --force flag is \
-                     required in order to proceed.";
+/// The last line of a refusal that `--force` overrides.
+fn force_hint(endangered: &str) -> String {
+    format!(
+        "To prevent accidental destruction of the {endangered}, the --force flag is required in \
+         order to proceed."
+    )
+}
 
 fn act(asked: &Asked, output: &mut Output) -> Result<ExitCode, Failure> {
-    let missing = |what: &str| (ExitCode::NOSUCH, what.to_owned());
-    let action = asked.action.ok_or_else(|| missing("No shadow instance provided"))?;
-    let name = asked.shadow.as_deref();
-    let name = name.ok_or_else(|| missing("No active shadow configuration defined"))?;
+    let no_command = || format!("Must specify a query or command option\n\n{}", help());
+    let action = asked.action.ok_or_else(|| (ExitCode::USAGE, no_command()))?;
+    let no_instance = || (ExitCode::NOSUCH, "No active shadow configuration defined".to_owned());
+    let name = asked.shadow.as_deref().ok_or_else(no_instance)?;
     let mut shadow = Shadow { asked, action, name, file: shadow_path(name), output };
     shadow.check_force()?;
     match action {
@@ -234,15 +238,15 @@ fn act(asked: &Asked, output: &mut Output) -> Result<ExitCode, Failure> {
             let text = shadow.document()?.to_text(Form::FORMATTED);
             shadow.show(&text, shadow.element().child(Element::new("content").cdata(&text)));
         }
-        Action::Diff => return shadow.diff(cluster()?),
+        Action::Diff => return shadow.diff(),
         Action::Edit => return shadow.edit(),
-        Action::Create | Action::Reset => shadow.copy(cluster()?)?,
+        Action::Create | Action::Reset => shadow.copy()?,
         Action::CreateEmpty => shadow.create_empty()?,
-        Action::Commit => shadow.commit(cluster()?)?,
+        Action::Commit => shadow.commit()?,
         Action::Delete => shadow.delete()?,
         Action::Switch => {
             shadow.check_file()?;
-            shadow.set_up();
+            shadow.set_up()?;
         }
     }
     Ok(ExitCode::OK)
@@ -265,29 +269,39 @@ struct Shadow<'a> {
 impl Shadow<'_> {
     fn check_force(&self) -> Result<(), Failure> {
         let Self { asked, action, name, .. } = *self;
-        if asked.force || action == Action::Which {
-            return Ok(());
-        }
-        let active = std::env::var(ACTIVE).ok();
-        let other = active.filter(|active| !active.eq_ignore_ascii_case(name));
-        let what = match other.filter(|_| !matches!(action, Action::Switch | Action::Create)) {
-            Some(active) => format!(
-                "The supplied shadow instance ({name}) is not the same as the active one \
-                 ({active}).\n"
+        let other = std::env::var(ACTIVE).ok().filter(|active| active != name);
+        let mismatch = other.map(|active| {
+            format!(
+                "supplied shadow instance ({name}) is not the same as the active one ({active})."
+            )
+        });
+        let also = mismatch.as_ref().map(|it| format!("\nAdditionally, the {it}"));
+        let also = also.unwrap_or_default();
+        let (reason, endangered) = match (action, mismatch) {
+            _ if asked.force => return Ok(()),
+            (Action::Commit, _) => (
+                format!("The commit command overwrites the active cluster configuration.{also}"),
+                "cluster",
             ),
-            None if asked.dangerous => "The supplied command is considered dangerous.".to_owned(),
-            None => return Ok(()),
+            (Action::Delete, _) => (
+                format!("The delete command removes the specified shadow file.{also}"),
+                "shadow file",
+            ),
+            (Action::Reset, Some(mismatch)) => (format!("The {mismatch}"), "shadow file"),
+            _ => return Ok(()),
         };
-        Err((ExitCode::USAGE, what + FORCE))
+        Err((ExitCode::USAGE, format!("{reason}\n{}", force_hint(endangered))))
     }
 
-    /// A new copy must not be there, any other must.
+    /// A new copy must not exist and any other must. With `--force`, a command that
+    /// writes the whole file accepts both.
     fn check_file(&self) -> Result<(), Failure> {
-        let name = self.name;
         let is_new = matches!(self.action, Action::Create | Action::CreateEmpty);
         match std::fs::metadata(&self.file) {
-            Ok(_) if is_new && !self.asked.force => {
-                let what = format!("A shadow instance '{name}' already exists.\n{FORCE}");
+            _ if self.asked.force && (is_new || self.action == Action::Reset) => Ok(()),
+            Ok(_) if is_new => {
+                let (name, hint) = (self.name, force_hint("shadow file"));
+                let what = format!("A shadow instance '{name}' already exists.\n{hint}");
                 Err((ExitCode::CANTCREAT, what))
             }
             Err(why) if !is_new => Err((ExitCode::NOSUCH, self.cannot("access", &why).1)),
@@ -296,51 +310,59 @@ impl Shadow<'_> {
     }
 
     fn delete(&mut self) -> Result<(), Failure> {
-        self.tear_down();
-        let removed = std::fs::remove_file(&self.file);
-        let failed = removed.err().filter(|why| why.kind() != std::io::ErrorKind::NotFound);
-        failed.map_or(Ok(()), |why| Err(self.cannot("remove", &why)))
+        match std::fs::remove_file(&self.file) {
+            Err(why) if why.kind() != std::io::ErrorKind::NotFound => {
+                Err(self.cannot("remove", &why))
+            }
+            Ok(()) | Err(_) => {
+                self.tear_down();
+                Ok(())
+            }
+        }
     }
 
     fn create_empty(&mut self) -> Result<(), Failure> {
         self.check_file()?;
         let empty = schemas::empty_cib(0, self.asked.validation.as_deref());
-        let empty = empty.map_err(|why| (ExitCode::SOFTWARE, format!("crm_shadow: {why}")))?;
+        let empty = empty.map_err(|why| (ExitCode::SOFTWARE, why.to_string()))?;
         let schema = empty.root().attr("validate-with").unwrap_or_default();
         self.output.line(&format!("Created new {schema} configuration"));
         self.write(&empty)
     }
 
-    fn copy(&mut self, mut cib: CibSource) -> Result<(), Failure> {
+    fn copy(&mut self) -> Result<(), Failure> {
         self.check_file()?;
-        self.write(&self.query(&mut cib, "Could not connect to the CIB manager")?)
+        self.write(&self.query()?)
     }
 
     fn write(&mut self, cib: &Document) -> Result<(), Failure> {
         let verb = if self.action == Action::Reset { "reset the" } else { "create the" };
         let written = std::fs::write(&self.file, cib.to_text(Form::FORMATTED));
         written.map_err(|why| self.cannot(verb, &why))?;
-        self.set_up();
-        Ok(())
+        self.set_up()
     }
 
-    fn query(&self, cib: &mut CibSource, what: &str) -> Result<Document, Failure> {
-        let reply = cib.call(Call { options: self.asked.options, ..Call::new("cib_query") });
+    fn query(&self) -> Result<Document, Failure> {
+        let reply = cluster()?.call(Call { options: self.asked.options, ..Call::new("cib_query") });
         match (reply.code, reply.into_output()) {
             (LegacyCode(0), Some(output)) => Ok(output),
-            (code, _) => Err(refused(what, code)),
+            (code, _) => Err(refused("Could not query the non-shadow CIB", code)),
         }
     }
 
     fn document(&self) -> Result<Document, Failure> {
         self.check_file()?;
-        input::file(&self.file).map_err(|why| (ExitCode::CONFIG, format!("crm_shadow: {why}")))
+        input::file(&self.file).map_err(|why| {
+            let file = self.file.display();
+            let what = format!("Could not parse XML from input file '{file}'\n{why}");
+            (ReturnCode::NO_INPUT.exit(), what)
+        })
     }
 
     /// Its status is that of diff(1).
-    fn diff(&mut self, mut cib: CibSource) -> Result<ExitCode, Failure> {
+    fn diff(&mut self) -> Result<ExitCode, Failure> {
         let new = self.document()?;
-        let old = self.query(&mut cib, "Could not query the CIB")?;
+        let old = self.query()?;
         let Some(patch) = patchset::diff(&old, &new, AttrOrder::Significant) else {
             self.show("", self.element());
             return Ok(ExitCode::OK);
@@ -350,8 +372,9 @@ impl Shadow<'_> {
         Ok(ExitCode::ERROR)
     }
 
-    fn commit(&mut self, mut cib: CibSource) -> Result<(), Failure> {
+    fn commit(&self) -> Result<(), Failure> {
         let copy = self.document()?;
+        let mut cib = cluster()?;
         let mut call = Call { options: self.asked.options, ..Call::new("cib_replace") };
         if self.asked.all {
             call.input = Some(copy.root());
@@ -363,9 +386,6 @@ impl Shadow<'_> {
             LegacyCode(0) => cib.finish(),
             code => Err(code),
         };
-        if !self.output.is_xml() {
-            self.tear_down();
-        }
         let what = format!("Could not commit shadow instance '{}' to the CIB", self.name);
         done.map_err(|code| refused(&what, code))
     }
@@ -381,39 +401,52 @@ impl Shadow<'_> {
     }
 
     /// Becomes a shell that uses the copy, or says how another one will.
-    fn set_up(&mut self) {
-        self.output.line("Setting up shadow instance");
-        let (name, prompt) = (self.name, self.prompt());
-        if std::env::var("PS1").is_ok_and(|now| now.eq_ignore_ascii_case(&prompt)) {
-            return;
+    fn set_up(&mut self) -> Result<(), Failure> {
+        if self.is_active() && self.is_in_own_shell() {
+            return Ok(());
         }
+        let name = self.name;
         let is_for_people = !self.asked.batch && self.output.format() == Format::Text;
         if let Some(shell) = std::env::var("SHELL").ok().filter(|_| is_for_people) {
-            self.output.line("Type Ctrl-D to exit the crm_shadow shell");
+            self.output.line("Setting up shadow instance");
+            self.instruct(LEAVE_SHELL);
             let mut command = Command::new(&shell);
             if shell.contains("bash") {
                 command.args(["--norc", "--noprofile"]);
             }
-            let why = command.env("PS1", &prompt).env(ACTIVE, name).exec();
-            self.output.error(&format!("crm_shadow: {shell}: {why}"));
+            let code = of_system(&command.env("PS1", self.prompt()).env(ACTIVE, name).exec());
+            return Err((
+                code.exit(),
+                format!("Failed to launch shell '{shell}': {}", code.text()),
+            ));
         }
         let purpose = match self.action {
-            Action::Switch => "To switch to the named shadow instance,",
-            _ => "A new shadow instance was created.  To begin using it",
+            Action::Switch => "To switch to the named shadow instance",
+            _ => "A new shadow instance was created. To begin using it",
         };
         self.instruct(&format!(
-            "{purpose} paste the following into your shell:\n  CIB_shadow={name} ; export CIB_shadow"
+            "{purpose}, enter the following into your shell:\n\texport CIB_shadow={name}"
         ));
+        Ok(())
     }
 
     fn tear_down(&mut self) {
-        if std::env::var("PS1").is_ok_and(|now| now.contains(&self.prompt())) {
-            return self.instruct("Now type Ctrl-D to exit the crm_shadow shell");
+        match (self.is_active(), self.is_in_own_shell()) {
+            (false, _) => {}
+            (true, true) => self.instruct(LEAVE_SHELL),
+            (true, false) => self.instruct(
+                "Remember to unset the CIB_shadow variable by entering the following into your \
+                 shell:\n\tunset CIB_shadow",
+            ),
         }
-        self.instruct(
-            "Please remember to unset the CIB_shadow variable by pasting the following into your \
-             shell:\n  unset CIB_shadow",
-        );
+    }
+
+    fn is_active(&self) -> bool {
+        std::env::var(ACTIVE).is_ok_and(|active| active == self.name)
+    }
+
+    fn is_in_own_shell(&self) -> bool {
+        std::env::var("PS1").is_ok_and(|prompt| prompt == self.prompt())
     }
 
     fn prompt(&self) -> String {

@@ -384,9 +384,9 @@ impl Failures {
     /// The counts of all operations together.
     fn sum(&self, prefix: &str, cib: &mut CibSource) -> Result<String, ExitCode> {
         let path = format!(
-            "/cib/status/node_state[@uname='{}']/transient_attributes/instance_attributes\
+            "/cib/status/node_state{}/transient_attributes/instance_attributes\
              /nvpair[starts-with(@name,'{prefix}')]",
-            self.node
+            nodes::name_predicate("uname", &self.node)
         );
         let found = match search(cib, &path) {
             Ok(found) => found,

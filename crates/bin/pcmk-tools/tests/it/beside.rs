@@ -179,7 +179,7 @@ pub(crate) fn comparable(tool: &str, did: Did) -> Did {
         let is_detail = line.starts_with(&detail) && !line.contains("option");
         // The reference lists what it refuses, with numbers of lines.
         let is_listing = line.trim_start().starts_with(|c: char| c.is_ascii_digit());
-        line.contains("validity error") || is_detail || is_listing
+        line.contains("validity error") || is_detail || is_listing || is_reworded(tool, line)
     };
     let trimmed = |text: &str| -> String {
         let lines = text.lines().take_while(|line| !line.starts_with(&help));
@@ -188,6 +188,31 @@ pub(crate) fn comparable(tool: &str, did: Did) -> Did {
     let (out, err) = (known(&trimmed(&did.out)), trimmed(&did.err));
     let files = did.files.into_iter().map(|(name, text)| (name, known(&text))).collect();
     Did { out, err, files, ..did }
+}
+
+/// Lines of `cibadmin` and `crm_shadow` that Pacemaker 2.1.9 words differently
+/// from 2.1.5, in either wording. The tests of each tool check the new wording.
+fn is_reworded(tool: &str, line: &str) -> bool {
+    const SHADOW: [&str; 16] = [
+        "A new shadow instance",
+        "A shadow instance",
+        "Additionally,",
+        "CIB_shadow=",
+        "Could not ",
+        "No active shadow",
+        "No value for EDITOR",
+        "Now type Ctrl-D",
+        "Please remember",
+        "Press Ctrl+D",
+        "Remember to unset",
+        "Setting up shadow",
+        "The supplied shadow",
+        "To switch to",
+        "export CIB_shadow",
+        "unset CIB_shadow",
+    ];
+    line.contains("To prevent accidental destruction")
+        || tool == "crm_shadow" && SHADOW.iter().any(|start| line.trim_start().starts_with(start))
 }
 
 /// Without assertions, how files are escaped and stamped, and why a schema refuses.

@@ -26,7 +26,6 @@ const LINES: &[(&str, &str)] = &[
     ("", "-b -e n2"),
     ("", "-b -e n2"),
     ("", "-b -e n2 -f -v pacemaker-1.2"),
-    ("d", "-b -e n4"),
     ("", "-b -s n1"),
     ("d", "-b -s n1"),
     ("", "-b -s missing"),
@@ -41,8 +40,6 @@ const LINES: &[(&str, &str)] = &[
     ("d", "-D n2 -f"),
     ("", "-D n2 -f"),
     ("D", "-D d -f"),
-    ("", "-a"),
-    ("", "-v x"),
     ("", "a b"),
     ("", "-x"),
     ("", "-C"),
@@ -119,7 +116,7 @@ fn a_shell_knows_the_copy_in_use() {
     // What the reference says before it becomes the shell is lost in a pipe.
     let last = |text: &str| text.lines().last().map(str::to_string);
     assert_eq!((ours.code, last(&ours.out)), (theirs.code, last(&theirs.out)));
-    assert!(ours.out.starts_with("Setting up shadow instance\nType Ctrl-D"), "{ours:?}");
+    assert!(ours.out.starts_with("Setting up shadow instance\nPress Ctrl+D"), "{ours:?}");
     assert_eq!(ours.files, theirs.files);
 }
 
@@ -142,12 +139,35 @@ fn programs_get_xml() {
         ("-F", 0, "shadow.d\"/>"),
         ("-p", 0, "<content><![CDATA[<cib "),
         ("-d", 1, "<xml-patchset><![CDATA[<diff format=\"2\">"),
-        ("-c new", 0, "export CIB_shadow</instruction>"),
-        ("-c new", 73, "<error>A shadow instance 'new' already exists."),
-        ("-f -D new", 0, "unset CIB_shadow</instruction>"),
+        ("-c new", 0, "export CIB_shadow=new</instruction>"),
+        ("-c new", 73, "<error>crm_shadow: A shadow instance 'new' already exists."),
+        ("-f -D d", 0, "unset CIB_shadow</instruction>"),
     ] {
         let did = both.0[0].run("crm_shadow", &words(&format!("{line} --output-as=xml")), "");
         assert_eq!((did.code, did.err.as_str()), (Some(code), ""), "{line}");
         assert!(did.out.starts_with("<pacemaker-result") && did.out.contains(part), "{}", did.out);
     }
+}
+
+/// Where Pacemaker 2.1.9 differs from Debian's 2.1.5.
+#[test]
+fn messages_and_statuses_of_2_1_9() {
+    let mut both = both();
+    both.set("CIB_shadow", "d");
+    let created = "To begin using it, enter the following into your shell:\n\texport CIB_shadow=";
+    for (line, code, part) in [
+        ("-b -e other", 0, created),
+        ("-b -r missing -f", 0, created),
+        ("-b -r same", 64, "crm_shadow: The supplied shadow instance (same) is not the same as"),
+        ("-C same", 64, "configuration.\nAdditionally, the supplied shadow instance (same) is"),
+        ("-D d", 64, "shadow file.\nTo prevent accidental destruction of the shadow file, the"),
+        ("-C nothing -f", 105, "crm_shadow: Could not access shadow instance 'nothing': No such"),
+        ("-a", 64, "crm_shadow: Must specify a query or command option"),
+        ("-D d -f", 0, "Remember to unset the CIB_shadow variable"),
+    ] {
+        let did = both.0[0].run("crm_shadow", &words(line), "");
+        assert_eq!(did.code, Some(code), "{line}: {did:?}");
+        assert!(format!("{}{}", did.out, did.err).contains(part), "{line}: {did:?}");
+    }
+    assert_eq!(both.0[0].run("crm_shadow", &words("-C same -f"), "").out, "");
 }

@@ -15,6 +15,7 @@ mod crm_simulate;
 mod crm_ticket;
 mod crm_verify;
 mod decides;
+mod edited_input;
 mod fixtures;
 mod iso8601;
 mod journal;

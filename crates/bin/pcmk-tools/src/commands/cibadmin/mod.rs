@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use cib_client::{Call, CallOptions, Reply};
 use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
+use ha_xml::xpath::XPath;
 use ha_xml::{Document, Form, NodeRef, digest, patchset};
 
+use crate::attributes::ENXIO;
 use crate::cib_source::CibSource;
 use crate::common;
 use crate::print::{print, print_error};
@@ -43,8 +45,9 @@ fn act(asked: &Asked) -> Result<ExitCode, ExitCode> {
         Asked::Request(request) => request,
     };
     if request.dangerous && !request.force {
-        let what = "The supplied command is considered dangerous.  To prevent accidental \
-                    destruction of the cluster, the --force flag is required in order to proceed.";
+        let what = "cibadmin: The supplied command is considered dangerous. To prevent \
+                    accidental destruction of the cluster, the --force flag is required in order \
+                    to proceed.";
         return Err(fail(ExitCode::UNSAFE, what));
     }
     let input = request.input.as_ref().map(|origin| {
@@ -106,6 +109,9 @@ fn on_cib(request: &Request, mut input: Option<Document>) -> Result<ExitCode, Ex
         ..Call::new(request.operation)
     };
     let reply = cib.call(call);
+    if reply.code.0 < 0 && request.options.has(CallOptions::XPATH) {
+        explain_xpath(request, reply.code.modern(), cib.is_live());
+    }
     let mut code = if cib.answers_later(request.options) {
         tell_event(request, &reply)
     } else {
@@ -121,6 +127,21 @@ fn on_cib(request: &Request, mut input: Option<Document>) -> Result<ExitCode, Ex
         code = if code == ExitCode::OK { why.modern().exit() } else { code };
     }
     Ok(code)
+}
+
+/// Prints what is wrong with the XPath of a failed request. The CIB manager sends
+/// only a code, and "no match" is also the code for an invalid expression.
+fn explain_xpath(request: &Request, code: ReturnCode, is_live: bool) {
+    const EINVAL: ReturnCode = ReturnCode(22);
+    let removes = matches!(request.operation, "cib_delete" | "cib_replace");
+    let why = match XPath::parse(request.section.as_deref().unwrap_or_default()) {
+        Err(error) if is_live || code == ENXIO => format!("invalid XPath: {error}"),
+        Ok(xpath) if is_live && removes && code == EINVAL && !xpath.selects_only_elements() => {
+            "only elements can be deleted or replaced, not attributes, text or comments".to_owned()
+        }
+        Ok(_) | Err(_) => return,
+    };
+    print_error(&format!("cibadmin: {why}\n"));
 }
 
 /// A whole CIB that replaces the other has a status, if an empty one.

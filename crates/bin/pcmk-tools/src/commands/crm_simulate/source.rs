@@ -70,8 +70,14 @@ pub(crate) fn usable(
         print_error(NOT_VALIDATED);
         return Ok(document);
     }
+    if claimed.is_none() {
+        // No schema means no validation. An old syntax is still upgraded if possible.
+        print_error(NOT_VALIDATED);
+        let _ = schema::upgrade(&mut document, schemas::newest());
+        return Ok(document);
+    }
     let version = claimed.as_deref().and_then(Version::named);
-    if claimed.is_none() || version.is_some_and(|version| version < OLDEST_USABLE) {
+    if version.is_some_and(|version| version < OLDEST_USABLE) {
         upgrade(tool, &mut document, claimed.as_deref())?;
     }
     // What is worked on may be from a newer cluster than this machine's.

@@ -1,0 +1,109 @@
+//! Files as editors leave them, and requests that must not do something else.
+
+use std::io::Write;
+
+use crate::beside::{Did, Place, Side, words};
+use crate::crm_attribute::CIB;
+
+fn place(cib: &str) -> Place {
+    let mut place = Place::new(Side::Ours);
+    place.put("cib.xml", cib);
+    place.set("CIB_file", "cib.xml");
+    place
+}
+
+fn run(place: &Place, line: &str, input: &str) -> Did {
+    let words = words(line);
+    place.run(&words[0], &words[1..], input)
+}
+
+#[test]
+fn every_tool_reads_an_edited_file_from_every_source() {
+    let edited = CIB
+        .replace("<cib ", "\n<?xml version='1.0'?>\n<!DOCTYPE xml>\n<cib xmlns:xsi='u' ")
+        .replace("<constraints/>", "<!-- crm_resource --cleanup --><constraints/>");
+    let mut place = place(&edited);
+    // Compression is recognized by content, not by the name.
+    let mut packed = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
+    packed.write_all(edited.as_bytes()).expect("in memory");
+    std::fs::write(place.path().join("packed"), packed.finish().expect("in memory"))
+        .expect("written");
+    for line in [
+        "cibadmin -Q",
+        "crm_simulate -x packed",
+        "crm_simulate -x /dev/stdin",
+        "crm_simulate -p",
+        "crm_mon -1 -r -x -",
+        "crm_resource -L -x packed",
+    ] {
+        let did = run(&place, line, &edited);
+        assert!(did.code == Some(0) && did.out.contains("Remote1"), "{line}: {did:?}");
+    }
+    place.set("CIB_file", "-");
+    assert!(run(&place, "cibadmin -Q", &edited).out.contains("Remote1"));
+}
+
+#[test]
+fn a_file_that_is_truncated_or_too_large_is_refused_with_the_cause() {
+    let place = place(CIB);
+    place.put("torn.xml", &CIB[..CIB.find("<group").expect("in the CIB")]);
+    let did = run(&place, "cibadmin -R -x torn.xml", "");
+    assert!(did.code == Some(78) && did.err.contains("<resources> of line 27"), "{did:?}");
+    assert_eq!(did.files["cib.xml"], CIB);
+    // The file is sparse, and lies outside the directory whose files `run` reads.
+    let elsewhere = Place::new(Side::Ours);
+    let large = elsewhere.path().join("large.xml");
+    std::fs::File::create(&large).and_then(|file| file.set_len(1 << 30)).expect("created");
+    let did = run(&place, &format!("cibadmin -R -x {}", large.display()), "");
+    assert!(did.code == Some(78) && did.err.contains("larger than the limit"), "{did:?}");
+}
+
+#[test]
+fn an_xpath_for_an_attribute_deletes_nothing() {
+    let did = run(&place(CIB), "cibadmin -D -A //primitive/@type", "");
+    assert!(did.code != Some(0) && did.err.contains("selects the attribute type"), "{did:?}");
+    assert_eq!(did.files["cib.xml"], CIB);
+}
+
+#[test]
+fn increments_work_at_every_feature_set() {
+    for level in ["3.16.1", "3.19.6"] {
+        let place = place(&CIB.replace("3.16.1", level));
+        for (value, expected) in [("value++", "1\n"), ("value+=5", "6\n"), ("value++", "7\n")] {
+            assert_eq!(run(&place, &format!("crm_attribute -n x -v {value}"), "").code, Some(0));
+            assert_eq!(run(&place, "crm_attribute -n x -Gq", "").out, expected, "{level}");
+        }
+    }
+}
+
+#[test]
+fn a_pattern_changes_the_only_attribute_of_a_set() {
+    let place = place(CIB);
+    assert_eq!(run(&place, "crm_attribute -N n1 -z -P ^cp -v 8", "").code, Some(0));
+    assert_eq!(run(&place, "crm_attribute -N n1 -z -n cpu -Gq", "").out, "8\n");
+}
+
+#[test]
+fn node_names_are_compared_without_case() {
+    let place = place(CIB);
+    assert_eq!(run(&place, "crm_failcount -G -q -r a -N N1", "").out, "3\n");
+    assert_eq!(run(&place, "crm_standby -N n2 -v on", "").code, Some(0));
+    assert_eq!(run(&place, "crm_standby -N N2 -G -q", "").out, "on\n");
+}
+
+#[test]
+fn an_empty_resource_name_is_no_promotion_score() {
+    let mut place = place(CIB);
+    place.set("OCF_RESOURCE_INSTANCE", "");
+    assert_eq!(run(&place, "crm_attribute -N n1 -p '' -G", "").code, Some(64));
+}
+
+#[test]
+fn a_cib_without_a_schema_is_simulated_without_validation() {
+    let invalid = CIB.replace("<constraints/>", "<constraints/><unknown/>");
+    let unnamed = invalid.replace(" validate-with=\"pacemaker-3.9\"", "");
+    let did = run(&place(&unnamed), "crm_simulate -x cib.xml", "");
+    assert!(did.code == Some(0) && did.err.contains("Schema validation"), "{did:?}");
+    let next = place(&CIB.replace("pacemaker-3.9", "pacemaker-next"));
+    assert_eq!(run(&next, "cibadmin -B", "").code, Some(0));
+}
