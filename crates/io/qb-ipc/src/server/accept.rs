@@ -1,8 +1,11 @@
 //! New clients: accepting, the limits, the rule.
 
 use std::io;
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
+
+use nix::sys::resource::{Resource, getrlimit};
 
 use super::connection::{Connection, shared_bytes};
 use super::handshake::{Asked, Handshake, Step};
@@ -15,6 +18,9 @@ use crate::transport::Transport;
 const ACCEPTS: usize = 64;
 /// How long the listener rests when there are no descriptors left.
 const REST: Duration = Duration::from_millis(100);
+/// A connection takes two descriptors and nine memory mappings. This keeps all services of a
+/// process below the kernel's default of 65,530 mappings, beyond which allocations fail.
+const DESCRIPTORS_MAX: RawFd = 12_000;
 
 impl Server {
     pub(super) fn accept_clients(&mut self) {
@@ -61,6 +67,16 @@ impl Server {
         if let Some(number) = victim.map(|(number, _)| *number) {
             self.handshakes.remove(&number);
             self.stats.over_limit += 1;
+            // Any local user can cause this, so the lines become rarer as it goes on.
+            self.dropped_handshakes += 1;
+            if self.dropped_handshakes.is_power_of_two() {
+                let (service, most) = (&self.config.service, self.config.limits.handshakes);
+                tracing::warn!(
+                    "Dropping a connection to {service} ({} so far): the limit is {most} \
+                     unfinished handshakes",
+                    self.dropped_handshakes
+                );
+            }
         }
     }
 
@@ -104,8 +120,10 @@ impl Server {
                 return handshake.refuse(errno);
             }
         };
-        if let Some((errno, limit)) = self.limit_reached(&peer, asked) {
-            tracing::warn!(service = %self.config.service, %peer, "client refused: {limit}");
+        if let Some((errno, limit)) = self.limit_reached(&peer, asked, handshake.stream.as_raw_fd())
+        {
+            let service = &self.config.service;
+            tracing::warn!("Refusing a connection to {service} ({peer}): the limit is {limit}");
             self.stats.over_limit += 1;
             return handshake.refuse(errno);
         }
@@ -138,29 +156,36 @@ impl Server {
     }
 
     /// The limit that one more connection would exceed, and the error for it.
-    fn limit_reached(&self, peer: &Peer, asked: Asked) -> Option<(i32, &'static str)> {
+    fn limit_reached(&self, peer: &Peer, asked: Asked, socket: RawFd) -> Option<(i32, String)> {
         let limits = &self.config.limits;
-        if asked.request.max_msg_size > self.config.message_max {
-            return Some((libc::EMSGSIZE, "it asks for longer messages than the service allows"));
+        let (wanted, most) = (asked.request.max_msg_size, self.config.message_max);
+        if wanted > most {
+            let limit = format!("{most} bytes per message, and the client asks for {wanted}");
+            return Some((libc::EMSGSIZE, limit));
         }
         let uid = peer.credentials.uid;
-        let total = self.connections.len();
+        let most = limits.connections + if uid == 0 { limits.reserved_for_root } else { 0 };
+        if self.connections.len() >= most {
+            return Some((libc::EMFILE, format!("{most} connections per service")));
+        }
         if uid == 0 {
-            let full = total >= limits.connections + limits.reserved_for_root;
-            return full.then_some((libc::EMFILE, "too many connections"));
+            return None;
         }
         let own = || self.connections.values().filter(|c| c.peer.credentials.uid == uid);
-        if total >= limits.connections {
-            return Some((libc::EMFILE, "too many connections"));
+        let most = limits.connections_per_user;
+        if own().count() >= most {
+            return Some((libc::EMFILE, format!("{most} connections per user")));
         }
-        if own().count() >= limits.connections_per_user {
-            return Some((libc::EMFILE, "too many connections of this user"));
+        // The kernel hands out the lowest free number, so all below it are in use.
+        let most = descriptors_for_users();
+        if socket >= most {
+            return Some((libc::EMFILE, format!("{most} open files for clients other than root")));
         }
-        let max = asked.request.max_msg_size.max(self.config.message_min);
+        let max = wanted.max(self.config.message_min);
         let more = shared_bytes(max, self.config.transport == Transport::Shm);
         let bytes = own().map(Connection::shared_bytes).sum::<u64>() + more;
-        (bytes > limits.shared_bytes_per_user)
-            .then_some((libc::ENOMEM, "too much shared memory of this user"))
+        let most = limits.shared_bytes_per_user;
+        (bytes > most).then(|| (libc::ENOMEM, format!("{most} bytes of shared memory per user")))
     }
 
     pub(super) fn expire_handshakes(&mut self, now: Instant) {
@@ -174,4 +199,11 @@ impl Server {
             self.stats.failed_handshakes += 1;
         }
     }
+}
+
+/// How many descriptors the process may have open and still accept a client other than root.
+/// The rest remains for the daemon's own files and children.
+fn descriptors_for_users() -> RawFd {
+    let Ok((limit, _)) = getrlimit(Resource::RLIMIT_NOFILE) else { return DESCRIPTORS_MAX };
+    RawFd::try_from(limit - limit / 8).unwrap_or(RawFd::MAX).min(DESCRIPTORS_MAX)
 }

@@ -29,7 +29,7 @@ impl ConnNumbers {
     }
 }
 
-/// Bounds of what clients can make a service hold.
+/// Bounds of what clients can make a service hold. docs/COMPATIBILITY.md lists the defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Connections of one user; user 0 has no such limit.
@@ -62,10 +62,10 @@ pub struct Limits {
 impl Default for Limits {
     fn default() -> Self {
         Self {
-            connections_per_user: 256,
+            connections_per_user: 2048,
             connections: 4096,
             reserved_for_root: 64,
-            shared_bytes_per_user: 1 << 30,
+            shared_bytes_per_user: 16 << 30,
             handshakes: 512,
             handshake_time: Duration::from_secs(5),
             queue_blocked_bytes: 8 << 20,

@@ -86,6 +86,8 @@ pub struct Server {
     notice: AsyncFd<OwnedFd>,
     handshakes: BTreeMap<u64, Handshake>,
     next_handshake: u64,
+    /// Handshakes that had to make room for newer ones.
+    dropped_handshakes: u64,
     connections: BTreeMap<Conn, Connection>,
     /// Bytes that wait for all clients together.
     queued_bytes: usize,
@@ -146,6 +148,7 @@ impl Server {
             notice,
             handshakes: BTreeMap::new(),
             next_handshake: 0,
+            dropped_handshakes: 0,
             connections: BTreeMap::new(),
             queued_bytes: 0,
             ready: VecDeque::new(),
@@ -412,12 +415,15 @@ impl Server {
     fn overrun(&mut self, conn: Conn) {
         let Some(connection) = self.connections.get(&conn) else { return };
         let (credentials, queued) = (connection.peer.credentials, connection.stats().queued);
+        let Limits { queue_messages, queue_bytes, queue_bytes_of_all, .. } = self.config.limits;
         tracing::warn!(
             service = %self.config.service,
             pid = credentials.pid,
             uid = credentials.uid,
             queued,
-            "dropping client {} of {}: it does not read what it is sent",
+            "dropping client {} of {}: it does not read what it is sent (the limits are \
+             {queue_messages} queued messages and {queue_bytes} bytes per client, and \
+             {queue_bytes_of_all} bytes per service)",
             credentials.pid,
             self.config.service,
         );

@@ -171,6 +171,7 @@ fn unfinished_handshakes_make_room_for_others() {
 
 #[test]
 fn too_much_is_refused_by_number() {
+    logs::capture();
     let name = unique("huge");
     let mut config = config(&name, Transport::Shm);
     config.limits.connections_per_user = 2;
@@ -198,6 +199,15 @@ fn too_much_is_refused_by_number() {
     assert_eq!(root.1, "connected 12328", "user 0 has a reserve");
     assert_eq!(connect(ROOT, "1").1, "connect failed 24", "of one");
     assert_eq!(service.stats().0.over_limit, 3 + 1 + 3);
+    let lines = logs::about(&name).join("\n");
+    for limit in [
+        "67108864 bytes per message",
+        "2097152 bytes of shared memory per user",
+        "2 connections per user",
+        "3 connections per service",
+    ] {
+        assert!(lines.contains(&format!("the limit is {limit}")), "{limit}: {lines}");
+    }
 }
 
 #[test]
