@@ -30,6 +30,27 @@ pub struct Service {
     pub waits_for_ready: bool,
 }
 
+/// Handles the part of a request that needs I/O, so that the core stays pure. The core and the
+/// flight recorder see only what is forwarded. The methods run on the loop and must not block.
+pub trait RequestFilter {
+    /// A client has connected to `service`.
+    fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials);
+
+    /// Decides what becomes of a request.
+    fn request(&mut self, conn: Conn, frame: Frame) -> Filtered;
+
+    /// The connection has ended.
+    fn closed(&mut self, conn: Conn);
+}
+
+/// What a [`RequestFilter`] makes of a request.
+pub enum Filtered {
+    /// The core receives this request.
+    Forward(Frame),
+    /// The client receives this response, and the core nothing.
+    Answer(Frame),
+}
+
 /// The services with the rules of those that wait in front of `open`.
 pub(crate) fn guarded(mut services: Vec<Service>, open: &Arc<AtomicBool>) -> Vec<Service> {
     for service in services.iter_mut().filter(|service| service.waits_for_ready) {
@@ -67,12 +88,13 @@ pub(crate) struct Ipc {
     accepted: BTreeMap<Conn, usize>,
     clients: BTreeMap<Conn, Client>,
     options: ConnectOptions,
+    filter: Option<Box<dyn RequestFilter>>,
     happened: VecDeque<Happened>,
 }
 
 impl Ipc {
     /// Opens the services.
-    pub(crate) fn start(services: Vec<Service>, options: ConnectOptions) -> io::Result<Self> {
+    pub(crate) fn start(services: Vec<Service>, daemon: &mut crate::Config) -> io::Result<Self> {
         let numbers = ConnNumbers::default();
         let open = |service: Service| {
             let name = service.config.service.clone();
@@ -85,7 +107,8 @@ impl Ipc {
             servers: services.into_iter().map(open).collect::<io::Result<_>>()?,
             accepted: BTreeMap::new(),
             clients: BTreeMap::new(),
-            options,
+            options: daemon.connect.clone(),
+            filter: daemon.request_filter.take(),
             happened: VecDeque::new(),
         })
     }
@@ -108,14 +131,39 @@ impl Ipc {
     /// At most one event of each source.
     fn look(&mut self, cx: &mut Context<'_>) {
         for index in 0..self.servers.len() {
-            if let Poll::Ready(event) = self.servers[index].poll_event(cx) {
-                self.served(index, event);
+            let Poll::Ready(event) = self.servers[index].poll_event(cx) else { continue };
+            match self.filtered(index, event) {
+                Some(event) => self.served(index, event),
+                // The server may have more, and has not promised to wake the task.
+                None => cx.waker().wake_by_ref(),
             }
         }
         let conns: Vec<Conn> = self.clients.keys().copied().collect();
         for conn in conns {
             self.look_at_client(conn, cx);
         }
+    }
+
+    /// Passes an event through the filter; `None` if the filter has answered it.
+    fn filtered(&mut self, index: usize, event: Event) -> Option<Event> {
+        let Some(filter) = &mut self.filter else { return Some(event) };
+        let server = &mut self.servers[index];
+        match event {
+            Event::Request { conn, frame } => match filter.request(conn, frame) {
+                Filtered::Forward(frame) => return Some(Event::Request { conn, frame }),
+                Filtered::Answer(frame) => {
+                    // A connection that fails here is reported by a later event.
+                    let _ = server.send_frame(conn, &frame);
+                    return None;
+                }
+            },
+            Event::Accepted { conn, ref peer } => {
+                filter.accepted(conn, server.service(), peer.credentials);
+            }
+            Event::Closed { conn, .. } => filter.closed(conn),
+            Event::Blocked(_) | Event::Writable(_) => {}
+        }
+        Some(event)
     }
 
     fn served(&mut self, index: usize, event: Event) {

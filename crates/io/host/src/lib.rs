@@ -59,7 +59,7 @@ use child::Children;
 pub use child::Limits as ChildLimits;
 pub use clock::{now, offset_at};
 use drive::{Drive, Progress, Signals, Sources, Timer};
-pub use ipc::Service;
+pub use ipc::{Filtered, RequestFilter, Service};
 use launch::Baseline;
 use log::{Logs, Origin, SinkConfig};
 pub use persist::replace as replace_durably;
@@ -130,6 +130,8 @@ pub struct Config {
     pub network: Option<Network>,
     /// Local services to offer.
     pub services: Vec<Service>,
+    /// Sees the requests to those services before the core does.
+    pub request_filter: Option<Box<dyn RequestFilter>>,
     /// How the core's own connections are made.
     pub connect: qb_ipc::ConnectOptions,
 }
@@ -207,6 +209,7 @@ impl Config {
             protection: None,
             network: None,
             services: Vec::new(),
+            request_filter: None,
             connect: qb_ipc::ConnectOptions::new(MESSAGE_MAX),
         }
     }
@@ -443,7 +446,7 @@ impl Process {
             sources: Sources {
                 timer: Timer::new().map_err(system)?,
                 links,
-                ipc: ipc::Ipc::start(services, config.connect.clone()).map_err(system)?,
+                ipc: ipc::Ipc::start(services, config).map_err(system)?,
                 signals: Signals::new().map_err(system)?,
                 inbox: answers,
                 held: None,

@@ -16,6 +16,8 @@ use crate::sys;
 pub struct Realtime {
     /// SCHED_RR at this priority, from 1 to 99.
     pub round_robin: Option<i32>,
+    /// The nice value to take when SCHED_RR is not wanted, or is refused.
+    pub nice: Option<i32>,
     /// All memory stays resident.
     pub lock_memory: bool,
     /// Written to `oom_score_adj`: -1000 is never killed.
@@ -45,6 +47,7 @@ impl Default for Realtime {
     fn default() -> Self {
         Self {
             round_robin: None,
+            nice: None,
             lock_memory: false,
             oom_score_adj: None,
             root_cgroup: RootCgroup::No,
@@ -70,9 +73,15 @@ impl Realtime {
             let set = fs::write("/proc/self/oom_score_adj", score.to_string());
             note("Set the OOM score", set, "CAP_SYS_RESOURCE is needed to lower it");
         }
+        let mut is_realtime = false;
         if let Some(priority) = self.round_robin {
-            let remedy = "CAP_SYS_NICE or LimitRTPRIO= is needed";
-            note("Real-time scheduling", self.schedule(priority), remedy);
+            let scheduled = self.schedule(priority);
+            is_realtime = scheduled.is_ok();
+            note("Real-time scheduling", scheduled, "CAP_SYS_NICE or LimitRTPRIO= is needed");
+        }
+        if let Some(nice) = self.nice.filter(|_| !is_realtime) {
+            let what = format!("Set the nice value {nice}");
+            note(&what, sys::set_nice(nice), "CAP_SYS_NICE or LimitNICE= is needed");
         }
         if self.lock_memory {
             let all = MlockAllFlags::MCL_CURRENT | MlockAllFlags::MCL_FUTURE;
@@ -130,6 +139,16 @@ mod tests {
             assert_eq!(wish(mount.path()).apply(), Vec::<String>::new());
             assert_eq!(fs::read_to_string(&file).unwrap(), pid);
         }
+    }
+
+    #[test]
+    fn the_nice_value_applies_when_real_time_scheduling_is_refused() {
+        // The kernel refuses priority 100. A nice value belongs to one thread.
+        let wish = Realtime { round_robin: Some(100), nice: Some(19), ..Realtime::default() };
+        let thread = std::thread::spawn(move || (wish.apply(), sys::nice()));
+        let (refusals, nice) = thread.join().unwrap();
+        assert!(refusals.len() == 1 && refusals[0].starts_with("Real-time"), "{refusals:?}");
+        assert_eq!(nice, 19);
     }
 
     #[test]

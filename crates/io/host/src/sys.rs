@@ -125,6 +125,12 @@ pub(crate) fn set_round_robin(priority: i32) -> io::Result<()> {
     check(unsafe { libc::sched_setscheduler(0, policy, &param) }).map(drop)
 }
 
+/// Sets the calling thread's nice value, which the threads that it starts inherit.
+pub(crate) fn set_nice(nice: i32) -> io::Result<()> {
+    // SAFETY: the call takes no pointers; 0 is the calling thread.
+    check(unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, nice) }).map(drop)
+}
+
 /// The calling thread's permitted capabilities.
 pub(crate) fn permitted_capabilities() -> io::Result<u64> {
     let header = CapabilityHeader::default();
