@@ -35,6 +35,8 @@ pub enum Output {
     Tell(Notice),
     /// Clear statistics.
     Clear(Clear),
+    /// Log that a request was refused because of [`MAX_OPEN`].
+    TooManyOpen,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -112,6 +114,9 @@ impl Service {
             Ok(request) => self.answer(conn, request, store, stats, &mut outputs),
             Err(_) => Err(Status::InvalidParam),
         };
+        if answer == Err(Status::NoResources) {
+            outputs.push(Output::TooManyOpen);
+        }
         outputs.extend(self.notices(store));
         let (status, body) = match answer {
             Ok(body) => (Status::Ok, body),

@@ -21,11 +21,13 @@ const ITERATION_NEXT: i32 = 6;
 const ITERATION_FINALIZE: i32 = 7;
 const FINALIZE: i32 = 8;
 const ZERO_COPY_ALLOC: i32 = 9;
+const ZERO_COPY_FREE: i32 = 10;
 const ZERO_COPY_EXECUTE: i32 = 11;
 const PARTIAL_MCAST: i32 = 12;
 
 const JOIN_ANSWER: i32 = 0;
 const LEAVE_ANSWER: i32 = 1;
+const MCAST_ANSWER: i32 = 2;
 const MEMBERSHIP_ANSWER: i32 = 3;
 const LOCAL_GET_ANSWER: i32 = 7;
 const ITERATION_INITIALIZE_ANSWER: i32 = 9;
@@ -76,7 +78,9 @@ impl Cpg {
             ITERATION_NEXT => self.iteration_next(conn, view)?,
             ITERATION_FINALIZE => self.iteration_finalize(conn, view)?,
             FINALIZE => self.finalize(conn),
-            ZERO_COPY_ALLOC..=ZERO_COPY_EXECUTE => self.answer(conn, 0, Status::NotSupported),
+            ZERO_COPY_EXECUTE => self.zero_copy_mcast(conn, view)?,
+            // Buffers are files, so these get here only under a driver that has no buffers.
+            ZERO_COPY_ALLOC | ZERO_COPY_FREE => self.answer(conn, 0, Status::NotSupported),
             _ => self.answer(conn, 0, Status::InvalidParam),
         }
         Ok(())
@@ -151,16 +155,27 @@ impl Cpg {
     }
 
     fn mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
-        let len = usize::try_from(view.u32(32, "a length")?).unwrap_or(usize::MAX);
-        let bytes = view.raw(40, len, "a message")?;
-        match self.may_send(conn) {
-            Some((group, pid)) => {
-                let sent = Sent { group, pid, bytes, part: None };
-                self.out.push_back(mcast(sent.encode(self.me, conn)));
-            }
-            None => self.log(Level::Error, "a cpg client sends without a group: dropped".into()),
+        if self.try_mcast(conn, view)? != Status::Ok {
+            self.log(Level::Error, "a cpg client sends without a group: dropped".into());
         }
         Ok(())
+    }
+
+    /// The driver has replaced the request's body with a copy of the client's buffer, which is
+    /// laid out like an ordinary multicast. Unlike that one, it is answered [CPG-11].
+    fn zero_copy_mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
+        let status = self.try_mcast(conn, view)?;
+        self.answer(conn, MCAST_ANSWER, status);
+        Ok(())
+    }
+
+    fn try_mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<Status, Malformed> {
+        let len = usize::try_from(view.u32(32, "a length")?).unwrap_or(usize::MAX);
+        let bytes = view.raw(40, len, "a message")?;
+        let Some((group, pid)) = self.may_send(conn) else { return Ok(Status::NotExist) };
+        let sent = Sent { group, pid, bytes, part: None };
+        self.out.push_back(mcast(sent.encode(self.me, conn)));
+        Ok(Status::Ok)
     }
 
     fn partial_mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
@@ -215,6 +230,9 @@ impl Cpg {
             client.iterations.insert(handle, items);
             (Status::Ok, handle)
         } else {
+            let text =
+                format!("Refusing a cpg iteration: the limit is {ITERATIONS_MAX} per connection");
+            self.log(Level::Warning, text);
             (Status::NoResources, 0)
         };
         let body = Layout::response(32).u64(24, handle).finish();

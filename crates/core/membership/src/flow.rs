@@ -235,6 +235,14 @@ impl Membership {
         for output in outputs {
             match output {
                 MapOutput::Send { conn, frame } => self.send(conn, frame),
+                MapOutput::TooManyOpen => {
+                    let text = format!(
+                        "Refusing a cmap request: the limit is {} open iterations, and as many \
+                         trackers, per connection",
+                        cmap::service::MAX_OPEN
+                    );
+                    self.log("CMAP", Level::Warning, text);
+                }
                 MapOutput::Tell(notice) if self.resources.tracks(&notice) => {
                     self.resources.changed(now, &notice, &mut self.map.store);
                 }

@@ -9,8 +9,9 @@ use crate::Services;
 /// The one request that nobody waits for an answer to.
 const CPG_MCAST: i32 = 2;
 /// How many of them wait that came after the ring had stopped taking any: a
-/// driver has taken at most one of each client by then.
-const LATE_MAX: usize = 256;
+/// driver has taken at most one of each client by then, so this exceeds the
+/// number of connections that a service accepts.
+const LATE_MAX: usize = 8192;
 
 impl Services {
     /// A request that does not exist is a mistake of the client; one that
@@ -40,7 +41,9 @@ impl Services {
         if self.late.len() < LATE_MAX {
             return self.late.push_back((conn, frame.clone()));
         }
-        let text = "a cpg message came while the ring takes none: dropped".into();
+        let text = format!(
+            "Dropping a cpg message: the limit is {LATE_MAX} messages waiting for the ring"
+        );
         self.out.push_back(Output::Log { part: "CPG", level: Level::Warning, text });
     }
 

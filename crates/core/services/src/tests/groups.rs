@@ -341,3 +341,18 @@ fn random_split(rng: &mut Rng, nodes: u32) -> Vec<Vec<u32>> {
     parts.retain(|part| !part.is_empty());
     parts
 }
+
+#[test]
+fn a_zero_copy_message_is_answered_and_sent_only_for_members() {
+    let mut model = three_joined();
+    model.connect(2, 9, Service::CPG);
+    drop(model.events(1, 7));
+    for (conn, status) in [(9, ring_service::Status::NotExist), (7, ring_service::Status::Ok)] {
+        model.request(2, conn, 11, Layout::response(48).count(40, 5).then(b"hello").finish());
+        let answer = model.members[&Node(2)].told[&Conn(conn)].last().expect("an answer");
+        assert_eq!((answer.id, answer.error), (2, status.code()));
+    }
+    model.settle();
+    let told = model.events(1, 7);
+    assert!(told.len() == 1 && told[0].body.ends_with(b"hello"), "{told:?}");
+}

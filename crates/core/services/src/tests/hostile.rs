@@ -169,9 +169,9 @@ fn requests_that_make_no_sense_are_answered() {
     let frame = Frame { channel: Channel::Event, id: 0, error: 0, body: Vec::new() };
     model.input(1, Input::Frame { conn: Conn(1), frame });
     let zero_copy = Layout::response(160).finish();
-    for id in 9..=11 {
+    for id in 9..=10 {
         model.request(1, 1, id, zero_copy.clone());
         let told = &model.members[&Node(1)].told[&Conn(1)];
-        assert_eq!(told.last().expect("an answer").error, 19, "zero copy is not supported");
+        assert_eq!(told.last().expect("an answer").error, 19, "only the driver can hold buffers");
     }
 }
