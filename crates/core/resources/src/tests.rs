@@ -160,6 +160,9 @@ fn a_process_that_is_not_heard_of_silences_the_watchdog() {
     let failed = "watchdog resource \"4711\" failed!";
     assert_eq!(lines.iter().filter(|line| **line == failed).count(), 1, "{lines:?}");
     assert_eq!(lines.last(), Some(&"NOT tickling the watchdog!"));
+    let is_critical =
+        |o: &&Output| matches!(o, Output::Log { level: sansio::edge::Level::Critical, .. });
+    assert_eq!(said.iter().filter(is_critical).count(), 2, "{said:?}");
     let tickles = said.iter().filter(|o| **o == Output::Watchdog(Watchdog::Tickle)).count();
     assert!(tickles <= 2, "{said:?}");
 }

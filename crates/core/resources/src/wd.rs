@@ -194,7 +194,7 @@ impl Wd {
         if self.tickle_at.is_some_and(|at| at <= now.mono) {
             if self.silent {
                 self.tickle_at = None;
-                say(out, PART, Level::Error, "NOT tickling the watchdog!".into());
+                say(out, PART, Level::Critical, "NOT tickling the watchdog!".into());
             } else {
                 out.push_back(Output::Watchdog(Watchdog::Tickle));
                 self.tickle_later(now);
@@ -265,7 +265,7 @@ impl Watched {
             return false;
         }
         let text = format!("{} resource \"{}\" failed!", self.recovery, self.name);
-        say(out, PART, Level::Error, text);
+        say(out, PART, Level::Critical, text);
         match self.recovery.as_str() {
             "reboot" => out.push_back(Output::Reset(Reset::Reboot)),
             "shutdown" => out.push_back(Output::Reset(Reset::PowerOff)),
