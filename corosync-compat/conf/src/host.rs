@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use crate::grammar::{self, What};
-use crate::{Files, Keys};
+use crate::{Files, Keys, characters, link};
 
 /// What the configuration is read against; all of it plain data, so that a
 /// recording has it.
@@ -14,7 +14,7 @@ pub struct Host {
     pub nodename: String,
     /// The addresses of its interfaces, in the kernel's order.
     pub interfaces: Vec<Interface>,
-    /// What the resolver says of the names in [`Wanted::hosts`], in its order.
+    /// What the resolver says of the host names that were looked up, in its order.
     pub addresses: BTreeMap<String, Vec<IpAddr>>,
     /// The numbers of the users in [`Wanted::users`] that exist.
     pub users: BTreeMap<String, u32>,
@@ -42,15 +42,13 @@ pub struct Interface {
     pub name: Option<String>,
 }
 
-/// The names that the texts use and the shell is to look up.
+/// The users and groups that the texts name and the shell is to look up.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wanted {
     /// Users by name.
     pub users: BTreeSet<String>,
     /// Groups by name.
     pub groups: BTreeSet<String>,
-    /// Hosts by name, of either address family.
-    pub hosts: BTreeSet<String>,
 }
 
 /// Which families of addresses count, and which comes first.
@@ -82,22 +80,20 @@ impl Wanted {
     pub fn of(files: &Files) -> Self {
         let mut wanted = Self::default();
         for text in std::iter::once(&files.main).chain(&files.uidgid) {
-            for step in grammar::steps(&text.bytes).0 {
-                if let What::Item { path, key, value } = step.what {
-                    wanted.take(&path, &key, &String::from_utf8_lossy(&value));
+            for step in grammar::steps(&characters::clean(text).bytes).0 {
+                if let What::Item { path, value, .. } = step.what {
+                    wanted.take(&path, &String::from_utf8_lossy(&value));
                 }
             }
         }
         wanted
     }
 
-    fn take(&mut self, path: &str, key: &str, value: &str) {
+    fn take(&mut self, path: &str, value: &str) {
         let names = if path == "uidgid.uid" {
             &mut self.users
         } else if path == "uidgid.gid" {
             &mut self.groups
-        } else if is_address_key(path, key) && literal(value).is_none() {
-            &mut self.hosts
         } else {
             return;
         };
@@ -105,9 +101,27 @@ impl Wanted {
     }
 }
 
-fn is_address_key(path: &str, key: &str) -> bool {
-    let in_node = path.starts_with("nodelist.node.") && (key == "name" || key.ends_with("_addr"));
-    in_node || matches!(key, "bindnetaddr" | "mcastaddr" | "memberaddr")
+/// The host names that must resolve before the daemon can start [CONF-17].
+pub fn address_names(keys: &Keys) -> BTreeSet<String> {
+    // A nodelist replaces bindnetaddr and the member list.
+    let has_nodelist = keys.value("nodelist.node.0.ring0_addr").is_some();
+    let of_nodes = keys.numbered("nodelist.node.");
+    let of_nodes = of_nodes.filter(|(_, item, _)| link::address_link(item).is_some());
+    let of_interfaces = keys.numbered("totem.interface.").filter(|(_, item, _)| {
+        let is_own_or_member = *item == "bindnetaddr" || item.starts_with("member.");
+        *item == "mcastaddr" || is_own_or_member && !has_nodelist
+    });
+    without_literals(of_nodes.chain(of_interfaces).filter_map(|(_, _, key)| keys.text(key)))
+}
+
+/// The names of the nodes. Their addresses matter only as the last way to find the local node.
+pub fn node_names(keys: &Keys) -> BTreeSet<String> {
+    let names = keys.numbered("nodelist.node.").filter(|(_, item, _)| *item == "name");
+    without_literals(names.filter_map(|(_, _, key)| keys.text(key)))
+}
+
+fn without_literals<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
+    names.filter(|name| literal(name).is_none()).map(str::to_owned).collect()
 }
 
 impl Host {

@@ -1,6 +1,7 @@
-//! Files of Corosync 1.x, which the reference no longer takes [CONF-9].
+//! Files of Corosync 1.x and 2.x that Corosync 3 refuses [CONF-9] [CONF-16].
 
 use crate::grammar::{Step, What};
+use crate::link;
 use crate::schema::Document;
 
 /// A plugin of 1.x: `service { name: … ver: … }`.
@@ -37,10 +38,39 @@ impl Service {
     }
 }
 
+/// Whether a file has a nodelist with the redundant rings of Corosync 2 [CONF-16].
+pub(crate) fn has_corosync_2_rings(steps: &[Step]) -> bool {
+    let (mut nodes, mut names) = (0_usize, 0_usize);
+    let (mut has_old_option, mut has_second_ring, mut transport) = (false, false, None);
+    for step in steps {
+        match &step.what {
+            What::Open { path } => nodes += usize::from(path == "nodelist.node"),
+            What::Close { .. } => {}
+            What::Item { path, value, .. } => match path.as_str() {
+                "totem.rrp_mode" | "totem.interface.ringnumber" => has_old_option = true,
+                "totem.transport" => transport = Some(value.as_slice()),
+                "nodelist.node.name" => names += 1,
+                other => {
+                    let ring = other.strip_prefix("nodelist.node.").and_then(redundant_ring);
+                    has_second_ring |= ring.is_some();
+                }
+            },
+        }
+    }
+    // Without a transport, Corosync 3 runs the file on knet if every node has a name.
+    let is_udp = transport.map_or(names < nodes, |name| name == b"udp" || name == b"udpu");
+    has_old_option && has_second_ring && is_udp
+}
+
+/// The ring of a `ringN_addr` key, unless it is ring 0.
+pub(crate) fn redundant_ring(key: &str) -> Option<u8> {
+    u8::try_from(link::address_link(key)?).ok().filter(|ring| *ring > 0)
+}
+
 /// What a file of 1.x means by what it says and by what it leaves out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Legacy {
-    /// It has no transport, but addresses that only udp needs.
+    /// It has no transport, and is of a version whose default was udp.
     pub implies_udp: bool,
     /// It loads Pacemaker's plugin.
     pub names_pacemaker: bool,
@@ -68,8 +98,9 @@ impl Legacy {
         let leaves_quorum_out =
             !document.has_quorum_section || has("quorum.expected_votes") && !has("quorum.provider");
         let votequorum_by_itself = pacemaker.is_some() && leaves_quorum_out;
+        let is_old = document.has_corosync_2_rings || !document.has_nodelist && has_address;
         Self {
-            implies_udp: !has("totem.transport") && !document.has_nodelist && has_address,
+            implies_udp: !has("totem.transport") && is_old,
             names_pacemaker: pacemaker.is_some(),
             starts_pacemakerd: pacemaker.is_some_and(|s| s.version == "0"),
             votequorum_by_itself,

@@ -16,6 +16,7 @@
 //! reason, never with a panic; a [`Config`] has passed every check that does not
 //! need the outside world.
 
+mod characters;
 mod configure;
 mod grammar;
 pub mod host;
@@ -32,10 +33,14 @@ mod schema;
 pub mod secrets;
 mod startable;
 pub mod system;
+#[cfg(test)]
+mod testing;
 pub mod timing;
 pub mod totem;
 pub mod verdict;
+mod warnings;
 
+pub use characters::decode;
 pub use configure::{Config, LocalNode, NodeEntry, configure};
 pub use host::{Host, Interface, Wanted};
 pub use keys::Keys;

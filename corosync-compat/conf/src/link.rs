@@ -85,10 +85,10 @@ pub fn node_of_address(address: Ipv4Addr, clear_high_bit: bool) -> Node {
 }
 
 /// The multicast address of a cluster's name [CONF-8].
-pub fn multicast_of_name(cluster_name: &str, link: u8, is_ipv6: bool) -> IpAddr {
+pub fn multicast_of_name(cluster_name: impl AsRef<[u8]>, link: u8, is_ipv6: bool) -> IpAddr {
     let fold =
         |value: i32, byte: u8| value.wrapping_shl(1).wrapping_add(i32::from(byte.cast_signed()));
-    let folded = cluster_name.bytes().fold(0i32, fold).cast_unsigned() & 0xffff;
+    let folded = cluster_name.as_ref().iter().copied().fold(0i32, fold).cast_unsigned() & 0xffff;
     let id = u16::try_from(folded).expect("16 bits").wrapping_add(link.into());
     if is_ipv6 {
         return IpAddr::V6(Ipv6Addr::new(0xff15, 0, 0, 0, 0, 0, 0, id));
@@ -176,7 +176,11 @@ impl Reading<'_> {
         let bind = self.address(number, "bindnetaddr", "failed to parse bindnet address")?;
         let configured = self.address(number, "mcastaddr", "failed to parse mcast address")?;
         let is_ipv6 = link0_is_ipv6.or(bind.map(|a| a.is_ipv6())).unwrap_or(false);
-        let name = self.keys.text("totem.cluster_name");
+        // The name need not be UTF-8.
+        let name = match self.keys.value("totem.cluster_name") {
+            Some(Value::Text(name)) => Some(name),
+            _ => None,
+        };
         let derived = || {
             let name = name.filter(|_| self.transport == Transport::Udp)?;
             Some(multicast_of_name(name, number, is_ipv6))
@@ -264,8 +268,7 @@ impl Reading<'_> {
     }
 
     fn refuse(&self, kind: Kind, key: &str, reason: String) -> Refused {
-        let line = self.keys.line(key);
-        Refused { kind, file: self.document.file.clone(), line, reason }
+        self.document.refuse_line(kind, self.keys.line(key), reason)
     }
 
     /// Puts the nodelist's addresses on their links.

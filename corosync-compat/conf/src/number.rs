@@ -32,8 +32,13 @@ pub(crate) fn range(value_type: Type) -> (i128, i128) {
     }
 }
 
+/// Like C's strtoull, a negative number wraps around.
 fn unsigned(text: &[u8]) -> Option<u64> {
-    digits(text)?.parse().ok()
+    let text = digits(text)?;
+    match text.strip_prefix('-') {
+        Some(rest) if !rest.starts_with('+') => rest.parse().ok().map(u64::wrapping_neg),
+        _ => text.parse().ok(),
+    }
 }
 
 /// Like C's strtoll, blanks and a sign may come first, and nothing may follow.
@@ -56,6 +61,7 @@ mod tests {
         for text in ["", "-", "256", "-1", "1x", "0x1", "1 ", "9999999999999999999999", "\u{663}"] {
             assert_eq!(integer(text.as_bytes(), Type::U8), None, "{text}");
         }
-        assert_eq!(integer(b"-1", Type::U64), None);
+        assert_eq!(integer(b"-1", Type::U64), Some(Value::U64(u64::MAX)));
+        assert_eq!(integer(b"-+1", Type::U64), None);
     }
 }

@@ -204,6 +204,11 @@ impl Quorum {
 pub(crate) fn check_provider(document: &Document) -> Result<(), Refused> {
     match document.keys.value("quorum.provider").map(|v| v.as_text().unwrap_or_default()) {
         None | Some(PROVIDER) => Ok(()),
+        // Running without the configured provider would make every partition quorate.
+        Some("corosync_ykd") => {
+            let reason = format!("Quorum provider corosync_ykd is not supported: use {PROVIDER}");
+            Err(document.refuse(Kind::Quorum, "quorum.provider", reason))
+        }
         Some(_) => Err(document.refuse(Kind::Quorum, "quorum.provider", "Invalid quorum provider")),
     }
 }

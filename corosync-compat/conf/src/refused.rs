@@ -30,6 +30,8 @@ pub struct Refused {
     pub line: Option<u32>,
     /// Why, in the reference's words where it has some.
     pub reason: String,
+    /// An unusual character in the file that may be the cause.
+    pub hint: Option<String>,
 }
 
 impl Refused {
@@ -67,10 +69,11 @@ impl fmt::Display for Refused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.reference_text())?;
         match (self.kind, self.line) {
-            (Kind::Syntax, _) => Ok(()),
-            (_, Some(line)) => write!(f, " ({}:{line})", self.file),
-            (_, None) => write!(f, " ({})", self.file),
+            (Kind::Syntax, _) => {}
+            (_, Some(line)) => write!(f, " ({}:{line})", self.file)?,
+            (_, None) => write!(f, " ({})", self.file)?,
         }
+        self.hint.as_ref().map_or(Ok(()), |hint| write!(f, "; {hint}"))
     }
 }
 

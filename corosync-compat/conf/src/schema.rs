@@ -5,8 +5,9 @@
 
 use cmap::{Type, Value, name};
 
+use crate::characters::{self, UnusualCharacters};
 use crate::grammar::{self, Step, What};
-use crate::legacy::Service;
+use crate::legacy::{self, Service};
 use crate::totem::Totem;
 use crate::{Host, Keys, Kind, Refused, number, reload};
 
@@ -58,15 +59,25 @@ pub struct Document {
     pub has_quorum_section: bool,
     /// Whether there is a node in a nodelist.
     pub has_nodelist: bool,
-    /// Links above 0 of a file of 1.x: redundant rings, which are not kept.
+    /// Whether the nodelist has the redundant rings of Corosync 2.
+    pub has_corosync_2_rings: bool,
+    /// The redundant rings of a 1.x or 2.x file, which are not used.
     pub dropped_rings: Vec<u8>,
+    /// What was repaired or skipped while the files were read.
+    pub warnings: Vec<String>,
+    unusual_characters: UnusualCharacters,
 }
 
 impl Document {
     /// An error at the line that set `key`.
     pub(crate) fn refuse(&self, kind: Kind, key: &str, reason: impl Into<String>) -> Refused {
-        let line = self.keys.line(key);
-        Refused { kind, file: self.file.clone(), line, reason: reason.into() }
+        self.refuse_line(kind, self.keys.line(key), reason.into())
+    }
+
+    /// An error at a line of the main file.
+    pub(crate) fn refuse_line(&self, kind: Kind, line: Option<u32>, reason: String) -> Refused {
+        let hint = self.unusual_characters.hint(line);
+        Refused { kind, file: self.file.clone(), line, reason, hint }
     }
 
     /// Puts the transport that a daemon runs on in the place of another: it
@@ -100,21 +111,20 @@ impl Document {
 /// Reads the texts. Names of users and groups are looked up in `host`.
 pub fn read(files: &Files, host: &Host) -> Result<Document, Refused> {
     let mut reader = Reader::new(&files.main, host);
-    reader.run(&files.main.bytes)?;
+    reader.run(&files.main)?;
     for text in &files.uidgid {
         reader.uidgid_file(text)?;
     }
-    let mut document = reader.document;
     for text in &files.service {
-        let (steps, bad) = grammar::steps(&text.bytes);
-        if let Some(bad) = bad {
-            let reason = bad.reason.to_owned();
-            let (file, line) = (text.name.clone(), Some(bad.line));
-            return Err(Refused { kind: Kind::Syntax, file, line, reason });
-        }
-        document.services.extend(Service::all(&steps));
+        reader.service_file(text)?;
     }
-    Ok(document)
+    Ok(reader.document)
+}
+
+/// An error in a file of uidgid.d or service.d.
+fn syntax_error(text: &Text, unusual: &UnusualCharacters, line: u32, reason: String) -> Refused {
+    let line = Some(line);
+    Refused { kind: Kind::Syntax, file: text.name.clone(), line, reason, hint: unusual.hint(line) }
 }
 
 /// What the lines of a section mean.
@@ -171,7 +181,7 @@ struct Reader<'a> {
     node_number: u32,
     interface: Interface,
     subsystem: Subsystem,
-    /// Without a nodelist, interfaces are numbered as in 1.x.
+    /// Interfaces are numbered by `ringnumber`, as in 1.x and 2.x.
     rings_are_numbered: bool,
 }
 
@@ -184,7 +194,10 @@ impl<'a> Reader<'a> {
             services: Vec::new(),
             has_quorum_section: false,
             has_nodelist: false,
+            has_corosync_2_rings: false,
             dropped_rings: Vec::new(),
+            warnings: Vec::new(),
+            unusual_characters: UnusualCharacters::default(),
         };
         Self {
             host,
@@ -198,15 +211,19 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn run(&mut self, text: &[u8]) -> Result<(), Refused> {
-        let (steps, bad) = grammar::steps(text);
+    fn run(&mut self, text: &Text) -> Result<(), Refused> {
+        let text = characters::clean(text);
+        self.document.warnings = text.warnings;
+        self.document.unusual_characters = text.remaining;
+        let (steps, bad) = grammar::steps(&text.bytes);
         let opens = |wanted: &str| {
             steps.iter().any(|s| matches!(&s.what, What::Open { path } if path == wanted))
         };
         self.document.has_nodelist = opens("nodelist.node");
         self.document.has_quorum_section = opens("quorum");
         self.document.services = Service::all(&steps);
-        self.rings_are_numbered = !self.document.has_nodelist;
+        self.document.has_corosync_2_rings = legacy::has_corosync_2_rings(&steps);
+        self.rings_are_numbered = !self.document.has_nodelist || self.document.has_corosync_2_rings;
         for step in steps {
             self.line = step.line;
             self.step(step).map_err(|reason| self.refused(reason))?;
@@ -218,8 +235,7 @@ impl<'a> Reader<'a> {
     }
 
     fn refused(&self, reason: Reason) -> Refused {
-        let (file, line) = (self.document.file.clone(), Some(self.line));
-        Refused { kind: Kind::Syntax, file, line, reason }
+        self.document.refuse_line(Kind::Syntax, Some(self.line), reason)
     }
 
     fn step(&mut self, step: Step) -> Result<(), Reason> {
@@ -274,12 +290,18 @@ impl<'a> Reader<'a> {
     fn end_interface(&mut self) -> Result<(), Reason> {
         let ring = self.interface.ring_number();
         if self.rings_are_numbered && ring > 0 {
-            self.document.dropped_rings.push(ring);
+            self.drop_ring(ring);
             self.interface = Interface::default();
             return Ok(());
         }
         let entries = self.interface.entries();
         self.put_all(entries)
+    }
+
+    fn drop_ring(&mut self, ring: u8) {
+        if !self.document.dropped_rings.contains(&ring) {
+            self.document.dropped_rings.push(ring);
+        }
     }
 
     fn put_all(&mut self, entries: Vec<(String, Value, u32)>) -> Result<(), Reason> {
@@ -310,14 +332,28 @@ impl<'a> Reader<'a> {
         self.document.unknown.push((path.to_owned(), self.line));
     }
 
+    fn service_file(&mut self, text: &Text) -> Result<(), Refused> {
+        let clean = characters::clean(text);
+        self.document.warnings.extend(clean.warnings);
+        match grammar::steps(&clean.bytes) {
+            (steps, None) => self.document.services.extend(Service::all(&steps)),
+            // Corosync 3 starts with this configuration, because it never reads service.d.
+            (_, Some(bad)) if self.document.has_nodelist => {
+                let warning = format!("ignoring {}: line {}: {}", text.name, bad.line, bad.reason);
+                self.document.warnings.push(warning);
+            }
+            (_, Some(bad)) => {
+                return Err(syntax_error(text, &clean.remaining, bad.line, bad.reason.to_owned()));
+            }
+        }
+        Ok(())
+    }
+
     fn uidgid_file(&mut self, text: &Text) -> Result<(), Refused> {
-        let (steps, bad) = grammar::steps(&text.bytes);
-        let refuse = |line, reason| Refused {
-            kind: Kind::Syntax,
-            file: text.name.clone(),
-            line: Some(line),
-            reason,
-        };
+        let clean = characters::clean(text);
+        self.document.warnings.extend(clean.warnings);
+        let (steps, bad) = grammar::steps(&clean.bytes);
+        let refuse = |line, reason| syntax_error(text, &clean.remaining, line, reason);
         for step in steps {
             self.line = step.line;
             self.uidgid_step(&step.what).map_err(|reason| refuse(step.line, reason))?;

@@ -86,7 +86,7 @@ impl System {
 fn nice(document: &Document) -> Result<Nice, Refused> {
     let key = "system.priority";
     match document.keys.text(key) {
-        None => Ok(Nice::Default),
+        None | Some("") => Ok(Nice::Default),
         Some("max") => Ok(Nice::Max),
         Some("min") => Ok(Nice::Min),
         Some(text) => text.parse().map(Nice::Value).map_err(|_| {

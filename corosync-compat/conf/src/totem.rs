@@ -111,6 +111,29 @@ pub struct Totem {
     pub nodeid: Option<u32>,
 }
 
+/// What a `secauth` line says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Secauth {
+    /// Exactly `on`, the only value that enables protection in Corosync 3.
+    On,
+    /// Any common spelling of "off".
+    Off,
+    /// Anything else, such as `yes` or `true`.
+    Unrecognized,
+}
+
+impl Secauth {
+    pub(crate) fn of(document: &Document) -> Option<Self> {
+        let text = document.keys.value("totem.secauth")?.as_text().unwrap_or_default();
+        let word = text.trim_matches(['"', '\'']).to_ascii_lowercase();
+        Some(match word.as_str() {
+            _ if text == "on" => Self::On,
+            "off" | "no" | "n" | "false" | "0" | "none" | "disable" | "disabled" => Self::Off,
+            _ => Self::Unrecognized,
+        })
+    }
+}
+
 /// Largest datagram without knet unless set, in bytes.
 pub const UDP_MTU: u32 = 1500;
 /// Largest packet of knet, in bytes.
@@ -151,8 +174,12 @@ pub(crate) fn ip_version(document: &Document, transport: Transport) -> IpVersion
 /// The protection. A file of 1.x that says nothing means on [CONF-10].
 pub(crate) fn protection(document: &Document, legacy: &Legacy) -> Result<Protection, Refused> {
     let keys = &document.keys;
-    let is_on = match keys.text("totem.secauth") {
-        Some(text) => text == "on",
+    let is_on = match Secauth::of(document) {
+        Some(Secauth::On) => true,
+        Some(Secauth::Off) => false,
+        // Corosync 3 peers run this file in clear text, and encrypting would split the cluster.
+        // They refuse a file without a nodelist, and 1.x took such a value for "on" [CONF-4].
+        Some(Secauth::Unrecognized) => !document.has_nodelist,
         None => legacy.secauth_is_on,
     };
     let (mut cipher, mut hash) =

@@ -23,12 +23,18 @@ fn literals_are_those_of_the_c_library() {
 }
 
 #[test]
-fn names_that_need_a_resolver_are_listed() {
-    let text = "totem {\ninterface {\nbindnetaddr: net0\n}\n}\nuidgid {\nuid: hacluster\ngid: 7\n}\n\
-                nodelist {\nnode {\nring0_addr: 10.0.0.1\nname: a\n}\n}\n";
-    let wanted = Wanted::of(&Files::main("c", text));
+fn only_names_that_are_used_need_a_resolver() {
     let set = |names: &[&str]| names.iter().map(|n| (*n).to_owned()).collect::<BTreeSet<_>>();
-    assert_eq!(wanted.hosts, set(&["a", "net0"]));
+    let keys = |text: &str| crate::read(&Files::main("c", text), &Host::default()).unwrap().keys;
+    let interface = "totem {\ninterface {\nbindnetaddr: net0\nmcastaddr: all\n\
+                     member {\nmemberaddr: m\n}\n}\n}\n";
+    assert_eq!(address_names(&keys(interface)), set(&["all", "m", "net0"]));
+    let nodelist = "nodelist {\nnode {\nring0_addr: 10.0.0.1\nname: a\n}\n\
+                    node {\nring0_addr: b.lan\nname: b\n}\n}\n";
+    let both = keys(&format!("{interface}{nodelist}"));
+    assert_eq!(address_names(&both), set(&["all", "b.lan"]));
+    assert_eq!(node_names(&both), set(&["a", "b"]));
+    let wanted = Wanted::of(&Files::main("c", "uidgid {\nuid: hacluster\ngid: 7\n}\n"));
     assert_eq!((wanted.users, wanted.groups), (set(&["hacluster"]), set(&["7"])));
 }
 

@@ -72,11 +72,10 @@ fn what_the_file_says_of_keys_stands() {
         let text = MULTICAST.replace("threads: 0", line);
         assert_eq!(config(&format!("{text}{}", plugin(1))).unwrap().totem.protection.hash, hash);
     }
-    let refused = config(&MULTICAST.replace("threads: 0", "secauth: perhaps")).unwrap_err();
-    assert_eq!(
-        refused.to_string(),
-        "parser error: c:4: Invalid secauth value. Should be on or off"
-    );
+    for (value, hash) in [("yes", Hash::Sha256), ("perhaps", Hash::Sha256), ("false", Hash::None)] {
+        let config = config(&MULTICAST.replace("threads: 0", &format!("secauth: {value}")));
+        assert_eq!(config.unwrap().totem.protection.hash, hash, "{value}");
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use cmap::{Type, Value};
 
 use super::{Reader, Reason, Section, integer};
-use crate::known;
+use crate::{known, legacy};
 
 /// What system calls take for "leave it as it is".
 const NOBODY: u32 = u32::MAX;
@@ -22,7 +22,7 @@ const QUORUM_U8: [&str; 6] = [
 ];
 
 /// Keys with a closed set of values, and what is said about others.
-const CHOICES: [(&str, &[&str], &str); 10] = [
+const CHOICES: [(&str, &[&str], &str); 9] = [
     ("totem.ip_version", &["ipv4", "ipv6", "ipv6-4", "ipv4-6"], "Invalid ip_version type"),
     ("totem.crypto_model", &["nss", "openssl"], "Invalid crypto model. Should be nss or openssl"),
     (
@@ -48,8 +48,6 @@ const CHOICES: [(&str, &[&str], &str); 10] = [
         &["yes", "no"],
         "Invalid system.allow_knet_handle_fallback",
     ),
-    // The reference takes any text here and then means "off".
-    ("totem.secauth", &["on", "off"], "Invalid secauth value. Should be on or off"),
 ];
 
 impl Reader<'_> {
@@ -107,6 +105,12 @@ impl Reader<'_> {
     }
 
     fn node_item(&mut self, key: &str, value: &[u8]) -> Result<(), Reason> {
+        if let Some(ring) = legacy::redundant_ring(key)
+            && self.document.has_corosync_2_rings
+        {
+            self.drop_ring(ring);
+            return Ok(());
+        }
         let path = format!("nodelist.node.{}.{key}", self.node_number);
         if key == "nodeid" || key == "quorum_votes" {
             return self.put_number(&path, value, Type::U32);

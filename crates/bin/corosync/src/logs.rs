@@ -2,6 +2,8 @@
 
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::{fmt, io};
 
 use corosync_conf::Keys;
 use corosync_conf::logging::{Debug, Logger, Logging, Priority, Timestamp};
@@ -117,20 +119,36 @@ pub(crate) fn process(logging: &Logging, foreground: bool) -> host::Config {
     process
 }
 
-/// Why a log file cannot be written, in the words of the reference, which does
-/// not start then: nobody would hear of it otherwise.
-pub(crate) fn closed_file(process: &host::Config) -> Option<String> {
-    process.logs.iter().find_map(|sink| {
+/// A log file that cannot be opened. Its text is upstream's.
+pub(crate) struct LogFileError {
+    path: PathBuf,
+    error: io::Error,
+}
+
+impl LogFileError {
+    /// A full disk is no error in the configuration, and the sink retries with every line.
+    pub(crate) fn is_disk_full(&self) -> bool {
+        matches!(self.error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+    }
+}
+
+impl fmt::Display for LogFileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (text, number) =
+            (self.error.to_string(), self.error.raw_os_error().unwrap_or_default());
+        let text = text.split(" (os error").next().unwrap_or_default();
+        write!(f, "Can't open logfile '{}' for reason: {text} ({number}).", self.path.display())
+    }
+}
+
+/// Tries to open every log file, so that a wrong path is reported at startup.
+pub(crate) fn unopenable_files(process: &host::Config) -> Vec<LogFileError> {
+    let errors = process.logs.iter().filter_map(|sink| {
         let Target::File { path, mode } = &sink.target else { return None };
         let opened = OpenOptions::new().append(true).create(true).mode(*mode).open(path);
-        let error = opened.err()?;
-        let (text, number) = (error.to_string(), error.raw_os_error().unwrap_or_default());
-        let text = text.split(" (os error").next().unwrap_or_default();
-        let path = path.display();
-        Some(format!(
-            "parse error in config: Can't open logfile '{path}' for reason: {text} ({number})."
-        ))
-    })
+        Some(LogFileError { path: path.clone(), error: opened.err()? })
+    });
+    errors.collect()
 }
 
 /// A process whose files cannot be read: to standard error and syslog.
@@ -155,9 +173,8 @@ pub(crate) fn set(running: &Logs, settings: &[u8], foreground: bool) -> Result<(
 
 fn of_priority(priority: Priority) -> Option<Level> {
     match priority {
-        Priority::Emergency | Priority::Alert | Priority::Critical | Priority::Error => {
-            Some(Level::Error)
-        }
+        Priority::Emergency | Priority::Alert | Priority::Critical => Some(Level::Critical),
+        Priority::Error => Some(Level::Error),
         Priority::Warning => Some(Level::Warning),
         Priority::Notice => Some(Level::Notice),
         Priority::Info => Some(Level::Info),

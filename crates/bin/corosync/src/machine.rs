@@ -1,7 +1,7 @@
-//! What this machine says of names: the resolver, its users, its interfaces.
+//! The name, users, groups and interfaces of this machine.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, ToSocketAddrs};
+use std::net::IpAddr;
 use std::path::Path;
 
 use corosync_conf::host::ServiceManager;
@@ -10,8 +10,8 @@ use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use nix::sys::socket::SockaddrStorage;
 use nix::unistd::{Group, User};
 
-/// Looks everything up that a configuration names. A name that nobody knows is
-/// left out: whoever needs it says so.
+/// Looks up everything but host names, which [`crate::resolver`] adds. An unknown user or group
+/// is left out, and the parser reports it with its line.
 pub(crate) fn look_up(wanted: &Wanted) -> Host {
     let user = |name: &String| {
         let user = User::from_name(name).ok().flatten()?;
@@ -26,7 +26,7 @@ pub(crate) fn look_up(wanted: &Wanted) -> Host {
             .map(|names| names.nodename().to_string_lossy().into_owned())
             .unwrap_or_default(),
         interfaces: interfaces(),
-        addresses: resolved(wanted.hosts.iter().cloned()),
+        addresses: BTreeMap::new(),
         users: wanted.users.iter().filter_map(user).collect(),
         groups: wanted.groups.iter().filter_map(group).collect::<BTreeMap<_, _>>(),
         service_manager: service_manager(),
@@ -42,17 +42,6 @@ fn service_manager() -> Option<ServiceManager> {
     let all = systemd.chain(others).chain(["/etc/init.d/pacemaker"]);
     let program = all.into_iter().find(|program| Path::new(program).exists())?;
     Some(ServiceManager { program: program.to_owned() })
-}
-
-fn resolve(name: &str) -> Option<Vec<IpAddr>> {
-    let found = (name, 0).to_socket_addrs().ok()?;
-    let mut addresses: Vec<IpAddr> = Vec::new();
-    for address in found.map(|address| address.ip()) {
-        if !addresses.contains(&address) {
-            addresses.push(address);
-        }
-    }
-    Some(addresses)
 }
 
 fn interfaces() -> Vec<Interface> {
@@ -83,28 +72,3 @@ fn ip(storage: &SockaddrStorage) -> Option<IpAddr> {
     let v4 = storage.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip()));
     v4.or_else(|| storage.as_sockaddr_in6().map(|v6| IpAddr::V6(v6.ip())))
 }
-
-/// Asks for all names at once: a resolver that hangs must not keep a node from
-/// starting whose names matter to nobody.
-fn resolved(names: impl Iterator<Item = String>) -> BTreeMap<String, Vec<IpAddr>> {
-    let (answers, answered) = std::sync::mpsc::channel();
-    let mut waiting = 0;
-    for name in names {
-        let answers = answers.clone();
-        let ask = move || answers.send((resolve(&name), name));
-        let thread = std::thread::Builder::new().name("resolver".into());
-        waiting += usize::from(thread.spawn(ask).is_ok());
-    }
-    let end = std::time::Instant::now() + PATIENCE;
-    let mut found = BTreeMap::new();
-    while waiting > 0 {
-        let left = end.saturating_duration_since(std::time::Instant::now());
-        let Ok((addresses, name)) = answered.recv_timeout(left) else { break };
-        waiting -= 1;
-        found.extend(addresses.map(|addresses| (name, addresses)));
-    }
-    found
-}
-
-/// How long the resolver may take for all names together.
-const PATIENCE: std::time::Duration = std::time::Duration::from_secs(3);

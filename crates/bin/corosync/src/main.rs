@@ -9,7 +9,9 @@ mod logs;
 mod machine;
 mod protection;
 mod reading;
+mod resolver;
 mod sockets;
+mod zero_copy;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -18,7 +20,7 @@ use std::time::Duration;
 
 use arguments::Command;
 use corosync_conf::Config;
-use corosync_conf::system::{IpcType, RootCgroup};
+use corosync_conf::system::{IpcType, Nice, RootCgroup, System};
 use corosync_conf::totem::Totem;
 use crypto::Authkey;
 use crypto::authkey::Loaded;
@@ -40,6 +42,7 @@ mod exit {
     pub(crate) const NO_STATE_FOLDER: u8 = 16;
     pub(crate) const PID_FILE: u8 = 17;
     pub(crate) const RUNNING: u8 = 18;
+    pub(crate) const QUORUM: u8 = 20;
     pub(crate) const NOT_STORED: u8 = 21;
 }
 
@@ -52,6 +55,9 @@ const SERVICES: [&str; 5] = ["cmap", "cfg", "cpg", "quorum", "votequorum"];
 const PATIENCE: Duration = Duration::from_micros(200);
 /// The highest priority of SCHED_RR.
 const PRIORITY: i32 = 99;
+/// The nice values with the highest and the lowest priority.
+const NICE_HIGHEST: i32 = -20;
+const NICE_LOWEST: i32 = 19;
 
 fn main() -> ExitCode {
     let (file, foreground, test) = match arguments::parse(std::env::args_os()) {
@@ -69,17 +75,23 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let reading = match reading::read(&file) {
-        Ok(reading) => reading,
+    let (reading, skipped_files) = match reading::read(&file) {
+        Ok(read) => read,
         Err(why) => return fail(&logs::unset(), exit::CONFIGURATION, &why),
     };
     let (mut config, key) = match configuration(&reading) {
         Ok(read) => read,
         Err((code, why)) => return fail(&logs::of_refused(&reading), code, &why),
     };
-    if let Some(why) = logs::closed_file(&process(&config, true)) {
+    config.warnings.extend(skipped_files);
+    config.warnings.extend(blackbox_warning(&config));
+    for error in logs::unopenable_files(&process(&config, true)) {
         // To syslog, whatever the file says: it may be the only one who hears it.
-        return fail(&logs::unset(), exit::LOGGING, &why);
+        if !error.is_disk_full() {
+            return fail(&logs::unset(), exit::LOGGING, &format!("parse error in config: {error}"));
+        }
+        let text = format!("{error} Log lines are lost until the disk has room.");
+        host::say_once(&logs::unset(), "MAIN", &[(Level::Warning, &text)]);
     }
     if test {
         let mut lines: Vec<_> = config.warnings.iter().map(|w| (Level::Warning, &**w)).collect();
@@ -94,7 +106,11 @@ fn main() -> ExitCode {
 /// Ends before there is a daemon; the configuration says who is told why.
 fn fail(process: &host::Config, code: u8, why: &str) -> ExitCode {
     let ending = format!("Corosync Cluster Engine exiting with status {code}");
-    host::say_once(process, "MAIN", &[(Level::Error, why), (Level::Error, &ending)]);
+    let mut lines = vec![(Level::Error, why), (Level::Error, ending.as_str())];
+    if code == exit::QUORUM {
+        lines.insert(0, (Level::Critical, "Quorum provider failed to initialize."));
+    }
+    host::say_once(process, "MAIN", &lines);
     ExitCode::from(code)
 }
 
@@ -131,6 +147,7 @@ fn run(
     }
     process.network = Some(sockets::network(config));
     process.recorder = recording();
+    process.request_filter = Some(Box::new(zero_copy::ZeroCopy::new()));
     process.state_folder = Some(state.clone());
     if protected.is_some() {
         // A core dump would hold the key.
@@ -163,6 +180,25 @@ fn recording() -> Option<host::recorder::Config> {
     Some(host::recorder::Config::in_folder(folder.into()))
 }
 
+/// The flight recording replaces the blackbox, and only the environment switches it [CONF-15].
+fn blackbox_warning(config: &Config) -> Option<String> {
+    config.keys.value("logging.blackbox")?;
+    (config.logging.blackbox != recording().is_some()).then(|| {
+        format!("ignoring logging.blackbox: {RECORDING_VARIABLE} switches the flight recording")
+    })
+}
+
+/// The nice value for a daemon that does not get real-time scheduling [CONF-18].
+fn nice(system: &System) -> Option<i32> {
+    match system.nice {
+        _ if system.sched_rr => Some(NICE_HIGHEST),
+        Nice::Default | Nice::Value(0) => None,
+        Nice::Max => Some(NICE_HIGHEST),
+        Nice::Min => Some(NICE_LOWEST),
+        Nice::Value(value) => Some(value.clamp(NICE_HIGHEST, NICE_LOWEST)),
+    }
+}
+
 /// Everything as it is, but that nobody may look into memory.
 fn undumpable() -> Privileges {
     let capabilities = Capabilities::All;
@@ -191,6 +227,7 @@ fn process(config: &Config, foreground: bool) -> host::Config {
     };
     process.realtime = host::realtime::Realtime {
         round_robin: config.system.sched_rr.then_some(PRIORITY),
+        nice: nice(&config.system),
         // Under a limit, locking what comes later would make it fail.
         lock_memory: { setrlimit(Resource::RLIMIT_MEMLOCK, RLIM_INFINITY, RLIM_INFINITY).is_ok() },
         root_cgroup: match config.system.root_cgroup {
@@ -235,8 +272,9 @@ fn service(name: &str, ipc_type: IpcType, allowed: &qb_ipc::UidGidTable) -> Serv
 /// Reads the files again.
 fn reload(file: &Path, key: Option<Authkey>, totem: Totem) -> host::ReadConfig {
     let file = file.to_path_buf();
-    Arc::new(move |_| {
-        let mut reading = reading::read(&file)?;
+    Arc::new(move |logs| {
+        let (mut reading, skipped_files) = reading::read(&file)?;
+        skipped_files.iter().for_each(|text| logs.say("CFG", Level::Warning, text));
         // Why it is refused the core says, which judges it again.
         let Ok((config, _)) = reading.config_beside(&totem) else { return Ok(reading.encode()) };
         let new = protection::key(&config)?;

@@ -6,20 +6,31 @@ use std::path::Path;
 use corosync_conf::{Files, Text, Wanted};
 use membership::Reading;
 
-use crate::machine;
+use crate::{machine, resolver};
 
 /// Nobody writes a longer configuration; a device would never end.
 const MAX_LEN: u64 = 1 << 20;
 
-/// Reads the main file, the folders beside it, and what the machine knows of
-/// the names in them.
-pub(crate) fn read(file: &Path) -> Result<Reading, String> {
+/// Reads the main file and the directories beside it, and looks up the names in them. Also
+/// returns a warning for each file that had to be skipped.
+pub(crate) fn read(file: &Path) -> Result<(Reading, Vec<String>), String> {
     let bytes = whole(file).map_err(|why| format!("Can't read file {}: {why}", file.display()))?;
     let main = Text { name: file.display().to_string(), bytes };
-    let beside = |name: &str| folder(&file.with_file_name(name));
-    let files = Files { main, uidgid: beside("uidgid.d")?, service: beside("service.d")? };
-    let host = machine::look_up(&Wanted::of(&files));
-    Ok(Reading { files, host, keys_differ: false })
+    let (uidgid, mut skipped) = folder(&file.with_file_name("uidgid.d"));
+    let (service, skipped_services) = folder(&file.with_file_name("service.d"));
+    let files = Files { main, uidgid, service };
+    let mut host = machine::look_up(&Wanted::of(&files));
+    // The caller reports a syntax error, which need not wait for the resolver.
+    if let Ok(document) = corosync_conf::read(&files, &host) {
+        // In a configuration of 1.x, service.d decides on quorum and encryption.
+        if let Some(why) = skipped_services.first().filter(|_| !document.has_nodelist) {
+            return Err(why.clone());
+        }
+        resolver::resolve_names(&document.keys, &mut host);
+    }
+    skipped.extend(skipped_services);
+    let warnings = skipped.iter().map(|why| format!("ignoring {why}")).collect();
+    Ok((Reading { files, host, keys_differ: false }, warnings))
 }
 
 /// A file's content, or why not in the system's words.
@@ -37,22 +48,20 @@ fn whole(path: &Path) -> Result<Vec<u8>, String> {
     }
 }
 
-/// The regular files of a folder, by name; a folder that is not there has none.
-fn folder(path: &Path) -> Result<Vec<Text>, String> {
-    let named = |error: std::io::Error| format!("{}: {error}", path.display());
+/// The regular files of a directory, by name, and a message for each that cannot be read.
+fn folder(path: &Path) -> (Vec<Text>, Vec<String>) {
+    let (mut texts, mut skipped) = (Vec::new(), Vec::new());
     let entries = match std::fs::read_dir(path) {
         Ok(entries) => entries,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(named(error)),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return (texts, skipped),
+        Err(error) => return (texts, vec![format!("{}: {error}", path.display())]),
     };
-    let mut texts = Vec::new();
-    for entry in entries {
-        let path = entry.map_err(named)?.path();
-        if path.is_file() {
-            let bytes = whole(&path).map_err(|why| format!("{}: {why}", path.display()))?;
-            texts.push(Text { name: path.display().to_string(), bytes });
+    for path in entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()) {
+        match whole(&path) {
+            Ok(bytes) => texts.push(Text { name: path.display().to_string(), bytes }),
+            Err(why) => skipped.push(format!("{}: {why}", path.display())),
         }
     }
     texts.sort_by(|a, b| a.name.cmp(&b.name));
-    Ok(texts)
+    (texts, skipped)
 }

@@ -19,6 +19,7 @@
 
 mod addressee;
 mod flow;
+mod foreign;
 mod map;
 mod plugin;
 mod reading;
@@ -122,6 +123,7 @@ pub struct Membership {
     /// How often the token had come when a client sent its last request.
     busy_since: BTreeMap<Conn, u64>,
     counts: Counts,
+    foreign_log: foreign::ForeignLog,
     resources: Resources,
     /// Clients that wait for the reload that is under way; Some: one is.
     reloading: Option<Vec<Conn>>,
@@ -184,6 +186,7 @@ impl Membership {
             map_clients: std::collections::BTreeSet::new(),
             busy_since: BTreeMap::new(),
             counts: Counts::default(),
+            foreign_log: foreign::ForeignLog::default(),
             resources,
             reloading: None,
             reload_again: None,
@@ -272,7 +275,6 @@ impl Membership {
             return self.out.push_back(Output::Close { conn, why });
         };
         self.counts.accepted(conn, service, pid);
-        self.tell_of_connection(cmap::Event::Add, conn);
         if service == Service::CMAP {
             self.map_clients.insert(conn);
             self.map.service.accepted(conn);
@@ -280,6 +282,14 @@ impl Membership {
             return;
         }
         self.services.handle(now, services::Input::Accepted { conn, service });
+    }
+
+    /// Reports a new connection once. corosync-notifyd takes the process name from this
+    /// notification, so it waits for the name, or for the client's first action if none comes.
+    fn announce_connection(&mut self, conn: Conn) {
+        if self.counts.mark_announced(conn) {
+            self.tell_of_connection(cmap::Event::Add, conn);
+        }
     }
 
     /// Tells those who track the statistics that a connection's are new or gone.
@@ -302,6 +312,7 @@ impl Membership {
     }
 
     fn frame(&mut self, now: Now, conn: Conn, frame: Frame) {
+        self.announce_connection(conn);
         self.counts.frame(conn, &frame);
         if !self.map_clients.contains(&conn) {
             // Who waits for a message to come back has sent one since the token came.
@@ -317,6 +328,7 @@ impl Membership {
     }
 
     fn closed(&mut self, now: Now, conn: Conn) {
+        self.announce_connection(conn);
         self.tell_of_connection(cmap::Event::Delete, conn);
         self.counts.closed(conn);
         self.busy_since.remove(&conn);
@@ -398,6 +410,7 @@ impl Core for Membership {
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
         match input {
             Input::Datagram { from, bytes, .. } => {
+                self.warn_if_foreign(now, from.ip(), &bytes);
                 if self.routes.admits(from.ip()) && self.is_addressee(&bytes) {
                     self.learn(from.ip(), &bytes);
                     self.totem.handle(now, totem::Input::Datagram(Bytes::from(bytes)));
@@ -406,7 +419,10 @@ impl Core for Membership {
             Input::Accepted { conn, service, peer } => {
                 self.accepted(now, conn, &service, peer.pid);
             }
-            Input::Named { conn, process } => self.counts.named(conn, process),
+            Input::Named { conn, process } => {
+                self.counts.named(conn, process);
+                self.announce_connection(conn);
+            }
             Input::Machine(machine) => {
                 self.resources.read(now, machine, &mut self.map.store);
             }

@@ -56,10 +56,12 @@ impl Reading {
     pub(crate) fn without_key(&self) -> Self {
         let mut this = self.clone();
         let bytes = &mut this.files.main.bytes;
+        *bytes = corosync_conf::decode(bytes).into_owned();
         for line in bytes.split_mut(|byte| *byte == b'\n') {
             let Some(colon) = line.iter().position(|byte| *byte == b':') else { continue };
             let (name, value) = line.split_at_mut(colon + 1);
-            if name[..colon].trim_ascii() == b"key" {
+            // The parser ignores invisible characters around a name.
+            if name[..colon].iter().filter(|byte| byte.is_ascii_graphic()).eq(b"key") {
                 let shown = value.iter_mut().filter(|byte| !byte.is_ascii_whitespace());
                 shown.enumerate().for_each(|(at, byte)| *byte = b"0123456789"[at % 10]);
             }

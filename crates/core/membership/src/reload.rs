@@ -60,6 +60,11 @@ impl Membership {
         for line in plan.ignored.into_iter().chain(transport) {
             self.log("CFG", Level::Notice, line);
         }
+        for warning in &config.warnings {
+            if !self.config.warnings.contains(warning) {
+                self.log("CFG", Level::Warning, warning);
+            }
+        }
         let (joined, left) = (says::of_first_link(&config, &plan.joined), plan.left);
         let left = says::of_first_link(&self.config, &left);
         self.change_map(now, plan.changes);

@@ -21,6 +21,8 @@ struct Connection {
     service: Service,
     pid: u32,
     process: String,
+    /// Whether trackers have been notified of it.
+    is_announced: bool,
     requests: u64,
     responses: u64,
     events: u64,
@@ -59,6 +61,7 @@ impl Counts {
             service,
             pid,
             process: String::new(),
+            is_announced: false,
             requests: 0,
             responses: 0,
             events: 0,
@@ -74,6 +77,12 @@ impl Counts {
         if let Some(connection) = self.connections.get_mut(&conn) {
             connection.process = process;
         }
+    }
+
+    /// Returns true the first time that it is called for a connection.
+    pub(crate) fn mark_announced(&mut self, conn: Conn) -> bool {
+        let connection = self.connections.get_mut(&conn);
+        connection.is_some_and(|connection| !std::mem::replace(&mut connection.is_announced, true))
     }
 
     pub(crate) fn closed(&mut self, conn: Conn) {

@@ -6,6 +6,7 @@ use sansio::{run_due, step};
 use super::*;
 use crate::stats::Seen;
 
+mod logging;
 mod plugin;
 mod reload;
 

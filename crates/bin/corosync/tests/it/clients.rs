@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::node::{OURS, in_namespaces, printed};
+use crate::node::{OURS, REFERENCE, in_namespaces, printed};
 
 /// Compiles a C program of this folder.
 pub(crate) fn compiled(name: &str, libraries: &[&str]) -> PathBuf {
@@ -44,3 +44,16 @@ wait_until sh -c "! corosync-cpgtool | grep -q flood"
 test "$pid" = "$(cat /run/corosync.pid)"
 echo "all of it"
 "#;
+
+#[test]
+fn zero_copy_works_as_upstream_and_refuses_other_files() {
+    let program = compiled("zero_copy", &["-lcpg", "-lqb"]);
+    let run = format!("wait_until grep 'ready to provide' /run/log; {}", program.display());
+    assert_eq!(printed(&in_namespaces(REFERENCE, &run)), "ok\n");
+    let session = format!(
+        r#"{run} bad-requests
+        wait_until sh -c '! ls -l /proc/$(cat /run/corosync.pid)/fd | grep zerocopy' && echo released
+        wait_until grep "Refusing a zero-copy request" /run/log && echo logged"#
+    );
+    assert_eq!(printed(&in_namespaces(OURS, &session)), "ok\nreleased\nlogged\n");
+}

@@ -4,6 +4,7 @@
 //! nodes run in the lab: `cargo xtask lab run FILE --mix n2:corosync=ours`.
 
 mod clients;
+mod environment;
 mod fixtures;
 mod keys;
 mod live;

@@ -144,10 +144,10 @@ fn a_resolver_that_hangs_keeps_no_node_from_starting() {
         wait_until sh -c "ss -uan | grep -q 10.9.9.1:53"
         timeout 8 "$DAEMON"; echo "started: $?"
         wait_until corosync-cmapctl -g runtime.votequorum.this_node_id
-        test -s /run/asked && echo "asked"
+        test -s /run/asked || echo "not asked"
         corosync-cmapctl -g nodelist.local_node_pos
     "#;
     let output = before_start(OURS, session);
     let text = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(text, "started: 0\nasked\nnodelist.local_node_pos (u32) = 0\n");
+    assert_eq!(text, "started: 0\nnot asked\nnodelist.local_node_pos (u32) = 0\n");
 }

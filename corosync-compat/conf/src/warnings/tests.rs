@@ -1,0 +1,103 @@
+use crate::system::Nice;
+use crate::testing::{CONF, load, load_files, with_totem};
+use crate::totem::{Hash, Transport};
+use crate::{Files, Text};
+
+#[test]
+fn secauth_is_on_only_for_the_word_that_upstream_knows() {
+    for value in ["off", "Off", "false", "False", "no", "0", "none", "disabled", "\"off\""] {
+        let config = load(with_totem(&format!("secauth: {value}"))).unwrap();
+        assert_eq!(config.totem.protection.hash, Hash::None, "{value}");
+        assert!(config.warnings.is_empty(), "{value}: {:?}", config.warnings);
+    }
+    for value in ["true", "yes", "On", "1", "\"on\"", "on # comment", "perhaps", ""] {
+        let config = load(with_totem(&format!("secauth: {value}"))).unwrap();
+        assert_eq!(config.totem.protection.hash, Hash::None, "{value}");
+        let [warning] = config.warnings.as_slice() else { panic!("{:?}", config.warnings) };
+        assert!(warning.starts_with("c:5: secauth") && warning.contains("clear text"), "{warning}");
+    }
+    assert_eq!(load(with_totem("secauth: on")).unwrap().totem.protection.hash, Hash::Sha256);
+    let hashed = load(with_totem("secauth: yes\n crypto_hash: sha1")).unwrap();
+    assert!(hashed.warnings[0].contains("clear text"), "{:?}", hashed.warnings);
+}
+
+#[test]
+fn values_that_upstream_starts_with_are_accepted() {
+    let config = load(with_totem("config_version: -1")).unwrap();
+    assert_eq!(config.totem.config_version, u64::MAX);
+    let config = load(format!("{CONF}system {{\n priority:\n}}\n")).unwrap();
+    assert_eq!(config.system.nice, Nice::Default);
+    // A cluster name in Latin-1 still gives the multicast address.
+    let text = CONF.replace("udpu", "udp").replace("shop", "sh?p");
+    let latin1: Vec<u8> = text.bytes().map(|byte| if byte == b'?' { 0xf6 } else { byte }).collect();
+    assert!(load(latin1).unwrap().links[0].multicast.is_some());
+}
+
+#[test]
+fn a_broken_file_in_service_d_does_not_stop_a_file_with_a_nodelist() {
+    let mut files = Files::main("c", CONF);
+    let bytes = b"service {\n name: pacemaker\n".to_vec();
+    files.service.push(Text { name: "s".to_owned(), bytes });
+    let config = load_files(&files).unwrap();
+    assert_eq!(config.warnings, ["ignoring s: line 2: Missing closing brace"]);
+    assert!(!config.legacy.names_pacemaker);
+}
+
+#[test]
+fn options_without_effect_are_named() {
+    let section = |name: &str, lines: &str| format!("{CONF}{name} {{\n {lines}\n}}\n");
+    for (text, named) in [
+        (with_totem("knet_pmtud_interval: 60"), "totem.knet_pmtud_interval (line 5)"),
+        (with_totem("link_mode: active"), "totem.link_mode (line 5)"),
+        (with_totem("keyfile: /k"), "totem.keyfile (line 5)"),
+        (with_totem("threads: 4"), "totem.threads (line 5)"),
+        (with_totem("block_unlisted_ips: false"), "totem.block_unlisted_ips (line 5)"),
+        (with_totem("interface {\n knet_pong_count: 3\n }"), "interface.0.knet_pong_count"),
+        (section("system", "priority: max"), "system.priority"),
+        (section("nozzle", "name: noz0"), "nozzle.name"),
+        (section("logging", "fileline: on"), "logging.fileline"),
+        (section("logging", "to_logfile: yes"), "logging.to_logfile"),
+    ] {
+        let warnings = load(text).unwrap().warnings;
+        assert!(warnings.len() == 1 && warnings[0].contains(named), "{named}: {warnings:?}");
+    }
+    for text in [
+        with_totem("threads: 0\n vsftype: none\n block_unlisted_ips: no"),
+        section("logging", "fileline: off\n to_logfile: yes\n logfile: /l"),
+        section("system", "sched_rr: no\n priority: max"),
+    ] {
+        assert_eq!(load(text).unwrap().warnings, [""; 0]);
+    }
+}
+
+const TWO_RINGS: &str = "totem {\n version: 2\n transport: udpu\n rrp_mode: passive\n \
+    interface {\n  ringnumber: 0\n  mcastaddr: 239.1.1.1\n  mcastport: 5405\n }\n \
+    interface {\n  ringnumber: 1\n  mcastaddr: 239.2.2.2\n  mcastport: 5407\n }\n}\n\
+    nodelist {\n node {\n  ring0_addr: 192.0.2.1\n  ring1_addr: unknown-1\n  nodeid: 1\n }\n \
+    node {\n  ring0_addr: 192.0.2.2\n  ring1_addr: unknown-2\n  nodeid: 2\n }\n}\n";
+
+#[test]
+fn a_corosync_2_file_with_two_rings_runs_on_ring_0() {
+    for (text, transport) in [
+        (TWO_RINGS.to_owned(), Transport::Udpu),
+        (TWO_RINGS.replace("nodeid:", "name: n\n  nodeid:"), Transport::Udpu),
+        (TWO_RINGS.replace("udpu", "udp"), Transport::Udp),
+        (TWO_RINGS.replace(" transport: udpu\n", ""), Transport::Udp),
+    ] {
+        let config = load(text).unwrap();
+        assert_eq!(config.totem.transport, transport);
+        let [link] = config.links.as_slice() else { panic!("{:?}", config.links) };
+        assert_eq!((link.port, link.members.len()), (5405, 2));
+        assert_eq!(link.multicast, Some([239, 1, 1, 1].into()));
+        let warned = config.warnings.iter().any(|w| w.contains("; interface 1 is not used"));
+        assert!(warned, "{:?}", config.warnings);
+    }
+}
+
+/// Corosync 3 runs such a file on knet, and a node on udp could not reach its peers.
+#[test]
+fn two_rings_with_names_and_no_transport_still_mean_knet() {
+    let text = TWO_RINGS.replace(" transport: udpu\n", "").replace("unknown-", "198.51.100.");
+    let refused = load(text.replace("nodeid:", "name: n\n  nodeid:")).unwrap_err();
+    assert!(refused.reason.contains("knet"), "{refused}");
+}

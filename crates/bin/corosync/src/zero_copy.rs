@@ -1,0 +1,247 @@
+//! The shared buffers of `cpg_zcb_alloc`, `cpg_zcb_mcast_joined` and `cpg_zcb_free` [CPG-11].
+//!
+//! libcpg creates a file in /dev/shm, maps it, and sends its name. The daemon keeps the file open
+//! but never maps it: each message is copied with `pread`, so a client that rewrites or truncates
+//! the file affects only its own message. The core receives that copy and never sees a file.
+//!
+//! ```text
+//!  file:  size, buffer handle | multicast request: header, guarantee, length | message
+//! ```
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, OpenOptions};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
+use std::{fmt, io};
+
+use host::{Filtered, RequestFilter};
+use nix::fcntl::OFlag;
+use nix::sys::resource::{Resource, getrlimit};
+use sansio::edge::{Channel, Conn, Credentials, Frame, Level};
+
+const ALLOC: i32 = 9;
+const FREE: i32 = 10;
+const EXECUTE: i32 = 11;
+
+/// libcpg appends the six letters or digits of `mkstemp`.
+const PATH_PREFIX: &str = "/dev/shm/corosync_zerocopy-";
+/// The handle is a `uint64_t` after an `int`.
+const HANDLE_OFFSET: u64 = align_of::<u64>() as u64;
+/// Where the multicast request starts to look like the body of an ordinary one.
+const BODY_OFFSET: u64 = HANDLE_OFFSET + 8 + 16;
+/// The part of that body before the message, and the place of the message length in it.
+const BODY_HEADER_LEN: usize = 24;
+const LENGTH_OFFSET: usize = 16;
+
+/// The largest message that libcpg itself sends in one piece.
+const MESSAGE_BYTES_MAX: usize = (1 << 20) - 1024;
+const BUFFERS_PER_CONNECTION: usize = 1024;
+const BYTES_PER_CONNECTION: u64 = 2 << 30;
+const BUFFERS_IN_TOTAL: usize = 4096;
+
+/// The buffers of all cpg clients.
+pub(crate) struct ZeroCopy {
+    clients: BTreeMap<Conn, Client>,
+    last_handle: u64,
+}
+
+struct Client {
+    peer: Credentials,
+    buffers: BTreeMap<u64, Buffer>,
+    /// Only the first refusal is logged, because a client may retry in a tight loop.
+    was_refused: bool,
+}
+
+struct Buffer {
+    file: File,
+    len: u64,
+}
+
+impl RequestFilter for ZeroCopy {
+    fn accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
+        if service == "cpg" {
+            self.clients
+                .insert(conn, Client { peer, buffers: BTreeMap::new(), was_refused: false });
+        }
+    }
+
+    fn request(&mut self, conn: Conn, frame: Frame) -> Filtered {
+        if !(ALLOC..=EXECUTE).contains(&frame.id) || !self.clients.contains_key(&conn) {
+            return Filtered::Forward(frame);
+        }
+        let outcome = match frame.id {
+            ALLOC => self.alloc(conn, &frame.body).map(|()| answer(CS_OK)),
+            FREE => self.free(conn, &frame.body).map(|()| answer(CS_OK)),
+            _ => self
+                .copy_message(conn, &frame.body)
+                .map(|body| Filtered::Forward(Frame { body, ..frame })),
+        };
+        outcome.unwrap_or_else(|error| self.refuse(conn, &error))
+    }
+
+    fn closed(&mut self, conn: Conn) {
+        self.clients.remove(&conn);
+    }
+}
+
+impl ZeroCopy {
+    pub(crate) fn new() -> Self {
+        Self { clients: BTreeMap::new(), last_handle: 0 }
+    }
+
+    fn alloc(&mut self, conn: Conn, request: &[u8]) -> Result<(), BufferError> {
+        let total: usize = self.clients.values().map(|client| client.buffers.len()).sum();
+        let client = self.clients.get_mut(&conn).ok_or(BufferError::UnknownBuffer)?;
+        let path = buffer_path(request).ok_or(BufferError::BadPath)?;
+        // The file is unlinked before the limits are checked, because libcpg never removes it.
+        let buffer = take_file(path, client.peer.uid)?;
+        let bytes: u64 = client.buffers.values().map(|buffer| buffer.len).sum();
+        if client.buffers.len() >= BUFFERS_PER_CONNECTION {
+            return Err(BufferError::TooManyBuffers);
+        }
+        if bytes.saturating_add(buffer.len) > BYTES_PER_CONNECTION {
+            return Err(BufferError::TooManyBytes);
+        }
+        let limit = total_limit();
+        if total >= limit {
+            return Err(BufferError::TooManyInTotal(limit));
+        }
+        self.last_handle += 1;
+        buffer.file.write_all_at(&self.last_handle.to_ne_bytes(), HANDLE_OFFSET)?;
+        client.buffers.insert(self.last_handle, buffer);
+        Ok(())
+    }
+
+    fn free(&mut self, conn: Conn, request: &[u8]) -> Result<(), BufferError> {
+        let client = self.clients.get_mut(&conn).ok_or(BufferError::UnknownBuffer)?;
+        let handle = bytes_at(request, 8).map(u64::from_ne_bytes);
+        let buffer = handle.and_then(|handle| client.buffers.remove(&handle));
+        buffer.map(drop).ok_or(BufferError::UnknownBuffer)
+    }
+
+    /// Returns the body of an ordinary multicast request.
+    fn copy_message(&self, conn: Conn, request: &[u8]) -> Result<Vec<u8>, BufferError> {
+        let handle = bytes_at(request, 0).map(u64::from_ne_bytes);
+        let buffer = handle.and_then(|handle| self.clients.get(&conn)?.buffers.get(&handle));
+        let file = &buffer.ok_or(BufferError::UnknownBuffer)?.file;
+        let mut body = vec![0; BODY_HEADER_LEN];
+        file.read_exact_at(&mut body, BODY_OFFSET)?;
+        // The length is read once, from the copy, so the client cannot change it after the check.
+        let len = bytes_at(&body, LENGTH_OFFSET).map(u32::from_ne_bytes);
+        let len = len.and_then(|len| usize::try_from(len).ok());
+        let len = len.filter(|len| *len <= MESSAGE_BYTES_MAX).ok_or(BufferError::TooLong)?;
+        body.resize(BODY_HEADER_LEN + len, 0);
+        file.read_exact_at(&mut body[BODY_HEADER_LEN..], BODY_OFFSET + BODY_HEADER_LEN as u64)?;
+        Ok(body)
+    }
+
+    fn refuse(&mut self, conn: Conn, error: &BufferError) -> Filtered {
+        if let Some(client) = self.clients.get_mut(&conn)
+            && !std::mem::replace(&mut client.was_refused, true)
+        {
+            let pid = client.peer.pid;
+            let text = format!("Refusing a zero-copy request of process {pid}: {error}");
+            host::log::say("CPG", Level::Warning, &text);
+        }
+        answer(error.status())
+    }
+}
+
+/// Each buffer takes a file descriptor, and most of those must remain for connections.
+fn total_limit() -> usize {
+    let open_files = getrlimit(Resource::RLIMIT_NOFILE).map_or(0, |(soft, _)| soft);
+    usize::try_from(open_files / 4).unwrap_or(usize::MAX).min(BUFFERS_IN_TOTAL)
+}
+
+/// Accepts only the names that libcpg makes, so a request cannot reach any other file.
+fn buffer_path(request: &[u8]) -> Option<&str> {
+    let path = request.get(8..)?.split(|byte| *byte == 0).next()?;
+    let path = std::str::from_utf8(path).ok()?;
+    let suffix = path.strip_prefix(PATH_PREFIX)?;
+    (suffix.len() == 6 && suffix.bytes().all(|byte| byte.is_ascii_alphanumeric())).then_some(path)
+}
+
+/// Opens and unlinks a regular file of the user `uid`. Anything else is left untouched.
+fn take_file(path: &str, uid: u32) -> Result<Buffer, BufferError> {
+    // O_NONBLOCK keeps a FIFO or a file lease from blocking the event loop.
+    let flags = OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_NOCTTY;
+    let file = OpenOptions::new().read(true).write(true).custom_flags(flags.bits()).open(path)?;
+    let metadata = file.metadata()?;
+    if !metadata.is_file() || metadata.uid() != uid || metadata.nlink() != 1 {
+        return Err(BufferError::NotOwnFile);
+    }
+    fs::remove_file(path)?;
+    Ok(Buffer { file, len: metadata.len() })
+}
+
+fn bytes_at<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
+    bytes.get(at..)?.first_chunk().copied()
+}
+
+fn answer(status: i32) -> Filtered {
+    Filtered::Answer(Frame { channel: Channel::Response, id: 0, error: status, body: Vec::new() })
+}
+
+const CS_OK: i32 = 1;
+const CS_ERR_INVALID_PARAM: i32 = 7;
+const CS_ERR_BAD_HANDLE: i32 = 9;
+const CS_ERR_ACCESS: i32 = 11;
+const CS_ERR_NO_RESOURCES: i32 = 18;
+const CS_ERR_TOO_BIG: i32 = 26;
+
+/// Why a zero-copy request is refused.
+enum BufferError {
+    BadPath,
+    NotOwnFile,
+    UnknownBuffer,
+    TooLong,
+    TooManyBuffers,
+    TooManyBytes,
+    TooManyInTotal(usize),
+    File(io::Error),
+}
+
+impl BufferError {
+    fn status(&self) -> i32 {
+        match self {
+            Self::BadPath | Self::File(_) => CS_ERR_INVALID_PARAM,
+            Self::NotOwnFile => CS_ERR_ACCESS,
+            Self::UnknownBuffer => CS_ERR_BAD_HANDLE,
+            Self::TooLong => CS_ERR_TOO_BIG,
+            Self::TooManyBuffers | Self::TooManyBytes | Self::TooManyInTotal(_) => {
+                CS_ERR_NO_RESOURCES
+            }
+        }
+    }
+}
+
+impl From<io::Error> for BufferError {
+    fn from(error: io::Error) -> Self {
+        Self::File(error)
+    }
+}
+
+impl fmt::Display for BufferError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::BadPath => write!(f, "its buffer is not named {PATH_PREFIX}XXXXXX"),
+            Self::NotOwnFile => {
+                f.write_str("its buffer is not a regular file with one link that its user owns")
+            }
+            Self::UnknownBuffer => f.write_str("this connection has no such buffer"),
+            Self::TooLong => write!(f, "the limit is {MESSAGE_BYTES_MAX} bytes per message"),
+            Self::TooManyBuffers => {
+                write!(f, "the limit is {BUFFERS_PER_CONNECTION} buffers per connection")
+            }
+            Self::TooManyBytes => {
+                write!(f, "the limit is {BYTES_PER_CONNECTION} bytes of buffers per connection")
+            }
+            Self::TooManyInTotal(limit) => {
+                write!(f, "the limit is {limit} buffers for all clients")
+            }
+            Self::File(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+                f.write_str("its buffer is shorter than the message")
+            }
+            Self::File(error) => write!(f, "cannot use its buffer: {error}"),
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Startup on a host with a dead name server, no real-time scheduling, or a full disk.
+
+use crate::node::{OURS, before_start, printed};
+
+/// The first name server is silent, and the second has 10.9.9.1 for every name.
+const NAME_SERVERS: &str = r#"
+set -e
+cat >/run/dns.py <<'END'
+import socket, struct
+silent = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); silent.bind(("127.0.0.2", 53))
+server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); server.bind(("127.0.0.3", 53))
+while True:
+    query, client = server.recvfrom(512)
+    end = query.index(b"\0", 12) + 5
+    wants_ipv4 = query[end - 4:end - 2] == b"\0\1"
+    answer = b"\xc0\x0c\0\1\0\1\0\0\0\x3c\0\4\x0a\x09\x09\x01" if wants_ipv4 else b""
+    header = query[:2] + b"\x85\x80" + struct.pack(">HHHH", 1, wants_ipv4, 0, 0)
+    server.sendto(header + query[12:end] + answer, client)
+END
+/usr/bin/python3 /run/dns.py &
+wait_until sh -c "ss -uan | grep -q 127.0.0.3:53"
+printf 'nameserver 127.0.0.2\nnameserver 127.0.0.3\noptions timeout:4\n' >/run/resolv.conf
+mount --bind /run/resolv.conf /etc/resolv.conf
+sed -i 's/ring0_addr: 10.9.9.1/ring0_addr: n1.cluster.test/' /etc/corosync/corosync.conf
+start
+corosync-cfgtool -a 1
+corosync-cfgtool -R >/dev/null
+echo reloaded
+"#;
+
+#[test]
+#[ignore = "long: waits twice for the resolver's timeout"]
+fn the_second_name_server_is_tried_at_startup_and_reload() {
+    assert_eq!(printed(&before_start(OURS, NAME_SERVERS)), "10.9.9.1\nreloaded\n");
+}
+
+#[test]
+fn system_priority_is_the_nice_value() {
+    let session = r#"
+        set -e
+        conf=/etc/corosync/corosync.conf; cp $conf /run/conf
+        for priority in -7 max min; do
+            { cat /run/conf; printf 'system {\n sched_rr: no\n priority: %s\n}\n' $priority; } >$conf
+            start
+            pid=$(cat /run/corosync.pid)
+            cut -d' ' -f19 /proc/$pid/stat
+            kill $pid; wait_until test ! -e /run/corosync.pid
+        done
+    "#;
+    assert_eq!(printed(&before_start(OURS, session)), "-7\n-20\n19\n");
+}
+
+#[test]
+fn the_daemon_starts_when_the_disk_of_its_log_is_full() {
+    let session = r#"
+        set -e
+        mkdir /run/full; mount -t tmpfs -o size=4k,nr_inodes=2 none /run/full
+        cat /dev/zero >/run/full/old 2>/dev/null || true
+        conf=/etc/corosync/corosync.conf
+        for file in old new; do
+            sed -i "s, logfile: .*, logfile: /run/full/$file," $conf
+            start 2>&1; echo "$file started"
+            kill $(cat /run/corosync.pid); wait_until test ! -e /run/corosync.pid
+        done
+    "#;
+    let text = printed(&before_start(OURS, session));
+    assert!(text.contains("old started\n") && text.ends_with("new started\n"), "{text}");
+}
+
+#[test]
+fn the_priority_crit_keeps_critical_lines_only() {
+    let session = r#"
+        conf=/etc/corosync/corosync.conf
+        sed -i 's/to_logfile: yes/&\n logfile_priority: crit/; s/provider: .*/provider: other/' $conf
+        "$DAEMON" -f; echo "status $?"; cat /run/log
+    "#;
+    let text = printed(&before_start(OURS, session));
+    let lines: Vec<&str> = text.lines().collect();
+    let ["status 20", line] = lines.as_slice() else { panic!("{text}") };
+    assert!(line.contains("crit") && line.contains("failed to initialize"), "{text}");
+}
+
+#[test]
+fn an_unreadable_uidgid_directory_is_skipped_with_a_warning() {
+    let session = r#"touch /etc/corosync/uidgid.d; "$DAEMON" -t 2>&1"#;
+    let text = printed(&before_start(OURS, session));
+    assert!(text.contains("ignoring /etc/corosync/uidgid.d: Not a directory"), "{text}");
+}
