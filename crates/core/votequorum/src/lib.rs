@@ -399,7 +399,8 @@ impl VoteQuorum {
     /// Takes over a configuration that goes together.
     fn apply(&mut self, resolved: Resolved) {
         for warning in resolved.warnings {
-            self.log(Level::Warning, warning);
+            let is_error = warning.starts_with("configuration error");
+            self.log(if is_error { Level::Critical } else { Level::Warning }, warning);
         }
         self.two_node = resolved.two_node;
         self.tie_breaker = resolved.tie_breaker;
