@@ -104,7 +104,10 @@ fn made_by_pcs(mix: &str, transport: &str) {
 
     history(&site, mix);
 
-    site.ok(1, "pcs cluster node remove n3");
+    // The output of a failed test shows how the removal went.
+    eprintln!("{}", site.ok(1, "pcs cluster node remove n3"));
+    let logs = "crm_node -l; grep -h -i 'n3\\|purg' /var/log/pacemaker/pacemaker.log | tail -60";
+    eprintln!("{}", site.said(1, logs).0);
     site.online(1, "n1 n2");
     let (left, _) = site.said(3, "ls /etc/corosync/corosync.conf /var/lib/pacemaker/cib/cib.xml");
     assert!(!left.lines().any(|line| line.starts_with('/')), "left on n3: {left}");
