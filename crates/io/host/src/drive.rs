@@ -295,7 +295,9 @@ impl<D: Daemon> Drive<D> {
     fn perform(&mut self, now: Now, output: Output<D::Jobs>) {
         match output {
             Output::Send { link, to, bytes } => self.sources.links.send(link, to, bytes),
-            Output::Connect { conn, service } => self.sources.ipc.connect(conn, service),
+            Output::Connect { conn, service } => {
+                self.framer.connect(&mut self.sources.ipc, conn, service);
+            }
             Output::Frame { conn, frame } => {
                 if let Some(why) = self.framer.send(&mut self.sources.ipc, conn, frame) {
                     let _ = self.inbox.send(Input::Closed { conn, why });

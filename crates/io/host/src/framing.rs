@@ -6,6 +6,9 @@ use crate::ipc::{Happened, Ipc};
 
 /// Splits and joins messages that are larger than a connection's buffer.
 pub trait Framing {
+    /// A connection to or from this service is being made.
+    fn opened(&mut self, conn: Conn, service: &str);
+
     /// The frames that carry a message.
     ///
     /// # Errors
@@ -26,6 +29,13 @@ pub trait Framing {
 pub(crate) struct Framer(pub(crate) Option<Box<dyn Framing>>);
 
 impl Framer {
+    pub(crate) fn connect(&mut self, ipc: &mut Ipc, conn: Conn, service: String) {
+        if let Some(framing) = &mut self.0 {
+            framing.opened(conn, &service);
+        }
+        ipc.connect(conn, service);
+    }
+
     /// Sends a message. Returns why the connection was closed instead, if it was.
     pub(crate) fn send(&mut self, ipc: &mut Ipc, conn: Conn, message: Frame) -> Option<String> {
         let frames = match &mut self.0 {
@@ -55,6 +65,10 @@ impl Framer {
                     Some(Happened::Closed { conn, why })
                 }
             },
+            (Some(framing), Happened::Accepted { conn, service, peer }) => {
+                framing.opened(conn, &service);
+                Some(Happened::Accepted { conn, service, peer })
+            }
             (Some(framing), Happened::Closed { conn, why }) => {
                 framing.closed(conn);
                 Some(Happened::Closed { conn, why })

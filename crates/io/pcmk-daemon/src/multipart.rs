@@ -1,4 +1,4 @@
-//! Multipart messages on all local connections of a daemon.
+//! Multipart messages on the connections between Pacemaker's daemons and tools.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +7,9 @@ use sansio::edge::{Channel, Conn, Frame, Level};
 
 /// The limit for the incomplete messages of all connections together.
 const PENDING_MAX_MIB: usize = 256;
+
+/// These services have messages of their own, which pass unchanged.
+const COROSYNC_SERVICES: [&str; 5] = ["cfg", "cmap", "cpg", "quorum", "votequorum"];
 
 pub(crate) struct Multipart {
     buffer: usize,
@@ -20,9 +23,16 @@ impl Multipart {
 }
 
 impl host::Framing for Multipart {
+    fn opened(&mut self, conn: Conn, service: &str) {
+        if !COROSYNC_SERVICES.contains(&service) {
+            self.connections.insert(conn, Parts::default());
+        }
+    }
+
     fn outgoing(&mut self, conn: Conn, message: Frame) -> Result<Vec<Frame>, String> {
-        let (channel, unknown) = (message.channel, Parts::default());
-        match self.connections.get(&conn).unwrap_or(&unknown).split(message, self.buffer) {
+        let Some(parts) = self.connections.get(&conn) else { return Ok(vec![message]) };
+        let channel = message.channel;
+        match parts.split(message, self.buffer) {
             Ok(frames) => Ok(frames),
             // The client is not waiting for this event. It stays connected, as with upstream.
             Err(why) if channel == Channel::Event => {
@@ -34,7 +44,7 @@ impl host::Framing for Multipart {
     }
 
     fn incoming(&mut self, conn: Conn, frame: Frame) -> Result<Option<Frame>, String> {
-        let parts = self.connections.entry(conn).or_default();
+        let Some(parts) = self.connections.get_mut(&conn) else { return Ok(Some(frame)) };
         let message = parts.join(frame).map_err(|why| why.to_string())?;
         let pending = || self.connections.values().map(Parts::pending_bytes).sum::<usize>();
         if message.is_none() && pending() > PENDING_MAX_MIB << 20 {
@@ -45,5 +55,23 @@ impl host::Framing for Multipart {
 
     fn closed(&mut self, conn: Conn) {
         self.connections.remove(&conn);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use host::Framing;
+
+    use super::*;
+
+    #[test]
+    fn messages_to_corosync_are_not_marked() {
+        let frame = Frame { channel: Channel::Request, id: 1, error: 0, body: vec![0; 64] };
+        for (service, is_changed) in [("cmap", false), ("cpg", false), ("cib_rw", true)] {
+            let mut multipart = Multipart::new();
+            multipart.opened(Conn(1), service);
+            let sent = multipart.outgoing(Conn(1), frame.clone()).unwrap();
+            assert_eq!(sent[0] != frame, is_changed, "{service}");
+        }
     }
 }
