@@ -1,26 +1,23 @@
 //! The connection to this node's executor, and what the node's resources want of
 //! others.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
-
 use cib::{CallOptions, Operation};
 use crm_ipc::Codec;
 use ha_xml::Document;
 use local_resources::{Answer, Asker, CibCall, CibRequest, Describe, Invocation, Output as Wish};
 use sansio::edge::{Channel, Child, ChildEvent, Frame, Level, Output};
 use sansio::{Now, mutant};
+use std::collections::BTreeMap;
 
 use crate::Controller;
 use crate::core::Timer;
-use crate::line::{Line, Stage};
+use crate::line::{Line, QUICK_ATTEMPTS, Stage};
 use crate::manager::{Ask, Purpose};
 use crate::note::{Heading, seconds, system};
 use crate::state::{State, Stopping};
 
 const SERVICE: &str = "lrmd";
-const ATTEMPTS: u32 = 30;
-const RETRY: Duration = Duration::from_secs(1);
+const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
 
 /// The connection, and the agents that are asked what they are.
 #[derive(Clone, Debug)]
@@ -72,7 +69,7 @@ impl Controller {
             let text = format!("Failed to connect to the local executor {ATTEMPTS} times: {why}");
             return self.fail(now, Level::Error, text);
         }
-        self.timers.arm(Timer::Executor, now.mono + RETRY);
+        self.timers.arm(Timer::Executor, now.mono + self.executor.line.retry_delay());
     }
 
     pub(crate) fn executor_said(&mut self, now: Now, frame: &Frame) {

@@ -1,11 +1,15 @@
 //! One connection to another daemon of this machine: texts there and back.
 
+use std::time::Duration;
+
 use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, ParseOptions};
 use sansio::edge::{Conn, Frame};
 
 /// Elements are nested as deep as the CIB in a message, and a little more.
 const DEPTH_MAX: u32 = 256;
+/// How many failed attempts to connect are repeated after a short delay.
+pub(crate) const QUICK_ATTEMPTS: u32 = 10;
 
 /// How far a connection has got.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +46,12 @@ impl Line {
     pub(crate) fn connecting(&mut self, conn: Conn) {
         (self.conn, self.stage, self.number) = (conn, Stage::Connecting, 0);
         self.attempts += 1;
+    }
+
+    /// The delay before the next attempt. A respawned controller often starts just before the
+    /// daemon that it needs, and the DC has its node fenced unless it is back within a second.
+    pub(crate) fn retry_delay(&self) -> Duration {
+        Duration::from_millis(if self.attempts <= QUICK_ATTEMPTS { 100 } else { 1000 })
     }
 
     /// Whether a connection is this one.

@@ -13,14 +13,13 @@ use sansio::{Mono, Now, mutant};
 
 use crate::Controller;
 use crate::core::Timer;
-use crate::line::{Line, Stage};
+use crate::line::{Line, QUICK_ATTEMPTS, Stage};
 use crate::news::is_accepted;
 use crate::note::{add, element};
 
 const SERVICE: &str = "cib_shm";
-/// Tries to connect before the start is given up, and the time between them.
-const ATTEMPTS: u32 = 30;
-const RETRY: Duration = Duration::from_secs(1);
+/// Tries to connect before the start is given up.
+const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
 /// How long an answer may take at least, and for each node more.
 const PATIENCE: Duration = Duration::from_secs(30);
 const PATIENCE_FOR_EACH: Duration = Duration::from_secs(10);
@@ -252,8 +251,8 @@ impl Controller {
             return self.fail(now, Level::Error, text);
         }
         let text = format!("Couldn't complete CIB registration {attempts} times, trying again");
-        self.log(if attempts > 3 { Level::Warning } else { Level::Info }, text);
-        self.timers.arm(Timer::Manager, now.mono + RETRY);
+        self.log(if attempts > QUICK_ATTEMPTS + 3 { Level::Warning } else { Level::Info }, text);
+        self.timers.arm(Timer::Manager, now.mono + self.manager.line.retry_delay());
     }
 
     /// Asks the CIB manager; the answer comes back with its purpose.

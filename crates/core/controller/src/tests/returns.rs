@@ -20,6 +20,16 @@ fn after_a_sync(rc: i32) -> Kit {
     kit
 }
 
+/// The DC waits one second for a respawned controller.
+#[test]
+fn a_cib_manager_that_starts_a_moment_later_is_retried_at_once() {
+    let mut kit = Kit::begins();
+    kit.core.manager.line.connecting(sansio::edge::Conn(99));
+    kit.core.manager_closed(kit.now, "connection refused");
+    let retry = kit.core.timers.deadline(crate::core::Timer::Manager).expect("a retry");
+    assert_eq!(retry - kit.now.mono, std::time::Duration::from_millis(100));
+}
+
 #[test]
 fn a_cib_that_was_not_reached_keeps_nobody_out() {
     let refusal = ["join_ack_nack=\"false\""];
