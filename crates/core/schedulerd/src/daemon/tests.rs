@@ -235,7 +235,7 @@ fn the_log_explains_a_resource_that_cannot_run() {
          <nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
          <nodes><node id='1' uname='n1'/></nodes><resources>{}{}</resources><constraints>\
          <rsc_location id='l' rsc-pattern='^w\\w+' node='n1' score='-INFINITY'/></constraints>\
-         </configuration><status><node_state id='1' uname='n1' in_ccm='true' crmd='online' \
+         </configuration><status><node_state id='1' uname='n1' in_ccm='100' crmd='online' \
          join='member' expected='member'><transient_attributes id='1'><instance_attributes id='a'>\
          <nvpair id='c' name='fail-count-db#monitor_10000' value='2'/></instance_attributes>\
          </transient_attributes></node_state></status></cib></crm_xml>",
