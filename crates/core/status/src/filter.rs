@@ -114,12 +114,7 @@ impl Only {
     }
 
     /// Whether a resource is active on a node that is shown.
-    ///
-    /// The members are checked too, because the model does not record a group, clone or bundle
-    /// as running where an unmanaged member was last seen on an offline node.
     pub(crate) fn runs_here(&self, cluster: &Cluster, rsc: RscIdx) -> bool {
-        let resource = &cluster[rsc];
-        resource.running_on.iter().any(|node| self.has_node(&cluster[*node].name))
-            || resource.children.iter().any(|child| self.runs_here(cluster, *child))
+        cluster[rsc].running_on.iter().any(|node| self.has_node(&cluster[*node].name))
     }
 }
