@@ -76,7 +76,7 @@ fn a_reload_logs_the_warnings_that_are_new() {
 fn the_notification_of_a_new_connection_carries_the_process_name() {
     const TRACK_ADD: i32 = 7;
     const SET_MAP: i32 = 9;
-    const PREFIX_AND_ADD: i64 = 8 | 4;
+    const PREFIX_ADD_DELETE: i64 = 8 | 4 | 1;
     let mut node = running();
     let (tracker, conn, peer) = (Conn(1 << 32), Conn(2 << 32), Credentials::default());
     node.input(Input::Accepted { conn: tracker, service: "cmap".into(), peer });
@@ -84,7 +84,7 @@ fn the_notification_of_a_new_connection_carries_the_process_name() {
     let prefix = b"stats.ipcs.";
     let mut track = [&(prefix.len() as u64).to_le_bytes()[..], prefix].concat();
     track.resize(264, 0);
-    track.extend([PREFIX_AND_ADD, 0].map(i64::to_le_bytes).concat());
+    track.extend([PREFIX_ADD_DELETE, 0].map(i64::to_le_bytes).concat());
     node.request(tracker, TRACK_ADD, track);
     assert!(node.answers(tracker).iter().all(|(_, status)| *status == OK));
 
