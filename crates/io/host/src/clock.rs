@@ -7,7 +7,8 @@ use crate::sys;
 
 const NANOS: i64 = 1_000_000_000;
 
-/// Reads [`Now`]. It checks for a new time zone once per second of the wall clock.
+/// Reads [`Now`]. It checks for a new time zone at most once per millisecond, which costs a
+/// `stat` of `/etc/localtime`.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     zone: Option<(i64, i32)>,
@@ -22,13 +23,13 @@ impl Clock {
 
     /// Seconds east of UTC at `wall`.
     pub(crate) fn utc_offset_s(&mut self, wall: Wall) -> i32 {
-        let wall_s = wall.0.div_euclid(NANOS);
+        let (wall_s, wall_ms) = (wall.0.div_euclid(NANOS), wall.0.div_euclid(1_000_000));
         match self.zone {
-            Some((known, offset)) if known == wall_s => offset,
+            Some((known, offset)) if known == wall_ms => offset,
             _ => {
                 sys::reload_time_zone();
                 let offset = sys::utc_offset_s(wall_s);
-                self.zone = Some((wall_s, offset));
+                self.zone = Some((wall_ms, offset));
                 offset
             }
         }
