@@ -16,7 +16,6 @@ pub use users::{CLUSTER_GROUP, CLUSTER_USER, ClusterUser, SystemUsers};
 
 /// What may wait for one peer: the parts of the largest message, and a backlog behind them.
 const QUEUE_BYTES: usize = 144 << 20;
-const QUEUE_MESSAGES: usize = 16_384;
 
 /// The buffer of this process's connections, by `PCMK_ipc_buffer`.
 pub fn codec() -> crm_ipc::Codec {
@@ -37,7 +36,7 @@ pub fn connect_options(user: ClusterUser) -> qb_ipc::ConnectOptions {
     let buffer = u32::try_from(codec().buffer).unwrap_or(u32::MAX);
     let mut options = qb_ipc::ConnectOptions::new(buffer);
     options.expect = qb_ipc::Expectation::RootOr { uid: user.uid, gid: user.gid };
-    (options.queue_bytes, options.queue_messages) = (QUEUE_BYTES, QUEUE_MESSAGES);
+    options.queue_bytes = QUEUE_BYTES;
     options
 }
 
@@ -54,6 +53,6 @@ pub fn service(name: &str) -> Result<(ServerConfig, Rule), String> {
     }
     config.message_min = u32::try_from(codec().buffer).unwrap_or(u32::MAX);
     config.message_max = config.message_max.max(config.message_min);
-    (config.limits.queue_bytes, config.limits.queue_messages) = (QUEUE_BYTES, QUEUE_MESSAGES);
+    config.limits.queue_bytes = QUEUE_BYTES;
     Ok((config, qb_ipc::pacemaker_rule(user.uid, user.gid)))
 }
