@@ -232,7 +232,8 @@ impl Attrs {
 
     /// The next request, unless one is under way.
     pub(crate) fn write_next(&mut self, now: Now) {
-        if !self.writes.calls.is_empty() || !self.cib.is_ready() {
+        // Without a CIB every attribute is private, and its change is only logged.
+        if !self.writes.calls.is_empty() || !(self.cib.is_ready() || self.config.stand_alone) {
             return;
         }
         while let Some(batches) = self.next_batches() {
