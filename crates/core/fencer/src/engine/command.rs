@@ -221,7 +221,9 @@ impl Engine {
         let number = number.and_then(|target| self.number_of(target));
         let told = spawn::told(device, &traits, &action, command.target.as_deref(), number);
         let timeout_s = device.own_timeout_s(&traits, &action).unwrap_or(command.timeout_s);
+        // As in Pacemaker, the pause before a retry does not shorten that retry's timeout.
         let spent = command.run.map_or(Duration::ZERO, |run| now.mono.since(run.begun));
+        let spent = spent.saturating_sub(BEFORE_RETRY);
         let left = span(timeout_s).saturating_sub(spent).as_millis();
         let agent = device.def.agent.clone();
         if let Some(number) = number {

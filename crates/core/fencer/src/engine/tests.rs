@@ -22,6 +22,8 @@ struct Bench {
     log: Vec<String>,
     /// Each agent's path and input, on one line.
     runs: Vec<String>,
+    /// The timeout of the agent that ran last.
+    timeout_ms: u64,
     reply: Option<Verdict>,
 }
 
@@ -37,7 +39,15 @@ impl Bench {
             sbd_timeout_ms: None,
         });
         let now = Now { mono: Mono(0), wall: Wall(0), utc_offset_s: 0 };
-        Self { engine, now, metadata: METADATA, log: Vec::new(), runs: Vec::new(), reply: None }
+        Self {
+            engine,
+            now,
+            metadata: METADATA,
+            log: Vec::new(),
+            runs: Vec::new(),
+            timeout_ms: 0,
+            reply: None,
+        }
     }
 
     /// Sends a request and advances the clock until the reply arrives.
@@ -78,6 +88,7 @@ impl Bench {
                 let said = Said { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
                 let code = i32::from(input.contains("mode=fail"));
                 self.runs.push(format!("{} {}", spawn.program, input.trim_end()));
+                self.timeout_ms = spawn.timeout_ms;
                 self.now.mono = self.now.mono + Duration::from_millis(100);
                 self.engine.child(self.now, spawn.child, &ChildEvent::Exited { code, said });
             }
@@ -155,6 +166,7 @@ fn failures_that_outlast_the_timeout_are_a_timeout() {
         bench.register(id, "fence_x", "mode='fail'");
     }
     assert_eq!(bench.fence("n3", "off", "st_timeout='2'").status, Some(ExecStatus::Timeout));
+    assert_eq!(bench.timeout_ms, 1900, "a retry has the time that the first attempt left");
     let quick = bench.fence("n3", "off", "st_timeout='60'");
     assert_eq!((quick.status, quick.exit), (Some(ExecStatus::Done), 1));
     bench.assert_logged(&[
