@@ -3,8 +3,9 @@
 //! It checks what the schema says, and what the scheduler says of a configuration
 //! that the schema allows: missing fencing, constraints that name nothing, options
 //! that are none. Where there is a status section, what is said of the cluster is
-//! shown too: the first `-V` shows errors, the second warnings, the third facts. XML has
-//! all that is wrong with the configuration beside its status, as in 2.1.9.
+//! shown too: the first `-V` shows errors and what is wrong with the configuration, the second
+//! other warnings, the third facts. XML has all that is wrong with the configuration beside its
+//! status, as in 2.1.9.
 //!
 //! Deprecated or invalid input with which the cluster still works is printed as a warning and
 //! does not fail the check, because crmsh commits nothing while `crm_verify` fails.
@@ -144,14 +145,16 @@ impl Findings<'_> {
             if *tolerated && !warned.insert(text.clone()) {
                 continue;
             }
-            match (self.output.is_xml(), tolerated) {
-                (true, true) => self.say(&format!("warning: {text}")),
-                (true, false) if matches!(kind, Kind::ConfigError | Kind::ConfigWarning) => {
-                    self.say(&format!("{}: {text}", kind.severity()));
-                }
-                (false, true) if !self.quiet => self.say(&format!("({place}) \twarning: {text}")),
-                (false, false) => tell_one(&report, self.verbosity),
-                _ => {}
+            let is_finding = *tolerated || matches!(kind, Kind::ConfigError | Kind::ConfigWarning);
+            let severity = if *tolerated { "warning" } else { kind.severity() };
+            let is_wanted = if *tolerated { !self.quiet } else { self.verbosity > 0 };
+            if !is_finding {
+                // The rest is log output, which goes to stderr in every format.
+                tell_one(&report, self.verbosity);
+            } else if self.output.is_xml() {
+                self.say(&format!("{severity}: {text}"));
+            } else if is_wanted {
+                self.say(&format!("({place}) \t{severity}: {text}"));
             }
         }
     }

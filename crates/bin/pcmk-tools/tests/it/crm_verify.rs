@@ -386,10 +386,12 @@ fn deprecations_that_2_1_5_refused_pass_too() {
 }
 
 #[test]
-fn pcmk_stderr_shows_errors_without_verbose() {
+fn pcmk_stderr_shows_log_lines_but_not_findings() {
     let mut place = crate::beside::Place::new(crate::beside::Side::Ours);
     place.set("PCMK_stderr", "1");
     place.put("cib.xml", &CIB.replace("stonith-enabled", "maintenance-mode"));
-    let did = place.run("crm_verify", &words("-x cib.xml"), "");
+    let did = place.run("crm_verify", &words("--quiet -x cib.xml"), "");
+    assert_eq!((did.code, did.err.as_str()), (Some(78), ""));
+    let did = place.run("crm_simulate", &words("-x cib.xml"), "");
     assert!(did.err.contains("unpack_resources \terror: Resource start-up disabled"), "{did:?}");
 }
