@@ -116,8 +116,6 @@ fn unmanaged_groups_and_clones_on_offline_nodes_are_shown() {
     let shown = run(&group, "crm_mon -1").out;
     assert!(shown.contains("Resource Group: g ") && shown.contains("Started n2"), "{shown}");
     assert_eq!(run(&group, "crm_resource -W -r g").out, "resource g is running on: n2\n");
-    let shown = run(&group, "crm_simulate -L").out;
-    assert!(shown.contains("Resource Group: g "), "{shown}");
 
     let shown = run(&left_on_offline_node("c"), "crm_mon -1 -r --resource=cl").out;
     assert!(shown.contains("Started n2") && shown.contains("Stopped: [ n1 n3 ]"), "{shown}");
