@@ -60,36 +60,6 @@ pub(crate) fn listed(cluster: &Cluster, only: &Only, show: Show) -> Vec<RscIdx> 
     cluster.top.iter().copied().filter(listed).collect()
 }
 
-/// Records each group, clone and bundle as running on the offline nodes where one of its
-/// unmanaged members was last seen, as Pacemaker 3.0.1 does (e1e330d6db).
-///
-/// Call this only on a model that is about to be displayed. The scheduler must keep the model of
-/// 2.1.9, so that its decisions agree with those of an upstream DC.
-pub fn include_offline_members(cluster: &mut Cluster) {
-    for rsc in cluster.top.clone() {
-        offline_nodes(cluster, rsc);
-    }
-}
-
-/// Updates a resource and its members, and returns the offline nodes found among them.
-fn offline_nodes(cluster: &mut Cluster, rsc: RscIdx) -> Vec<NodeIdx> {
-    let resource = &cluster[rsc];
-    if resource.kind() == Kind::Primitive {
-        let is_unmanaged = !resource.is(RscFlags::MANAGED);
-        let nodes = resource.running_on.iter().copied();
-        return nodes.filter(|node| is_unmanaged && !cluster[*node].online).collect();
-    }
-    let children = resource.children.clone();
-    let nodes: Vec<NodeIdx> =
-        children.into_iter().flat_map(|child| offline_nodes(cluster, child)).collect();
-    for node in &nodes {
-        if !cluster[rsc].running_on.contains(node) {
-            cluster[rsc].running_on.push(*node);
-        }
-    }
-    nodes
-}
-
 /// A resource alone.
 pub fn resource_entry(cluster: &Cluster, rsc: RscIdx, show: Show) -> Vec<Entry> {
     entry(cluster, rsc, &Only::default(), show).into_iter().collect()

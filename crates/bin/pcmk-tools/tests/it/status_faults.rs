@@ -122,6 +122,19 @@ fn unmanaged_groups_and_clones_on_offline_nodes_are_shown() {
 }
 
 #[test]
+fn they_are_also_shown_if_fencing_is_disabled() {
+    let options = "<cluster_property_set id=\"o\">";
+    let option = "<nvpair id=\"off\" name=\"stonith-enabled\" value=\"false\"/>";
+    for (rsc, title) in [("g1", "Resource Group: g "), ("c", "Clone Set: cl ")] {
+        let place = left_on_offline_node(rsc);
+        let cib = std::fs::read_to_string(place.path().join("cib.xml")).expect("readable");
+        place.put("cib.xml", &cib.replace(options, &format!("{options}{option}")));
+        let shown = run(&place, "crm_mon -1").out;
+        assert!(shown.contains(title) && shown.contains("Started n2"), "{shown}");
+    }
+}
+
+#[test]
 fn verbose_errors_name_their_cause() {
     let place = place(&CIB.replace("class=\"stonith\"", "class=\"lsb\""));
     let logged = run(&place, "crm_resource -V -W -r nobody").err;

@@ -89,9 +89,17 @@ pub(super) fn shows_offline_members(
         let [ours, theirs] = [ours, theirs]
             .map(|said| without_changes(&older(&said[at]), input).replace('<', "\n<"));
         let is_denial = |line: &str| {
-            ["Stopped: [", "No active resources", "No resources", " is NOT running"]
-                .iter()
-                .any(|words| line.contains(words))
+            [
+                "Stopped: [",
+                "No active resources",
+                "No resources",
+                " is NOT running",
+                "\t Stopped",
+                " role=\"Stopped\"",
+                " resources_running=",
+            ]
+            .iter()
+            .any(|words| line.contains(words))
         };
         let mut ours = ours.lines().map(str::trim);
         let theirs = theirs.lines().map(str::trim);
