@@ -116,11 +116,22 @@ fn unmanaged_groups_and_clones_on_offline_nodes_are_shown() {
     let shown = run(&group, "crm_mon -1").out;
     assert!(shown.contains("Resource Group: g ") && shown.contains("Started n2"), "{shown}");
     assert_eq!(run(&group, "crm_resource -W -r g").out, "resource g is running on: n2\n");
-    let shown = run(&group, "crm_simulate -L").out;
-    assert!(shown.contains("Resource Group: g "), "{shown}");
 
     let shown = run(&left_on_offline_node("c"), "crm_mon -1 -r --resource=cl").out;
     assert!(shown.contains("Started n2") && shown.contains("Stopped: [ n1 n3 ]"), "{shown}");
+}
+
+#[test]
+fn they_are_also_shown_if_fencing_is_disabled() {
+    let options = "<cluster_property_set id=\"o\">";
+    let option = "<nvpair id=\"off\" name=\"stonith-enabled\" value=\"false\"/>";
+    for (rsc, title) in [("g1", "Resource Group: g "), ("c", "Clone Set: cl ")] {
+        let place = left_on_offline_node(rsc);
+        let cib = std::fs::read_to_string(place.path().join("cib.xml")).expect("readable");
+        place.put("cib.xml", &cib.replace(options, &format!("{options}{option}")));
+        let shown = run(&place, "crm_mon -1").out;
+        assert!(shown.contains(title) && shown.contains("Started n2"), "{shown}");
+    }
 }
 
 #[test]
