@@ -41,7 +41,7 @@ const EXPECTED: &str = r#"= 0
 = 0
 Call cib_create failed: File exists
 <failed>
-  <failed_update id="1" object-type="node" operation="cib_create" reason="File exists">
+  <failed_update id="1" object_type="node" operation="cib_create" reason="File exists">
     <node id="1" uname="alice"/>
   </failed_update>
 </failed>
