@@ -96,8 +96,8 @@ fn misbehave_beside_a_good_client() {
     let mut clients: Vec<Client> = Vec::new();
     loop {
         let connect = |_| Client::connect("lrmd").ok();
-        let more: Vec<Client> = as_stranger(|| (0..100).map_while(connect).collect());
-        let is_full = more.len() < 100;
+        let more: Vec<Client> = as_stranger(|| (0..1000).map_while(connect).collect());
+        let is_full = more.len() < 1000;
         clients.extend(more);
         served(&mut good, "as many connections as a user may have");
         if is_full {

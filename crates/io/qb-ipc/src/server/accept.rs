@@ -18,9 +18,9 @@ use crate::transport::Transport;
 const ACCEPTS: usize = 64;
 /// How long the listener rests when there are no descriptors left.
 const REST: Duration = Duration::from_millis(100);
-/// A connection takes two descriptors and nine memory mappings. This keeps all services of a
+/// A connection takes one descriptor and nine memory mappings. This keeps all services of a
 /// process below the kernel's default of 65,530 mappings, beyond which allocations fail.
-const DESCRIPTORS_MAX: RawFd = 12_000;
+const DESCRIPTORS_MAX: RawFd = 6000;
 
 impl Server {
     pub(super) fn accept_clients(&mut self) {
