@@ -104,6 +104,11 @@ pub(crate) fn comparable(text: &str) -> String {
         let line = line.replace("--name or --pattern argument", "--name argument");
         // 2.1.9 ends this sentence of the warning about a ban with a period.
         let line = line.replace("an appropriate tool.", "an appropriate tool");
+        // pcs shortens that sentence and keeps the period.
+        let line = match line.strip_suffix("until the constraint is removed.") {
+            Some(start) => format!("{start}until the constraint is removed"),
+            None => line,
+        };
         lines.push(without_moments(&as_api_2_25(line)));
     }
     lines.join("\n").trim_end().to_owned()
