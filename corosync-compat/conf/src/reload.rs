@@ -54,7 +54,7 @@ pub enum RefusedReload {
     },
 }
 
-const FIXED: [&str; 19] = [
+const FIXED: [&str; 13] = [
     "quorum.provider",
     "system.allow_knet_handle_fallback",
     "system.move_to_root_cgroup",
@@ -63,12 +63,6 @@ const FIXED: [&str; 19] = [
     "system.sched_rr",
     "system.state_dir",
     "totem.cluster_name",
-    "totem.interface.bindnetaddr",
-    "totem.interface.broadcast",
-    "totem.interface.mcastaddr",
-    "totem.interface.mcastport",
-    "totem.interface.ringnumber",
-    "totem.interface.ttl",
     "totem.ip_version",
     "totem.netmtu",
     "totem.rrp_mode",
@@ -76,6 +70,13 @@ const FIXED: [&str; 19] = [
     "totem.transport",
 ];
 const ALSO_FIXED: [&str; 1] = ["totem.version"];
+/// The options from which udp and udpu make their sockets at startup.
+const SOCKET_OPTIONS: [&str; 4] = [
+    "totem.interface.0.broadcast",
+    "totem.interface.0.mcastaddr",
+    "totem.interface.0.mcastport",
+    "totem.interface.0.ttl",
+];
 
 /// Sections whose keys go when the file no longer has them.
 const REPLACED: [&str; 5] = ["logging.", "totem.", "nodelist.", "quorum.", "uidgid.config."];
@@ -96,7 +97,7 @@ pub fn plan(
     check_protection(old, new, keys_differ)?;
     check_local(old, new)?;
     check_links(old, new)?;
-    let (wanted, ignored) = without_fixed(running, &new.keys);
+    let (wanted, ignored) = without_fixed(running, new, &fixed_keys(old));
     let mut changes: Vec<Change> = deleted(running, &wanted).map(Change::Delete).collect();
     let set = wanted.iter().filter(|(key, value)| running.value(key) != Some(value));
     changes.extend(set.map(|(key, value)| Change::Set(key.to_owned(), value.clone())));
@@ -106,6 +107,20 @@ pub fn plan(
         joined: only_in(&new.links, &old.links),
         left: only_in(&old.links, &new.links),
     })
+}
+
+/// Gives `new` the addresses and the port that the daemon is bound to. The sockets of udp and udpu
+/// are made once, so a node that sent to a new port or multicast group would lose its peers.
+pub fn keep_sockets(old: &Config, new: &mut Config) {
+    if old.totem.transport == Transport::Knet {
+        return;
+    }
+    new.local.address = old.local.address;
+    new.totem.net_mtu = old.totem.net_mtu;
+    if let (Some(bound), Some(link)) = (old.links.first(), new.links.first_mut()) {
+        let members = std::mem::take(&mut link.members);
+        *link = Link { members, ..bound.clone() };
+    }
 }
 
 /// Knet changes its keys in two phases; udp and udpu cannot: each node would
@@ -172,16 +187,28 @@ fn address_of(link: &Link, node: Node) -> Option<IpAddr> {
     link.members.iter().find(|m| m.node == node).map(|m| m.address)
 }
 
-/// The new keys with those that cannot change as they are, and a line for each.
-fn without_fixed(running: &Keys, new: &Keys) -> (Keys, Vec<String>) {
-    let mut wanted = new.clone();
+/// The keys that a reload cannot change in a daemon that runs on `old`.
+fn fixed_keys(old: &Config) -> Vec<&'static str> {
+    let mut keys: Vec<&str> = FIXED.into_iter().chain(ALSO_FIXED).collect();
+    if old.totem.transport != Transport::Knet {
+        keys.extend(SOCKET_OPTIONS);
+        // With a nodelist this key is derived from ring0_addr.
+        keys.extend((!old.document.has_nodelist).then_some("totem.interface.0.bindnetaddr"));
+    }
+    keys
+}
+
+/// The new keys with the fixed ones at their running values, and a log line for each fixed key
+/// that the file tries to change.
+fn without_fixed(running: &Keys, new: &Config, fixed: &[&str]) -> (Keys, Vec<String>) {
+    let mut wanted = new.keys.clone();
     let mut ignored = Vec::new();
-    for key in FIXED.into_iter().chain(ALSO_FIXED) {
-        let (before, after) = (running.value(key), new.value(key));
-        if before == after {
+    for &key in fixed {
+        let before = running.value(key);
+        if before == new.keys.value(key) {
             continue;
         }
-        if after.is_some() {
+        if new.document.keys.value(key).is_some() {
             ignored.push(self::ignored(key));
         }
         // What the daemon runs on is what tools are shown.

@@ -2,7 +2,7 @@
 //! the driver off the loop, judged and applied here.
 
 use cmap::Value;
-use corosync_conf::reload::{Change, RefusedReload, plan};
+use corosync_conf::reload::{Change, RefusedReload, keep_sockets, plan};
 use ring_service::Status;
 use sansio::edge::{Conn, Level, Output};
 use sansio::{Core, Now};
@@ -54,9 +54,10 @@ impl Membership {
         let reading = Reading::decode(&read.map_err(unread)?);
         let reading = reading.map_err(|why| unread(why.to_string()))?;
         let read = reading.config_beside(&self.config.totem);
-        let (config, transport) = read.map_err(|refused| refused.at_reload())?;
+        let (mut config, transport) = read.map_err(|refused| refused.at_reload())?;
         let plan = plan(&self.config, &self.map.running(), &config, reading.keys_differ);
         let plan = plan.map_err(|refused| self.explain(refused))?;
+        keep_sockets(&self.config, &mut config);
         for line in plan.ignored.into_iter().chain(transport) {
             self.log("CFG", Level::Notice, line);
         }

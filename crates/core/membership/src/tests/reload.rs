@@ -100,3 +100,27 @@ fn the_transport_stays_and_the_rest_of_the_file_counts() {
     let said = "Modified entry 'totem.transport' in corosync.conf cannot be changed at run-time";
     assert_eq!(node.last_log("totem.transport"), said);
 }
+
+#[test]
+fn datagrams_still_go_to_the_port_and_group_that_the_node_is_bound_to() {
+    let port = "interface {\n mcastport: 5500\n }";
+    let group = "cluster_name: a\n interface {\n mcastaddr: 239.1.1.1\n }";
+    for (transport, before, after, key) in [
+        ("udpu", "", port, "totem.interface.0.mcastport"),
+        ("udp", "cluster_name: a", group, "totem.interface.0.mcastaddr"),
+        ("udp", "cluster_name: a", "cluster_name: b", "totem.cluster_name"),
+    ] {
+        let file = |totem: &str| with_nodes(totem, &[1, 2]).replace("udpu", transport);
+        let mut node = Node1::of(setup(&file(before)));
+        node.run();
+        let destinations = |node: &Node1| {
+            [totem::To::All, totem::To::Node(Node(2))].map(|to| node.core.routes.to(to))
+        };
+        let (bound, shown) = (destinations(&node), node.value(key).cloned());
+        node.reload(&file(&format!("{after}\n token: 4000")));
+        assert_eq!(destinations(&node), bound, "{key}");
+        assert_eq!(node.value(key), shown.as_ref(), "{key}");
+        assert!(node.last_log(key).contains("cannot be changed at run-time"), "{key}");
+        assert_eq!(node.number("runtime.config.totem.token"), Some(4000), "{key}");
+    }
+}
