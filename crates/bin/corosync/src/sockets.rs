@@ -1,6 +1,7 @@
 //! The daemon's datagram sockets, in the order that the core numbers them.
 
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr, SocketAddrV6, UdpSocket};
 use std::sync::Arc;
 
 use corosync_conf::Config;
@@ -27,9 +28,35 @@ fn is_there(address: IpAddr) -> Result<(), String> {
     let all = nix::ifaddrs::getifaddrs().map_err(|why| format!("no interfaces: {why}"))?;
     let here = all.filter(|found| address_of(found) == Some(address)).collect::<Vec<_>>();
     match here.iter().any(|found| found.flags.contains(InterfaceFlags::IFF_UP)) {
-        true => Ok(()),
+        true => check_not_tentative(address),
         false if here.is_empty() => Err(format!("no interface has the address {address}")),
         false => Err(format!("the interface with the address {address} is down")),
+    }
+}
+
+/// An IPv6 address cannot be bound until duplicate address detection has completed, which takes
+/// a second or two after boot. Other errors are left to the real bind, which reports them.
+fn check_not_tentative(address: IpAddr) -> Result<(), String> {
+    if address.is_ipv4() {
+        return Ok(());
+    }
+    match UdpSocket::bind(scoped(address, 0, address)) {
+        Err(error) if error.kind() == ErrorKind::AddrNotAvailable => {
+            Err(format!("the address {address} has not passed duplicate address detection"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// `address` with the interface that has the address `own`, if it is link-local and so needs one.
+/// A socket that is bound to it also sends by that interface.
+fn scoped(address: IpAddr, port: u16, own: IpAddr) -> SocketAddr {
+    let is_link_local_group = |first: u16| first & 0xff0f == 0xff02;
+    match address {
+        IpAddr::V6(v6) if v6.is_unicast_link_local() || is_link_local_group(v6.segments()[0]) => {
+            SocketAddrV6::new(v6, port, 0, interface_of(own).unwrap_or(0)).into()
+        }
+        _ => SocketAddr::new(address, port),
     }
 }
 
@@ -44,17 +71,17 @@ fn address_of(found: &InterfaceAddress) -> Option<IpAddr> {
 fn bind(config: &Config) -> Result<Vec<UdpSocket>, String> {
     let link = config.links.first().ok_or("No interfaces defined")?;
     let address = config.local.address;
-    let token = SocketAddr::new(address, link.port);
+    let token = scoped(address, link.port, address);
     match config.totem.transport {
         Transport::Knet => Err("transport knet is not built yet".into()),
         Transport::Udpu => Ok(vec![bound(token, |_| Ok(()))?]),
         Transport::Udp => {
             let all = link.multicast.ok_or("transport udp needs a multicast address")?;
-            let from = SocketAddr::new(address, link.port.wrapping_sub(1));
+            let from = scoped(address, link.port.wrapping_sub(1), address);
             Ok(vec![
                 bound(token, |_| Ok(()))?,
                 bound(from, |socket| prepare_sending(socket, address, link))?,
-                bound(SocketAddr::new(all, link.port), |socket| join(socket, all, address, link))?,
+                bound(scoped(all, link.port, address), |socket| join(socket, all, address, link))?,
             ])
         }
     }

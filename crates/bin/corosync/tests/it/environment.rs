@@ -86,3 +86,23 @@ fn an_unreadable_uidgid_directory_is_skipped_with_a_warning() {
     let text = printed(&before_start(OURS, session));
     assert!(text.contains("ignoring /etc/corosync/uidgid.d: Not a directory"), "{text}");
 }
+
+/// The address stays tentative until the other end of the link comes up.
+#[test]
+fn an_ipv6_address_is_bound_once_duplicate_address_detection_has_passed() {
+    let session = r#"
+        set -e
+        sed -i "s/10.9.9./$PREFIX/; s/version: 2/&\n downcheck: 100/" /etc/corosync/corosync.conf
+        ip link add here type veth peer name there; ip link set here up
+        ip addr add ${PREFIX}1/64 dev here
+        start
+        wait_until grep -q "duplicate address detection" /run/log
+        ip link set there up
+        wait_until sh -c "ss -uan | grep -q '${PREFIX}1.*:5405'"
+        echo bound
+    "#;
+    for prefix in ["fd00:9::", "fe80::"] {
+        let output = before_start(OURS, &format!("PREFIX={prefix}\n{session}"));
+        assert_eq!(printed(&output), "bound\n", "{prefix}");
+    }
+}
