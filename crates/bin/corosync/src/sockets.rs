@@ -9,10 +9,13 @@ use corosync_conf::link::Link;
 use corosync_conf::totem::Transport;
 use nix::ifaddrs::InterfaceAddress;
 use nix::net::if_::InterfaceFlags;
+use nix::sys::socket::{setsockopt, sockopt};
 use socket2::{Domain, Protocol, Socket, Type};
 
 /// What the kernel keeps for a daemon that is not looking.
 const BUFFER_BYTES: usize = 8 * 65_536;
+/// `TC_PRIO_INTERACTIVE`: the token passes bulk traffic in the interface's queue, as upstream's does.
+const TRAFFIC_PRIORITY: i32 = 6;
 
 /// The network of this configuration: there when its address is that of an
 /// interface which is up.
@@ -98,6 +101,8 @@ fn bound(
         }
         socket.set_recv_buffer_size(BUFFER_BYTES)?;
         socket.set_send_buffer_size(BUFFER_BYTES)?;
+        // Some sandboxes lack this option, and the ring works without it.
+        let _ = setsockopt(&socket, sockopt::Priority, &TRAFFIC_PRIORITY);
         prepare(&socket)?;
         socket.bind(&address.into())?;
         Ok(UdpSocket::from(socket))
@@ -144,4 +149,15 @@ fn interface_of(address: IpAddr) -> std::io::Result<u32> {
     let found = all.find(|found| address_of(found) == Some(address));
     let found = found.ok_or_else(|| std::io::Error::other("no interface has the address"))?;
     Ok(nix::net::if_::if_nametoindex(found.interface_name.as_str())?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sockets_have_the_interactive_traffic_priority() {
+        let socket = bound(([127, 0, 0, 1], 0).into(), |_| Ok(())).unwrap();
+        assert_eq!(nix::sys::socket::getsockopt(&socket, sockopt::Priority), Ok(6));
+    }
 }
