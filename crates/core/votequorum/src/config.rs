@@ -2,6 +2,8 @@
 //!
 //! Source: `votequorum(5)`; the texts are those that administrators know.
 
+use sansio::edge::Level;
+
 /// The nodes that the configuration lists, as far as votes go.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeList {
@@ -132,12 +134,14 @@ pub(crate) enum When {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Resolved {
     pub(crate) two_node: bool,
+    pub(crate) wait_for_all: bool,
     pub(crate) tie_breaker: TieBreaker,
     pub(crate) device_votes: Option<u32>,
     pub(crate) device_can_operate: bool,
     /// Votes of the nodelist, with those of the device where these follow from it.
     pub(crate) listed_votes: u32,
-    pub(crate) warnings: Vec<String>,
+    /// What to log about options that were disabled.
+    pub(crate) warnings: Vec<(Level, String)>,
 }
 
 /// Resolves what goes together; at a start a contradiction is an error.
@@ -154,6 +158,8 @@ pub(crate) fn resolve(config: &Config, when: When) -> Result<Resolved, String> {
         ..Resolved::default()
     };
     check_two_node(config, when, &mut resolved)?;
+    // As upstream, two_node implies wait_for_all even if auto_tie_breaker then disables two_node.
+    resolved.wait_for_all = config.wait_for_all.unwrap_or(resolved.two_node);
     resolved.tie_breaker = tie_breaker(config, &mut resolved.warnings);
     check_tie_breaker(config, &mut resolved)?;
     for contradiction in device_contradictions(config, &resolved) {
@@ -161,7 +167,8 @@ pub(crate) fn resolve(config: &Config, when: When) -> Result<Resolved, String> {
             return Err(contradiction);
         }
         resolved.device_can_operate = false;
-        resolved.warnings.push(format!("{contradiction}; disabling quorum device operations"));
+        let text = format!("{contradiction}; disabling quorum device operations");
+        resolved.warnings.push((Level::Critical, text));
     }
     derive_device_votes(config, &mut resolved);
     Ok(resolved)
@@ -181,16 +188,16 @@ fn check_two_node(config: &Config, when: When, resolved: &mut Resolved) -> Resul
         When::Run { device_registered: true } => resolved.two_node = false,
         When::Run { device_registered: false } => resolved.device_can_operate = false,
     }
-    resolved.warnings.push(text);
+    resolved.warnings.push((Level::Critical, text));
     Ok(())
 }
 
-fn tie_breaker(config: &Config, warnings: &mut Vec<String>) -> TieBreaker {
+fn tie_breaker(config: &Config, warnings: &mut Vec<(Level, String)>) -> TieBreaker {
     let wanted = config.auto_tie_breaker_node.as_deref();
     if !config.auto_tie_breaker {
         if wanted.is_some() {
             let text = "auto_tie_breaker_node is meaningless if auto_tie_breaker is set to 0";
-            warnings.push(text.into());
+            warnings.push((Level::Warning, text.into()));
         }
         return TieBreaker::None;
     }
@@ -198,7 +205,7 @@ fn tie_breaker(config: &Config, warnings: &mut Vec<String>) -> TieBreaker {
     if breaker == TieBreaker::None {
         let text = "auto_tie_breaker_node must be 'lowest', 'highest' or a space-separated list \
                     of node ids: auto_tie_breaker is disabled";
-        warnings.push(text.into());
+        warnings.push((Level::Warning, text.into()));
     }
     breaker
 }
@@ -212,10 +219,9 @@ fn check_tie_breaker(config: &Config, resolved: &mut Resolved) -> Result<(), Str
     if resolved.two_node {
         resolved.two_node = false;
         let text = "two_node and auto_tie_breaker are not compatible: two_node has been disabled";
-        resolved.warnings.push(text.into());
+        resolved.warnings.push((Level::Critical, text.into()));
     }
-    let waits = config.wait_for_all.unwrap_or(resolved.two_node);
-    if resolved.listed_votes.is_multiple_of(2) || waits {
+    if resolved.listed_votes.is_multiple_of(2) || resolved.wait_for_all {
         return Ok(());
     }
     if config.last_man_standing {
@@ -225,7 +231,7 @@ fn check_tie_breaker(config: &Config, resolved: &mut Resolved) -> Result<(), Str
     resolved.tie_breaker = TieBreaker::None;
     let text = "auto_tie_breaker needs wait_for_all in a cluster with an odd number of votes: \
                 auto_tie_breaker has been disabled";
-    resolved.warnings.push(text.into());
+    resolved.warnings.push((Level::Critical, text.into()));
     Ok(())
 }
 

@@ -243,7 +243,7 @@ impl VoteQuorum {
             Ok(resolved) => self.apply(resolved),
             Err(why) => {
                 self.config = running;
-                self.log(Level::Error, format!("{why}; going on as before"));
+                self.log(Level::Critical, format!("{why}; going on as before"));
             }
         }
         let own = *self.own();
@@ -398,14 +398,12 @@ impl VoteQuorum {
 
     /// Takes over a configuration that goes together.
     fn apply(&mut self, resolved: Resolved) {
-        for warning in resolved.warnings {
-            let is_error = warning.starts_with("configuration error");
-            self.log(if is_error { Level::Critical } else { Level::Warning }, warning);
+        for (level, text) in resolved.warnings {
+            self.log(level, text);
         }
         self.two_node = resolved.two_node;
         self.tie_breaker = resolved.tie_breaker;
-        let waits = self.config.wait_for_all.unwrap_or(self.two_node);
-        self.wait_for_all = waits || self.config.highest_seen;
+        self.wait_for_all = resolved.wait_for_all || self.config.highest_seen;
         self.device.can_operate = resolved.device_can_operate;
         if self.config.device.is_none() {
             self.device.votes = 0;
