@@ -174,6 +174,25 @@ pub(crate) fn resolve(config: &Config, when: When) -> Result<Resolved, String> {
     Ok(resolved)
 }
 
+/// The options that differ in `wanted` and that are read only at startup.
+pub(crate) fn changed_startup_options(running: &Config, wanted: &Config) -> Vec<&'static str> {
+    let waits = |config: &Config| config.wait_for_all.unwrap_or(wanted.two_node);
+    let window = |config: &Config| config.last_man_standing_window_ms;
+    let options = [
+        ("allow_downscale", running.allow_downscale != wanted.allow_downscale),
+        ("auto_tie_breaker", running.auto_tie_breaker != wanted.auto_tie_breaker),
+        ("auto_tie_breaker_node", running.auto_tie_breaker_node != wanted.auto_tie_breaker_node),
+        (
+            "expected_votes_tracking",
+            running.expected_votes_tracking != wanted.expected_votes_tracking,
+        ),
+        ("last_man_standing", running.last_man_standing != wanted.last_man_standing),
+        ("last_man_standing_window", window(running) != window(wanted)),
+        ("wait_for_all", waits(running) != waits(wanted)),
+    ];
+    options.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name).collect()
+}
+
 fn error(text: &str) -> String {
     format!("configuration error: {text}")
 }

@@ -237,6 +237,10 @@ impl VoteQuorum {
             expected_votes_tracking: running.expected_votes_tracking,
             ..config.clone()
         };
+        for name in config::changed_startup_options(&running, config) {
+            let text = format!("quorum.{name} has changed, but takes effect only after a restart");
+            self.log(Level::Warning, text);
+        }
         let device_registered = self.own().flags & flags::QDEVICE_REGISTERED != 0;
         let old = *self.own();
         match config::resolve(&self.config, When::Run { device_registered }) {
