@@ -92,7 +92,8 @@ impl Membership {
 
     /// Runs on this configuration from now on.
     pub(crate) fn adopt(&mut self, now: Now, config: Config) {
-        self.routes = translate::Routes::of(&config);
+        let old = std::mem::replace(&mut self.routes, translate::Routes::of(&config));
+        self.routes.keep_learnt(&old);
         let timing = Box::new(translate::timing(&config));
         let nodes = translate::nodes(&config);
         self.config = config;

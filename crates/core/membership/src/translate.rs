@@ -81,6 +81,16 @@ impl Routes {
         learns && is_room && node != self.me && self.peers.insert(node, address) != Some(address)
     }
 
+    /// Takes over the addresses that `old` has learned. Only joins teach them, so without them a
+    /// running ring could not pass its token on.
+    pub(crate) fn keep_learnt(&mut self, old: &Self) {
+        for (node, address) in old.learnt() {
+            if self.admits(address) && !self.peers.contains_key(&node) {
+                self.learn(node, address);
+            }
+        }
+    }
+
     /// Where nodes are that no nodelist names.
     pub(crate) fn learnt(&self) -> impl Iterator<Item = (Node, IpAddr)> + '_ {
         let peers = self.peers.iter().filter(|_| !self.has_nodelist);

@@ -124,3 +124,16 @@ fn datagrams_still_go_to_the_port_and_group_that_the_node_is_bound_to() {
         assert_eq!(node.number("runtime.config.totem.token"), Some(4000), "{key}");
     }
 }
+
+#[test]
+fn a_node_without_a_nodelist_still_knows_its_peers_after_a_reload() {
+    let text = "totem {\n version: 2\n interface {\n  bindnetaddr: 10.0.0.0\n  \
+                mcastaddr: 239.1.1.1\n }\n}\n";
+    let mut node = Node1::of(setup(text));
+    node.run();
+    node.input(join_for(0));
+    node.reload(text);
+    assert_eq!(node.value("config.reload_status"), Some(&Value::I32(1)));
+    let to_peer = node.core.routes.to(totem::To::Node(Node(2)));
+    assert_eq!(to_peer, [(sansio::edge::Link(0), ([10, 0, 0, 2], 5405).into())]);
+}
