@@ -76,7 +76,8 @@ impl VoteQuorum {
             }
             Param::CancelWaitForAll => {
                 self.set_waiting(false);
-                self.log(Level::Info, format!("an administrator on {from} ends wait_for_all"));
+                let text = format!("wait_for_all_status reset by user on node {}.", from.0);
+                self.log(Level::Info, text);
                 self.recalculate(false, false);
             }
         }
@@ -221,7 +222,9 @@ impl VoteQuorum {
             self.set_waiting(false);
             return false;
         }
-        let text = format!("waiting for all cluster members: {votes} of {expected} votes are here");
+        let text = format!(
+            "Waiting for all cluster members. Current votes: {votes} expected_votes: {expected}"
+        );
         self.log(Level::Notice, text);
         true
     }
