@@ -19,6 +19,7 @@ const UNLISTED_WARNINGS_MAX: usize = 16;
 const HEADER_LEN: usize = 13;
 const VERSION: u8 = 3;
 const JOIN: u8 = 3;
+const LAST_TYPE: u8 = 5;
 
 /// What is wrong with a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +30,8 @@ enum Fault {
     /// With the likely origin.
     BadMagic(&'static str),
     UnsupportedVersion,
+    WrongType,
+    Malformed,
 }
 
 /// The rate limit of the warnings.
@@ -38,9 +41,20 @@ pub(crate) struct ForeignLog {
 }
 
 impl Membership {
-    /// Logs a warning if the ring is going to ignore this datagram because of its origin.
-    pub(crate) fn warn_if_foreign(&mut self, now: Now, from: IpAddr, datagram: &[u8]) {
-        let Some(fault) = self.fault_of(from, datagram) else { return };
+    /// Logs a warning if the ring is going to ignore this datagram because of its origin or its
+    /// header, and returns whether it is.
+    pub(crate) fn warn_if_foreign(&mut self, now: Now, from: IpAddr, datagram: &[u8]) -> bool {
+        let Some(fault) = self.fault_of(from, datagram) else { return false };
+        self.warn_of_datagram(now, from, fault, datagram);
+        true
+    }
+
+    /// Logs a warning about a datagram with a good header that the ring could not decode.
+    pub(crate) fn warn_of_malformed(&mut self, now: Now, from: IpAddr) {
+        self.warn_of_datagram(now, from, Fault::Malformed, &[]);
+    }
+
+    fn warn_of_datagram(&mut self, now: Now, from: IpAddr, fault: Fault, datagram: &[u8]) {
         let is_listed = self.listed_members().any(|member| member.address == from);
         if !self.foreign_log.is_due(now.mono, from, fault, is_listed) {
             return;
@@ -51,6 +65,8 @@ impl Membership {
             Fault::TooShort => "is too short".to_owned(),
             Fault::BadMagic(origin) => format!("has bad magic number (probably sent by {origin})"),
             Fault::UnsupportedVersion => format!("has unsupported version {}", datagram[2]),
+            Fault::WrongType => format!("has wrong type {}", datagram[3]),
+            Fault::Malformed => "is too short or malformed".to_owned(),
         };
         let text = format!(
             "Message received from {from} {problem}. Ignoring such messages; check that all \
@@ -72,6 +88,7 @@ impl Membership {
                 let is_listed = self.listed_members().any(|member| member.node.0 == sender);
                 (!is_listed).then_some(Fault::UnlistedNode)
             }
+            [0x70, 0xc0, VERSION, kind, ..] if kind > LAST_TYPE => Some(Fault::WrongType),
             [0x70, 0xc0, version, ..] | [0xc0, 0x70, version, ..] => {
                 (version != VERSION).then_some(Fault::UnsupportedVersion)
             }

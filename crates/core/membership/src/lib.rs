@@ -33,6 +33,7 @@ mod tests;
 mod translate;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -269,6 +270,19 @@ impl Membership {
         }
     }
 
+    fn datagram(&mut self, now: Now, from: IpAddr, bytes: Vec<u8>) {
+        let is_foreign = self.warn_if_foreign(now, from, &bytes);
+        if !self.routes.admits(from) || !self.is_addressee(&bytes) {
+            return;
+        }
+        self.learn(from, &bytes);
+        let malformed = self.totem.malformed_datagrams();
+        self.totem.handle(now, totem::Input::Datagram(Bytes::from(bytes)));
+        if !is_foreign && self.totem.malformed_datagrams() != malformed {
+            self.warn_of_malformed(now, from);
+        }
+    }
+
     fn accepted(&mut self, now: Now, conn: Conn, name: &str, pid: u32) {
         let Some(service) = Service::named(name) else {
             let why = format!("there is no service {name}");
@@ -409,13 +423,7 @@ impl Core for Membership {
 
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
         match input {
-            Input::Datagram { from, bytes, .. } => {
-                self.warn_if_foreign(now, from.ip(), &bytes);
-                if self.routes.admits(from.ip()) && self.is_addressee(&bytes) {
-                    self.learn(from.ip(), &bytes);
-                    self.totem.handle(now, totem::Input::Datagram(Bytes::from(bytes)));
-                }
-            }
+            Input::Datagram { from, bytes, .. } => self.datagram(now, from.ip(), bytes),
             Input::Accepted { conn, service, peer } => {
                 self.accepted(now, conn, &service, peer.pid);
             }

@@ -29,12 +29,14 @@ fn datagram(host: u8, start: &[u8], len: usize) -> Input<NoJob> {
 #[test]
 fn foreign_datagrams_are_logged_with_their_sender_once_a_minute() {
     let mut node = Node1::of(setup(&two_nodes()));
-    let cases: [(u8, &[u8], usize, &str); 7] = [
+    let cases: [(u8, &[u8], usize, &str); 9] = [
         (2, &[1, 0x82], 64, "unencrypted Kronosnet"),
         (2, &[0xfe, 0xfe], 64, "Corosync 2.3+"),
         (2, b"sysD", 64, "secauth"),
         (2, &[0x70, 0xc0, 4], 64, "unsupported version 4"),
         (2, &[0x70, 0xc0, 3], 5, "too short"),
+        (2, &[0x70, 0xc0, 3, 9], 64, "wrong type 9"),
+        (2, &[0x70, 0xc0, 3, 0, 0, 2], 20, "malformed"),
         (2, &[0x70, 0xc0, 3, 3, 0, 9], 64, "node ID that is not in the nodelist"),
         (9, &[0x70, 0xc0, 3], 64, "address that is not in the nodelist"),
     ];
@@ -48,7 +50,8 @@ fn foreign_datagrams_are_logged_with_their_sender_once_a_minute() {
         }
         (0..60).for_each(|_| node.run());
     }
-    assert_eq!(node.warnings_after(join_for(0)), [""; 0]);
+    let hold_cancel = [0x70, 0xc0, 3, 5, 0, 2, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 4];
+    assert_eq!(node.warnings_after(datagram(2, &hold_cancel, 25)), [""; 0]);
 }
 
 #[test]

@@ -65,6 +65,7 @@ pub struct Totem {
     st: Station,
     phase: Phase,
     last_timer: Option<Timer>,
+    malformed_datagrams: u64,
 }
 
 impl Totem {
@@ -74,7 +75,7 @@ impl Totem {
         st.reserve_ahead();
         st.arm(now.mono, Timer::Reserve, st.timing.consensus_ms.saturating_mul(2));
         let phase = Phase::Starting(Box::new(History::none(st.ring)));
-        Self { st, phase, last_timer: None }
+        Self { st, phase, last_timer: None, malformed_datagrams: 0 }
     }
 
     /// Queues a message, or says why not. What it is part of is drained and
@@ -115,6 +116,12 @@ impl Totem {
         &self.st.stats
     }
 
+    /// How many datagrams could not be decoded. The ring does not know their source addresses,
+    /// so its caller logs the warning.
+    pub fn malformed_datagrams(&self) -> u64 {
+        self.malformed_datagrams
+    }
+
     /// Sets every counter to zero (`stats.clear.totem`).
     pub fn clear_stats(&mut self) {
         self.st.stats = Stats::default();
@@ -148,7 +155,10 @@ impl Totem {
     fn datagram(&mut self, now: Mono, bytes: &Bytes, own: bool) {
         let message = match Message::decode(bytes) {
             Ok(message) => message,
-            Err(why) => return self.st.drop_message(why),
+            Err(why) => {
+                self.malformed_datagrams += 1;
+                return self.st.drop_message(why);
+            }
         };
         count(&mut self.st.stats, &message);
         if !own && !is_believable(&self.st, &message) {
