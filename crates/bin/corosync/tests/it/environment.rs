@@ -1,6 +1,6 @@
 //! Startup on a host with a dead name server, no real-time scheduling, or a full disk.
 
-use crate::node::{OURS, before_start, printed};
+use crate::node::{OURS, REFERENCE, before_start, printed};
 
 /// The first name server is silent, and the second has 10.9.9.1 for every name.
 const NAME_SERVERS: &str = r#"
@@ -104,5 +104,19 @@ fn an_ipv6_address_is_bound_once_duplicate_address_detection_has_passed() {
     for prefix in ["fd00:9::", "fe80::"] {
         let output = before_start(OURS, &format!("PREFIX={prefix}\n{session}"));
         assert_eq!(printed(&output), "bound\n", "{prefix}");
+    }
+}
+
+#[test]
+fn a_read_only_state_directory_stops_the_start_as_upstream() {
+    let session = r#"
+        start; kill $(cat /run/corosync.pid); wait_until test ! -e /run/corosync.pid
+        mount -o remount,ro /var/lib/corosync
+        "$DAEMON" -f 2>/dev/null; echo "status $?"
+        grep -o -m1 "Read-only file system" /run/log
+    "#;
+    for daemon in [OURS, REFERENCE] {
+        let text = printed(&before_start(daemon, session));
+        assert_eq!(text, "status 21\nRead-only file system\n", "{daemon}");
     }
 }

@@ -242,13 +242,18 @@ impl Totem {
             (Reserve::file_name(self.st.me), ha_types::codes::ReturnCode(errno).text());
         let failure = format!("Cannot write {file} in the state directory: {error}");
         if matches!(self.phase, Phase::Starting(_)) {
-            self.st.log(Level::Error, failure);
+            let text = format!(
+                "{failure}. A node cannot join without it, because a ring ID could repeat. \
+                 Repair the disk, or copy the directory to a writable one and set system.state_dir"
+            );
+            self.st.log(Level::Error, text);
             self.st.exit(ExitReason::RingIdNotStored);
             self.phase = Phase::Stopped;
         } else if is_first {
             let text = format!(
                 "{failure}. This node stays in the cluster and retries at each membership \
-                 change, but has to leave after about 100 of them. Check the disk"
+                 change, but has to leave after about 250 changes or 100 restarts of other nodes. \
+                 Check the disk"
             );
             self.st.log(Level::Warning, text);
         }

@@ -199,6 +199,33 @@ mod tests {
         }
     }
 
+    /// The limits that TOTEM-3 and the warning about a failed write name.
+    #[test]
+    fn the_overdraft_lasts_for_250_changes_or_100_restarts_of_a_peer() {
+        let mut reserve = Reserve::new(Node(1));
+        let written = reserve.want(1).unwrap();
+        reserve.persisted(written.id);
+        let rings = std::iter::successors(Some(reserve.end()), |seen| Some(reserve.next(*seen)));
+        let changes = rings.take_while(|seen| reserve.covers(seen + STEP)).count();
+        assert!((250..260).contains(&changes), "{changes}");
+
+        // The peer's disk works: it is killed, and returns behind its last reservation.
+        let (mut seen, mut stored, mut restarts) = (reserve.end(), None, 0);
+        while reserve.covers(seen + STEP) {
+            let (mut peer, first) = (Reserve::new(Node(2)), Reserve::first(stored.as_deref()));
+            let without_peer = reserve.next(seen);
+            seen = reserve.next(without_peer.max(first));
+            for sequence in [first, seen] {
+                if let Some(written) = peer.want(sequence) {
+                    peer.persisted(written.id);
+                    stored = Some(written.bytes);
+                }
+            }
+            restarts += 1;
+        }
+        assert!((100..130).contains(&restarts), "{restarts}");
+    }
+
     #[test]
     fn what_is_no_sequence_counts_as_none() {
         assert_eq!(Reserve::read(None), 0);
