@@ -9,6 +9,7 @@ use corosync_conf::Keys;
 use corosync_conf::logging::{Debug, Logger, Logging, Priority, Timestamp};
 use host::log::{self, Logs, SinkConfig, Target};
 use membership::{LogSettings, Reading};
+use nix::errno::Errno;
 use sansio::edge::Level;
 
 const SYSLOG: &str = "/dev/log";
@@ -126,9 +127,11 @@ pub(crate) struct LogFileError {
 }
 
 impl LogFileError {
-    /// A full disk is no error in the configuration, and the sink retries with every line.
-    pub(crate) fn is_disk_full(&self) -> bool {
-        matches!(self.error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+    /// A full, read-only or failing disk is no error in the configuration, and the sink retries
+    /// with every line.
+    pub(crate) fn is_disk_fault(&self) -> bool {
+        let errno = self.error.raw_os_error().map(Errno::from_raw);
+        matches!(errno, Some(Errno::ENOSPC | Errno::EDQUOT | Errno::EROFS | Errno::EIO))
     }
 }
 

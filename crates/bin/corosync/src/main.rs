@@ -87,10 +87,10 @@ fn main() -> ExitCode {
     config.warnings.extend(blackbox_warning(&config));
     for error in logs::unopenable_files(&process(&config, true)) {
         // To syslog, whatever the file says: it may be the only one who hears it.
-        if !error.is_disk_full() {
+        if !error.is_disk_fault() {
             return fail(&logs::unset(), exit::LOGGING, &format!("parse error in config: {error}"));
         }
-        let text = format!("{error} Log lines are lost until the disk has room.");
+        let text = format!("{error} Log lines are lost until the disk can be written.");
         host::say_once(&logs::unset(), "MAIN", &[(Level::Warning, &text)]);
     }
     if test {

@@ -120,3 +120,15 @@ fn a_read_only_state_directory_stops_the_start_as_upstream() {
         assert_eq!(text, "status 21\nRead-only file system\n", "{daemon}");
     }
 }
+
+#[test]
+fn the_daemon_starts_when_the_disk_of_its_log_is_read_only() {
+    let session = r#"
+        set -e
+        mkdir /run/ro; mount -t tmpfs -o ro none /run/ro
+        sed -i "s, logfile: .*, logfile: /run/ro/log," /etc/corosync/corosync.conf
+        start 2>&1
+    "#;
+    let text = printed(&before_start(OURS, session));
+    assert!(text.contains("Read-only file system (30). Log lines are lost"), "{text}");
+}
