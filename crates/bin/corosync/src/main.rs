@@ -58,6 +58,8 @@ const PRIORITY: i32 = 99;
 /// The nice values with the highest and the lowest priority.
 const NICE_HIGHEST: i32 = -20;
 const NICE_LOWEST: i32 = 19;
+const MEMORY_NOT_LOCKED: &str = "Could not increase RLIMIT_MEMLOCK, not locking memory: swapping \
+    can delay the token. Grant CAP_SYS_RESOURCE or set LimitMEMLOCK=infinity";
 
 fn main() -> ExitCode {
     let (file, foreground, test) = match arguments::parse(std::env::args_os()) {
@@ -156,7 +158,8 @@ fn run(
     process.protection = protected.map(|protected| Box::new(protected) as Box<_>);
     process.read_config = Some(reload(file, key, config.totem.clone()));
     process.set_logs = Some(Arc::new(move |running, bytes| logs::set(running, bytes, foreground)));
-    let (warnings, notices) = (config.warnings.clone(), config.notices.clone());
+    let (mut warnings, notices) = (config.warnings.clone(), config.notices.clone());
+    warnings.extend((!process.realtime.lock_memory).then(|| MEMORY_NOT_LOCKED.to_owned()));
     let node = config.local.node;
     host::run(process, move |now, handle| {
         logs::say_start(&handle.logs, &warnings, &notices);

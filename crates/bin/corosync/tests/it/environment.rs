@@ -132,3 +132,15 @@ fn the_daemon_starts_when_the_disk_of_its_log_is_read_only() {
     let text = printed(&before_start(OURS, session));
     assert!(text.contains("Read-only file system (30). Log lines are lost"), "{text}");
 }
+
+#[test]
+fn memory_that_cannot_be_locked_is_named_in_a_warning() {
+    let session = r#"
+        set -e
+        ulimit -l 64
+        setpriv --bounding-set -sys_resource "$DAEMON"
+        wait_until grep RLIMIT_MEMLOCK /run/log; grep RLIMIT_MEMLOCK /run/log
+    "#;
+    let text = printed(&before_start(OURS, session));
+    assert!(text.contains("warning") && text.contains("not locking memory"), "{text}");
+}
