@@ -7,14 +7,16 @@ use lexopt::{Arg, Error, Parser};
 
 /// What `-h` prints, and what follows a mistake.
 pub(crate) const USAGE: &str = "\
-usage: corosync [-f] [-t] [-v] [-c FILE]
+usage: corosync [-f] [-t] [-v] [-c FILE] [-l FILE]
         -c FILE  read this configuration instead of /etc/corosync/corosync.conf
         -f       stay in the foreground
+        -l FILE  lock this PID file instead of /run/corosync.pid
         -t       check the configuration and exit
         -v       print the version and exit
 ";
 
 const DEFAULT_FILE: &str = "/etc/corosync/corosync.conf";
+const DEFAULT_PID_FILE: &str = "/run/corosync.pid";
 const FILE_VARIABLE: &str = "COROSYNC_MAIN_CONFIG_FILE";
 
 /// What to do.
@@ -22,7 +24,7 @@ const FILE_VARIABLE: &str = "COROSYNC_MAIN_CONFIG_FILE";
 pub(crate) enum Command {
     Help,
     Version,
-    Run { file: PathBuf, foreground: bool, test: bool },
+    Run { file: PathBuf, pid_file: PathBuf, foreground: bool, test: bool },
 }
 
 /// What `-v` prints; tools look for the name and the quoted version.
@@ -35,10 +37,12 @@ pub(crate) fn version() -> String {
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
     let mut parser = Parser::from_iter(arguments);
     let (mut file, mut foreground, mut test) = (None, false, false);
+    let mut pid_file = PathBuf::from(DEFAULT_PID_FILE);
     while let Some(argument) = parser.next()? {
         match argument {
             Arg::Short('c') => file = Some(PathBuf::from(parser.value()?)),
             Arg::Short('f') => foreground = true,
+            Arg::Short('l') => pid_file = PathBuf::from(parser.value()?),
             Arg::Short('t') => test = true,
             Arg::Short('v') => return Ok(Command::Version),
             Arg::Short('h') | Arg::Long("help") => return Ok(Command::Help),
@@ -47,7 +51,8 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Com
     }
     let named = || std::env::var_os(FILE_VARIABLE).filter(|name| !name.is_empty());
     let file = file.or_else(|| named().map(PathBuf::from));
-    Ok(Command::Run { file: file.unwrap_or_else(|| DEFAULT_FILE.into()), foreground, test })
+    let file = file.unwrap_or_else(|| DEFAULT_FILE.into());
+    Ok(Command::Run { file, pid_file, foreground, test })
 }
 
 #[cfg(test)]
@@ -61,8 +66,12 @@ mod tests {
 
     #[test]
     fn options_are_those_of_the_reference() {
-        let run =
-            |file: &str, foreground, test| Command::Run { file: file.into(), foreground, test };
+        let run = |file: &str, foreground, test| Command::Run {
+            file: file.into(),
+            pid_file: DEFAULT_PID_FILE.into(),
+            foreground,
+            test,
+        };
         assert_eq!(parsed("-f -c /x"), Ok(run("/x", true, false)));
         assert_eq!(parsed("-tc/x"), Ok(run("/x", false, true)));
         assert_eq!(parsed("-v -f"), Ok(Command::Version));

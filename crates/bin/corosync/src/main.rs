@@ -46,7 +46,6 @@ mod exit {
     pub(crate) const NOT_STORED: u8 = 21;
 }
 
-const PID_FILE: &str = "/run/corosync.pid";
 /// Names the folder of the flight recording; without it nothing is recorded.
 const RECORDING_VARIABLE: &str = "SYSTOLE_RECORDING";
 const SERVICES: [&str; 5] = ["cmap", "cfg", "cpg", "quorum", "votequorum"];
@@ -62,7 +61,7 @@ const MEMORY_NOT_LOCKED: &str = "Could not increase RLIMIT_MEMLOCK, not locking 
     can delay the token. Grant CAP_SYS_RESOURCE or set LimitMEMLOCK=infinity";
 
 fn main() -> ExitCode {
-    let (file, foreground, test) = match arguments::parse(std::env::args_os()) {
+    let (file, pid_file, foreground, test) = match arguments::parse(std::env::args_os()) {
         Ok(Command::Help) => {
             print!("{}", arguments::USAGE);
             return ExitCode::SUCCESS;
@@ -71,7 +70,7 @@ fn main() -> ExitCode {
             print!("{}", arguments::version());
             return ExitCode::SUCCESS;
         }
-        Ok(Command::Run { file, foreground, test }) => (file, foreground, test),
+        Ok(Command::Run { file, pid_file, foreground, test }) => (file, pid_file, foreground, test),
         Err(why) => {
             eprintln!("corosync: {why}\n{}", arguments::USAGE);
             return ExitCode::FAILURE;
@@ -102,7 +101,16 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     config.warnings.extend(key.as_ref().and_then(|key| key.warning.clone()));
-    run(&file, foreground, reading, &config, key.map(|loaded| loaded.key))
+    // The daemon changes to its state directory, and must still find these files.
+    let absolute = |path: PathBuf| std::path::absolute(&path).unwrap_or(path);
+    run(
+        &absolute(file),
+        absolute(pid_file),
+        foreground,
+        reading,
+        &config,
+        key.map(|loaded| loaded.key),
+    )
 }
 
 /// Ends before there is a daemon; the configuration says who is told why.
@@ -126,6 +134,7 @@ fn configuration(reading: &Reading) -> Result<(Config, Option<Loaded>), (u8, Str
 
 fn run(
     file: &Path,
+    pid_file: PathBuf,
     foreground: bool,
     reading: Reading,
     config: &Config,
@@ -147,6 +156,7 @@ fn run(
     if !foreground && let Err(why) = nix::unistd::daemon(true, false) {
         return fail(&process, exit::FORK, &format!("cannot go to the background: {why}"));
     }
+    process.pid_file = Some(pid_file);
     process.network = Some(sockets::network(config));
     process.recorder = recording();
     process.request_filter = Some(Box::new(zero_copy::ZeroCopy::new()));
@@ -221,7 +231,6 @@ fn process(config: &Config, foreground: bool) -> host::Config {
     let mut process = logs::process(&config.logging, foreground);
     process.node = config.local.node.0;
     process.names_clients = true;
-    process.pid_file = Some(PID_FILE.into());
     process.exits = host::Exits {
         running: exit::RUNNING,
         pid_file: exit::PID_FILE,

@@ -151,3 +151,16 @@ fn a_resolver_that_hangs_keeps_no_node_from_starting() {
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(text, "started: 0\nnot asked\nnodelist.local_node_pos (u32) = 0\n");
 }
+
+#[test]
+fn the_configuration_and_the_pid_file_may_be_relative_paths() {
+    let session = r#"
+        set -e
+        cd /run; mv /etc/corosync/corosync.conf other.conf
+        start -c other.conf -l other.pid
+        test ! -e /run/corosync.pid; kill -0 $(cat /run/other.pid)
+        corosync-cfgtool -R
+    "#;
+    let text = crate::node::printed(&before_start(OURS, session));
+    assert!(text.ends_with("Done\n"), "{text}");
+}
