@@ -53,6 +53,7 @@ pub(crate) fn warnings(
     warnings.extend(secauth_warning(document, totem));
     warnings.extend(document.warnings.iter().cloned());
     warnings.extend(ineffective_options(document, totem));
+    warnings.extend(renamed_options(document));
     warnings.extend(document.unknown_warning());
     warnings
 }
@@ -120,6 +121,19 @@ fn secauth_warning(document: &Document, totem: &Totem) -> Option<String> {
     ))
 }
 
+/// One warning for each logging option that still works under its old name.
+fn renamed_options(document: &Document) -> impl Iterator<Item = String> + '_ {
+    document.keys.with_prefix("logging.").filter_map(|(key, _)| {
+        let new_name = match key.rsplit_once('.')?.1 {
+            "syslog_level" => "syslog_priority",
+            "to_file" => "to_logfile",
+            _ => return None,
+        };
+        let (file, line) = (&document.file, document.keys.line(key)?);
+        Some(format!("{file}:{line}: {key} is obsolete: use {new_name}"))
+    })
+}
+
 /// One warning for each reason why options of the file have no effect [CONF-15].
 fn ineffective_options(document: &Document, totem: &Totem) -> Vec<String> {
     let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
@@ -157,7 +171,9 @@ fn why_ineffective(
         }
         ("totem", "threads") => (value.as_u32() != Some(0), obsolete),
         ("totem", "vsftype") => (text != "none", obsolete),
-        ("totem", "crypto_type") | ("quorum", "leaving_timeout") => (true, obsolete),
+        ("totem", "crypto_type") | ("quorum", "leaving_timeout") | ("logging", "tags") => {
+            (true, obsolete)
+        }
         ("totem", _) if name.starts_with("rrp_") => (name != "rrp_mode", obsolete),
         (
             "totem",

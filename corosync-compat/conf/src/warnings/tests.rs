@@ -57,6 +57,9 @@ fn options_without_effect_are_named() {
         (section("nozzle", "name: noz0"), "nozzle.name"),
         (section("logging", "fileline: on"), "logging.fileline"),
         (section("logging", "to_logfile: yes"), "logging.to_logfile"),
+        (section("logging", "tags: enter|leave"), "logging.tags"),
+        (section("logging", "to_file: no"), "logging.to_file is obsolete: use to_logfile"),
+        (section("logging", "syslog_level: info"), "use syslog_priority"),
     ] {
         let warnings = load(text).unwrap().warnings;
         assert!(warnings.len() == 1 && warnings[0].contains(named), "{named}: {warnings:?}");
