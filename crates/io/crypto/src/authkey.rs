@@ -35,6 +35,8 @@ pub enum KeyError {
     Unreadable(PathBuf, io::Error),
     /// Somebody who is neither root nor the given user can write it.
     Writable(PathBuf, u32),
+    /// It belongs to this user ID, which is neither root nor the given user.
+    Owner(PathBuf, u32),
     /// It is no regular file: reading it could wait for ever.
     NoFile(PathBuf),
     /// It is shorter than [`MIN_LEN`]: so many bytes.
@@ -58,6 +60,11 @@ impl fmt::Display for KeyError {
                  it; make it anew, then chmod 0400",
                 path.display(),
                 mode & 0o7777
+            ),
+            Self::Owner(path, uid) => write!(
+                f,
+                "the key {0} belongs to user ID {uid}, who could replace it: chown root {0}",
+                path.display()
             ),
             Self::NoFile(path) => write!(f, "the key {} is no regular file", path.display()),
             Self::Short(path, len) => write!(
@@ -118,9 +125,11 @@ impl Authkey {
         if !meta.is_file() {
             return Err(KeyError::NoFile(path.to_path_buf()));
         }
-        let trusted = meta.uid() == 0 || Some(meta.uid()) == owner;
+        if meta.uid() != 0 && Some(meta.uid()) != owner {
+            return Err(KeyError::Owner(path.to_path_buf(), meta.uid()));
+        }
         let mode = meta.mode();
-        if mode & 0o002 != 0 || (mode & 0o020 != 0 && meta.gid() != 0) || !trusted {
+        if mode & 0o002 != 0 || (mode & 0o020 != 0 && meta.gid() != 0) {
             return Err(KeyError::Writable(path.to_path_buf(), mode));
         }
         // With room to spare: growing would leave copies behind.

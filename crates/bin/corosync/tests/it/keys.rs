@@ -58,7 +58,7 @@ fn without_a_key_that_can_be_used_nothing_starts() {
         ("uniform", "the key /etc/corosync/authkey is one byte repeated"),
         ("writable", "can be written by others (mode 0402)"),
         ("group", "can be written by others (mode 0420)"),
-        ("owner", "can be written by others (mode 0400)"),
+        ("owner", "could replace it: chown root /etc/corosync/authkey"),
         ("fifo", "is no regular file"),
     ] {
         let part = part(&text, heading);
