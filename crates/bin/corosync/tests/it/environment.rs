@@ -144,3 +144,19 @@ fn memory_that_cannot_be_locked_is_named_in_a_warning() {
     let text = printed(&before_start(OURS, session));
     assert!(text.contains("warning") && text.contains("not locking memory"), "{text}");
 }
+
+#[test]
+fn a_full_dev_shm_is_named_in_the_log_and_refuses_only_new_clients() {
+    let session = r#"
+        set -e
+        mount -o remount,size=16m /dev/shm
+        start
+        wait_until sh -c 'test -z "$(ls /dev/shm)"'
+        cat /dev/zero >/dev/shm/filler 2>/dev/null || true
+        corosync-cmapctl -g totem.version >/dev/null 2>&1 || echo refused
+        wait_until grep "in /dev/shm: No space left on device" /run/log
+        rm /dev/shm/filler
+        corosync-cmapctl -g totem.version
+    "#;
+    assert_eq!(printed(&before_start(OURS, session)), "refused\ntotem.version (u32) = 2\n");
+}

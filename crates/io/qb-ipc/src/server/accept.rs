@@ -130,7 +130,8 @@ impl Server {
         let conn = self.config.numbers.next();
         match handshake.finish(&self.config, asked, &peer, &grant, conn.0) {
             Err((handshake, e)) => {
-                tracing::warn!(service = %self.config.service, %peer, "no connection made: {e}");
+                let (service, shared) = (&self.config.service, self.config.shared_folder.display());
+                tracing::warn!("Cannot set up a connection to {service} ({peer}) in {shared}: {e}");
                 self.stats.failed_handshakes += 1;
                 handshake.refuse(e.raw_os_error().unwrap_or(libc::EIO));
             }
