@@ -27,6 +27,8 @@ pub use status::{LinkStatus, NodeStatus};
 
 /// The service's name in the log.
 const PART: &str = "CFG";
+/// How long clients may take to answer a shutdown request, unless the map sets it.
+const SHUTDOWN_TIMEOUT_MS: u32 = 5000;
 
 sansio::timers! {
     /// Timers of cfg.
@@ -70,7 +72,7 @@ impl Cfg {
     pub fn new(me: Node) -> Self {
         Self {
             me,
-            shutdown_timeout_ms: 5000,
+            shutdown_timeout_ms: SHUTDOWN_TIMEOUT_MS,
             interfaces: Vec::new(),
             addresses: BTreeMap::new(),
             node_status: BTreeMap::new(),
@@ -84,9 +86,9 @@ impl Cfg {
         }
     }
 
-    /// `cfg.shutdown_timeout`
-    pub fn set_shutdown_timeout(&mut self, ms: u32) {
-        self.shutdown_timeout_ms = ms;
+    /// Applies `cfg.shutdown_timeout`; `None` restores the default.
+    pub fn set_shutdown_timeout(&mut self, ms: Option<u32>) {
+        self.shutdown_timeout_ms = ms.unwrap_or(SHUTDOWN_TIMEOUT_MS);
     }
 
     /// This node's links.

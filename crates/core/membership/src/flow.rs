@@ -296,6 +296,7 @@ impl Membership {
                 self.log("MAIN", Level::Error, "Forcing into GATHER state");
                 self.totem.handle(now, totem::Input::ForceGather);
             }
+            Reaction::ShutdownTimeout(ms) => self.services.cfg_mut().set_shutdown_timeout(ms),
             Reaction::DumpRecording => self.out.push_back(Output::DumpRecording),
             Reaction::DumpState => self.log_state(),
         }
@@ -321,13 +322,9 @@ impl Membership {
         for (node, address) in self.routes.learnt() {
             addresses.insert(node, vec![address]);
         }
-        let timeout_ms = self.config.keys.u32("cfg.shutdown_timeout");
         let cfg = self.services.cfg_mut();
         cfg.set_interfaces(vec![interface]);
         cfg.set_addresses(addresses);
-        if let Some(ms) = timeout_ms {
-            cfg.set_shutdown_timeout(ms);
-        }
         let members = self.totem.members().cloned().unwrap_or_default();
         self.tell_node_status(&members);
     }

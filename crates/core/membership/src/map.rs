@@ -19,6 +19,7 @@ pub(crate) struct Map {
     cancel_wait: Tracker,
     config_version: Tracker,
     logging: Tracker,
+    shutdown_timeout: Tracker,
     settings: [Tracker; 2],
     orders: [Tracker; 3],
     /// The keys that messages have been counted under, by message and way.
@@ -38,6 +39,8 @@ pub(crate) enum Reaction {
     Settings,
     /// Logging.
     Logging,
+    /// `cfg.shutdown_timeout` has this value now, in milliseconds.
+    ShutdownTimeout(Option<u32>),
     /// An administrator wants the ring formed anew.
     ForceGather,
     /// Keep what the flight recorder has.
@@ -75,6 +78,7 @@ impl Map {
             cancel_wait: track(CANCEL_WAIT_FOR_ALL, Event::Add as i32 | Event::Modify as i32),
             config_version: track(sync::CONFIG_VERSION, ANY),
             logging: track("logging.", ANY | PREFIX),
+            shutdown_timeout: track("cfg.shutdown_timeout", ANY),
             settings: [track("totem.", ANY | PREFIX), track("quorum.", ANY | PREFIX)],
             orders: [FORCE_GATHER, DUMP_RECORDING, DUMP_STATE].map(|key| track(key, ANY)),
             store,
@@ -158,6 +162,9 @@ impl Map {
         }
         if notice.tracker == self.logging {
             return Some(Reaction::Logging);
+        }
+        if notice.tracker == self.shutdown_timeout {
+            return Some(Reaction::ShutdownTimeout(notice.new.as_ref().and_then(Value::as_u32)));
         }
         if self.settings.contains(&notice.tracker) && notice.key != CANCEL_WAIT_FOR_ALL {
             return Some(Reaction::Settings);

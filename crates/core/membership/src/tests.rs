@@ -148,6 +148,24 @@ fn the_map_says_who_may_connect() {
     assert!(allowed[..allowed.len() - 1].iter().all(|allowed| *allowed), "{allowed:?}");
 }
 
+#[test]
+fn the_map_sets_how_long_a_shutdown_waits_for_a_silent_client() {
+    const TRY_SHUTDOWN: i32 = 3;
+    const TRACK_START: i32 = 10;
+    const BUSY: (i32, i32) = (9, 10);
+    let mut node = running();
+    node.core.map.set("cfg.shutdown_timeout", cmap::Value::U32(1500));
+    let (silent, asker, peer) = (Conn(1 << 32), Conn(2 << 32), Credentials::default());
+    for (conn, request) in [(silent, TRACK_START), (asker, TRY_SHUTDOWN)] {
+        node.input(Input::Accepted { conn, service: "cfg".into(), peer });
+        node.request(conn, request, vec![0; 8]);
+    }
+    node.run();
+    assert_eq!(node.answers(asker), []);
+    node.run();
+    assert_eq!(node.answers(asker), [BUSY]);
+}
+
 const RELOAD: i32 = 7;
 const RELOADED: i32 = 14;
 const OK: i32 = 1;
