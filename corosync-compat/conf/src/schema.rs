@@ -294,6 +294,15 @@ impl<'a> Reader<'a> {
             self.interface = Interface::default();
             return Ok(());
         }
+        let link = self.interface.link_number();
+        if ring != link {
+            // Upstream peers run the file like this, so the section cannot be dropped.
+            let (file, line) = (&self.document.file, self.line);
+            self.document.warnings.push(format!(
+                "{file}:{line}: Corosync 3 ignores 'ringnumber: {ring}', so the interface section \
+                 that ends here sets the options of link {link}, such as its port"
+            ));
+        }
         let entries = self.interface.entries();
         self.put_all(entries)
     }

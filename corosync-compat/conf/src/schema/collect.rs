@@ -64,6 +64,10 @@ impl Interface {
         self.members.push((Value::text(address), line));
     }
 
+    pub(super) fn link_number(&self) -> u8 {
+        self.link
+    }
+
     /// The number of the ring in 1.x.
     pub(super) fn ring_number(&self) -> u8 {
         self.ring.unwrap_or(self.link)

@@ -104,3 +104,13 @@ fn two_rings_with_names_and_no_transport_still_mean_knet() {
     let refused = load(text.replace("nodeid:", "name: n\n  nodeid:")).unwrap_err();
     assert!(refused.reason.contains("knet"), "{refused}");
 }
+
+/// Corosync 3 starts with this file, so its meaning must stay the same.
+#[test]
+fn a_second_ring_that_overrides_the_port_of_link_0_is_named() {
+    let text = TWO_RINGS.replace("  ring1_addr: unknown-1\n", "");
+    let config = load(text.replace("  ring1_addr: unknown-2\n", "")).unwrap();
+    assert_eq!(config.links[0].port, 5407);
+    let named = config.warnings.iter().filter(|w| w.contains("ignores 'ringnumber: 1'"));
+    assert_eq!(named.count(), 1, "{:?}", config.warnings);
+}
