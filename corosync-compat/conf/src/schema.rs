@@ -183,6 +183,8 @@ struct Reader<'a> {
     subsystem: Subsystem,
     /// Interfaces are numbered by `ringnumber`, as in 1.x and 2.x.
     rings_are_numbered: bool,
+    /// Explains a refusal whose upstream text does not name the cause.
+    hint: Option<&'static str>,
 }
 
 impl<'a> Reader<'a> {
@@ -208,6 +210,7 @@ impl<'a> Reader<'a> {
             interface: Interface::default(),
             subsystem: Subsystem::default(),
             rings_are_numbered: false,
+            hint: None,
         }
     }
 
@@ -235,7 +238,8 @@ impl<'a> Reader<'a> {
     }
 
     fn refused(&self, reason: Reason) -> Refused {
-        self.document.refuse_line(Kind::Syntax, Some(self.line), reason)
+        let refused = self.document.refuse_line(Kind::Syntax, Some(self.line), reason);
+        Refused { hint: refused.hint.or(self.hint.map(str::to_owned)), ..refused }
     }
 
     fn step(&mut self, step: Step) -> Result<(), Reason> {
@@ -319,6 +323,7 @@ impl<'a> Reader<'a> {
 
     fn put(&mut self, key: String, value: Value, line: u32) -> Result<(), Reason> {
         if !name::is_valid(&key) {
+            self.hint = Some("a key has 3 to 255 characters out of letters, digits and . _ - / :");
             let status = cmap::Status::NameTooLong;
             return Err(format!(
                 "Can't store key \"{key}\" into icmap, returned error is {status}"

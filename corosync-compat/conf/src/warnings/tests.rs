@@ -114,3 +114,9 @@ fn a_second_ring_that_overrides_the_port_of_link_0_is_named() {
     let named = config.warnings.iter().filter(|w| w.contains("ignores 'ringnumber: 1'"));
     assert_eq!(named.count(), 1, "{:?}", config.warnings);
 }
+
+#[test]
+fn a_key_with_a_space_is_refused_with_the_characters_that_are_allowed() {
+    let refused = load(with_totem("token timeout: 3000")).unwrap_err().to_string();
+    assert!(refused.contains("c:5:") && refused.contains("letters, digits"), "{refused}");
+}
