@@ -210,7 +210,8 @@ mod tests {
         assert!((250..260).contains(&changes), "{changes}");
 
         // The peer's disk works: it is killed, and returns behind its last reservation.
-        let (mut seen, mut stored, mut restarts) = (reserve.end(), None, 0);
+        let (mut seen, mut restarts) = (reserve.end(), 0);
+        let mut stored: Option<Vec<u8>> = None;
         while reserve.covers(seen + STEP) {
             let (mut peer, first) = (Reserve::new(Node(2)), Reserve::first(stored.as_deref()));
             let without_peer = reserve.next(seen);
