@@ -10,7 +10,7 @@
 //! | `single-active` | no resource is active on two nodes at once |
 //! | `fence-before-start` | what a lost node may still run starts elsewhere only after a fenced or confirmed stop |
 //! | `quorum` | a node that says quorate is in a membership with enough votes; no two partitions are quorate, nobody who stood still is, nobody who should wait |
-//! | `views` | one ring id names one set of members; a node's ring ids grow while it runs, and never repeat |
+//! | `views` | one ring id names one set of members; a node's ring ids grow and never repeat |
 //! | `order` | within a ring all nodes deliver one order; who moves on together delivered the same |
 //! | `state` | in one ring one version is one content; after a quiet time all agree |
 //! | `lost-write` | an acknowledged change of the configuration stays, but for two losses that are counted |
@@ -113,7 +113,7 @@ fn checkers(settings: &Settings) -> Vec<Box<dyn Checker>> {
         Box::<fence_before_start::FenceBeforeStart>::default(),
         Box::new(quorum::Quorum::new(settings)),
         Box::new(quorum::Stale::new(settings)),
-        Box::<views::Views>::default(),
+        Box::new(views::Views::new(settings)),
         match settings.watched {
             true => Box::<order::Watched>::default(),
             false => Box::new(order::Order::new(settings)),

@@ -65,6 +65,9 @@ pub struct Settings {
     /// Whether the observers of deliveries say which membership they have been
     /// told of (`Watch`), and come and go apart from the membership service.
     pub watched: bool,
+    /// Nodes that may restart with a ring ID below their last one, provided that they never used
+    /// it. Systole's totem does so after a crash with an unwritten reservation (TOTEM-3).
+    pub may_restart_lower: BTreeSet<Node>,
 }
 
 /// How long nodes may go on by the nodelist before a reload.
@@ -92,6 +95,7 @@ impl Settings {
             state_restarts: Vec::new(),
             late_observers: false,
             watched: false,
+            may_restart_lower: BTreeSet::new(),
         }
     }
 

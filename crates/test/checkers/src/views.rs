@@ -1,19 +1,20 @@
-//! One ring id names one set of members. A node's ring ids grow while it runs, and none comes
-//! again after a restart. A node is a member of its own views.
+//! One ring id names one set of members. A node's ring ids grow and never repeat. A node is a
+//! member of its own views.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use observe::{Event, Node, Observation, RingId};
 
-use crate::{Checker, Finding, Report};
+use crate::{Checker, Finding, Report, Settings};
 
 pub(crate) const NAME: &str = "views";
 
 #[derive(Default)]
 pub(crate) struct Views {
+    may_restart_lower: BTreeSet<Node>,
     /// The first report of each ring.
     rings: BTreeMap<RingId, (Node, BTreeSet<Node>, usize)>,
-    /// The last ring of each node since it started.
+    /// The ring that each node's next ring must exceed.
     last: BTreeMap<Node, Last>,
     /// Every ring that a node has installed, with the first report of it.
     installed: BTreeMap<(Node, RingId), usize>,
@@ -23,6 +24,8 @@ pub(crate) struct Views {
 struct Last {
     ring: RingId,
     index: usize,
+    /// The node has not restarted since, so an observer may report this ring again.
+    is_current: bool,
 }
 
 impl Checker for Views {
@@ -51,11 +54,14 @@ impl Checker for Views {
                     report.add(finding(what, vec![seen.node], vec![earlier, index]));
                 }
                 self.rings.entry(*ring).or_insert((seen.node, members.clone(), index));
-                self.last.insert(seen.node, Last { ring: *ring, index });
+                self.last.insert(seen.node, Last { ring: *ring, index, is_current: true });
                 self.installed.entry((seen.node, *ring)).or_insert(index);
             }
-            Event::RingUp => {
+            Event::RingUp if self.may_restart_lower.contains(&seen.node) => {
                 self.last.remove(&seen.node);
+            }
+            Event::RingUp => {
+                self.last.entry(seen.node).and_modify(|last| last.is_current = false);
             }
             _ => {}
         }
@@ -63,6 +69,10 @@ impl Checker for Views {
 }
 
 impl Views {
+    pub(crate) fn new(settings: &Settings) -> Self {
+        Self { may_restart_lower: settings.may_restart_lower.clone(), ..Self::default() }
+    }
+
     fn differs(
         &self,
         node: Node,
@@ -76,7 +86,7 @@ impl Views {
 
     fn goes_back(&self, node: Node, ring: RingId) -> Option<(String, usize)> {
         let last = self.last.get(&node);
-        if last.is_some_and(|last| last.ring == ring) {
+        if last.is_some_and(|last| last.is_current && last.ring == ring) {
             return None;
         }
         if let Some(index) = self.installed.get(&(node, ring)) {
@@ -118,9 +128,16 @@ mod tests {
         assert_eq!(verdict("1 n1 view 1.4 1,2\n2 n1 view 2.4 1,2\n"), ["views"]);
         let forgotten = "1 n1 view 1.1 1\n2 n1 ring-up\n3 n1 view 1.1 1\n";
         assert_eq!(verdict(forgotten), ["views"]);
-        let later = "1 n1 view 1.5 1\n2 n1 view 1.9 1\n3 n1 ring-up\n4 n1 view 1.6 1\n";
-        assert_eq!(verdict(later), [""; 0]);
-        assert_eq!(verdict(&format!("{later}5 n1 view 1.9 1\n")), ["views"]);
+    }
+
+    #[test]
+    fn only_a_listed_node_may_restart_with_a_lower_unused_number() {
+        let lower = "1 n1 view 1.5 1\n2 n1 view 1.9 1\n3 n1 ring-up\n4 n1 view 1.6 1\n";
+        assert_eq!(verdict(lower), ["views"]);
+        let mut lenient = settings(3);
+        lenient.may_restart_lower.insert(observe::Node(1));
+        assert_eq!(caught(&lenient, lower), [""; 0]);
+        assert_eq!(caught(&lenient, &format!("{lower}5 n1 view 1.9 1\n")), ["views"]);
     }
 
     #[test]

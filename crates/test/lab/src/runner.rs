@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use checkers::{Losses, Settings};
-use observe::Observation;
+use observe::{Node, Observation};
 use scenario::{Action, Failure, Fencing, Nodes, Scenario, StepKind};
 
 use crate::client::Lab;
@@ -220,6 +220,12 @@ fn settings(scenario: &Scenario, cluster: &LabCluster) -> Settings {
     settings.state_restarts.clone_from(&cluster.cib_restarts);
     // The probe comes to a corosync that already runs.
     settings.late_observers = true;
+    let spec = cluster.lab.spec();
+    let runs_our_totem = |node: &Node| {
+        let mut mixes = std::iter::once(&spec.mix).chain(&spec.upgrade);
+        mixes.any(|mix| mix.stack_of(node.0, "corosync") == mix::Stack::Ours)
+    };
+    settings.may_restart_lower = settings.votes.keys().copied().filter(runs_our_totem).collect();
     settings
 }
 

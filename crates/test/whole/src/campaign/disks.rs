@@ -1,6 +1,7 @@
 //! Full, read-only and slow disks: the nodes that have them stay in the cluster while a peer
 //! with a healthy disk is lost and returns.
 
+use checkers::Settings;
 use observe::{Event, Node, Observation, PowerCause};
 use world::DiskWeather;
 use world::campaign::{Fault, Maker, Plan};
@@ -36,7 +37,6 @@ pub(super) fn draw(maker: &mut Maker) {
 
 /// A healthy member that left the cluster or was fenced.
 pub(super) fn lost_member(plan: &Plan, seen: &[Observation]) -> Option<String> {
-    let is_healthy = |node: Node| plan.faults.iter().all(|it| it.fault != Fault::Kill(node));
     let mut later = seen.iter().filter(|seen| is_drawn(plan.seed) && seen.at >= FORMED);
     later.find_map(|seen| {
         let (node, what) = match seen.event {
@@ -45,6 +45,39 @@ pub(super) fn lost_member(plan: &Plan, seen: &[Observation]) -> Option<String> {
             _ => return None,
         };
         let at = seen.at / SECOND;
-        is_healthy(node).then(|| format!("{node} {what} at {at} s, although only disks are bad"))
+        is_healthy(plan, node)
+            .then(|| format!("{node} {what} at {at} s, although only disks are bad"))
     })
+}
+
+/// A healthy member on which any daemon exited.
+pub(super) fn exited_daemon(plan: &Plan, settings: &Settings) -> Option<String> {
+    let mut outages = settings.unable.iter().filter(|_| is_drawn(plan.seed));
+    let outage = outages.find(|outage| outage.from >= FORMED && is_healthy(plan, outage.node))?;
+    let (node, at) = (outage.node, outage.from / SECOND);
+    Some(format!("a daemon of {node} exits at {at} s, although only disks are bad"))
+}
+
+fn is_healthy(plan: &Plan, node: Node) -> bool {
+    plan.faults.iter().all(|timed| timed.fault != Fault::Kill(node))
+}
+
+#[cfg(test)]
+mod tests {
+    use world::Keep;
+    use world::campaign::{Subject, Timed, run};
+
+    use super::*;
+    use crate::campaign::Cluster;
+
+    #[test]
+    fn the_exit_of_a_daemon_on_a_healthy_member_fails_the_seed() {
+        let mut plan = Cluster.plan(7, None);
+        let node = (1..=plan.nodes).map(Node).find(|node| is_healthy(&plan, *node)).unwrap();
+        let fault = Fault::KillDaemon(node, "pacemaker-schedulerd");
+        plan.faults.push(Timed { at: FORMED, fault });
+        plan.faults.sort_by_key(|timed| timed.at);
+        let found = run(&plan, Keep::Hash).fault.expect("the seed fails").to_string();
+        assert!(found.contains(&format!("a daemon of {node} exits at 8 s")), "{found}");
+    }
 }

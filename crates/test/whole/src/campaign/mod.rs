@@ -104,6 +104,7 @@ impl Subject for Cluster {
     }
 
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
+        settings.may_restart_lower = settings.votes.keys().copied().collect();
         // As long as the others wait for a membership daemon that stands still.
         settings.pause_ns = u64::from(Ring::plain().token_ms) * 1_600_000;
         if shape(plan).either {
@@ -127,6 +128,7 @@ impl Subject for Cluster {
         dc::two_decide(seen, settings)
             .or_else(|| routine::needless_fencing(plan, seen))
             .or_else(|| disks::lost_member(plan, seen))
+            .or_else(|| disks::exited_daemon(plan, settings))
     }
 
     fn converge_ns(&self, _: &Plan) -> u64 {

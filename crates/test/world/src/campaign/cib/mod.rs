@@ -44,6 +44,7 @@ impl Subject for Cib {
 
     fn settings(&self, plan: &Plan, settings: &mut checkers::Settings) {
         settings.watched = true;
+        settings.may_restart_lower = settings.votes.keys().copied().collect();
         settings.pause_ns = u64::from(shape(plan).ring.token_ms) * 1_600_000;
     }
 

@@ -60,6 +60,7 @@ impl Subject for Corosync {
         settings.may_split = may_split(plan, shape);
         settings.wait_for_all = waits(plan, shape);
         settings.watched = true;
+        settings.may_restart_lower = settings.votes.keys().copied().collect();
         // As long as the others wait, with the longer token that a reload may have set.
         settings.pause_ns = u64::from(shape.token_ms) * MILLI / 5 * 8;
         if settings.may_split {
