@@ -3,6 +3,7 @@
 //! | order | what he does |
 //! |---|---|
 //! | `standby on`, `standby off` | his node takes no resources |
+//! | `standby-until-reboot` | sets the transient attribute `standby` of the node |
 //! | `maintenance on`, `maintenance off` | the cluster leaves all resources alone |
 //! | `ticket true`, `ticket false` | the ticket is granted, or revoked |
 //! | `move ID` | the resource may not run on his node |
@@ -22,8 +23,8 @@ use sansio::{
     Core, Elided, Inspect, Mono, NoJob, Now, Outbox, Record, RecordError, Recorded, Secrets,
 };
 
-use crate::refresh::Refreshes;
 use crate::shape::TICKET;
+use crate::tools::Tools;
 
 /// Before what was to be undone is undone once more: parts of the cluster that meet keep
 /// one CIB of two.
@@ -37,19 +38,19 @@ pub(crate) struct Administrator {
     /// The feature set that all nodes speak.
     level: Level,
     session: Session,
-    refreshes: Refreshes,
+    tools: Tools,
     undone_at: Option<Mono>,
     out: Outbox<Output<NoJob>>,
 }
 
 impl Administrator {
     pub(crate) fn new(node: Node, rsc: String, level: Level, codec: Codec) -> Self {
-        let refreshes = Refreshes::new(codec, node);
+        let tools = Tools::new(codec, node);
         let mut session = Session::new(codec, "administrator", &[], 1);
         session.start();
         let mut out = Outbox::with_bound(OUTPUTS_MAX);
         out.push(Output::Ready);
-        let mut administrator = Self { node, rsc, level, session, refreshes, undone_at: None, out };
+        let mut administrator = Self { node, rsc, level, session, tools, undone_at: None, out };
         administrator.drain();
         administrator
     }
@@ -146,8 +147,12 @@ impl Administrator {
             ("move", rsc) => self.ban(now, rsc),
             ("edit", value) => self.edit(now, value),
             ("refresh", rsc) => {
-                let begins = self.refreshes.begin(rsc);
-                self.out.push(begins);
+                let connect = self.tools.refresh(rsc);
+                self.out.push(connect);
+            }
+            ("standby-until-reboot", _) => {
+                let connect = self.tools.set_attribute("standby", "on");
+                self.out.push(connect);
             }
             ("level", _) => {
                 let data = format!("<cib crm_feature_set=\"{}\"/>", self.level);
@@ -165,7 +170,7 @@ impl Core for Administrator {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
-        if let Some(outputs) = self.refreshes.take(&input) {
+        if let Some(outputs) = self.tools.take(&input) {
             return outputs.into_iter().for_each(|output| self.out.push(output));
         }
         match self.session.take(now, input) {

@@ -13,11 +13,11 @@ mod administrator;
 pub mod campaign;
 mod deciding;
 mod inputs;
-mod refresh;
 mod run;
 mod shape;
 mod silent;
 mod telling;
+mod tools;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -304,7 +304,7 @@ impl Stack for Whole {
             }
             CLIENT => Box::new(Driven::new(self.administrator(boot), None)),
             "pacemaker-fenced" => driven(Self::fencer(boot)),
-            "pacemaker-attrd" => driven(self.attributes(boot)),
+            "pacemaker-attrd" => driven(self.attributes(boot).respawned(boot.is_respawn)),
             name => unreachable!("{name} is in the table and not here"),
         }
     }

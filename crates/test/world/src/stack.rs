@@ -49,6 +49,8 @@ pub struct Boot<'a> {
     pub configuration: u32,
     /// Whether to check that its recording replays.
     pub shadow: bool,
+    /// Whether it replaces a daemon that exited while the node's cluster software was running.
+    pub is_respawn: bool,
 }
 
 /// What a program that a daemon starts is.

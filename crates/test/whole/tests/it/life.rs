@@ -148,3 +148,41 @@ fn the_dc_process_is_killed_in_each_state() {
         });
     }
 }
+
+fn holders(world: &World) -> Vec<Node> {
+    let mut picture = scenario::Picture::default();
+    world.observations().iter().for_each(|seen| picture.apply(seen));
+    picture.holders(RESOURCE).into_iter().collect()
+}
+
+/// [ATTR-17] Every node is in standby until it reboots, so a lost attribute starts the resource.
+#[test]
+fn transient_attributes_survive_a_respawn_of_attrd_but_not_a_reboot() {
+    for seed in seeds() {
+        let mut world = World::new(Config::new(seed, 3, RESOURCE), Box::new(Whole::default()));
+        world.nodes().into_iter().for_each(|node| world.start(node));
+        until(&mut world, 60, "a settled cluster", is_settled);
+        for node in world.nodes() {
+            world.order(node, world::corosync::CLIENT, "standby-until-reboot").unwrap();
+        }
+        world.run_until(world.now() + 10 * SECOND);
+        assert_eq!(holders(&world), [], "seed {seed}");
+
+        let in_standby = world.observations().len();
+        for node in world.nodes() {
+            world.kill_daemon(node, "pacemaker-attrd").unwrap();
+            world.run_until(world.now() + 10 * SECOND);
+        }
+        let mut since = world.observations()[in_standby..].iter();
+        let start = since.find(|seen| matches!(seen.event, observe::Event::Start { .. }));
+        assert_eq!(start, None, "seed {seed}");
+
+        world.power_off(Node(2), PowerCause::Fault);
+        world.run_until(world.now() + 20 * SECOND);
+        if !world.has_power(Node(2)) {
+            world.power_on(Node(2), PowerCause::Operator);
+        }
+        world.run_until(world.now() + 30 * SECOND);
+        assert_eq!(holders(&world), [Node(2)], "seed {seed}");
+    }
+}

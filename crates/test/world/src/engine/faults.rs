@@ -30,6 +30,7 @@ impl World {
     pub(super) fn start_daemons(&mut self, node: Node) {
         let boot = self.node(node).boot;
         for slot in 0..self.stack.daemons().len() {
+            self.node(node).slots[slot].awaits_respawn = false;
             let gap = self.rng.processes.range(1_000_000, 80_000_000);
             let delay = gap + slot as u64 * 100_000_000;
             self.after(delay, What::StartDaemon { node, slot, boot });

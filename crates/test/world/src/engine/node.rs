@@ -80,6 +80,8 @@ pub(super) struct Slot {
     /// Out while it is being run.
     pub(super) machine: Option<Box<dyn Machine>>,
     pub(super) ready: bool,
+    /// The last daemon exited without being told to stop, and its successor has not started yet.
+    pub(super) awaits_respawn: bool,
     pub(super) paused_at: Option<u64>,
     /// What came while it was paused.
     pub(super) inbox: VecDeque<Item>,

@@ -178,12 +178,13 @@ impl World {
         let state = self.node(node);
         state.lives += 1;
         let life = state.lives;
-        let now = state.clock.now(at);
+        let (now, is_respawn) = (state.clock.now(at), state.slots[index].awaits_respawn);
         let disk = &self.nodes[&node].disk;
         let read = |name: &str| disk.read(index, name).map(<[u8]>::to_vec);
         let layout = &self.layout;
         let (configuration, shadow) = (self.nodes[&node].configuration, self.shadow);
-        let boot = Boot { node, now, epoch: life, layout, read: &read, configuration, shadow };
+        let boot =
+            Boot { node, now, epoch: life, layout, read: &read, configuration, shadow, is_respawn };
         let machine = self.stack.boot(index, &boot);
         let pid = Pid { node, slot: index, life };
         let slot = &mut self.node(node).slots[index];
@@ -221,6 +222,7 @@ impl World {
         }
         self.not_able(pid.node);
         if enabled {
+            self.node(pid.node).slots[pid.slot].awaits_respawn = true;
             let (least, most) = self.processes.respawn_ns;
             let delay = self.rng.processes.range(least, most);
             self.after(delay, What::StartDaemon { node: pid.node, slot: pid.slot, boot });

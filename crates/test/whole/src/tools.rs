@@ -1,5 +1,4 @@
-//! What `crm_resource --refresh` says to a controller: a resource's history on a node is
-//! forgotten, and the resource looked for anew.
+//! Short-lived clients that send what `crm_resource --refresh` and `attrd_updater` send.
 
 use std::collections::BTreeMap;
 
@@ -11,33 +10,46 @@ use sansio::edge::{Channel, Conn, Frame, Input, Output};
 /// Connections of its own, apart from those to the CIB manager.
 const FIRST: u64 = 2 * cib_session::CONNS;
 
-/// Tools that run now, by their connections.
-pub(crate) struct Refreshes {
+/// The running tools, each with the requests that it sends once it is connected.
+pub(crate) struct Tools {
     codec: Codec,
     node: Node,
     next: u64,
-    running: BTreeMap<Conn, String>,
+    running: BTreeMap<Conn, Vec<String>>,
 }
 
-impl Refreshes {
+impl Tools {
     pub(crate) fn new(codec: Codec, node: Node) -> Self {
         Self { codec, node, next: FIRST, running: BTreeMap::new() }
     }
 
-    /// Begins one for a resource on this node.
-    pub(crate) fn begin(&mut self, rsc: &str) -> Output<NoJob> {
+    /// Clears the history of a resource on this node, so that the resource is probed again.
+    pub(crate) fn refresh(&mut self, rsc: &str) -> Output<NoJob> {
+        self.start(controller::SERVICE, vec![hello(), self.wish(rsc)])
+    }
+
+    /// Sets a transient attribute of this node.
+    pub(crate) fn set_attribute(&mut self, name: &str, value: &str) -> Output<NoJob> {
+        let update = format!(
+            "<attrd_request t=\"attrd\" src=\"attrd_updater\" task=\"update\" \
+             attr_name=\"{name}\" attr_value=\"{value}\"/>"
+        );
+        self.start(attrs::SERVICE, vec![update])
+    }
+
+    fn start(&mut self, service: &str, requests: Vec<String>) -> Output<NoJob> {
         let conn = Conn(self.next);
         self.next += 1;
-        self.running.insert(conn, rsc.to_owned());
-        Output::Connect { conn, service: controller::SERVICE.into() }
+        self.running.insert(conn, requests);
+        Output::Connect { conn, service: service.into() }
     }
 
     /// What one of them does next; None: the input is for none.
     pub(crate) fn take(&mut self, input: &Input<NoJob>) -> Option<Vec<Output<NoJob>>> {
         match input {
             Input::Connected { conn, .. } => {
-                let rsc = self.running.get(conn)?;
-                Some(vec![self.say(*conn, 1, &hello()), self.say(*conn, 2, &self.wish(rsc))])
+                let requests = self.running.get(conn)?.iter().zip(1..);
+                Some(requests.map(|(text, id)| self.say(*conn, id, text)).collect())
             }
             Input::Frame { conn, frame } if self.running.contains_key(conn) => {
                 Some(self.heard(*conn, frame).into_iter().collect())
