@@ -289,8 +289,7 @@ impl Row<'_> {
         if self.device.is_required(self.traits, action) {
             self.set("st_required", "1");
         }
-        if let Some(timeout_s) = self.device.own_timeout_s(self.traits, action).filter(|s| *s != 0)
-        {
+        if let Some(timeout_s) = self.device.own_timeout_s(self.traits, action) {
             self.set("st_action_timeout", &timeout_s.to_string());
         }
         let delay = self.device.delay_s(action, target);

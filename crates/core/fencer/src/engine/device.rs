@@ -225,12 +225,12 @@ impl Device {
         }
     }
 
-    /// `pcmk_ACTION_timeout` in seconds. A reboot that the agent cannot do is an off.
+    /// `pcmk_ACTION_timeout` in seconds. A reboot that the agent cannot do is an off. A value
+    /// below one second counts as unset, because it would kill the agent as soon as it starts.
     pub(crate) fn own_timeout_s(&self, traits: &Traits, action: &str) -> Option<i64> {
         let action = remapped(traits, action);
-        let value = self.param(&format!("pcmk_{action}_timeout"))?;
-        let timeout_ms = sched_model::text::milliseconds(value)?;
-        Some((timeout_ms / 1000).min(i64::from(i32::MAX)))
+        let timeout_ms = interval_ms(self.param(&format!("pcmk_{action}_timeout")));
+        Some(i64::from(timeout_ms / 1000)).filter(|timeout_s| *timeout_s > 0)
     }
 
     /// The least and the most that an action against a target is put off, in seconds.

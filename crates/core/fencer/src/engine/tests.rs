@@ -206,3 +206,13 @@ fn the_node_id_is_passed_without_a_cib() {
     assert_eq!(bench.last_run(), "/usr/sbin/fence_x action=off nodename=n1 nodeid=5 port=n1");
     bench.assert_logged(&["Passing '5' as nodeid with fence action 'off' targeting n1"]);
 }
+
+#[test]
+fn a_device_timeout_of_zero_does_not_kill_the_agent() {
+    for (value, expected_ms) in [("0", 60_000), ("500ms", 60_000), ("PT2M", 120_000)] {
+        let mut bench = Bench::new();
+        bench.register("f", "fence_x", &format!("pcmk_off_timeout='{value}'"));
+        assert!(bench.fence("n3", "off", "st_timeout='60'").is_ok());
+        assert_eq!(bench.timeout_ms, expected_ms, "{value}");
+    }
+}
