@@ -280,14 +280,23 @@ pub(crate) fn contains(list: &[String], name: &str) -> bool {
     list.iter().any(|known| known.eq_ignore_ascii_case(name))
 }
 
-/// Of `node1:10s;node2:0s` the part of a target, else the whole.
+/// The delay of a target in `pcmk_delay_base`. In `5s;node1:10s`, `node1` also matches the target
+/// `node1.example.com`, and the entry without a name is for all other targets.
 fn for_target<'a>(value: &'a str, target: Option<&str>) -> &'a str {
     if !value.contains(':') {
         return value;
     }
-    let parts = value.split([';', ' ', '\t']).filter_map(|part| part.split_once(':'));
-    let mut own = parts.filter(|(name, _)| target.is_some_and(|t| t.eq_ignore_ascii_case(name)));
-    own.next().map_or("", |(_, delay)| delay)
+    let named = |wanted: &str| {
+        let mut pairs = entries(value).filter_map(|entry| entry.split_once(':'));
+        pairs.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, delay)| delay)
+    };
+    let own = target.and_then(|target| named(target).or_else(|| named(target.split_once('.')?.0)));
+    own.or_else(|| entries(value).next().filter(|entry| !entry.contains(':'))).unwrap_or_default()
+}
+
+/// The entries of a list that is separated by semicolons or white space.
+pub(super) fn entries(list: &str) -> impl Iterator<Item = &str> {
+    list.split(|c: char| c == ';' || c.is_ascii_whitespace()).filter(|entry| !entry.is_empty())
 }
 
 /// `name:port;name=port`, where a backslash takes a separator's meaning away.
@@ -414,6 +423,10 @@ mod tests {
         let of_nodes = device(&[("pcmk_delay_base", "node1:10s;node2:0s")]);
         assert_eq!(delay(&of_nodes, "off", "NODE1"), (10, 0));
         assert_eq!(delay(&of_nodes, "off", "node10"), (0, 0), "no node but that one");
+        assert_eq!(delay(&of_nodes, "off", "node1.example.com"), (10, 0));
+        let mixed = device(&[("pcmk_delay_base", "5s;n1:10s n1.b:0")]);
+        let bases = ["n1", "n1.a", "n1.b", "n2"].map(|target| delay(&mixed, "off", target).0);
+        assert_eq!(bases, [10, 10, 0, 5]);
     }
 
     #[test]
