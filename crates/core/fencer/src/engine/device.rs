@@ -170,7 +170,7 @@ pub(crate) struct Device {
 impl Device {
     pub(crate) fn new(def: Definition) -> Self {
         let param = |name: &str| def.params.get(name).map_or("", String::as_str);
-        let hosts = names(param("pcmk_host_list"));
+        let hosts = host_list(param("pcmk_host_list"));
         let aliases = host_map(param("pcmk_host_map"));
         Self { hosts, aliases, def, ..Self::default() }
     }
@@ -313,7 +313,7 @@ fn host_map(text: &str) -> BTreeMap<String, String> {
                     name = Some(before);
                 }
             }
-            ';' | ' ' | '\t' => {
+            ';' | ' ' | '\t' | '\n' | '\r' => {
                 let port = std::mem::take(&mut part);
                 if let Some(name) = name.take() {
                     map.insert(name.to_ascii_lowercase(), port);
@@ -325,24 +325,33 @@ fn host_map(text: &str) -> BTreeMap<String, String> {
     map
 }
 
-/// Names in a list as people and agents write it: separated by blanks, commas,
-/// semicolons, ends of lines, also by `\n` spelt out. Lines in which an agent complains,
-/// and states beside names, are none.
+/// The names in `pcmk_host_list`, which are separated by white space, commas, semicolons or a
+/// literal `\n`. A name ends before the first character that a host name cannot have.
+pub(super) fn host_list(text: &str) -> Vec<String> {
+    words(text).take(TARGETS_MAX).map(str::to_owned).collect()
+}
+
+/// The targets in the output of an agent's `list` action, without error messages and without the
+/// power states that some agents print beside the names.
 ///
 /// Source: `stonith__parse_targets()` of Pacemaker 2.1.9.
 pub fn names(text: &str) -> Vec<String> {
-    let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
     let lines = text.split('\n').flat_map(|line| line.split("\\n"));
-    let lines = lines.filter(|line| !line.contains("invalid") && !line.contains("variable"));
-    let words = lines
-        .flat_map(|line| line.split(|c: char| c.is_ascii_whitespace() || c == ',' || c == ';'));
-    words
-        .map(|word| &word[..word.find(|c| !is_name(c)).unwrap_or(word.len())])
-        .filter(|word| !word.is_empty())
+    lines
+        .filter(|line| !line.contains("invalid") && !line.contains("variable"))
+        .flat_map(words)
         .filter(|word| !word.eq_ignore_ascii_case("on") && !word.eq_ignore_ascii_case("off"))
         .take(TARGETS_MAX)
         .map(str::to_owned)
         .collect()
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
+    let words = text.split("\\n").flat_map(entries).flat_map(|entry| entry.split(','));
+    words
+        .map(move |word| &word[..word.find(|c| !is_name(c)).unwrap_or(word.len())])
+        .filter(|word| !word.is_empty())
 }
 
 #[cfg(test)]
@@ -398,6 +407,14 @@ mod tests {
         let device = device(&[("pcmk_host_map", "N1:n2;c\\:d=5 ;bad;=x")]);
         assert_eq!((device.alias("n1"), device.alias("c:d")), (Some("n2"), Some("5")));
         assert!(device.lists("n1") && !device.lists("n2") && !device.lists("bad"));
+    }
+
+    #[test]
+    fn configured_lists_lose_no_node() {
+        let listed = device(&[("pcmk_host_list", "n1,n2.invalid variable-db")]);
+        assert_eq!(listed.hosts, ["n1", "n2.invalid", "variable-db"]);
+        let mapped = device(&[("pcmk_host_map", "n1:1;\r\nn2:2\nn3:3")]);
+        assert_eq!(["n1", "n2", "n3"].map(|n| mapped.alias(n)), [Some("1"), Some("2"), Some("3")]);
     }
 
     #[test]

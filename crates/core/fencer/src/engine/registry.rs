@@ -8,7 +8,7 @@ use sansio::edge::Level as LogLevel;
 
 use super::answers::Notice;
 use super::command::removed;
-use super::device::{Definition, Device, Parameters, WATCHDOG, is_watchdog_agent, names};
+use super::device::{Definition, Device, Parameters, WATCHDOG, host_list, is_watchdog_agent};
 use super::search::SearchId;
 use super::topology::{Level, Topology};
 use super::{Engine, Wake, counted};
@@ -180,7 +180,7 @@ impl Engine {
             return Err(format!("Ignoring watchdog fence device named {} !='{WATCHDOG}'.", def.id));
         }
         let listed = def.params.get("pcmk_host_list").map_or("", String::as_str);
-        self.watchdog.nodes = names(listed);
+        self.watchdog.nodes = host_list(listed);
         if !self.watchdog.covers(&self.settings.own.clone()) {
             return Ok(None);
         }
