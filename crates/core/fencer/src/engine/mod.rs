@@ -12,6 +12,7 @@
 
 mod agents;
 mod answers;
+mod checks;
 mod command;
 mod device;
 mod history;

@@ -11,7 +11,7 @@ use super::command::removed;
 use super::device::{Definition, Device, Parameters, WATCHDOG, host_list, is_watchdog_agent};
 use super::search::SearchId;
 use super::topology::{Level, Topology};
-use super::{Engine, Wake, counted};
+use super::{Engine, Wake, checks, counted};
 use crate::configured::Configured;
 use crate::verdict::Verdict;
 
@@ -140,8 +140,10 @@ impl Engine {
         self.want_agent(&def.agent);
         let is_known = self.devices.get(&id).is_some_and(is_same);
         if !is_known {
-            odd.into_iter().for_each(|text| self.log(LogLevel::Warning, text));
             let mut device = Device::new(def);
+            for text in odd.into_iter().chain(checks::warnings(&device)) {
+                self.log(LogLevel::Warning, text);
+            }
             if let Some(old) = self.devices.remove(&id) {
                 // What waits for it waits for the device, not for its parameters.
                 (device.from_cib, device.from_client) = (old.from_cib, old.from_client);
