@@ -16,6 +16,9 @@ const TIMEOUT_MS: u64 = 10_000;
 /// One that cannot is asked again after this long, then after twice that, and so on.
 const AGAIN: Duration = Duration::from_secs(10);
 const AGAIN_MAX: Duration = Duration::from_secs(160);
+/// How many lines of each of an agent's outputs are logged, and how many characters of each line.
+const LINES_MAX: usize = 100;
+const LINE_MAX: usize = 1000;
 
 /// What is known of an agent.
 #[derive(Clone, Debug)]
@@ -87,6 +90,7 @@ impl Engine {
             Err(why) => {
                 let text = format!("Could not retrieve metadata for fencing agent {agent}: {why}");
                 self.log(Level::Error, text);
+                self.log_output(agent, event, false);
                 if self.devices.values().any(|device| device.def.agent == agent) {
                     self.alarms.arm(Wake::Agent(agent.to_owned()), now.mono + pause);
                 }
@@ -99,6 +103,26 @@ impl Engine {
             self.announce(&id);
             self.look_again(now, &id);
             self.pump(now, &id);
+        }
+    }
+
+    /// Logs an agent's stderr, and its stdout if `with_stdout`. Many agents print the reason
+    /// for a failure to stdout.
+    pub(super) fn log_output(&mut self, agent: &str, event: &ChildEvent, with_stdout: bool) {
+        let (ChildEvent::Exited { said, .. }
+        | ChildEvent::Signalled { said, .. }
+        | ChildEvent::TimedOut { said }) = event
+        else {
+            return;
+        };
+        let stdout = with_stdout.then_some(("stdout", &said.stdout));
+        for (stream, bytes) in stdout.into_iter().chain([("stderr", &said.stderr)]) {
+            let text = String::from_utf8_lossy(bytes);
+            for line in text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX) {
+                let line: String =
+                    line.chars().filter(|c| !c.is_control()).take(LINE_MAX).collect();
+                self.log(Level::Warning, format!("{agent}[{}] {stream}: [ {line} ]", said.pid));
+            }
         }
     }
 

@@ -287,7 +287,7 @@ impl Engine {
         if super::device::is_fencing(&command.action) {
             verdict.shorten_output();
         }
-        self.log_said(&program, event);
+        self.log_output(program.rsplit('/').next().unwrap_or_default(), event, !verdict.is_ok());
         let early = now.mono.since(run.begun) * 10 < span(timeout_s) * 7;
         let timed_out = verdict.status == Some(executor::ExecStatus::Timeout);
         if !verdict.is_ok() && !program.is_empty() {
@@ -314,22 +314,6 @@ impl Engine {
             self.begin(now, id);
         } else {
             self.command_ended(now, id, &removed());
-        }
-    }
-
-    /// What an agent wrote to standard error, line by line.
-    fn log_said(&mut self, program: &str, event: &ChildEvent) {
-        let (ChildEvent::Exited { said, .. }
-        | ChildEvent::Signalled { said, .. }
-        | ChildEvent::TimedOut { said }) = event
-        else {
-            return;
-        };
-        let text = String::from_utf8_lossy(&said.stderr).into_owned();
-        let name = program.rsplit('/').next().unwrap_or_default();
-        for line in text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX) {
-            let line: String = line.chars().filter(|c| !c.is_control()).take(LINE_MAX).collect();
-            self.log(Level::Warning, format!("{name}[{}] stderr: [ {line} ]", said.pid));
         }
     }
 
@@ -487,10 +471,6 @@ impl Engine {
         self.log(level, text);
     }
 }
-
-/// Lines of an agent's standard error in the log, and their length.
-const LINES_MAX: usize = 100;
-const LINE_MAX: usize = 1000;
 
 /// What a command ends with whose device is gone.
 pub(super) fn removed() -> Verdict {

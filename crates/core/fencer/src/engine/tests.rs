@@ -19,6 +19,8 @@ struct Bench {
     engine: Engine,
     now: Now,
     metadata: &'static str,
+    /// What agents print for all other actions.
+    stdout: &'static str,
     log: Vec<String>,
     /// Each agent's path and input, on one line.
     runs: Vec<String>,
@@ -43,6 +45,7 @@ impl Bench {
             engine,
             now,
             metadata: METADATA,
+            stdout: "",
             log: Vec::new(),
             runs: Vec::new(),
             timeout_ms: 0,
@@ -84,7 +87,8 @@ impl Bench {
             }
             Deed::Spawn(spawn) => {
                 let input = String::from_utf8_lossy(&spawn.stdin).replace('\n', " ");
-                let stdout = if input.contains("action=metadata") { self.metadata } else { "" };
+                let is_metadata = input.contains("action=metadata");
+                let stdout = if is_metadata { self.metadata } else { self.stdout };
                 let said = Said { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
                 let code = i32::from(input.contains("mode=fail"));
                 self.runs.push(format!("{} {}", spawn.program, input.trim_end()));
@@ -215,4 +219,16 @@ fn a_device_timeout_of_zero_does_not_kill_the_agent() {
         assert!(bench.fence("n3", "off", "st_timeout='60'").is_ok());
         assert_eq!(bench.timeout_ms, expected_ms, "{value}");
     }
+}
+
+#[test]
+fn the_stdout_of_an_agent_is_logged_if_it_fails() {
+    let mut bench = Bench::new();
+    bench.stdout = "login refused\n";
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "off", "").is_ok());
+    assert!(!bench.log.iter().any(|line| line.contains("login refused")));
+    bench.register("f", "fence_x", "mode='fail'");
+    assert!(!bench.fence("n3", "off", "").is_ok());
+    bench.assert_logged(&["fence_x[7] stdout: [ login refused ]"]);
 }
