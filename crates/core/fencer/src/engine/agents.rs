@@ -23,14 +23,16 @@ const LINE_MAX: usize = 1000;
 /// What is known of an agent.
 #[derive(Clone, Debug)]
 enum Known {
-    /// It has been asked.
+    /// A metadata query is running; `is_retry` if an earlier one failed.
     Asked {
         pause: Duration,
+        is_retry: bool,
     },
     Said(Arc<Traits>),
     /// It could not be asked: nothing is believed of it until it says so.
     Silent {
         pause: Duration,
+        timed_out: bool,
     },
 }
 
@@ -41,16 +43,21 @@ pub(super) struct Agents {
 }
 
 impl Agents {
-    /// What an agent can; nothing while it is being asked.
+    /// An agent's capabilities; `None` until its first metadata query has completed.
     pub(super) fn traits(&self, agent: &str) -> Option<Arc<Traits>> {
         if is_watchdog_agent(agent) {
             return Some(Arc::new(Traits::of_watchdog()));
         }
         match self.known.get(agent)? {
             Known::Said(traits) => Some(Arc::clone(traits)),
-            Known::Silent { .. } => Some(Arc::default()),
-            Known::Asked { .. } => None,
+            Known::Silent { .. } | Known::Asked { is_retry: true, .. } => Some(Arc::default()),
+            Known::Asked { is_retry: false, .. } => None,
         }
+    }
+
+    /// As [`Agents::traits`], but `None` during a retry too. New work waits for its result.
+    pub(super) fn settled(&self, agent: &str) -> Option<Arc<Traits>> {
+        self.traits(agent).filter(|_| !matches!(self.known.get(agent), Some(Known::Asked { .. })))
     }
 }
 
@@ -63,21 +70,33 @@ impl Engine {
         }
     }
 
+    /// Repeats failed metadata queries now. An agent that was installed or repaired since its last
+    /// query would otherwise turn a reboot into an off. Agents that hang keep to their timer.
+    pub(super) fn retry_agents(&mut self) {
+        let used = self.devices.values().map(|device| &device.def.agent);
+        let has_failed = |agent: &&String| {
+            matches!(self.agents.known.get(*agent), Some(Known::Silent { timed_out: false, .. }))
+        };
+        for agent in used.filter(has_failed).cloned().collect::<Vec<_>>() {
+            self.ask_agent(&agent);
+        }
+    }
+
     /// Asks an agent what it is.
     pub(super) fn ask_agent(&mut self, agent: &str) {
-        let pause = match self.agents.known.get(agent) {
-            Some(Known::Silent { pause }) => (*pause * 2).min(AGAIN_MAX),
+        let (pause, is_retry) = match self.agents.known.get(agent) {
+            Some(Known::Silent { pause, .. }) => ((*pause * 2).min(AGAIN_MAX), true),
             Some(Known::Said(_) | Known::Asked { .. }) => return,
-            None => AGAIN,
+            None => (AGAIN, false),
         };
-        self.agents.known.insert(agent.to_owned(), Known::Asked { pause });
+        self.agents.known.insert(agent.to_owned(), Known::Asked { pause, is_retry });
         let input = b"action=metadata\n".to_vec();
         self.spawn(Runs::Metadata(agent.to_owned()), agent, input, Vec::new(), TIMEOUT_MS);
     }
 
     /// An agent has described itself, or could not.
     pub(super) fn described(&mut self, now: Now, agent: &str, event: &ChildEvent) {
-        let Some(Known::Asked { pause }) = self.agents.known.get(agent) else { return };
+        let Some(Known::Asked { pause, .. }) = self.agents.known.get(agent) else { return };
         let pause = *pause;
         let known = match described(event) {
             Ok((traits, repair)) => {
@@ -94,7 +113,7 @@ impl Engine {
                 if self.devices.values().any(|device| device.def.agent == agent) {
                     self.alarms.arm(Wake::Agent(agent.to_owned()), now.mono + pause);
                 }
-                Known::Silent { pause }
+                Known::Silent { pause, timed_out: matches!(event, ChildEvent::TimedOut { .. }) }
             }
         };
         self.agents.known.insert(agent.to_owned(), known);

@@ -168,7 +168,7 @@ impl Engine {
     pub(super) fn pump(&mut self, now: Now, device_id: &str) {
         loop {
             let Some(device) = self.devices.get(device_id) else { return };
-            if self.agents.traits(&device.def.agent).is_none() {
+            if self.agents.settled(&device.def.agent).is_none() {
                 return;
             }
             let runs = |command: &&Command| {
@@ -309,11 +309,13 @@ impl Engine {
 
     pub(super) fn try_again(&mut self, now: Now, id: CommandId) {
         let Some(command) = self.commands.get(&id) else { return };
-        let known = command.device.as_ref().is_some_and(|device| self.devices.contains_key(device));
-        if known {
-            self.begin(now, id);
-        } else {
-            self.command_ended(now, id, &removed());
+        match command.device.as_ref().and_then(|device| self.devices.get(device)) {
+            None => self.command_ended(now, id, &removed()),
+            // The device has a new agent, whose metadata query is still running.
+            Some(device) if self.agents.traits(&device.def.agent).is_none() => {
+                self.alarms.arm(Wake::Retry(id), now.mono + BEFORE_RETRY);
+            }
+            Some(_) => self.begin(now, id),
         }
     }
 

@@ -83,6 +83,9 @@ enum Seen {
 impl Engine {
     /// Begins a search, when the configuration has been read.
     pub(super) fn search(&mut self, now: Now, search: Search) {
+        if search.target.is_some() {
+            self.retry_agents();
+        }
         let id = SearchId(self.number());
         self.searches.insert(id, search);
         if !self.reading {
@@ -129,7 +132,7 @@ impl Engine {
     fn see(&mut self, now: Now, id: SearchId, device_id: &str) -> Seen {
         let Some(search) = self.searches.get(&id).cloned() else { return Seen::Cannot };
         let Some(device) = self.devices.get(device_id) else { return Seen::Cannot };
-        let Some(traits) = self.agents.traits(&device.def.agent) else { return Seen::Unknown };
+        let Some(traits) = self.agents.settled(&device.def.agent) else { return Seen::Unknown };
         let Some(action) = search.action.as_deref() else { return Seen::Cannot };
         let Some(target) = search.target.as_deref() else { return Seen::Can };
         let (can, why) = if action == "on" && !traits.has(can::ON) {

@@ -232,3 +232,13 @@ fn the_stdout_of_an_agent_is_logged_if_it_fails() {
     assert!(!bench.fence("n3", "off", "").is_ok());
     bench.assert_logged(&["fence_x[7] stdout: [ login refused ]"]);
 }
+
+#[test]
+fn an_agent_that_was_installed_after_its_device_reboots() {
+    let mut bench = Bench::new();
+    bench.metadata = "";
+    bench.register("f", "fence_x", "");
+    bench.metadata = METADATA;
+    assert!(bench.fence("n3", "reboot", "").is_ok());
+    assert!(bench.last_run().contains("action=reboot"), "{:?}", bench.runs);
+}
