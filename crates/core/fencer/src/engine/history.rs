@@ -94,7 +94,9 @@ impl Engine {
 
     fn forget(&mut self, target: Option<&str>) {
         let is_meant = |operation: &Operation| {
-            target.is_none_or(|target| operation.target.as_deref() == Some(target))
+            target.is_none_or(|target| {
+                operation.target.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(target))
+            })
         };
         self.operations.retain(|_, operation| !operation.state.is_over() || !is_meant(operation));
         self.notify_history();

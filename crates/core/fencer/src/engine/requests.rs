@@ -244,7 +244,7 @@ impl Engine {
         let is_recent = |operation: &&super::operation::Operation| {
             operation.state == State::Done
                 && operation.action == action
-                && operation.target.as_deref() == Some(target)
+                && operation.target.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(target))
                 // A peer whose clock is ahead does not make it a short time for ever.
                 && operation.completed.0.abs_diff(seconds(now)) <= tolerance_s.unsigned_abs()
         };

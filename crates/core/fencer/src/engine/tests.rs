@@ -242,3 +242,17 @@ fn an_agent_that_was_installed_after_its_device_reboots() {
     assert!(bench.fence("n3", "reboot", "").is_ok());
     assert!(bench.last_run().contains("action=reboot"), "{:?}", bench.runs);
 }
+
+#[test]
+fn tolerance_and_history_cleanup_ignore_the_case_of_a_name() {
+    let mut bench = Bench::new();
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "off", "").is_ok());
+    let runs = bench.runs.len();
+    let again = "<fence st_target='N3' st_device_action='off' st_tolerance='60'/>";
+    assert!(bench.request("st_fence", "", again).is_ok());
+    assert_eq!(bench.runs.len(), runs);
+    let cleanup = Message::parse(b"<history st_target='N3'/>").expect("XML");
+    bench.engine.history(bench.now, Some("n1"), &cleanup, options::CLEANUP);
+    assert!(bench.engine.operations.is_empty());
+}

@@ -102,6 +102,10 @@ impl Topology {
                 level.index
             ));
         }
+        if level.devices.is_empty() {
+            // As in Pacemaker, such a level does not exist. It would make every operation fail.
+            return Ok(());
+        }
         let new = || Entry { whom: whom.clone(), levels: BTreeMap::new() };
         let entry = self.entries.entry(whom.key()).or_insert_with(new);
         entry.levels.entry(level.index).or_default().extend(level.devices.iter().cloned());
@@ -137,13 +141,16 @@ impl Topology {
             Whom::Name(name) => name.eq_ignore_ascii_case(target),
             Whom::Pattern(pattern) => matches(pattern, target).unwrap_or(false),
             Whom::Attribute(name, value) => {
-                let own = attributes.get(target).map_or(&[][..], Vec::as_slice);
-                own.iter().any(|(n, v)| n == name && v == value)
+                let own = attributes.iter().filter(|(node, _)| node.eq_ignore_ascii_case(target));
+                own.flat_map(|(_, pairs)| pairs).any(|(n, v)| n == name && v == value)
             }
         };
-        let named = self.entries.get(target);
-        let entry = named.or_else(|| self.entries.values().find(is_for))?;
-        (!entry.levels.is_empty()).then_some(&entry.levels)
+        let rank = |entry: &&Entry| match &entry.whom {
+            Whom::Name(name) => u8::from(name != target),
+            Whom::Pattern(_) | Whom::Attribute(..) => 2,
+        };
+        let entries = self.entries.values().filter(|entry| !entry.levels.is_empty());
+        entries.filter(is_for).min_by_key(rank).map(|entry| &entry.levels)
     }
 }
 
@@ -176,7 +183,27 @@ mod tests {
         assert_eq!(first("N1"), Some(vec!["a".into(), "b".into()]));
         assert_eq!(first("w3"), Some(vec!["p".into()]));
         assert_eq!(first("n9"), Some(vec!["r".into()]));
+        assert_eq!(first("N9"), Some(vec!["r".into()]));
         assert_eq!(first("n2"), None);
+    }
+
+    #[test]
+    fn a_name_in_any_case_precedes_a_pattern() {
+        let mut topology = Topology::default();
+        for text in [
+            "id='1' target-pattern='.*' index='1' devices='all'",
+            "id='2' target='n1' index='1' devices='own'",
+            "id='3' target='n2' index='1' devices=''",
+        ] {
+            topology.add(&level(text)).expect("a level");
+        }
+        let first = |target| {
+            topology
+                .of(target, |_, _| Some(true), &BTreeMap::new())
+                .map(|levels| levels[&1].join(","))
+        };
+        assert_eq!(first("N1").as_deref(), Some("own"));
+        assert_eq!(first("n2").as_deref(), Some("all"), "a level without devices does not count");
     }
 
     #[test]
