@@ -169,6 +169,8 @@ pub struct Engine {
     devices: BTreeMap<String, Device>,
     agents: Agents,
     topology: Topology,
+    /// The levels of the CIB when it was last read.
+    cib_levels: Vec<Level>,
     watchdog: Watchdog,
     commands: BTreeMap<CommandId, Command>,
     searches: BTreeMap<SearchId, Search>,
@@ -202,6 +204,7 @@ impl Engine {
             devices: BTreeMap::new(),
             agents: Agents::default(),
             topology: Topology::default(),
+            cib_levels: Vec::new(),
             watchdog: Watchdog::default(),
             commands: BTreeMap::new(),
             searches: BTreeMap::new(),

@@ -60,7 +60,13 @@ impl Engine {
         }
     }
 
+    /// Replaces the topology if the CIB's levels have changed. Until then, the levels that
+    /// clients registered stay in effect.
     fn take_levels(&mut self, levels: &[Level]) {
+        if self.cib_levels == levels {
+            return;
+        }
+        self.cib_levels = levels.to_vec();
         let mut topology = Topology::default();
         let added: Vec<(String, Verdict)> = levels
             .iter()
@@ -71,9 +77,6 @@ impl Engine {
                 }
             })
             .collect();
-        if topology == self.topology {
-            return;
-        }
         self.topology = topology;
         for (label, verdict) in added {
             if let Some(why) = &verdict.reason {

@@ -8,6 +8,7 @@ use sansio::Wall;
 use sansio::edge::Said;
 
 use super::*;
+use crate::configured::Configured;
 use crate::{Verdict, options};
 
 const METADATA: &str = "<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\
@@ -255,4 +256,16 @@ fn tolerance_and_history_cleanup_ignore_the_case_of_a_name() {
     let cleanup = Message::parse(b"<history st_target='N3'/>").expect("XML");
     bench.engine.history(bench.now, Some("n1"), &cleanup, options::CLEANUP);
     assert!(bench.engine.operations.is_empty());
+}
+
+#[test]
+fn a_registered_level_survives_an_unrelated_configuration_change() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_x", "");
+    bench.register("b", "fence_x", "");
+    let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
+    assert!(bench.request("st_level_add", "", level).is_ok());
+    bench.engine.configured(bench.now, Some(Configured::default()));
+    assert!(bench.fence("n3", "off", "").is_ok());
+    assert_eq!(bench.runs.iter().filter(|run| run.contains("action=off")).count(), 2);
 }
