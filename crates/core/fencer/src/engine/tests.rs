@@ -269,3 +269,18 @@ fn a_registered_level_survives_an_unrelated_configuration_change() {
     assert!(bench.fence("n3", "off", "").is_ok());
     assert_eq!(bench.runs.iter().filter(|run| run.contains("action=off")).count(), 2);
 }
+
+#[test]
+fn the_requested_delay_applies_to_the_first_level_that_is_executed() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_x", "mode='fail'");
+    bench.register("b", "fence_x", "");
+    for (index, device) in [(2, "missing"), (3, "a"), (4, "b")] {
+        let level =
+            format!("<fencing-level id='l' index='{index}' target='n3' devices='{device}'/>");
+        assert!(bench.request("st_level_add", "", &level).is_ok());
+    }
+    assert!(bench.fence("n3", "off", "st_delay='15'").is_ok());
+    bench.assert_logged(&["Delaying 'off' action targeting n3 using a for 15s"]);
+    assert_eq!(bench.log.iter().filter(|line| line.starts_with("Delaying")).count(), 1);
+}

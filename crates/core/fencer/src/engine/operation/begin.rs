@@ -220,8 +220,8 @@ impl Engine {
             self.log(Level::Info, text);
             return false;
         };
-        if level > 1 && operation.delay_s > 0 {
-            // It has been put off for the first level.
+        if operation.work.last.is_some() && operation.delay_s > 0 {
+            // The requested delay applies once, to the first level that is executed.
             operation.delay_s = 0;
         }
         let several = devices.len() > 1;
