@@ -78,12 +78,7 @@ impl Verdict {
     /// [FENCE-1] Nothing but the exit status 0 of an agent that ended by itself is
     /// success.
     pub fn of_agent(program: &str, timeout_s: i64, event: &ChildEvent) -> Self {
-        let said = match event {
-            ChildEvent::Exited { said, .. }
-            | ChildEvent::Signalled { said, .. }
-            | ChildEvent::TimedOut { said } => Some(said),
-            ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => None,
-        };
+        let said = output_of(event);
         let mut verdict = match event {
             ChildEvent::Exited { code, .. } => {
                 // What a status beyond the agents' says is for people to find out.
@@ -219,6 +214,16 @@ impl Verdict {
             message.set_of(node, "st_output", output);
         }
         message.set_of(node, "st_rc", &self.legacy_code().to_string());
+    }
+}
+
+/// The process ID and the output of an agent, if it was started.
+pub(crate) fn output_of(event: &ChildEvent) -> Option<&Said> {
+    match event {
+        ChildEvent::Exited { said, .. }
+        | ChildEvent::Signalled { said, .. }
+        | ChildEvent::TimedOut { said } => Some(said),
+        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => None,
     }
 }
 

@@ -10,6 +10,7 @@ use sansio::edge::{ChildEvent, Level};
 
 use super::device::{Traits, is_watchdog_agent};
 use super::{Engine, Runs, Wake};
+use crate::verdict::output_of;
 
 /// How long an agent may take to describe itself.
 const TIMEOUT_MS: u64 = 10_000;
@@ -128,12 +129,7 @@ impl Engine {
     /// Logs an agent's stderr, and its stdout if `with_stdout`. Many agents print the reason
     /// for a failure to stdout.
     pub(super) fn log_output(&mut self, agent: &str, event: &ChildEvent, with_stdout: bool) {
-        let (ChildEvent::Exited { said, .. }
-        | ChildEvent::Signalled { said, .. }
-        | ChildEvent::TimedOut { said }) = event
-        else {
-            return;
-        };
+        let Some(said) = output_of(event) else { return };
         let stdout = with_stdout.then_some(("stdout", &said.stdout));
         for (stream, bytes) in stdout.into_iter().chain([("stderr", &said.stderr)]) {
             let text = String::from_utf8_lossy(bytes);

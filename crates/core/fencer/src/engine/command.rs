@@ -14,7 +14,7 @@ use super::answers::Asker;
 use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent, remapped};
 use super::search::SearchId;
 use super::{Deed, Engine, Runs, Wake, counted, span, spawn, targeting};
-use crate::verdict::Verdict;
+use crate::verdict::{Verdict, output_of};
 
 /// A command that has no timeout of its own, in seconds.
 const TIMEOUT_S: i64 = 60;
@@ -63,6 +63,8 @@ pub(super) struct Command {
     pub(super) delay_s: i64,
     pub(super) delayed: bool,
     pub(super) run: Option<Run>,
+    /// The process ID of the agent that ran last, which links the result to its logged output.
+    pid: Option<u32>,
 }
 
 impl Command {
@@ -77,6 +79,7 @@ impl Command {
             delay_s: 0,
             delayed: false,
             run: None,
+            pid: None,
         }
     }
 
@@ -108,7 +111,7 @@ impl Engine {
         let Some(command) = self.commands.get_mut(&id) else { return };
         device.pending.push_back(id);
         command.device = Some(device_id.to_owned());
-        (command.run, command.delayed) = (None, false);
+        (command.run, command.delayed, command.pid) = (None, false, None);
         let delay = device.delay_s(&command.action, command.target.as_deref());
         let (action, target) = (command.action.clone(), command.target.clone());
         let requested_s = command.delay_s;
@@ -272,6 +275,7 @@ impl Engine {
         let Some(run) = &mut command.run else { return };
         run.tries += 1;
         let run = *run;
+        command.pid = output_of(event).map(|said| said.pid);
         let device = command.device.as_deref().and_then(|device| self.devices.get(device));
         let traits = device.and_then(|device| self.agents.traits(&device.def.agent));
         let (mut timeout_s, mut tries, mut program) = (command.timeout_s, TRIES, String::new());
@@ -460,8 +464,9 @@ impl Engine {
         let left = command.others.len();
         let left = (left > 0).then(|| format!(" ({} remaining)", counted(left, "device")));
         let text = format!(
-            "Operation '{}'{}{} {how}{}{}{} | {}{}",
+            "Operation '{}'{}{}{} {how}{}{}{} | {}{}",
             command.action,
+            command.pid.map(|pid| format!(" [{pid}]")).unwrap_or_default(),
             targeting(command.target.as_deref()),
             using.unwrap_or_default(),
             reason.unwrap_or_default(),

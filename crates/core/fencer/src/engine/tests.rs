@@ -231,7 +231,10 @@ fn the_stdout_of_an_agent_is_logged_if_it_fails() {
     assert!(!bench.log.iter().any(|line| line.contains("login refused")));
     bench.register("f", "fence_x", "mode='fail'");
     assert!(!bench.fence("n3", "off", "").is_ok());
-    bench.assert_logged(&["fence_x[7] stdout: [ login refused ]"]);
+    bench.assert_logged(&[
+        "fence_x[7] stdout: [ login refused ]",
+        "Operation 'off' [7] targeting n3 using f returned 1",
+    ]);
 }
 
 #[test]
