@@ -47,6 +47,14 @@ pub fn interval_ms(text: &str) -> Option<u32> {
     (amount >= 0).then(|| u32::try_from(amount).unwrap_or(u32::MAX))
 }
 
+/// The cluster option `stonith-watchdog-timeout` in milliseconds, given sbd's watchdog timeout.
+/// A negative value means twice sbd's timeout. 0 disables watchdog fencing, as an invalid value does.
+pub fn stonith_watchdog_ms(text: &str, sbd_ms: u32) -> u32 {
+    let text = text.trim();
+    let automatic = if text.starts_with('-') { sbd_ms.saturating_mul(2) } else { 0 };
+    interval_ms(text).unwrap_or(automatic)
+}
+
 /// An interval for people: `1d2h3m4.005s`, `10ms`, `0s`.
 pub fn readable(interval_ms: impl Into<u64>) -> String {
     let mut text = String::new();
@@ -104,6 +112,13 @@ mod tests {
         assert_eq!(interval_ms("PT-1S"), None);
         assert_eq!(interval_ms("P5"), None);
         assert_eq!(interval_ms("x"), None);
+    }
+
+    #[test]
+    fn watchdog_timeouts() {
+        let values = ["-1", " -5s", "20", "20 seconds", "PT20S", "0", "-0", "x"];
+        let expected = [10_000, 10_000, 20_000, 20_000, 20_000, 0, 0, 0];
+        assert_eq!(values.map(|text| stonith_watchdog_ms(text, 5000)), expected);
     }
 
     #[test]

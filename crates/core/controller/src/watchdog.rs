@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use ha_time::interval::interval_ms;
+use ha_time::interval::{interval_ms, stonith_watchdog_ms};
 use ha_xml::NodeRef;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -26,18 +26,9 @@ pub(crate) struct Asked {
     attempts: u32,
 }
 
-/// Milliseconds after which a node is held for dead; a negative value is twice what sbd
-/// has.
-fn wait_ms(text: &str, sbd_ms: u32) -> u32 {
-    match text.trim() {
-        text if text.starts_with('-') => sbd_ms.saturating_mul(2),
-        text => interval_ms(text).unwrap_or(0),
-    }
-}
-
 /// Why a node must not take part, or nothing.
 fn objection(text: &str, sbd_ms: u32, has_sbd: bool) -> Option<String> {
-    let wait_ms = wait_ms(text, sbd_ms);
+    let wait_ms = stonith_watchdog_ms(text, sbd_ms);
     if wait_ms == 0 || mutant::active("CTRL-33/remove") {
         return None;
     }
@@ -57,7 +48,7 @@ impl Controller {
 
     pub(crate) fn ask_about_watchdog(&mut self, _: Now) {
         let wanted = self.options.watchdog_timeout.as_deref();
-        let is_wanted = wanted.is_some_and(|text| wait_ms(text, self.sbd_ms()) > 0);
+        let is_wanted = wanted.is_some_and(|text| stonith_watchdog_ms(text, self.sbd_ms()) > 0);
         if is_wanted && self.fencing.line.is_ready() {
             self.fencing.watchdog.attempts += 1;
             self.fencing.watchdog.call = Some(self.ask_who_has_watchdogs());

@@ -74,13 +74,12 @@ impl Job for Reading {
 }
 
 impl Reading {
-    /// A negative one is twice what sbd has.
+    /// How long to wait for the watchdog of a lost node.
     fn watchdog_ms(&self, cluster: &Cluster) -> u64 {
-        let value = cluster.options.raw("stonith-watchdog-timeout", "0").trim();
-        if value.starts_with('-') {
-            return self.sbd_timeout_ms.unwrap_or(0).saturating_mul(2);
-        }
-        text::milliseconds(value).and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0)
+        let sbd_ms = u32::try_from(self.sbd_timeout_ms.unwrap_or(0)).unwrap_or(u32::MAX);
+        let value = cluster.options.raw("stonith-watchdog-timeout", "0");
+        let wait_ms = ha_time::interval::stonith_watchdog_ms(value, sbd_ms);
+        u64::from(wait_ms)
     }
 
     /// A resource, or what is in it; of a clone one instance says all.
@@ -168,4 +167,36 @@ fn nodes(cib: NodeRef<'_>) -> Nodes {
         nodes.attributes.insert(name.to_owned(), pairs.collect());
     }
     nodes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What `n1` reads from a CIB if sbd's timeout is 5 s.
+    fn read(watchdog_timeout: &str, resources: &str, constraints: &str) -> Configured {
+        let text = format!(
+            "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' \
+             admin_epoch='0'><configuration><crm_config><cluster_property_set id='s'>\
+             <nvpair id='t' name='stonith-watchdog-timeout' value='{watchdog_timeout}'/>\
+             </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/></nodes>\
+             <resources>{resources}</resources><constraints>{constraints}</constraints>\
+             </configuration><status/></cib>"
+        );
+        let reading = Reading {
+            cib: Document::parse(text.as_bytes()).expect("XML"),
+            patterns: None,
+            own: "n1".into(),
+            now: 0,
+            utc_offset_s: 0,
+            sbd_timeout_ms: Some(5000),
+        };
+        reading.run(&Cancel::new(&|| false)).expect("a configuration")
+    }
+
+    #[test]
+    fn the_watchdog_timeout_is_read_as_the_controller_reads_it() {
+        let waits = ["0", "-1", "8", "PT8S"].map(|value| read(value, "", "").watchdog_ms);
+        assert_eq!(waits, [0, 10_000, 8000, 8000]);
+    }
 }

@@ -225,9 +225,9 @@ impl Executor {
     /// than no executor: the daemon ends and is not started again.
     fn check_watchdog(&mut self, request: &Request) -> i32 {
         let wanted = request.data().and_then(|data| data.text("lrmd_watchdog"));
-        let Some(wanted_ms) = wanted.and_then(watchdog_ms) else { return 0 };
-        let sbd = self.config.sbd_timeout_ms;
-        let wanted_ms = wanted_ms.or(sbd.map(|ms| ms.saturating_mul(2))).unwrap_or(0);
+        let sbd = self.config.sbd_timeout_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX));
+        let wanted_ms =
+            ha_time::interval::stonith_watchdog_ms(wanted.unwrap_or_default(), sbd.unwrap_or(0));
         let why = match sbd {
             _ if wanted_ms == 0 => return 0,
             None => "configured but SBD not active".to_owned(),
@@ -305,24 +305,4 @@ pub(super) fn reply(rc: i32, call: i32) -> Text {
 
 fn is_true(text: &str) -> bool {
     ["true", "on", "yes", "y", "1"].iter().any(|yes| text.eq_ignore_ascii_case(yes))
-}
-
-/// `stonith-watchdog-timeout`: None where there is none that could be wrong,
-/// Some(None) for a negative one, which means "twice what sbd has".
-fn watchdog_ms(text: &str) -> Option<Option<u64>> {
-    let text = text.trim();
-    if text.starts_with('-') {
-        return Some(None);
-    }
-    let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-    let number = text[..end].parse::<u64>().ok()?;
-    let factor = match text[end..].trim() {
-        "ms" | "msec" => 1,
-        "us" | "usec" => return Some(Some(number / 1000)),
-        "" | "s" | "sec" => 1000,
-        "m" | "min" => 60_000,
-        "h" | "hr" => 3_600_000,
-        _ => return None,
-    };
-    Some(Some(number.saturating_mul(factor)))
 }
