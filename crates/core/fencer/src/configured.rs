@@ -79,7 +79,8 @@ impl Reading {
         let sbd_ms = u32::try_from(self.sbd_timeout_ms.unwrap_or(0)).unwrap_or(u32::MAX);
         let value = cluster.options.raw("stonith-watchdog-timeout", "0");
         let wait_ms = ha_time::interval::stonith_watchdog_ms(value, sbd_ms);
-        u64::from(wait_ms)
+        // Pacemaker accepts equal timeouts, but only a longer wait proves the reset (FENCE-5).
+        u64::from(wait_ms) * if wait_ms == sbd_ms { 2 } else { 1 }
     }
 
     /// A resource, or what is in it; of a clone one instance says all.
@@ -198,5 +199,10 @@ mod tests {
     fn the_watchdog_timeout_is_read_as_the_controller_reads_it() {
         let waits = ["0", "-1", "8", "PT8S"].map(|value| read(value, "", "").watchdog_ms);
         assert_eq!(waits, [0, 10_000, 8000, 8000]);
+    }
+
+    #[test]
+    fn a_watchdog_timeout_equal_to_that_of_sbd_is_doubled() {
+        assert_eq!(read("5s", "", "").watchdog_ms, 10_000);
     }
 }
