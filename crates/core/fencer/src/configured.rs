@@ -124,8 +124,10 @@ impl Reading {
         if cluster.is_disabled(rsc) {
             return Some("it is disabled".into());
         }
-        if watchdog_ms == 0 && &*cluster[rsc].id == WATCHDOG {
-            return Some("watchdog fencing is disabled".into());
+        if &*cluster[rsc].id == WATCHDOG {
+            // Locations do not apply. Without the host list, a node would assume that all nodes
+            // have a watchdog.
+            return (watchdog_ms == 0).then(|| "watchdog fencing is disabled".into());
         }
         let score = |rsc: RscIdx| {
             let node = cluster.node_named(&self.own)?;
@@ -204,5 +206,15 @@ mod tests {
     #[test]
     fn a_watchdog_timeout_equal_to_that_of_sbd_is_doubled() {
         assert_eq!(read("5s", "", "").watchdog_ms, 10_000);
+    }
+
+    #[test]
+    fn the_watchdog_device_is_read_on_a_node_that_may_not_run_it() {
+        let resources = "<primitive id='watchdog' class='stonith' type='fence_watchdog'/>\
+                         <primitive id='f' class='stonith' type='fence_x'/>";
+        let ban =
+            |id| format!("<rsc_location id='no-{id}' rsc='{id}' node='n1' score='-INFINITY'/>");
+        let devices = read("10", resources, &(ban("watchdog") + &ban("f"))).devices;
+        assert_eq!(devices.iter().map(|device| &*device.id).collect::<Vec<_>>(), ["watchdog"]);
     }
 }
