@@ -95,7 +95,7 @@ fn serve(run: &Run) -> ExitCode {
                 let regex = Regex::new(pattern, false).ok()?;
                 Some(regex.matches(text))
             },
-            sbd_timeout_ms: pcmk_daemon::sbd::timeout_ms(),
+            sbd_timeout_ms: pcmk_daemon::sbd::configured_timeout_ms(),
         },
         reset: match environment.option("panic_action") {
             Some("off" | "sync-off") => Reset::PowerOff,

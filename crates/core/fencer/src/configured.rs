@@ -21,7 +21,7 @@ pub struct Reading {
     pub now: i64,
     /// How far local time is east of UTC, in seconds.
     pub utc_offset_s: i32,
-    /// After how long sbd's watchdog ends this node, if sbd runs; milliseconds.
+    /// `SBD_WATCHDOG_TIMEOUT` in milliseconds, if it is set.
     pub sbd_timeout_ms: Option<u64>,
 }
 

@@ -14,7 +14,12 @@ pub fn watchdog_timeout() -> Option<String> {
 
 /// The watchdog's timeout in milliseconds if sbd runs; 0 if it is not set or not valid.
 pub fn timeout_ms() -> Option<u64> {
-    runs().then(|| watchdog_timeout().as_deref().and_then(interval_ms).map_or(0, u64::from))
+    runs().then(|| configured_timeout_ms().unwrap_or(0))
+}
+
+/// `SBD_WATCHDOG_TIMEOUT` in milliseconds, also if sbd has not started yet.
+pub fn configured_timeout_ms() -> Option<u64> {
+    watchdog_timeout().as_deref().and_then(interval_ms).map(u64::from)
 }
 
 /// `SBD_SYNC_RESOURCE_STARTUP`. None: it is not set, and sbd uses the default it was built with.

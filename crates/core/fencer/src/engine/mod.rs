@@ -67,7 +67,7 @@ pub struct Settings {
     pub seed: u64,
     /// How patterns of the topology are matched.
     pub matches: Matches,
-    /// After how long the watchdog of this node ends it, if sbd runs; milliseconds.
+    /// `SBD_WATCHDOG_TIMEOUT` in milliseconds, if it is set.
     pub sbd_timeout_ms: Option<u64>,
 }
 
