@@ -21,7 +21,8 @@ use messages::Kind;
 use pcmk_daemon::{Environment, Options, Started};
 use pcmk_ipc::{ClusterUser, SystemUsers};
 use posix_regex::Regex;
-use sansio::edge::{Level, Reset};
+use sansio::edge::Level;
+use supervisor::PanicAction;
 
 const DAEMON: &str = "pacemaker-fenced";
 
@@ -80,6 +81,7 @@ fn serve(run: &Run) -> ExitCode {
     };
     process.exits.cannot_start = exit::FATAL;
     process.connect = pcmk_ipc::connect_options(user);
+    let panic_action = PanicAction::parse(environment.option("panic_action"));
     let config = fencer::Config {
         cluster: (!run.stand_alone).then(|| cluster(run)),
         with_cib: !run.stand_alone && !run.without_cib,
@@ -97,10 +99,8 @@ fn serve(run: &Run) -> ExitCode {
             },
             sbd_timeout_ms: pcmk_daemon::sbd::configured_timeout_ms(),
         },
-        reset: match environment.option("panic_action") {
-            Some("off" | "sync-off") => Reset::PowerOff,
-            _ => Reset::Reboot,
-        },
+        reset: panic_action.reset,
+        flush: panic_action.flush,
     };
     host::run(process, move |now, _| {
         for warning in warnings {

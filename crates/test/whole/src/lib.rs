@@ -231,6 +231,7 @@ impl Whole {
             cluster_uid: None,
             settings,
             reset: Reset::Reboot,
+            flush: false,
         };
         Fencer::new(boot.now, config, Arc::new(Root)).with_patterns(&posix_regex::Extended)
     }

@@ -45,6 +45,8 @@ pub struct Config {
     pub settings: Settings,
     /// How this machine is ended when it must fence itself.
     pub reset: Reset,
+    /// Whether the disks are synced before that.
+    pub flush: bool,
 }
 
 /// The daemon. See the module's header.
@@ -153,6 +155,9 @@ impl Fencer {
             Deed::Spawn(spawn) => self.out.push(Output::Spawn(spawn)),
             Deed::Log { level, text } => self.log(level, text),
             Deed::Panic => {
+                if self.config.flush {
+                    self.out.push(Output::Flush);
+                }
                 self.out.push(Output::Reset(self.config.reset));
                 self.out.push(Output::Exit { code: exit::PANIC });
             }

@@ -43,6 +43,7 @@ impl Talk {
                 sbd_timeout_ms: None,
             },
             reset: Reset::Reboot,
+            flush: false,
         };
         let mut talk = Self { fencer: Fencer::new(NOW, config, Arc::new(Nobody)), codec, sent: 0 };
         for (conn, uid) in [(ROOT, 0), (MEMBER, 1000)] {
@@ -149,4 +150,14 @@ fn who_does_not_read_is_left() {
     let closes = std::iter::from_fn(|| talk.fencer.poll_output())
         .any(|output| matches!(output, Output::Close { conn: MEMBER, .. }));
     assert!(closes);
+}
+
+#[test]
+fn self_fencing_follows_the_panic_action() {
+    let mut fencer = Talk::new().fencer;
+    (fencer.config.reset, fencer.config.flush) = (Reset::CrashNow, true);
+    fencer.carry_out(NOW, Deed::Panic);
+    let outputs: Vec<_> = std::iter::from_fn(|| fencer.poll_output()).collect();
+    let exit = Output::Exit { code: exit::PANIC };
+    assert_eq!(outputs, [Output::Flush, Output::Reset(Reset::CrashNow), exit]);
 }
