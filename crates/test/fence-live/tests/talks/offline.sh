@@ -14,3 +14,6 @@ stonith_admin -H n1
 stonith_admin -H '*' -V
 stonith_admin -H '*' --output-as=xml
 stonith_admin -H '*' -c
+printf '#!/bin/sh\ncat >/dev/null\n' > /usr/sbin/fence_mute; chmod +x /usr/sbin/fence_mute
+stonith_admin -M -a fence_mute
+stonith_admin -K -a fence_mute -t 0

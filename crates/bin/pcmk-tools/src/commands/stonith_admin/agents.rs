@@ -16,9 +16,12 @@ use crate::xml::Element;
 
 const ENODEV: ReturnCode = ReturnCode(19);
 const ENOENT: ReturnCode = ReturnCode(2);
+const ENODATA: ReturnCode = ReturnCode(61);
 const EOPNOTSUPP: ReturnCode = ReturnCode(95);
 /// Agents want a target, and what it is does not matter to them here.
 const TARGET: &str = "node1";
+/// The timeout of a validation if `--timeout` is not positive, in seconds.
+const VALIDATE_S: i64 = 20;
 
 fn installed() -> Installed<'static, NoUnits> {
     Installed { units: &NoUnits }
@@ -30,6 +33,11 @@ fn environment() -> Vec<(String, String)> {
         .collect()
 }
 
+/// Whether the agent is an installed program, even one that prints no metadata.
+fn is_program(agent: &str) -> bool {
+    !linux_ha::is_plugin(agent) && std::path::Path::new(&engine::program(agent)).is_file()
+}
+
 pub(super) fn metadata(asked: &Asked, output: &mut Output) -> ExitCode {
     let agent = asked.agent.as_deref().unwrap_or_default();
     match installed().metadata("stonith", None, agent, &environment()) {
@@ -39,8 +47,9 @@ pub(super) fn metadata(asked: &Asked, output: &mut Output) -> ExitCode {
             ExitCode::OK
         }
         None => {
-            output.error(&format!("Can't get fence agent meta-data: {}", ENODEV.text()));
-            ENODEV.exit()
+            let code = if is_program(agent) { ENODATA } else { ENODEV };
+            output.error(&format!("Can't get fence agent meta-data: {}", code.text()));
+            code.exit()
         }
     }
 }
@@ -48,7 +57,7 @@ pub(super) fn metadata(asked: &Asked, output: &mut Output) -> ExitCode {
 pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
     let agent = asked.agent.as_deref().unwrap_or_default();
     let metadata = installed().metadata("stonith", None, agent, &environment());
-    let (code, said) = match metadata {
+    let (code, said) = match metadata.or_else(|| is_program(agent).then(String::new)) {
         None => {
             let stderr = format!("Agent {agent} not found").into_bytes();
             (LegacyCode(-ENOENT.0), Said { stderr, ..Said::default() })
@@ -71,7 +80,8 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
                 input += &format!("{}={}\n", secret.variable, String::from_utf8_lossy(&value));
             }
             let program = engine::program(agent);
-            let timeout = Duration::from_secs(u64::try_from(asked.timeout_s).unwrap_or(0).max(1));
+            let timeout_s = if asked.timeout_s > 0 { asked.timeout_s } else { VALIDATE_S };
+            let timeout = Duration::from_secs(timeout_s.unsigned_abs());
             let asked_of = Run {
                 program: program.clone(),
                 args: Vec::new(),
@@ -80,7 +90,7 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
                 timeout,
             };
             let event = run(&asked_of);
-            let verdict = Verdict::of_agent(&program, asked.timeout_s, &event);
+            let verdict = Verdict::of_agent(&program, timeout_s, &event);
             let said = match event {
                 ChildEvent::Exited { said, .. }
                 | ChildEvent::Signalled { said, .. }
