@@ -114,10 +114,14 @@ fn serve(run: &Run) -> ExitCode {
 }
 
 /// The environment of agents: that of this process, without the service manager's socket.
+///
+/// The fence agents' library looks for `PCMK_service=pacemaker-fenced`. It then turns off its own
+/// login, shell and power timeouts, so that only the cluster's timeout applies.
 fn inherited() -> Vec<(String, String)> {
     let texts = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    texts.filter(|(name, _)| name != "NOTIFY_SOCKET").collect()
+    let kept = texts.filter(|(name, _)| !matches!(name.as_str(), "NOTIFY_SOCKET" | "PCMK_service"));
+    kept.chain([("PCMK_service".to_owned(), DAEMON.to_owned())]).collect()
 }
 
 /// Ids of operations must differ on all nodes, and in all lives.

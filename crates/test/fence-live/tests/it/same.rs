@@ -173,9 +173,9 @@ fn odd() {
 }
 
 #[test]
-fn a_configured_plug_is_the_one_that_is_switched() {
+fn the_agents_library_switches_the_configured_plug_without_its_own_timeouts() {
     let output = heard(&client("plug"), DAEMONS[1].1, TOOLS[1].1);
-    assert!(output.contains("\nreboot vm-seven\n"), "{output}");
+    assert!(output.contains("\nreboot vm-seven\ndisable-timeout 1\n"), "{output}");
 }
 
 /// The plugin has the name of a fence agent, which must not run in its place.
