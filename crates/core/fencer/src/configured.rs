@@ -58,7 +58,8 @@ impl Job for Reading {
     fn run(&self, _: &Cancel<'_>) -> Self::Outcome {
         let Self { now, utc_offset_s, patterns, .. } = *self;
         let view = View { now, utc_offset_s, patterns, without_status: true, ..View::default() };
-        let cluster = Cluster::unpack_at(&self.cib, view).map_err(|why| why.to_string())?;
+        let cluster =
+            Cluster::unpack_at(&self.with_own_node(), view).map_err(|why| why.to_string())?;
         let mut cluster = Plan::by_location(cluster).into_cluster();
         let mut configured = Configured {
             levels: levels(self.cib.root()),
@@ -74,6 +75,24 @@ impl Job for Reading {
 }
 
 impl Reading {
+    /// The CIB with an entry for this node. Only a DC adds that entry, and a new node must be able
+    /// to fence before there is one.
+    fn with_own_node(&self) -> Document {
+        let mut cib = self.cib.snapshot();
+        let is_own = |node: NodeRef<'_>| {
+            node.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(&self.own))
+        };
+        let nodes = cib.root().child("configuration").and_then(|node| node.child("nodes"));
+        let nodes = nodes.filter(|nodes| !nodes.elements().any(is_own)).map(NodeRef::id);
+        if let Some(node) = nodes.and_then(|nodes| cib.add_element(nodes, "node").ok()) {
+            for name in ["id", "uname"] {
+                // If the name is refused, the node is unknown and uses no device.
+                let _ = cib.set_attr(node, name, &self.own);
+            }
+        }
+        cib
+    }
+
     /// How long to wait for the watchdog of a lost node.
     fn watchdog_ms(&self, cluster: &Cluster) -> u64 {
         let sbd_ms = u32::try_from(self.sbd_timeout_ms.unwrap_or(0)).unwrap_or(u32::MAX);
@@ -176,13 +195,13 @@ fn nodes(cib: NodeRef<'_>) -> Nodes {
 mod tests {
     use super::*;
 
-    /// What `n1` reads from a CIB if sbd's timeout is 5 s.
+    /// What `n1` reads from a CIB that does not list it yet, if sbd's timeout is 5 s.
     fn read(watchdog_timeout: &str, resources: &str, constraints: &str) -> Configured {
         let text = format!(
             "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' \
              admin_epoch='0'><configuration><crm_config><cluster_property_set id='s'>\
              <nvpair id='t' name='stonith-watchdog-timeout' value='{watchdog_timeout}'/>\
-             </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/></nodes>\
+             </cluster_property_set></crm_config><nodes><node id='2' uname='n2'/></nodes>\
              <resources>{resources}</resources><constraints>{constraints}</constraints>\
              </configuration><status/></cib>"
         );
@@ -216,5 +235,11 @@ mod tests {
             |id| format!("<rsc_location id='no-{id}' rsc='{id}' node='n1' score='-INFINITY'/>");
         let devices = read("10", resources, &(ban("watchdog") + &ban("f"))).devices;
         assert_eq!(devices.iter().map(|device| &*device.id).collect::<Vec<_>>(), ["watchdog"]);
+    }
+
+    #[test]
+    fn a_node_that_is_not_in_the_cib_yet_has_devices() {
+        let resources = "<primitive id='f' class='stonith' type='fence_x'/>";
+        assert_eq!(read("0", resources, "").devices.len(), 1);
     }
 }
