@@ -138,6 +138,11 @@ fn ask(
     Ok(pending.into_iter().rev().chain(over).collect())
 }
 
+/// The most recent successful event. Pacemaker's `--history` prints the oldest one as the last.
+fn last_success(history: &[Event]) -> Option<&Event> {
+    history.iter().filter(|event| event.state == DONE).max_by_key(|event| event.completed)
+}
+
 /// `--last`.
 pub(super) fn last(
     asked: &Asked,
@@ -152,8 +157,7 @@ pub(super) fn last(
         _ => Ok(Vec::new()),
     };
     let history = history.unwrap_or_default();
-    let done = history.iter().filter(|event| event.state == DONE);
-    match done.map(|event| event.completed.0).max() {
+    match last_success(&history).map(|event| event.completed.0) {
         Some(when) => {
             output.line(&format!("Node {node} last fenced at: {}", local(when).show_like_ctime()));
             let when = local(when).show(Style::LOCAL);
@@ -188,8 +192,7 @@ pub(super) fn show(
     if asked.cleanup {
         return ExitCode::OK;
     }
-    // The last of a sorted history is the oldest: the reference shows that one.
-    let latest = history.iter().rfind(|event| event.state == DONE);
+    let latest = last_success(&history);
     let shown: Vec<(&Event, String)> = if asked.verbose && !asked.quiet {
         let whole = |(at, event): (usize, &'_ Event)| {
             event.describe(true, event.done_later(&history[..at]))
@@ -216,4 +219,18 @@ pub(super) fn show(
         Element::new("list").with("name", "fencing history").with("count", shown.len().to_string());
     output.element(shown.iter().map(|(event, _)| event.element()).fold(list, Element::child));
     ExitCode::OK
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_success_is_the_newest() {
+        let history = [(FAILED, 30), (DONE, 20), (DONE, 10)].map(|(state, date)| {
+            let text = format!("<event st_state='{state}' st_date='{date}'/>");
+            Event::read(Document::parse(text.as_bytes()).expect("XML").root())
+        });
+        assert_eq!(last_success(&history), Some(&history[1]));
+    }
 }
