@@ -192,4 +192,5 @@ fn installed_agents_have_the_same_capabilities_and_input() {
     let output = compare("installed");
     let rebooted = output.lines().filter(|line| line.contains(" action=reboot "));
     assert!(rebooted.count() > 50, "{output}");
+    assert!(output.contains("'recorded_fence_scsi' requires unfencing"), "{output}");
 }
