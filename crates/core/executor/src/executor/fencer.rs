@@ -94,7 +94,11 @@ impl Fencer {
 impl Executor {
     /// Begins an action on a fence device.
     pub(super) fn launch_fencing(&mut self, now: Now, id: OpId) {
-        let Some(op) = self.ops.get(&id) else { return };
+        let Some(op) = self.ops.get_mut(&id) else { return };
+        if op.begun.is_none() {
+            // Unlike a resource agent's, a device's repeated monitor is timed in Pacemaker too.
+            (op.begun, op.begun_wall_s) = (Some(now.mono), super::seconds(now));
+        }
         let probe = self.resources.get(&op.rsc).map(|rsc| rsc.probe).unwrap_or_default();
         let known = ["start", "stop", "monitor"];
         let action = known.into_iter().find(|known| op.action.eq_ignore_ascii_case(known));

@@ -101,6 +101,22 @@ fn a_device_is_registered_watched_and_removed() {
 }
 
 #[test]
+fn a_repeated_monitor_reports_its_duration() {
+    let mut bench = Bench::new();
+    let conn = bench.started();
+    bench.exec("f", "monitor", 10_000);
+    bench.fencer_tells(conn, "<st-reply t='stonith-ng' st_callid='3' rc-code='0' op-status='0'/>");
+    bench.pass(11_500);
+    bench.outputs.clear();
+    bench.fencer_tells(conn, "<st-reply t='stonith-ng' st_callid='4' rc-code='1' op-status='0'/>");
+    let durations = bench.outputs.iter().filter_map(|output| {
+        let Output::Frame { conn: ROOT, frame } = output else { return None };
+        bench.root(frame, |root| root.attr("lrmd_exec_time").map(str::to_owned))
+    });
+    assert_eq!(durations.collect::<Vec<_>>(), ["1500"]);
+}
+
+#[test]
 fn a_lost_fencer_fails_what_it_was_asked() {
     let mut bench = Bench::new();
     let conn = bench.started();
