@@ -21,7 +21,8 @@ use messages::Kind;
 use pcmk_daemon::{Environment, Options, Started};
 use pcmk_ipc::{ClusterUser, SystemUsers};
 use posix_regex::Regex;
-use sansio::edge::{Level, Reset};
+use sansio::edge::Level;
+use supervisor::PanicAction;
 
 const DAEMON: &str = "pacemaker-fenced";
 
@@ -80,6 +81,7 @@ fn serve(run: &Run) -> ExitCode {
     };
     process.exits.cannot_start = exit::FATAL;
     process.connect = pcmk_ipc::connect_options(user);
+    let panic_action = PanicAction::parse(environment.option("panic_action"));
     let config = fencer::Config {
         cluster: (!run.stand_alone).then(|| cluster(run)),
         with_cib: !run.stand_alone && !run.without_cib,
@@ -95,12 +97,10 @@ fn serve(run: &Run) -> ExitCode {
                 let regex = Regex::new(pattern, false).ok()?;
                 Some(regex.matches(text))
             },
-            sbd_timeout_ms: pcmk_daemon::sbd::timeout_ms(),
+            sbd_timeout_ms: pcmk_daemon::sbd::configured_timeout_ms(),
         },
-        reset: match environment.option("panic_action") {
-            Some("off" | "sync-off") => Reset::PowerOff,
-            _ => Reset::Reboot,
-        },
+        reset: panic_action.reset,
+        flush: panic_action.flush,
     };
     host::run(process, move |now, _| {
         for warning in warnings {
@@ -114,10 +114,14 @@ fn serve(run: &Run) -> ExitCode {
 }
 
 /// The environment of agents: that of this process, without the service manager's socket.
+///
+/// The fence agents' library looks for `PCMK_service=pacemaker-fenced`. It then turns off its own
+/// login, shell and power timeouts, so that only the cluster's timeout applies.
 fn inherited() -> Vec<(String, String)> {
     let texts = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    texts.filter(|(name, _)| name != "NOTIFY_SOCKET").collect()
+    let kept = texts.filter(|(name, _)| !matches!(name.as_str(), "NOTIFY_SOCKET" | "PCMK_service"));
+    kept.chain([("PCMK_service".to_owned(), DAEMON.to_owned())]).collect()
 }
 
 /// Ids of operations must differ on all nodes, and in all lives.

@@ -8,10 +8,10 @@ use sansio::edge::Level as LogLevel;
 
 use super::answers::Notice;
 use super::command::removed;
-use super::device::{Definition, Device, Parameters, WATCHDOG, is_watchdog_agent, names};
+use super::device::{Definition, Device, Parameters, WATCHDOG, host_list, is_watchdog_agent};
 use super::search::SearchId;
 use super::topology::{Level, Topology};
-use super::{Engine, Wake, counted};
+use super::{Engine, Wake, checks, counted};
 use crate::configured::Configured;
 use crate::verdict::Verdict;
 
@@ -60,7 +60,13 @@ impl Engine {
         }
     }
 
+    /// Replaces the topology if the CIB's levels have changed. Until then, the levels that
+    /// clients registered stay in effect.
     fn take_levels(&mut self, levels: &[Level]) {
+        if self.cib_levels == levels {
+            return;
+        }
+        self.cib_levels = levels.to_vec();
         let mut topology = Topology::default();
         let added: Vec<(String, Verdict)> = levels
             .iter()
@@ -71,9 +77,6 @@ impl Engine {
                 }
             })
             .collect();
-        if topology == self.topology {
-            return;
-        }
         self.topology = topology;
         for (label, verdict) in added {
             if let Some(why) = &verdict.reason {
@@ -140,8 +143,10 @@ impl Engine {
         self.want_agent(&def.agent);
         let is_known = self.devices.get(&id).is_some_and(is_same);
         if !is_known {
-            odd.into_iter().for_each(|text| self.log(LogLevel::Warning, text));
             let mut device = Device::new(def);
+            for text in odd.into_iter().chain(checks::warnings(&device)) {
+                self.log(LogLevel::Warning, text);
+            }
             if let Some(old) = self.devices.remove(&id) {
                 // What waits for it waits for the device, not for its parameters.
                 (device.from_cib, device.from_client) = (old.from_cib, old.from_client);
@@ -180,7 +185,7 @@ impl Engine {
             return Err(format!("Ignoring watchdog fence device named {} !='{WATCHDOG}'.", def.id));
         }
         let listed = def.params.get("pcmk_host_list").map_or("", String::as_str);
-        self.watchdog.nodes = names(listed);
+        self.watchdog.nodes = host_list(listed);
         if !self.watchdog.covers(&self.settings.own.clone()) {
             return Ok(None);
         }

@@ -8,6 +8,7 @@ use sansio::Wall;
 use sansio::edge::Said;
 
 use super::*;
+use crate::configured::Configured;
 use crate::{Verdict, options};
 
 const METADATA: &str = "<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\
@@ -19,6 +20,8 @@ struct Bench {
     engine: Engine,
     now: Now,
     metadata: &'static str,
+    /// What agents print for all other actions.
+    stdout: &'static str,
     log: Vec<String>,
     /// Each agent's path and input, on one line.
     runs: Vec<String>,
@@ -43,6 +46,7 @@ impl Bench {
             engine,
             now,
             metadata: METADATA,
+            stdout: "",
             log: Vec::new(),
             runs: Vec::new(),
             timeout_ms: 0,
@@ -84,7 +88,8 @@ impl Bench {
             }
             Deed::Spawn(spawn) => {
                 let input = String::from_utf8_lossy(&spawn.stdin).replace('\n', " ");
-                let stdout = if input.contains("action=metadata") { self.metadata } else { "" };
+                let is_metadata = input.contains("action=metadata");
+                let stdout = if is_metadata { self.metadata } else { self.stdout };
                 let said = Said { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
                 let code = i32::from(input.contains("mode=fail"));
                 self.runs.push(format!("{} {}", spawn.program, input.trim_end()));
@@ -205,4 +210,80 @@ fn the_node_id_is_passed_without_a_cib() {
     assert!(bench.fence("n1", "off", "").is_ok());
     assert_eq!(bench.last_run(), "/usr/sbin/fence_x action=off nodename=n1 nodeid=5 port=n1");
     bench.assert_logged(&["Passing '5' as nodeid with fence action 'off' targeting n1"]);
+}
+
+#[test]
+fn a_device_timeout_of_zero_does_not_kill_the_agent() {
+    for (value, expected_ms) in [("0", 60_000), ("500ms", 60_000), ("PT2M", 120_000)] {
+        let mut bench = Bench::new();
+        bench.register("f", "fence_x", &format!("pcmk_off_timeout='{value}'"));
+        assert!(bench.fence("n3", "off", "st_timeout='60'").is_ok());
+        assert_eq!(bench.timeout_ms, expected_ms, "{value}");
+    }
+}
+
+#[test]
+fn the_stdout_of_an_agent_is_logged_if_it_fails() {
+    let mut bench = Bench::new();
+    bench.stdout = "login refused\n";
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "off", "").is_ok());
+    assert!(!bench.log.iter().any(|line| line.contains("login refused")));
+    bench.register("f", "fence_x", "mode='fail'");
+    assert!(!bench.fence("n3", "off", "").is_ok());
+    bench.assert_logged(&[
+        "fence_x[7] stdout: [ login refused ]",
+        "Operation 'off' [7] targeting n3 using f returned 1",
+    ]);
+}
+
+#[test]
+fn an_agent_that_was_installed_after_its_device_reboots() {
+    let mut bench = Bench::new();
+    bench.metadata = "";
+    bench.register("f", "fence_x", "");
+    bench.metadata = METADATA;
+    assert!(bench.fence("n3", "reboot", "").is_ok());
+    assert!(bench.last_run().contains("action=reboot"), "{:?}", bench.runs);
+}
+
+#[test]
+fn tolerance_and_history_cleanup_ignore_the_case_of_a_name() {
+    let mut bench = Bench::new();
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "off", "").is_ok());
+    let runs = bench.runs.len();
+    let again = "<fence st_target='N3' st_device_action='off' st_tolerance='60'/>";
+    assert!(bench.request("st_fence", "", again).is_ok());
+    assert_eq!(bench.runs.len(), runs);
+    let cleanup = Message::parse(b"<history st_target='N3'/>").expect("XML");
+    bench.engine.history(bench.now, Some("n1"), &cleanup, options::CLEANUP);
+    assert!(bench.engine.operations.is_empty());
+}
+
+#[test]
+fn a_registered_level_survives_an_unrelated_configuration_change() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_x", "");
+    bench.register("b", "fence_x", "");
+    let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
+    assert!(bench.request("st_level_add", "", level).is_ok());
+    bench.engine.configured(bench.now, Some(Configured::default()));
+    assert!(bench.fence("n3", "off", "").is_ok());
+    assert_eq!(bench.runs.iter().filter(|run| run.contains("action=off")).count(), 2);
+}
+
+#[test]
+fn the_requested_delay_applies_to_the_first_level_that_is_executed() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_x", "mode='fail'");
+    bench.register("b", "fence_x", "");
+    for (index, device) in [(2, "missing"), (3, "a"), (4, "b")] {
+        let level =
+            format!("<fencing-level id='l' index='{index}' target='n3' devices='{device}'/>");
+        assert!(bench.request("st_level_add", "", &level).is_ok());
+    }
+    assert!(bench.fence("n3", "off", "st_delay='15'").is_ok());
+    bench.assert_logged(&["Delaying 'off' action targeting n3 using a for 15s"]);
+    assert_eq!(bench.log.iter().filter(|line| line.starts_with("Delaying")).count(), 1);
 }
