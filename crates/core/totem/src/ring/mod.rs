@@ -65,6 +65,7 @@ pub struct Totem {
     st: Station,
     phase: Phase,
     last_timer: Option<Timer>,
+    malformed_datagrams: u64,
 }
 
 impl Totem {
@@ -74,7 +75,7 @@ impl Totem {
         st.reserve_ahead();
         st.arm(now.mono, Timer::Reserve, st.timing.consensus_ms.saturating_mul(2));
         let phase = Phase::Starting(Box::new(History::none(st.ring)));
-        Self { st, phase, last_timer: None }
+        Self { st, phase, last_timer: None, malformed_datagrams: 0 }
     }
 
     /// Queues a message, or says why not. What it is part of is drained and
@@ -115,6 +116,12 @@ impl Totem {
         &self.st.stats
     }
 
+    /// How many datagrams could not be decoded. The ring does not know their source addresses,
+    /// so its caller logs the warning.
+    pub fn malformed_datagrams(&self) -> u64 {
+        self.malformed_datagrams
+    }
+
     /// Sets every counter to zero (`stats.clear.totem`).
     pub fn clear_stats(&mut self) {
         self.st.stats = Stats::default();
@@ -148,7 +155,10 @@ impl Totem {
     fn datagram(&mut self, now: Mono, bytes: &Bytes, own: bool) {
         let message = match Message::decode(bytes) {
             Ok(message) => message,
-            Err(why) => return self.st.drop_message(why),
+            Err(why) => {
+                self.malformed_datagrams += 1;
+                return self.st.drop_message(why);
+            }
         };
         count(&mut self.st.stats, &message);
         if !own && !is_believable(&self.st, &message) {
@@ -232,13 +242,18 @@ impl Totem {
             (Reserve::file_name(self.st.me), ha_types::codes::ReturnCode(errno).text());
         let failure = format!("Cannot write {file} in the state directory: {error}");
         if matches!(self.phase, Phase::Starting(_)) {
-            self.st.log(Level::Error, failure);
+            let text = format!(
+                "{failure}. A node cannot join without it, because a ring ID could repeat. \
+                 Repair the disk, or copy the directory to a writable one and set system.state_dir"
+            );
+            self.st.log(Level::Error, text);
             self.st.exit(ExitReason::RingIdNotStored);
             self.phase = Phase::Stopped;
         } else if is_first {
             let text = format!(
                 "{failure}. This node stays in the cluster and retries at each membership \
-                 change, but has to leave after about 100 of them. Check the disk"
+                 change, but has to leave after about 250 changes or 100 restarts of other nodes. \
+                 Check the disk"
             );
             self.st.log(Level::Warning, text);
         }
