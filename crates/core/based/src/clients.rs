@@ -178,6 +178,7 @@ impl Based {
 
     /// A request for the CIB.
     fn ask(&mut self, now: Now, conn: Conn, mut request: Request) {
+        self.release_parked(now, conn);
         let Some(operation) = request.operation() else {
             self.log(Level::Error, format!("Operation '{}' is not valid", request.name()));
             return self.refuse(conn, &request, rc::EINVAL);
@@ -190,11 +191,26 @@ impl Based {
         if let Some(code) = self.refused_for_the_disk(now, conn, &request, operation) {
             return self.refuse(conn, &request, code);
         }
+        if !self.park_for_check(now, conn, &request, operation) {
+            self.dispatch(now, conn, &request, operation);
+        }
+    }
+
+    /// Executes an admitted request, or sends it to the nodes that execute it.
+    pub(crate) fn dispatch(
+        &mut self,
+        now: Now,
+        conn: Conn,
+        request: &Request,
+        operation: Operation,
+    ) {
         match local(operation, request.host(), &self.own, self.cluster.is_none()) {
-            Local::Forward => self.forward(now, conn, &request),
+            Local::Forward => self.forward(now, conn, request),
             Local::Here => {
-                let done = self.perform(now, &request, operation);
-                self.answer_when_safe(now, conn, &request, done);
+                let done = self.perform(now, request, operation);
+                if self.sessions.contains_key(&conn) {
+                    self.answer_when_safe(now, conn, request, done);
+                }
             }
         }
     }

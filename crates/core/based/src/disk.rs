@@ -5,17 +5,17 @@
 //! What is on disk never decides what is in force: changes are performed and told
 //! in the group's order, whatever the disk does.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
 use cib::{Call, Cib, Operation, Outcome};
 use cib_store::{Change, Durability, Fault, Input, Output as Wanted, Started, Store};
 use ha_xml::{Document, Form};
-use sansio::edge::{self, Conn, Level, Output};
+use sansio::edge::{self, Conn, FilesId, Level, Output};
 use sansio::{Core, Mono, Now, mutant};
 
 use crate::core::{Config, exit};
-use crate::perform::Done;
+use crate::perform::{Done, is_about_status};
 use crate::request::Request;
 use crate::stamp::stamp;
 use crate::{Based, level};
@@ -54,6 +54,14 @@ struct Held {
     done: Done,
 }
 
+/// A request that waits for a test write before any node executes it.
+#[derive(Clone, Debug)]
+struct Parked {
+    conn: Conn,
+    request: Request,
+    operation: Operation,
+}
+
 /// The store with what waits for it.
 #[derive(Clone, Debug)]
 pub(crate) struct Disk {
@@ -73,6 +81,8 @@ pub(crate) struct Disk {
     writes: bool,
     /// In the order of their changes.
     held: VecDeque<Held>,
+    /// By the ID of their test write. The store's rate limit and its deadline bound their number.
+    parked: BTreeMap<FilesId, Parked>,
     /// The daemon ends with this status when all is written.
     ending: Option<u8>,
 }
@@ -95,6 +105,7 @@ impl Disk {
             unwritable: None,
             writes,
             held: VecDeque::new(),
+            parked: BTreeMap::new(),
             ending: None,
         }
     }
@@ -164,7 +175,12 @@ impl Based {
                     self.disk.on_disk = None;
                     self.answer_durable();
                 }
-                Wanted::State(state) => self.disk.set_state(state),
+                Wanted::NotDurable(fault) => self.fail_held(&fault),
+                Wanted::Checked { id, fault } => self.checked(now, id, fault.as_ref()),
+                Wanted::State(state) => {
+                    self.disk.set_state(state);
+                    self.refuse_parked();
+                }
                 Wanted::Log { level, text } => self.log(level, text),
                 Wanted::Stopped => {
                     let code = self.disk.ending.unwrap_or(0);
@@ -243,6 +259,87 @@ impl Based {
         }
     }
 
+    /// Answers the clients whose changes took effect before the disk failed.
+    fn fail_held(&mut self, fault: &Fault) {
+        let held = std::mem::take(&mut self.disk.held);
+        if !held.is_empty() {
+            let text = format!(
+                "Returning an error for {} configuration change(s) that took effect but could not \
+                 be saved on this node. They will be saved when the disk is writable again",
+                held.len()
+            );
+            self.log(Level::Warning, text);
+        }
+        for held in held {
+            self.refuse(held.conn, &held.request, -fault.errno);
+        }
+    }
+
+    /// [BASED-23] Delays a client's configuration change until a test write has shown that the
+    /// disk can take it. Returns whether the request was delayed.
+    pub(crate) fn park_for_check(
+        &mut self,
+        now: Now,
+        conn: Conn,
+        request: &Request,
+        operation: Operation,
+    ) -> bool {
+        let is_exempt = !operation.modifies()
+            || is_about_status(request)
+            || self.is_for_another_node(request)
+            || self.is_daemon(conn);
+        if is_exempt || !self.disk.store.wants_check(now) {
+            return false;
+        }
+        let Some(outcome) = self.configuration_change(now, request, operation) else {
+            return false;
+        };
+        let len = outcome.patch.map_or(0, |patch| patch.to_text(Form::UNFORMATTED).len());
+        let Some(id) = self.disk.store.check(now, len) else { return false };
+        self.disk.parked.insert(id, Parked { conn, request: request.clone(), operation });
+        self.drain_disk(now);
+        true
+    }
+
+    /// Lets a connection's delayed request proceed, so that its next request cannot overtake it.
+    pub(crate) fn release_parked(&mut self, now: Now, conn: Conn) {
+        let found = self.disk.parked.iter().find(|(_, parked)| parked.conn == conn);
+        if let Some(id) = found.map(|(id, _)| *id) {
+            self.checked(now, id, None);
+        }
+    }
+
+    fn checked(&mut self, now: Now, id: FilesId, fault: Option<&Fault>) {
+        let Some(Parked { conn, request, operation }) = self.disk.parked.remove(&id) else {
+            return;
+        };
+        match fault {
+            Some(fault) => self.refuse_unwritable(conn, &request, fault),
+            None if self.leaving.is_some() => {}
+            // A client that needs no reply may have disconnected already.
+            None => self.dispatch(now, conn, &request, operation),
+        }
+    }
+
+    /// Refuses all delayed requests if the disk has failed or stopped responding.
+    fn refuse_parked(&mut self) {
+        let Some(fault) = self.disk.fault().cloned() else { return };
+        for parked in std::mem::take(&mut self.disk.parked).into_values() {
+            self.refuse_unwritable(parked.conn, &parked.request, &fault);
+        }
+    }
+
+    fn refuse_unwritable(&mut self, conn: Conn, request: &Request, fault: &Fault) {
+        self.log(Level::Error, refusal(request, fault));
+        if self.sessions.contains_key(&conn) {
+            self.refuse(conn, request, -fault.errno);
+        }
+    }
+
+    fn is_for_another_node(&self, request: &Request) -> bool {
+        request.host().is_some_and(|host| !host.eq_ignore_ascii_case(&self.own))
+    }
+
     /// [BASED-19] Who keeps the cluster going does not depend on this node's disk.
     fn is_daemon(&self, conn: Conn) -> bool {
         let is_daemon = self.sessions.get(&conn).is_some_and(|session| session.daemon);
@@ -261,32 +358,31 @@ impl Based {
         operation: Operation,
     ) -> Option<i32> {
         let fault = self.disk.fault()?;
-        let is_elsewhere = request.host().is_some_and(|host| !host.eq_ignore_ascii_case(&self.own));
         if !operation.modifies()
-            || is_elsewhere
+            || self.is_for_another_node(request)
             || self.is_daemon(conn) && !mutant::active("BASED-19/weaken")
             || mutant::active("BASED-18/remove")
         {
             return None;
         }
-        let (errno, why) = (fault.errno, fault.why.clone());
+        let (errno, text) = (fault.errno, refusal(request, fault));
         let by_phrase = mutant::active("BASED-18/weaken") && request.attr("cib_section").is_none();
-        if by_phrase || !self.would_change(now, request, operation) {
+        if by_phrase || self.configuration_change(now, request, operation).is_none() {
             return None;
         }
-        let text = format!(
-            "{} of {} is refused: {why}",
-            operation.name(),
-            request.attr("cib_clientname").unwrap_or("a client"),
-        );
         self.log(Level::Notice, text);
         Some(-errno)
     }
 
-    /// Whether a request would change what belongs on disk.
-    fn would_change(&self, now: Now, request: &Request, operation: Operation) -> bool {
+    /// What a request would do, if it would change what belongs on disk.
+    fn configuration_change(
+        &self,
+        now: Now,
+        request: &Request,
+        operation: Operation,
+    ) -> Option<Outcome> {
         let outcome = self.try_on(self.cib.clone(), now, request, operation);
-        outcome.is_ok() && outcome.changed && outcome.configuration_changed
+        (outcome.is_ok() && outcome.changed && outcome.configuration_changed).then_some(outcome)
     }
 
     fn try_on(&self, mut copy: Cib, now: Now, request: &Request, operation: Operation) -> Outcome {
@@ -304,6 +400,11 @@ impl Based {
         self.disk.ending = Some(code);
         self.disk_input(now, Input::Stop);
     }
+}
+
+fn refusal(request: &Request, fault: &Fault) -> String {
+    let client = request.attr("cib_clientname").unwrap_or("a client");
+    format!("{} of {client} is refused: {}", request.name(), fault.why)
 }
 
 /// What the driver brings back from the disk, if it is that.

@@ -501,7 +501,7 @@ impl Based {
     }
 }
 
-fn is_about_status(request: &Request) -> bool {
+pub(crate) fn is_about_status(request: &Request) -> bool {
     request.attr("cib_section").is_some_and(|section| section.eq_ignore_ascii_case("status"))
 }
 

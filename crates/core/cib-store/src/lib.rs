@@ -147,6 +147,16 @@ pub enum Output {
     Refused(String),
     /// All changes up to this number are durable.
     Durable(u64),
+    /// Neither the journal nor `cib.xml` could take the changes that are not durable yet. The store
+    /// keeps trying, and reports each further failure.
+    NotDurable(Fault),
+    /// The result of [`Store::check`].
+    Checked {
+        /// The ID that [`Store::check`] returned.
+        id: FilesId,
+        /// Why the test write failed, if it did.
+        fault: Option<Fault>,
+    },
     /// Whether changes become durable now.
     State(Durability),
     /// Say this to the administrator.
@@ -165,8 +175,8 @@ pub enum Output {
 pub enum Durability {
     /// It does.
     Durable,
-    /// It does not, and what waits goes on waiting: the disk is full, failing or
-    /// silent. Requests of clients that would change the configuration are
+    /// It does not: the disk is full, failing or not responding.
+    /// Requests of clients that would change the configuration are
     /// refused before they are broadcast.
     Waiting(Fault),
     /// Nothing is written any more, on purpose, and nothing waits for it: so it
@@ -230,6 +240,18 @@ impl Store {
     pub fn change(&mut self, now: Now, change: Change) -> u64 {
         self.handle(now, Input::Changed(Box::new(change)));
         self.last_change()
+    }
+
+    /// Whether the next change that can still be refused should wait for [`Store::check`].
+    pub fn wants_check(&self, now: Now) -> bool {
+        matches!(&self.phase, Phase::Running(run) if run.wants_check(now))
+    }
+
+    /// Tests whether the disk can take a change of `len` bytes. The result is
+    /// [`Output::Checked`]. Returns `None` unless the store is running.
+    pub fn check(&mut self, now: Now, len: usize) -> Option<FilesId> {
+        let Phase::Running(run) = &mut self.phase else { return None };
+        Some(run.check(now, len, &mut self.out))
     }
 
     /// The number of the last change that was taken in; 0 before the start.

@@ -256,6 +256,10 @@ pub(crate) fn journal_failed(config: &Config, failed: FilesFailed) -> String {
     format!("{} could not be written: {}", at(config, JOURNAL), reason(failed))
 }
 
+pub(crate) fn check_failed(config: &Config, failed: FilesFailed) -> String {
+    format!("{} is not writable: {}", config.folder, reason(failed))
+}
+
 pub(crate) fn base_failed(config: &Config, failed: FilesFailed) -> String {
     format!("{} could not be written: {}", at(config, XML), reason(failed))
 }

@@ -185,7 +185,10 @@ impl Bench {
                 Output::Durable(number) => self.durable = number,
                 Output::Log { text, .. } => println!("{text}"),
                 Output::Refused(why) => println!("{why}"),
-                Output::State(_) | Output::Stopped => {}
+                Output::NotDurable(_)
+                | Output::Checked { .. }
+                | Output::State(_)
+                | Output::Stopped => {}
             }
         }
     }

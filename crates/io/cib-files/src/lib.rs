@@ -171,7 +171,10 @@ impl Desk {
                 Output::Refused(why) => self.refused = Some(why),
                 Output::Log { level, text } => self.said.push((level, text)),
                 Output::Stopped => self.stopped = true,
-                Output::Durable(_) | Output::State(_) => {}
+                Output::Durable(_)
+                | Output::NotDurable(_)
+                | Output::Checked { .. }
+                | Output::State(_) => {}
             }
         }
     }

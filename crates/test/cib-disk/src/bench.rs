@@ -167,6 +167,7 @@ impl Bench {
                 Output::Log { level, text } => self.said.push((level, text)),
                 Output::Refused(why) => self.said.push((Level::Error, why)),
                 Output::Stopped => self.stopped = true,
+                Output::NotDurable(_) | Output::Checked { .. } => {}
             }
         }
     }

@@ -29,36 +29,31 @@ begin "$1"
 say crm_attribute -n first -v 1
 until_true sh -c "! test -e $cib/cib.journal"
 dd if=/dev/zero of=$cib/ballast bs=4k 2>/dev/null
-# It is the write that finds out; the answer to this one waits.
-timeout 3 crm_attribute -n second -v 2; echo "waited $?"
-say crm_attribute -n third -v 3
+say crm_attribute -n second -v 2
 say cibadmin -M -X '<cib><configuration><crm_config><cluster_property_set id="x"/></crm_config></configuration></cib>'
 say cibadmin -M -c -o status -X '<node_state id="1" uname="alice"/>'
-say crm_attribute -n second -G
-logged 'not safe on this node: .*disk is full.*Make room'
+cibadmin -Q | grep -c second
+logged 'cib_modify of crm_attribute is refused: .*disk is full'
 rm $cib/ballast
-until_true crm_attribute -n third -v 3
-logged "are safe in $cib again"
+say crm_attribute -n third -v 3
 kill -9 $daemon; wait $daemon 2>/dev/null
 begin "$1"
-say crm_attribute -n second -G
+say crm_attribute -n first -G
 say crm_attribute -n third -G
 kill $daemon; wait $daemon; echo "ended $?"
 "#;
 
 const FULL_SAYS: &str = r#"= 0
-waited 124
-Error setting third=3 (section=crm_config, set=cib-bootstrap-options): No space left on device
+Error setting second=2 (section=crm_config, set=cib-bootstrap-options): No space left on device
 crm_attribute: Error performing operation: No space left on device
 = 1
 Call cib_modify failed: No space left on device
 = 1
 = 0
-scope=crm_config  name=second value=2
+0
+1
 = 0
-1
-1
-scope=crm_config  name=second value=2
+scope=crm_config  name=first value=1
 = 0
 scope=crm_config  name=third value=3
 = 0

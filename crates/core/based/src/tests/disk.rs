@@ -39,6 +39,14 @@ fn configured() -> (Kit, Conn) {
     assert_eq!(code(&kit.ask(conn, &property("0"))), Some(0));
     kit.pass(Duration::from_secs(1));
     assert!(journal(&kit.folder).is_none());
+    kit.passes_checks = true;
+    (kit, conn)
+}
+
+/// The same, with test writes that reach the disk.
+fn checking() -> (Kit, Conn) {
+    let (mut kit, conn) = configured();
+    kit.passes_checks = false;
     (kit, conn)
 }
 
@@ -198,11 +206,70 @@ fn a_stop_before_the_files_are_read_ends_at_once() {
     assert!(kit.last.iter().any(|o| matches!(o, Output::Exit { code: 0 })), "{:?}", kit.last);
 }
 
-/// Fills the disk, and has it noticed by a change that waits from then on.
+#[test]
+fn the_first_change_on_a_full_disk_is_refused_without_taking_effect() {
+    let (mut kit, one) = checking();
+    let before = kit.cib();
+    kit.folder.faults.full = true;
+    // Failed test writes do not use up the allowance.
+    for _ in 0..30 {
+        assert_eq!(code(&kit.ask(one, &property("a"))), Some(ENOSPC));
+        assert_eq!(said(&kit, "is refused: /cib is not writable: the disk is full"), 1);
+    }
+    assert_eq!(kit.cib(), before);
+    assert_eq!(code(&kit.ask(one, &state(1))), Some(0));
+    kit.folder.faults.full = false;
+    assert_eq!(code(&kit.ask(one, &property("a"))), Some(0));
+}
+
+#[test]
+fn a_frozen_disk_refuses_the_first_change_and_a_slow_one_accepts_the_retry() {
+    let (mut kit, one) = checking();
+    let before = kit.cib();
+    kit.hangs = true;
+    assert_eq!(kit.ask(one, &property("a")), []);
+    kit.pass(Duration::from_secs(5));
+    assert_eq!(code(&kit.got(one)), Some(EIO));
+    while kit.answer() {}
+    assert_eq!(kit.cib(), before);
+    assert_eq!(kit.ask(one, &property("a")), []);
+    kit.pass(Duration::from_secs(6));
+    while kit.answer() {}
+    assert_eq!(code(&kit.got(one)), Some(0));
+}
+
+#[test]
+fn a_delayed_change_keeps_its_order_and_outlives_its_connection() {
+    let (mut kit, one) = checking();
+    kit.hangs = true;
+    for value in ["first", "second"] {
+        let text = property(value).replace("\"4096\"", "\"0\"");
+        kit.send(one, crm_ipc::Flags::NONE, text.as_bytes());
+    }
+    assert!(kit.cib().contains("value=\"first\""));
+    kit.input(Input::Closed { conn: one, why: "it exited".into() });
+    while kit.answer() {}
+    assert!(kit.cib().contains("value=\"second\""));
+    assert_eq!(kit.got(one), []);
+}
+
+#[test]
+fn a_burst_gets_ten_test_writes_in_a_second() {
+    let (mut kit, one) = checking();
+    for value in 1..=10 {
+        assert_eq!(code(&kit.ask(one, &property(&value.to_string()))), Some(0));
+    }
+    kit.hangs = true;
+    assert_eq!(kit.ask(one, &property("unchecked")), []);
+    assert!(kit.cib().contains("unchecked"));
+}
+
+/// Fills the disk between a change's test write and its journal entry.
 fn full() -> (Kit, Conn) {
     let (mut kit, one) = configured();
     kit.folder.faults.full = true;
-    assert_eq!(kit.ask(one, &property("waits")), []);
+    assert_eq!(code(&kit.ask(one, &property("unsaved"))), Some(ENOSPC));
+    assert_eq!(said(&kit, "took effect but could not be saved"), 1);
     assert_eq!(said(&kit, "the disk is full"), 1);
     assert_eq!(said(&kit, "Make room"), 1, "{:?}", kit.last);
     (kit, one)
@@ -238,7 +305,7 @@ fn a_full_disk_takes_no_changes_of_clients() {
     // The disk has room again: a new file has everything.
     kit.folder.faults = FolderFaults::default();
     kit.pass(Duration::from_secs(2));
-    assert_eq!((code(&kit.got(one)), said(&kit, "are safe in /cib again")), (Some(0), 1));
+    assert_eq!((kit.got(one), said(&kit, "are safe in /cib again")), (vec![], 1));
     let last = file(&kit);
     assert!(kit.folder.after_power_loss().into_iter().all(|left| started_on(left) == last));
     assert_eq!(code(&kit.ask(two, &property("b"))), Some(0));
@@ -257,7 +324,7 @@ fn a_request_that_changes_nothing_does_not_hang_on_a_full_disk() {
     let absent = request("cib_delete", by_xpath, "cib_section=\"//node_state[@id='9']\"", "");
     assert_eq!(code(&kit.ask(two, &absent)), Some(0));
     // This value is in force, but it is not on disk.
-    assert_eq!(code(&kit.ask(two, &property("waits"))), Some(ENOSPC));
+    assert_eq!(code(&kit.ask(two, &property("unsaved"))), Some(ENOSPC));
 }
 
 #[test]

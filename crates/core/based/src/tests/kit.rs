@@ -9,7 +9,7 @@ use cib_store::{BaseJob, BaseText, text};
 use crm_ipc::{Codec, Flags, Users};
 use ha_types::Node;
 use messages::{Kind, Received};
-use sansio::edge::{Channel, Conn, Credentials, FilesFailed, Frame, Input, Output};
+use sansio::edge::{Channel, Conn, Credentials, FileStep, FilesFailed, Frame, Input, Output};
 use sansio::{Cancel, Core, Job, Mono, Now, Wall, step};
 use schema::Version;
 use sim_folder::Folder;
@@ -59,6 +59,8 @@ pub(super) struct Kit {
     pub(super) folder: Folder,
     /// The disk does not answer.
     pub(super) hangs: bool,
+    /// Test writes succeed at once, as if each fault began just after them.
+    pub(super) passes_checks: bool,
     /// What the disk and a thread beside the loop are to do.
     outstanding: VecDeque<Output<BaseJob>>,
 }
@@ -120,6 +122,7 @@ impl Kit {
             last: Vec::new(),
             folder,
             hangs,
+            passes_checks: false,
             outstanding: VecDeque::new(),
         };
         kit.outputs();
@@ -140,6 +143,9 @@ impl Kit {
     fn sort(&mut self, outputs: Vec<Output<BaseJob>>) {
         for output in outputs {
             match output {
+                Output::Files { id, steps, .. } if self.passes_checks && is_check(&steps) => {
+                    self.feed(Input::FilesDone { id, outcome: Ok(Vec::new()) });
+                }
                 Output::Files { .. } | Output::Job { .. } => self.outstanding.push_back(output),
                 other => self.last.push(other),
             }
@@ -252,6 +258,10 @@ impl Kit {
     pub(super) fn logged(&self, part: &str) -> bool {
         self.last.iter().any(|o| matches!(o, Output::Log { text, .. } if text.contains(part)))
     }
+}
+
+fn is_check(steps: &[FileStep]) -> bool {
+    matches!(steps, [FileStep::Create { .. }, FileStep::Remove { .. }])
 }
 
 fn read(frame: &Frame) -> Got {

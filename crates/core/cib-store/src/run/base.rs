@@ -287,7 +287,9 @@ impl Run {
         self.timers.arm(Timer::Retry, now.mono + RETRY);
         self.bases.due = true;
         if self.need.is_some() {
-            self.failing = Some(Fault::new(why.to_string(), error));
+            let fault = Fault::new(why.to_string(), error);
+            self.failing = Some(fault.clone());
+            out.push(Output::NotDurable(fault));
         } else if self.bases.behind.as_deref() != Some(why) {
             self.bases.behind = Some(why.to_string());
             let text = say::behind(&self.config, why);

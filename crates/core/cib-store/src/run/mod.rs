@@ -6,6 +6,7 @@
 //! [`Run::may_replace_base`].
 
 mod base;
+mod check;
 mod journal;
 mod state;
 
@@ -20,6 +21,7 @@ pub use base::BaseJob;
 use crate::start::Outcome;
 use crate::{BASE_LANE, Change, Config, Durability, Fault, Input, Output, say};
 use base::Bases;
+use check::Checks;
 use journal::Lines;
 
 /// How long a change may be in the journal alone before its `cib.xml` is begun.
@@ -57,6 +59,7 @@ pub(crate) struct Run {
     durable: u64,
     lines: Lines,
     bases: Bases,
+    checks: Checks,
     /// No change counts as durable before a base that holds this one: the
     /// journal cannot be gone on with, or there is nothing to write it behind.
     need: Option<u64>,
@@ -89,6 +92,7 @@ impl Run {
             durable: number,
             lines: Lines::new(old_journal.map(|(id, _)| id)),
             bases: Bases::new(disk, base, old_journal.map(|(_, base)| base), number),
+            checks: Checks::default(),
             need: base.is_none().then_some(number),
             failing: None,
             state: Durability::Durable,
@@ -207,6 +211,8 @@ impl Run {
             self.journal_done(now, outcome, out);
         } else if self.bases.is_about(id) {
             self.base_done(now, outcome, out);
+        } else if self.checks.is_about(id) {
+            self.check_done(now, id, outcome, out);
         } else if let Some((_, aside)) = self.bases.tidying.take_if(|(of, _)| *of == id) {
             // What is left over does no harm; what is in the way does.
             if let Err(failed) = outcome

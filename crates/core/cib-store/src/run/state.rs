@@ -31,7 +31,7 @@ impl Run {
     fn waits_since(&self) -> Option<sansio::Mono> {
         let journal = self.lines.waits_since();
         let base = self.bases.waits_since().filter(|_| self.need.is_some());
-        journal.into_iter().chain(base).min()
+        journal.into_iter().chain(base).chain(self.checks.waits_since()).min()
     }
 
     /// Compares what is with what was said, and says it.

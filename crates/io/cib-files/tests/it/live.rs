@@ -67,7 +67,7 @@ impl Live {
                 Output::Durable(number) => self.durable = number,
                 Output::Log { level, text } => self.said.push((level, text)),
                 Output::Stopped => self.stopped = true,
-                Output::State(_) => {}
+                Output::NotDurable(_) | Output::Checked { .. } | Output::State(_) => {}
             }
         }
     }

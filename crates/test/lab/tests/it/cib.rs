@@ -97,8 +97,6 @@ fn a_node_with_a_full_disk_stays_in_the_cluster() {
                   crm_mon -1 | grep -q 'partition with quorum'";
     becomes("all are online", 2, online);
     run(1, &format!("dd if=/dev/zero of={cib}/ballast bs=4k 2>/dev/null || true")).unwrap();
-    // The write finds out; its client waits.
-    run(1, "timeout 5 crm_attribute -n found -v out; test $? = 124").unwrap();
     let refused = run(1, "crm_attribute -n mine -v 1 2>&1; true").unwrap();
     assert!(refused.contains("No space left on device"), "{refused}");
     let asked = run(2, "crm_attribute -n mine -G 2>&1; true").unwrap();
