@@ -1,84 +1,22 @@
-//! A patchset as lines for people, in the words of Pacemaker's logs.
+//! A patchset as `crm_shadow --diff` prints it.
 
-use std::fmt::Write;
+use ha_xml::NodeRef;
+use ha_xml::patchset::{self, Describer};
 
-use ha_xml::{Escaping, Form, NodeRef, patchset};
-
-/// One line for each change. `prefix` begins the line that says that the
-/// version is the same.
+/// The versions and the changes. `prefix` starts the line that is printed when the version has not
+/// changed.
 pub(crate) fn described(patch: NodeRef<'_>, prefix: &str) -> String {
-    let mut text = versions(patch, prefix);
+    let mut lines = match patchset::versions(patch) {
+        Ok(versions) if versions.source != versions.target => Describer::header(patch),
+        Ok(versions) if versions.target.0 != [0; 3] => {
+            vec![format!("{prefix}: Local-only Change: {}", versions.target)]
+        }
+        _ => Vec::new(),
+    };
     for change in patch.elements().filter(|element| element.is("change")) {
-        let path = change.attr("path").unwrap_or_default();
-        let position = change.attr("position");
-        match change.attr("operation") {
-            Some("create") => {
-                text.extend(change.elements().map(|element| created(path, element)));
-            }
-            Some("move") => {
-                let position = position.unwrap_or("(null)");
-                text.push_str(&format!("+~ {path} moved to offset {position}\n"));
-            }
-            Some("modify") => text.push_str(&modified(path, change)),
-            Some("delete") => match position {
-                Some(position) => text.push_str(&format!("-- {path} ({position})\n")),
-                None => text.push_str(&format!("-- {path}\n")),
-            },
-            _ => {}
-        }
+        Describer::COMPLETE.change(change, &mut lines);
     }
-    text
-}
-
-fn versions(patch: NodeRef<'_>, prefix: &str) -> String {
-    let Ok(versions) = patchset::versions(patch) else { return String::new() };
-    let (from, to) = (versions.source, versions.target);
-    if from != to {
-        let format = patch.attr("format").unwrap_or("(null)");
-        let digest = patch.attr("digest").unwrap_or("(null)");
-        return format!("Diff: --- {from} {format}\nDiff: +++ {to} {digest}\n");
-    }
-    if to.0 == [0; 3] { String::new() } else { format!("{prefix}: Local-only Change: {to}\n") }
-}
-
-fn modified(path: &str, change: NodeRef<'_>) -> String {
-    let (mut set, mut unset) = (Vec::new(), Vec::new());
-    let list = change.child("change-list");
-    for attribute in list.into_iter().flat_map(NodeRef::elements) {
-        let name = attribute.attr("name").unwrap_or_default();
-        match attribute.attr("operation") {
-            Some("set") => {
-                let value = attribute.attr("value").unwrap_or_default();
-                set.push(format!("@{name}={value}"));
-            }
-            Some("unset") => unset.push(format!("@{name}")),
-            _ => {}
-        }
-    }
-    let mut text = String::new();
-    for (sign, names) in [("+ ", set), ("--", unset)] {
-        if !names.is_empty() {
-            // Writing to a text does not fail.
-            let _ = writeln!(text, "{sign} {path}:  {}", names.join(", "));
-        }
-    }
-    text
-}
-
-/// A new element, what is in it indented behind its path.
-fn created(path: &str, element: NodeRef<'_>) -> String {
-    let form = Form::FORMATTED.escaped(Escaping::Current);
-    let text = element.to_text(form);
-    let mut lines = text.lines();
-    let first = lines.next().unwrap_or_default();
-    // The first line always looks as if nothing were in the element.
-    let first = first.strip_suffix("/>").or(first.strip_suffix('>')).unwrap_or(first);
-    let mut told = format!("++ {path}:  {first}/>\n");
-    let blanks = " ".repeat(path.chars().count() + 3);
-    for line in lines {
-        let _ = writeln!(told, "++{blanks} {line}");
-    }
-    told
+    lines.into_iter().map(|line| line + "\n").collect()
 }
 
 #[cfg(test)]

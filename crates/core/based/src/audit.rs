@@ -1,10 +1,10 @@
 //! Logs configuration changes as diffs, in upstream's format and with secrets masked [BASED-21].
 
-use ha_xml::{Kind, NodeRef, patchset};
+use ha_xml::NodeRef;
+use ha_xml::patchset::Describer;
 
 /// The most lines that are logged for one change.
 pub(crate) const MAX_LINES: usize = 10_000;
-const MASK: &str = "*****";
 
 /// A name that contains one of these is taken to name a secret.
 const SECRET_PARTS: [&str; 6] =
@@ -14,29 +14,13 @@ const SECRET_ENDINGS: [&str; 4] = ["pass", "pw", "pwd", "key"];
 
 /// The log lines for a patchset of format 2, without its changes to the status section.
 pub(crate) fn diff_lines(patch: NodeRef<'_>) -> Vec<String> {
-    let mut lines = Vec::new();
-    if let Ok(versions) = patchset::versions(patch) {
-        let format = patch.attr("format").unwrap_or("(null)");
-        let digest = patch.attr("digest").unwrap_or("(null)");
-        lines.push(format!("Diff: --- {} {format}", versions.source));
-        lines.push(format!("Diff: +++ {} {digest}", versions.target));
-    }
+    let describer = Describer { max_lines: MAX_LINES, is_secret };
+    let mut lines = Describer::header(patch);
     for change in patch.elements().filter(|element| element.is("change")) {
-        let path = change.attr("path").unwrap_or_default();
-        if path.starts_with("/cib/status") || lines.len() > MAX_LINES {
-            continue;
-        }
-        match (change.attr("operation"), change.attr("position")) {
-            (Some("create"), _) => {
-                for element in change.elements().filter(|element| !element.is("status")) {
-                    created(path, element, &mut lines);
-                }
-            }
-            (Some("modify"), _) => modified(path, change, &mut lines),
-            (Some("move"), Some(to)) => lines.push(format!("+~ {path} moved to offset {to}")),
-            (Some("delete"), Some(at)) => lines.push(format!("-- {path} ({at})")),
-            (Some("delete"), None) => lines.push(format!("-- {path}")),
-            _ => {}
+        let is_status = change.attr("path").is_some_and(|path| path.starts_with("/cib/status"))
+            || change.child("status").is_some();
+        if !is_status && lines.len() <= MAX_LINES {
+            describer.change(change, &mut lines);
         }
     }
     if lines.len() > MAX_LINES {
@@ -46,74 +30,8 @@ pub(crate) fn diff_lines(patch: NodeRef<'_>) -> Vec<String> {
     lines
 }
 
-fn modified(path: &str, change: NodeRef<'_>, lines: &mut Vec<String>) {
-    // Only the resulting element says which parameter a changed value belongs to.
-    let element = change.child("change-result").and_then(|result| result.elements().next());
-    let (mut set, mut unset) = (Vec::new(), Vec::new());
-    for attr in change.child("change-list").into_iter().flat_map(NodeRef::elements) {
-        let name = attr.attr("name").unwrap_or_default();
-        if attr.attr("operation") == Some("unset") {
-            unset.push(format!("@{name}"));
-        } else {
-            let value = attr.attr("value").unwrap_or_default();
-            let value = element.map_or(MASK, |element| shown(element, name, value));
-            set.push(format!("@{name}={value}"));
-        }
-    }
-    for (sign, attrs) in [("+ ", set), ("--", unset)] {
-        if !attrs.is_empty() {
-            lines.push(format!("{sign} {path}:  {}", attrs.join(", ")));
-        }
-    }
-}
-
-/// Adds a new element, with its content indented under the end of its path.
-fn created(path: &str, element: NodeRef<'_>, lines: &mut Vec<String>) {
-    lines.push(format!("++ {path}:  {}/>", open_tag(element)));
-    let margin = path.chars().count() + 4;
-    // The elements that are still open, each with its remaining children.
-    let mut open = Vec::new();
-    if element.first_child().is_some() {
-        open.push((element, element.children()));
-    }
-    while lines.len() <= MAX_LINES
-        && let Some((parent, children)) = open.last_mut()
-    {
-        let (parent, child) = (*parent, children.next());
-        let (depth, text) = match child {
-            Some(child) if child.is_element() && child.first_child().is_some() => {
-                open.push((child, child.children()));
-                (open.len() - 1, format!("{}>", open_tag(child)))
-            }
-            Some(child) if child.is_element() => (open.len(), format!("{}/>", open_tag(child))),
-            Some(child) if child.kind() == Kind::Comment => {
-                let text = if embeds_secret(child.content()) { MASK } else { child.content() };
-                (open.len(), format!("<!--{text}-->"))
-            }
-            Some(_) => continue,
-            None => {
-                open.pop();
-                (open.len(), format!("</{}>", parent.name()))
-            }
-        };
-        lines.push(format!("++{}{text}", " ".repeat(margin + 2 * depth)));
-    }
-}
-
-fn open_tag(element: NodeRef<'_>) -> String {
-    let mut tag = format!("<{}", element.name());
-    for attr in element.attrs() {
-        let value = shown(element, attr.name, attr.value).replace('&', "&amp;");
-        let value = value.replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
-        tag.extend([" ", attr.name, "=\"", value.as_str(), "\""]);
-    }
-    tag
-}
-
-/// The value of an element's attribute as it may be logged.
-fn shown<'a>(element: NodeRef<'_>, name: &str, value: &'a str) -> &'a str {
-    let is_secret = name == "value" && element.attr("name").is_some_and(names_secret);
-    if is_secret || embeds_secret(value) { MASK } else { value }
+fn is_secret(parameter: Option<&str>, value: &str) -> bool {
+    parameter.is_some_and(names_secret) || embeds_secret(value)
 }
 
 fn names_secret(name: &str) -> bool {
@@ -136,7 +54,7 @@ fn embeds_secret(value: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use ha_xml::Document;
-    use ha_xml::patchset::AttrOrder;
+    use ha_xml::patchset::{self, AttrOrder};
 
     use super::*;
 
@@ -187,7 +105,7 @@ mod tests {
             for old in [String::new(), pair("old")] {
                 let text = lines(&old, &pair(value)).concat();
                 assert_eq!(
-                    (text.contains(MASK), text.contains("hunter2")),
+                    (text.contains("*****"), text.contains("hunter2")),
                     (is_masked, !is_masked),
                     "{text}"
                 );

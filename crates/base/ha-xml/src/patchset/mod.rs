@@ -32,6 +32,7 @@
 //! ```
 
 mod apply;
+mod describe;
 mod diff;
 mod emit;
 mod make;
@@ -43,6 +44,7 @@ mod version;
 use std::fmt;
 
 pub use apply::{Check, apply};
+pub use describe::Describer;
 pub use diff::{AttrOrder, diff};
 pub use make::from_changes;
 pub use path::find;
