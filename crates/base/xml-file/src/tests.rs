@@ -147,3 +147,25 @@ fn compressed_content_is_read_up_to_the_limit() {
     assert_eq!(read(&packed, small).unwrap_err(), ReadError::TooLarge { limit: 1000 });
     assert!(refusal(&packed[..packed.len() - 4]).starts_with("the gzip data is damaged"));
 }
+
+#[test]
+fn the_fuzz_corpus_and_its_mutations_give_well_formed_xml_or_an_error() {
+    let corpus: [&[u8]; 4] = [
+        include_bytes!("../../../../tests/fuzz/corpus/xml_file/mistakes"),
+        include_bytes!("../../../../tests/fuzz/corpus/xml_file/windows-1252"),
+        include_bytes!("../../../../tests/fuzz/corpus/xml_file/utf16"),
+        include_bytes!("../../../../tests/fuzz/corpus/xml_file/gzip"),
+    ];
+    for content in corpus {
+        assert!(text_of(content).starts_with('<'));
+        for at in 0..content.len() {
+            let (before, after) = (&content[..at], &content[at + 1..]);
+            let replaced = b"<>&\"-?\0\xc3".map(|byte| [before, &[byte], after].concat());
+            for mutated in replaced.into_iter().chain([before.to_vec(), [before, after].concat()]) {
+                if read(&mutated, ParseOptions::default()).is_ok() {
+                    text_of(&mutated);
+                }
+            }
+        }
+    }
+}
