@@ -8,7 +8,7 @@ use xml_file::Repair;
 
 use crate::Config;
 use crate::journal::Journal;
-use crate::names::{JOURNAL, SIG, XML};
+use crate::names::{JOURNAL, LAST, SIG, XML};
 use crate::start::{From, version_of};
 use crate::text::Unusable;
 
@@ -51,8 +51,24 @@ pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFa
 
 pub(crate) fn not_ours(config: &Config, name: &str) -> String {
     format!(
-        "{} must be a regular file that user hacluster or group haclient owns and can read and \
-         write (chown hacluster:haclient and chmod 600)",
+        "{} must be a regular file, not a link, that user hacluster can read (chown \
+         hacluster:haclient and chmod 600)",
+        at(config, name)
+    )
+}
+
+pub(crate) fn no_series(config: &Config, failed: FilesFailed) -> String {
+    format!(
+        "{} cannot be read: {}. Archives are numbered from 0 again",
+        at(config, LAST),
+        reason(failed)
+    )
+}
+
+pub(crate) fn not_archived(config: &Config, name: &str) -> String {
+    format!(
+        "{} cannot be linked, probably because another user owns it. {XML} is replaced without \
+         keeping an archive",
         at(config, name)
     )
 }

@@ -208,3 +208,50 @@ fn status_is_not_in_the_journal() {
     store.change(at(0), Change { before, after: cib, patch: None });
     assert_eq!(store.last_change(), 1);
 }
+
+/// Starts on files that belong to root, of which the daemon cannot read one.
+fn start_with_unreadable(unreadable: &str) -> (Store, Vec<Output>) {
+    let mut store = Store::new(config());
+    let asked: Vec<_> = std::iter::from_fn(|| store.poll_output()).collect();
+    let listing = |name: &str| Listing { name: name.into(), len: 9, ctime_ns: 1, usable: false };
+    let listed = FileFound::Listed(vec![listing(names::XML), listing(unreadable)]);
+    let mut outputs = answer(&mut store, at(0), files(&asked)[0].0, Ok(vec![listed]));
+    while let Some((id, _, steps)) = files(&outputs).pop() {
+        let read = |(step, number): (&FileStep, u32)| match step {
+            FileStep::Read { name, .. } if name == unreadable => {
+                Err(FilesFailed { step: number, error: FileError::System(13) })
+            }
+            FileStep::Read { name, .. } if name == names::XML => {
+                Ok(FileFound::Content(Some(CIB.into())))
+            }
+            _ => Ok(FileFound::Content(None)),
+        };
+        outputs = answer(&mut store, at(0), id, steps.iter().zip(0..).map(read).collect());
+    }
+    (store, outputs)
+}
+
+#[test]
+fn an_unreadable_file_that_is_needed_is_named() {
+    for name in [names::SIG, names::JOURNAL] {
+        let (_, outputs) = start_with_unreadable(name);
+        let expected = format!("/cib/{name} must be");
+        assert!(matches!(&outputs[..], [Output::Refused(why)] if why.starts_with(&expected)));
+    }
+}
+
+#[test]
+fn files_that_an_editor_left_to_root_are_used_and_replaced() {
+    let (mut store, outputs) = start_with_unreadable(names::LAST);
+    assert!(outputs.iter().any(|o| matches!(o, Output::Started(s) if s.from == From::File)));
+    // Without a digest, the file is written again at once.
+    let outputs = step(&mut store, at(0), Input::Judged { valid: true });
+    let (id, _, steps) = files(&make_base(&mut store, at(0), &outputs)).remove(0);
+    let is_link = |step: &FileStep| matches!(step, FileStep::Link { .. });
+    let link = u32::try_from(steps.iter().position(is_link).unwrap()).unwrap();
+    let refused = Err(FilesFailed { step: link, error: FileError::System(1) });
+    let outputs = answer(&mut store, at(1), id, refused);
+    let (_, _, steps) = files(&make_base(&mut store, at(1), &outputs)).remove(0);
+    assert!(!steps.iter().any(is_link));
+    assert_eq!(store.durability(), Durability::Durable);
+}

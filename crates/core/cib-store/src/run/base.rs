@@ -11,6 +11,7 @@ use crate::start::OnDisk;
 use crate::text::{self, BaseText};
 use crate::{BASE_LANE, Fault, Output, names, say};
 
+const EPERM: i32 = 1;
 const ENOENT: i32 = 2;
 
 /// Makes the text of a `cib.xml`.
@@ -235,6 +236,7 @@ impl Run {
         bases.disk.xml = vec![attempt.xml];
         bases.disk.sig = vec![attempt.sig];
         bases.disk.series = next(bases.disk.series);
+        bases.disk.cannot_link = false;
         bases.in_force = (!attempt.is_empty).then_some(attempt.base);
         bases.possible = vec![attempt.base];
         bases.version = attempt.version;
@@ -273,6 +275,13 @@ impl Run {
             Some(FileStep::Link { from, .. }) if is_gone && from == names::SIG => {
                 bases.disk.sig.clear();
                 bases.due = true;
+            }
+            // With fs.protected_hardlinks, this is a file that an editor left to root.
+            Some(FileStep::Link { from, .. }) if failed.error == FileError::System(EPERM) => {
+                bases.disk.cannot_link = true;
+                bases.due = true;
+                let text = say::not_archived(&self.config, from);
+                out.push(Output::Log { level: Level::Warning, text });
             }
             _ => {
                 self.ask(BASE_LANE, tidy.to_vec(), out);
@@ -328,7 +337,8 @@ fn steps(disk: &OnDisk, text: &BaseText, note: Option<Vec<u8>>) -> Vec<FileStep>
         |name: &str, mode, bytes: Vec<u8>| FileStep::Create { name: name.into(), mode, bytes };
     let expect = |name: &str, is: &[Print]| FileStep::Expect { name: name.into(), is: is.to_vec() };
 
-    let (has_xml, has_sig) = (!disk.xml.is_empty(), !disk.xml.is_empty() && !disk.sig.is_empty());
+    let has_xml = !disk.xml.is_empty() && !disk.cannot_link;
+    let has_sig = has_xml && !disk.sig.is_empty();
     let mut steps = Vec::new();
     if !mutant::active("STO-9/remove") {
         steps.push(expect(names::XML, &disk.xml));

@@ -269,5 +269,5 @@ fn on_disk(start: &Start, from: &From) -> OnDisk {
         From::File => start.content(name).map(Print::of).into_iter().collect(),
         _ => Vec::new(),
     };
-    OnDisk { xml: print(names::XML), sig: print(names::SIG), series }
+    OnDisk { xml: print(names::XML), sig: print(names::SIG), series, cannot_link: false }
 }

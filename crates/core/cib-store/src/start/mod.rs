@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use ha_xml::Document;
 use ha_xml::patchset::Version;
-use sansio::edge::{FileFound, FileStep, FilesOutcome, Level, Listing, Print};
+use sansio::edge::{FileFound, FileStep, FilesFailed, FilesOutcome, Level, Listing, Print};
 
 use crate::names;
 use crate::text::{self, Read, Unusable};
@@ -74,9 +74,7 @@ impl Start {
     pub(crate) fn answer(&mut self, outcome: FilesOutcome, config: &Config) -> Next {
         let found = match outcome {
             Ok(found) => found,
-            Err(failed) if self.at == At::Listing || !self.is_about_archive() => {
-                return Next::Refused(say::unreadable(config, self.asked.first(), failed));
-            }
+            Err(failed) if !self.is_about_archive() => return self.unreadable(failed, config),
             // One archive that cannot be read is one that is of no use.
             Err(_) => Vec::new(),
         };
@@ -84,6 +82,20 @@ impl Start {
             At::Listing => self.listed(found, config),
             At::Primary => self.primary(found, config),
             At::Archives => self.archive(found, config),
+        }
+    }
+
+    fn unreadable(&mut self, failed: FilesFailed, config: &Config) -> Next {
+        let name = self.asked.get(failed.step as usize);
+        let is_foreign = |name: &String| self.listing.get(name).is_some_and(|file| !file.usable);
+        match name {
+            // It only numbers the archives, and the next write replaces it.
+            Some(name) if name == names::LAST => {
+                self.said.push((Level::Warning, say::no_series(config, failed)));
+                self.read_primary(false)
+            }
+            Some(name) if is_foreign(name) => Next::Refused(say::not_ours(config, name)),
+            _ => Next::Refused(say::unreadable(config, name, failed)),
         }
     }
 
@@ -96,17 +108,15 @@ impl Start {
             return Next::Refused(format!("{} was not listed", config.folder));
         };
         self.listing = listed.into_iter().map(|file| (file.name.clone(), file)).collect();
-        // The reference ends here too: what it cannot replace, it cannot keep.
-        for name in [names::XML, names::SIG] {
-            if self.listing.get(name).is_some_and(|file| !file.usable) {
-                return Next::Refused(say::not_ours(config, name));
-            }
-        }
         let mut archives: Vec<_> =
             self.listing.values().filter(|file| names::is_archive(&file.name)).collect();
         archives.sort_by(|a, b| (a.ctime_ns, &a.name).cmp(&(b.ctime_ns, &b.name)));
         self.archives = archives.into_iter().map(|file| file.name.clone()).collect();
         self.at = At::Primary;
+        self.read_primary(true)
+    }
+
+    fn read_primary(&mut self, with_series: bool) -> Next {
         let wanted = [
             (names::XML, XML_MAX),
             (names::SIG, SIG_MAX),
@@ -114,6 +124,7 @@ impl Start {
             (names::JOURNAL, JOURNAL_MAX),
             (names::NOTE, NOTE_MAX),
         ];
+        let wanted = wanted.into_iter().filter(|(name, _)| with_series || *name != names::LAST);
         Next::Ask(self.ask(wanted.map(|(name, max)| (name.to_string(), max))))
     }
 
@@ -235,6 +246,8 @@ pub(crate) struct OnDisk {
     pub(crate) sig: Vec<Print>,
     /// The number of the next archive.
     pub(crate) series: u32,
+    /// The kernel refuses hard links to these files, so they are replaced without an archive.
+    pub(crate) cannot_link: bool,
 }
 
 pub(crate) fn version_of(cib: &Document) -> Version {
