@@ -103,6 +103,8 @@ fn verify(document: &Document, signature: &[u8], calculated: &str) -> Result<(),
     if signature.is_empty() {
         return Err(Unusable::NoDigest);
     }
+    // `cibadmin --md5-sum > cib.xml.sig` and editors add a line end.
+    let signature = signature.trim_ascii();
     let fits = |digest: &str| signature.eq_ignore_ascii_case(digest.as_bytes());
     let other = |escaping| digest::v1(document.root(), escaping);
     if fits(calculated) || fits(&other(Escaping::Legacy)) || fits(&other(Escaping::Current)) {

@@ -80,3 +80,13 @@ fn a_signed_file_with_a_namespace_declaration_is_still_used() {
     let file = text::base_text(&Document::parse(cib.as_bytes()).expect("well-formed"));
     assert!(text::read(Some(&file.text), Some(file.digest.as_bytes())).is_ok());
 }
+
+#[test]
+fn a_digest_may_end_with_a_line_break() {
+    let file = text::base_text(&Document::parse(configured().as_bytes()).expect("well-formed"));
+    for end in ["\n", "\r\n"] {
+        let signature = format!("{}{end}", file.digest);
+        assert!(text::read(Some(&file.text), Some(signature.as_bytes())).is_ok());
+        assert!(text::read(Some(&file.text), Some(end.as_bytes())).is_err());
+    }
+}
