@@ -193,7 +193,11 @@ impl Based {
     /// The files are read: the CIB is judged, and the daemon begins.
     fn take_up(&mut self, now: Now, started: Started) {
         let mut cib = Cib::new(started.cib);
-        let valid = cib.validate(self.newest_schema).is_ok();
+        let refusal = cib.validate(self.newest_schema).err();
+        let valid = refusal.is_none();
+        if let Some(reason) = refusal.and_then(|outcome| outcome.reason) {
+            self.log(Level::Error, format!("CIB does not validate: {reason}"));
+        }
         cib.index_ids(self.seed);
         self.cib = cib;
         self.unusable = (!valid).then_some(SCHEMA_VALIDATION);

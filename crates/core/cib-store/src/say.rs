@@ -252,9 +252,10 @@ pub(crate) fn cannot_set_aside(config: &Config, failed: FilesFailed) -> String {
 
 pub(crate) fn invalid(config: &Config) -> String {
     format!(
-        "The configuration in {} does not conform to its schema. It is kept as it is, and nothing \
-         is run by it: mend it with the cluster stopped (crm_verify --xml-file names the faults), \
-         or let another node's take its place",
+        "The configuration in {} does not conform to its schema. The file is left unchanged, and \
+         this node runs no resources. Stop the cluster on this node and correct the file \
+         (crm_verify --xml-file lists all errors), or move it away to use an archive or the other \
+         nodes' configuration",
         at(config, XML)
     )
 }
