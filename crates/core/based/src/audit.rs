@@ -7,10 +7,10 @@ use ha_xml::patchset::Describer;
 pub(crate) const MAX_LINES: usize = 10_000;
 
 /// A name that contains one of these is taken to name a secret.
-const SECRET_PARTS: [&str; 6] =
-    ["passw", "passphrase", "secret", "token", "credential", "community"];
+const SECRET_PARTS: [&str; 7] =
+    ["passw", "passphrase", "passcode", "secret", "token", "credential", "community"];
 /// So is a name with a word that ends in one of these.
-const SECRET_ENDINGS: [&str; 4] = ["pass", "pw", "pwd", "key"];
+const SECRET_ENDINGS: [&str; 6] = ["pass", "pw", "pwd", "pswd", "psk", "key"];
 
 /// The log lines for a patchset of format 2, without its changes to the status section.
 pub(crate) fn diff_lines(patch: NodeRef<'_>) -> Vec<String> {
@@ -41,13 +41,15 @@ fn names_secret(name: &str) -> bool {
         || words.any(|word| SECRET_ENDINGS.iter().any(|ending| word.ends_with(ending)))
 }
 
-/// Whether a value holds something like `password=x` or `https://user:x@host`.
+/// Whether a value holds something like `password=x`, `--password x` or `https://user:x@host`.
 fn embeds_secret(value: &str) -> bool {
     let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
     let mut names =
         value.rsplit('=').skip(1).filter_map(|text| text.rsplit(|c| !is_name(c)).next());
     let mut authorities = value.split("://").skip(1).filter_map(|rest| rest.split('/').next());
+    let mut options = value.split_whitespace().filter(|word| word.starts_with("--"));
     names.any(names_secret)
+        || options.any(|option| option.split('=').next().is_some_and(names_secret))
         || authorities.any(|text| text.rsplit_once('@').is_some_and(|(user, _)| user.contains(':')))
 }
 
@@ -96,6 +98,9 @@ mod tests {
             ("db-pass", "hunter2", true),
             ("secret_key", "hunter2", true),
             ("options", "user=a,password=hunter2", true),
+            ("extra", "--user a --password hunter2", true),
+            ("tls_psk", "hunter2", true),
+            ("extra", "--user hunter2", false),
             ("url", "https://a:hunter2@example.org/", true),
             ("options", "user=hunter2,ro", false),
             ("ip", "hunter2", false),
