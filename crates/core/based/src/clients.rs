@@ -29,7 +29,11 @@ impl Based {
         }
     }
 
-    pub(crate) fn closed(&mut self, conn: Conn, why: &str) {
+    pub(crate) fn closed(&mut self, now: Now, conn: Conn, why: &str) {
+        // A client may send an asynchronous request and exit. A synchronous one was interrupted.
+        if self.sessions.get(&conn).is_some_and(|session| session.waiting.is_none()) {
+            self.release_parked(now, conn);
+        }
         self.sessions.remove(&conn);
         self.disk.forget(conn);
         if let Some(client) = self.clients.closed(conn) {
@@ -208,9 +212,7 @@ impl Based {
             Local::Forward => self.forward(now, conn, request),
             Local::Here => {
                 let done = self.perform(now, request, operation);
-                if self.sessions.contains_key(&conn) {
-                    self.answer_when_safe(now, conn, request, done);
-                }
+                self.answer_when_safe(now, conn, request, done);
             }
         }
     }

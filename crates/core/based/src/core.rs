@@ -254,7 +254,7 @@ impl Core for Based {
         match input {
             Some(Input::Accepted { conn, service, peer }) => self.accepted(conn, &service, peer),
             Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
-            Some(Input::Closed { conn, why }) => self.closed(conn, &why),
+            Some(Input::Closed { conn, why }) => self.closed(now, conn, &why),
             Some(Input::Blocked(conn)) => self.blocked(conn),
             Some(Input::Stop) => self.stop(now),
             Some(Input::Reload) => self.out.push(Output::ReopenLogs),

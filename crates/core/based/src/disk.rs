@@ -117,6 +117,7 @@ impl Disk {
     /// Nobody is there any more to be answered.
     pub(crate) fn forget(&mut self, conn: Conn) {
         self.held.retain(|held| held.conn != conn);
+        self.parked.retain(|_, parked| parked.conn != conn);
     }
 
     fn fault(&self) -> Option<&Fault> {
@@ -305,7 +306,8 @@ impl Based {
         true
     }
 
-    /// Lets a connection's delayed request proceed, so that its next request cannot overtake it.
+    /// Lets a connection's delayed request proceed, so that the client's next request cannot
+    /// overtake it.
     pub(crate) fn release_parked(&mut self, now: Now, conn: Conn) {
         let found = self.disk.parked.iter().find(|(_, parked)| parked.conn == conn);
         if let Some(id) = found.map(|(id, _)| *id) {
@@ -319,8 +321,6 @@ impl Based {
         };
         match fault {
             Some(fault) => self.refuse_unwritable(conn, &request, fault),
-            None if self.leaving.is_some() => {}
-            // A client that needs no reply may have disconnected already.
             None => self.dispatch(now, conn, &request, operation),
         }
     }
@@ -335,9 +335,7 @@ impl Based {
 
     fn refuse_unwritable(&mut self, conn: Conn, request: &Request, fault: &Fault) {
         self.log(Level::Error, refusal(request, fault));
-        if self.sessions.contains_key(&conn) {
-            self.refuse(conn, request, -fault.errno);
-        }
+        self.refuse(conn, request, -fault.errno);
     }
 
     fn is_for_another_node(&self, request: &Request) -> bool {

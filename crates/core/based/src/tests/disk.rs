@@ -239,7 +239,7 @@ fn a_frozen_disk_refuses_the_first_change_and_a_slow_one_accepts_the_retry() {
 }
 
 #[test]
-fn a_delayed_change_keeps_its_order_and_outlives_its_connection() {
+fn a_delayed_change_is_never_overtaken_by_a_later_one() {
     let (mut kit, one) = checking();
     kit.hangs = true;
     for value in ["first", "second"] {
@@ -248,9 +248,12 @@ fn a_delayed_change_keeps_its_order_and_outlives_its_connection() {
     }
     assert!(kit.cib().contains("value=\"first\""));
     kit.input(Input::Closed { conn: one, why: "it exited".into() });
+    assert!(kit.cib().contains("value=\"second\""));
+    let two = kit.connect("cib_rw", ROOT);
+    assert_eq!(kit.ask(two, &property("interrupted")), []);
+    kit.input(Input::Closed { conn: two, why: "it was killed".into() });
     while kit.answer() {}
     assert!(kit.cib().contains("value=\"second\""));
-    assert_eq!(kit.got(one), []);
 }
 
 #[test]
