@@ -8,7 +8,7 @@ use xml_file::Repair;
 
 use crate::Config;
 use crate::journal::Journal;
-use crate::names::{JOURNAL, SIG, XML};
+use crate::names::{JOURNAL, LAST, SIG, XML};
 use crate::start::{From, version_of};
 use crate::text::Unusable;
 
@@ -51,8 +51,24 @@ pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFa
 
 pub(crate) fn not_ours(config: &Config, name: &str) -> String {
     format!(
-        "{} must be a regular file that user hacluster or group haclient owns and can read and \
-         write (chown hacluster:haclient and chmod 600)",
+        "{} must be a regular file, not a link, that user hacluster can read (chown \
+         hacluster:haclient and chmod 600)",
+        at(config, name)
+    )
+}
+
+pub(crate) fn no_series(config: &Config, failed: FilesFailed) -> String {
+    format!(
+        "{} cannot be read: {}. Archives are numbered from 0 again",
+        at(config, LAST),
+        reason(failed)
+    )
+}
+
+pub(crate) fn not_archived(config: &Config, name: &str) -> String {
+    format!(
+        "{} cannot be linked, probably because another user owns it. {XML} is replaced without \
+         keeping an archive",
         at(config, name)
     )
 }
@@ -236,9 +252,10 @@ pub(crate) fn cannot_set_aside(config: &Config, failed: FilesFailed) -> String {
 
 pub(crate) fn invalid(config: &Config) -> String {
     format!(
-        "The configuration in {} does not conform to its schema. It is kept as it is, and nothing \
-         is run by it: mend it with the cluster stopped (crm_verify --xml-file names the faults), \
-         or let another node's take its place",
+        "The configuration in {} does not conform to its schema. The file is left unchanged, and \
+         this node runs no resources. Stop the cluster on this node and correct the file \
+         (crm_verify --xml-file lists all errors), or move it away to use an archive or the other \
+         nodes' configuration",
         at(config, XML)
     )
 }
@@ -254,6 +271,10 @@ pub(crate) fn changed_behind(config: &Config) -> String {
 
 pub(crate) fn journal_failed(config: &Config, failed: FilesFailed) -> String {
     format!("{} could not be written: {}", at(config, JOURNAL), reason(failed))
+}
+
+pub(crate) fn check_failed(config: &Config, failed: FilesFailed) -> String {
+    format!("{} is not writable: {}", config.folder, reason(failed))
 }
 
 pub(crate) fn base_failed(config: &Config, failed: FilesFailed) -> String {
