@@ -7,7 +7,7 @@ use sansio::edge::{Credentials, Level, ProcessOrder};
 
 use crate::core::{Supervisor, Timer};
 use crate::ends::MOST_ENDS;
-use crate::probe::{Answer, Question, Why};
+use crate::probe::{Answer, Question, Why, is_refused_for_memory};
 use crate::ward::State;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -46,6 +46,7 @@ impl Supervisor {
         match answer {
             Answer::By(peer) if peer.pid == pid => {
                 self.wards[ward].misses = 0;
+                self.wards[ward].lacks_memory = false;
                 self.progresses(now);
             }
             Answer::By(peer) if self.is_authentic(ward, *peer) => self.replaced(ward, pid, *peer),
@@ -58,7 +59,23 @@ impl Supervisor {
                 self.log(Level::Error, text);
                 self.missed(now, ward, pid);
             }
+            Answer::None(why) if is_refused_for_memory(why) => self.refused(now, ward, why),
             Answer::None(_) => self.missed(now, ward, pid),
+        }
+    }
+
+    /// A daemon that refuses a connection is alive, and still serves the connections that it has.
+    /// A replacement could not connect to anything, so killing it would take the node down.
+    fn refused(&mut self, now: Now, ward: usize, why: &str) {
+        self.wards[ward].misses = 0;
+        self.progresses(now);
+        if !std::mem::replace(&mut self.wards[ward].lacks_memory, true) {
+            let name = self.wards[ward].role.name;
+            let text = format!(
+                "{name} is running but cannot accept new IPC connections ({why}). \
+                 Check the space in /dev/shm"
+            );
+            self.log(Level::Warning, text);
         }
     }
 

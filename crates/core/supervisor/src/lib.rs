@@ -35,6 +35,7 @@ mod ward;
 
 pub use core::{Config, Supervisor};
 pub use panic::PanicAction;
+pub use probe::is_refused_for_memory;
 pub use ward::{DAEMONS, Role};
 
 /// The service's name.

@@ -73,12 +73,22 @@ pub(crate) struct Ward {
     pub(crate) ends: u32,
     /// How often in a row it has not answered.
     pub(crate) misses: u32,
+    /// It has refused a check for lack of memory, and has accepted none since.
+    pub(crate) lacks_memory: bool,
 }
 
 impl Ward {
     /// A daemon of which nothing is known.
     pub(crate) fn new(role: &'static Role) -> Self {
-        Self { role, state: State::Sought(0), respawns: true, told: false, ends: 0, misses: 0 }
+        Self {
+            role,
+            state: State::Sought(0),
+            respawns: true,
+            told: false,
+            ends: 0,
+            misses: 0,
+            lacks_memory: false,
+        }
     }
 
     /// From now on it is this process, once that runs.

@@ -31,3 +31,15 @@ fn a_shutdown_of_nobody_is_a_lost_connection() {
     let said = text(&asked.stderr);
     assert!(said.starts_with("Could not request shutdown of existing Pacemaker instance: "));
 }
+
+/// The core learns of a refusal only through the transport's text.
+#[test]
+fn the_core_recognizes_a_refusal_for_lack_of_memory() {
+    use nix::errno::Errno;
+
+    let is_recognized = |errno: Errno| {
+        supervisor::is_refused_for_memory(&qb_ipc::Error::Refused(errno as i32).to_string())
+    };
+    assert!(is_recognized(Errno::ENOSPC) && is_recognized(Errno::ENOMEM));
+    assert!(!is_recognized(Errno::EACCES) && !is_recognized(Errno::EAGAIN));
+}

@@ -92,6 +92,32 @@ fn one_that_hangs_is_killed_after_five_questions() {
 }
 
 #[test]
+fn a_full_dev_shm_kills_only_a_daemon_that_hangs() {
+    let mut machine = Machine::running(config());
+    let before: Vec<u32> = machine.processes.keys().copied().collect();
+    machine.refusal = Some("No space left on device (os error 28)");
+    machine.pass(120_000);
+    assert_eq!(machine.processes.keys().copied().collect::<Vec<_>>(), before);
+    assert_eq!(machine.log.len(), DAEMONS.len(), "{:?}", machine.log);
+    assert!(machine.log.iter().all(|line| line.ends_with("Check the space in /dev/shm")));
+    assert!(machine.core.progress_s >= 119, "sbd would reset the node");
+
+    let hung = machine.pid_of("pacemaker-execd");
+    machine.process("pacemaker-execd").frozen = true;
+    machine.pass(40_000);
+    assert_ne!(machine.pid_of("pacemaker-execd"), hung);
+}
+
+#[test]
+fn other_refusals_count_as_no_answer() {
+    let mut machine = Machine::running(config());
+    let pid = machine.pid_of("pacemaker-based");
+    machine.refusal = Some("Resource temporarily unavailable (os error 11)");
+    machine.pass(40_000);
+    assert!(!machine.processes.contains_key(&pid));
+}
+
+#[test]
 fn without_corosync_its_clients_wait_for_it() {
     let mut machine = Machine::running(config());
     machine.set_corosync(false);

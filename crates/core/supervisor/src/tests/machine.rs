@@ -34,6 +34,8 @@ pub(super) struct Machine {
     pub(super) now_ms: u64,
     pub(super) processes: BTreeMap<u32, Process>,
     pub(super) corosync: bool,
+    /// The error with which all daemons refuse connections.
+    pub(super) refusal: Option<&'static str>,
     /// What `logging.debug` is in its map.
     pub(super) debug: Option<&'static str>,
     /// What has happened, a line each.
@@ -76,6 +78,7 @@ impl Machine {
             now_ms: 0,
             processes: BTreeMap::new(),
             corosync: true,
+            refusal: None,
             debug: None,
             log: Vec::new(),
             said: Vec::new(),
@@ -258,6 +261,10 @@ impl Machine {
         match self.processes.iter().find(serves) {
             None => self.inputs.push_back(closed),
             Some((_, process)) if process.frozen => {}
+            Some(_) if self.refusal.is_some() => {
+                let why = format!("the server refused: {}", self.refusal.unwrap_or_default());
+                self.inputs.push_back(Input::Closed { conn, why });
+            }
             Some((pid, process)) => {
                 let peer = Credentials { pid: *pid, uid: process.uid, gid: process.gid };
                 self.inputs.push_back(Input::Connected { conn, peer });
