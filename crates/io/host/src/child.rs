@@ -1,8 +1,8 @@
 //! Child processes: agents and the commands of fence devices.
 //!
 //! A child gets what this process had before it made itself special (see
-//! [`Baseline`]), a process group of its own, exactly the environment that was
-//! asked for, and three descriptors. One task watches it by its pidfd, so that
+//! [`Baseline`]), normal scheduling, a process group of its own, exactly the environment that
+//! was asked for, and three descriptors. One task watches it by its pidfd, so that
 //! its group can be killed while the leader is still unreaped and its number
 //! cannot have passed to a stranger. Starting happens on a thread: an exec on
 //! storage that hangs must not stop the loop. A few are started at a time, in the
@@ -58,6 +58,17 @@ impl Baseline {
             umask: sys::umask(),
         })))
     }
+
+    /// The same with normal scheduling. The priority that an administrator gives to the cluster
+    /// must not pass to agents and the services that they start, which could then starve it.
+    fn for_agents(&self) -> &'static Self {
+        Box::leak(Box::new(Self {
+            policy: libc::SCHED_OTHER,
+            priority: 0,
+            nice: 0,
+            ..self.clone()
+        }))
+    }
 }
 
 /// Bounds of all children of a daemon.
@@ -112,6 +123,7 @@ impl<R: Send + 'static> Children<R> {
         book: Option<&'static Book>,
     ) -> Self {
         let (starts, asked) = mpsc::unbounded_channel();
+        let baseline = baseline.for_agents();
         let ground = Ground { baseline, book, starters: Starters::default(), grace: limits.grace };
         tokio::spawn(start_in_turn(asked, ground, inbox.clone()));
         Self { running: BTreeMap::new(), waiting: VecDeque::new(), inbox, limits, starts, most: 0 }

@@ -241,6 +241,21 @@ fn a_child_is_what_the_daemon_was_before_it_made_itself_special() {
 }
 
 #[test]
+fn a_child_does_not_inherit_the_priority_that_the_daemon_was_started_with() {
+    let mut launcher = std::process::Command::new("chrt");
+    launcher.args(["--rr", "1", "nice", "-n", "-5"]).arg(command(&[]).get_program());
+    launcher.stdin(Stdio::null()).stdout(Stdio::piped());
+    let daemon = Daemon::from(launcher);
+    // These fields are the nice value, the real-time priority and the policy.
+    let of = |pid: &str| {
+        let script = format!("cut -d' ' -f19,40,41 /proc/{pid}/stat");
+        daemon.ask(&format!("spawn 1 9999 99 - {}", shell(&script)))
+    };
+    assert!(of(&daemon.pid().to_string()).ends_with(" 1 2\n"));
+    assert_eq!(of("self"), "child 1 exited 0 0 0 0\n");
+}
+
+#[test]
 fn descriptors_of_a_careless_parent_do_not_reach_agents() {
     let scratch = Scratch::new();
     let secret = fs::File::create(scratch.path().join("secret")).expect("a file");
