@@ -40,6 +40,9 @@ impl Capture {
     /// Reads once; waits for ever at the end, as `select!` wants it.
     pub(crate) async fn pump(&mut self) {
         let Some(pipe) = &self.pipe else { return std::future::pending().await };
+        // Waiting for a pipe that is never empty does not yield. Without this, a child that
+        // prints in a loop could hold up the event loop and its own timeout.
+        tokio::task::coop::consume_budget().await;
         match pipe.readable().await {
             Ok(()) => self.read(),
             Err(_) => self.pipe = None,

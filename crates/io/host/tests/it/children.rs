@@ -171,6 +171,13 @@ fn a_child_that_does_not_read_or_writes_without_end_is_bounded() {
 }
 
 #[test]
+fn a_child_that_prints_in_a_loop_times_out() {
+    let daemon = Daemon::start(&[]);
+    daemon.say(&format!("spawn 1 500 5 - {}", shell("yes >&2 & yes")));
+    assert_eq!(daemon.hear(), "child 1 timed-out");
+}
+
+#[test]
 fn more_than_may_run_at_once_wait_and_do_not_fail() {
     let daemon = Daemon::start(&["children=1"]);
     let scratch = Scratch::new();
