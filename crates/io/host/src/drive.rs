@@ -323,8 +323,14 @@ impl<D: Daemon> Drive<D> {
             }
             Output::Process(order) => self.processes.obey(order),
             Output::Watchdog(order) => self.dog.obey(&order),
-            Output::Reset(how) => machine::reset(how),
-            Output::Flush => machine::flush(),
+            Output::Reset(how) => {
+                self.logs.flush(LOGS_BEFORE_RESET);
+                machine::reset(how);
+            }
+            Output::Flush => {
+                self.logs.flush(LOGS_BEFORE_RESET);
+                machine::flush();
+            }
             Output::LookAtLinks => {
                 if let Some((up, why)) = self.sources.links.look() {
                     let _ = self.inbox.send(Input::Links { up, why });
@@ -443,6 +449,8 @@ fn input<R>(happened: Happened) -> Input<R> {
 /// 128 and the number of SIGTERM, as a shell would report it.
 const EXIT_SECOND_STOP: u8 = 143;
 const LAST_WORDS: Duration = Duration::from_millis(500);
+/// How long the log threads get to write the reason for a reset or a sync.
+const LOGS_BEFORE_RESET: Duration = Duration::from_millis(100);
 const LAST_FILES: Duration = Duration::from_secs(5);
 
 impl<R> Sources<R> {
