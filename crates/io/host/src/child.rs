@@ -531,7 +531,7 @@ impl Running {
         let kept = std::mem::take(&mut self.stderr.kept);
         let (text, program) = (String::from_utf8_lossy(&kept), &self.manner.program);
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
-            tracing::info!(target: "child", "{program}[{}] says: {line}", self.process.id());
+            tracing::info!(target: "child", "{program}[{}] error output [ {line} ]", self.process.id());
         }
     }
 }

@@ -310,11 +310,9 @@ fn check_state_folder(config: &Config) -> Result<(), String> {
     }
 }
 
-/// Up to the first dot, as loggers show it.
+/// The whole name, as upstream logs it: a node's name often includes its domain.
 fn host_name() -> String {
-    let name = nix::unistd::gethostname().unwrap_or_default();
-    let name = name.to_string_lossy();
-    name.split('.').next().unwrap_or_default().to_string()
+    nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 /// A panic of the core ends the process, one in a job only the job; either is

@@ -6,6 +6,8 @@ use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
 use std::time::Duration;
 
+use nix::sched::{CloneFlags, unshare};
+
 use crate::daemon::{Daemon, PATIENCE, Scratch, SmallDisk, command, until};
 
 const PERIOD: Duration = Duration::from_millis(500);
@@ -154,4 +156,20 @@ fn the_last_lines_come_out() {
     assert_eq!(daemon.wait().code(), Some(4));
     assert!(text.contains("line 99 of tick 0"), "{text}");
     assert!(text.trim_end().ends_with("Exiting with status 4"), "{text}");
+}
+
+#[test]
+fn a_line_has_the_whole_host_name_and_a_child_s_error_output() {
+    unshare(CloneFlags::CLONE_NEWUTS).expect("a namespace needs root");
+    nix::unistd::sethostname("n1.example.org").expect("a host name");
+    let scratch = Scratch::new();
+    let path = scratch.at("log");
+    let daemon = Daemon::start(&[&format!("file={path}")]);
+    daemon.ask("spawn 1 9999 9 - /bin/cat /no/such");
+    let line = until("the child's error output is logged", || {
+        let text = fs::read_to_string(&path).ok()?;
+        text.lines().find(|line| line.contains("/no/such")).map(str::to_owned)
+    });
+    assert!(line.contains(" n1.example.org host-testd "), "{line}");
+    assert!(line.contains("] error output [ "), "{line}");
 }
