@@ -4,8 +4,9 @@ use std::fs::{self, OpenOptions};
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 
 use crate::daemon::{Daemon, PATIENCE, Scratch, SmallDisk, command, until};
@@ -172,4 +173,34 @@ fn a_line_has_the_whole_host_name_and_a_child_s_error_output() {
     });
     assert!(line.contains(" n1.example.org host-testd "), "{line}");
     assert!(line.contains("] error output [ "), "{line}");
+}
+
+#[test]
+fn a_running_daemon_follows_a_change_of_time_zone() {
+    // The disk is in a mount namespace of this thread, where it can replace /etc.
+    let etc = SmallDisk::new(1024);
+    let none = None::<&str>;
+    mount(Some(etc.path()), "/etc", none, MsFlags::MS_BIND, none).expect("a private /etc");
+    let set_zone = |zone: &str| {
+        fs::copy(format!("/usr/share/zoneinfo/{zone}"), etc.at("new")).expect("tzdata");
+        fs::rename(etc.at("new"), etc.at("localtime")).expect("renamed");
+    };
+    set_zone("UTC");
+    let log = etc.at("log");
+    let mut command = command(&[&format!("file={log}")]);
+    command.env_remove("TZ");
+    let daemon = Daemon::from(command);
+    for (zone, offset_min) in [("UTC", 0), ("Asia/Kolkata", 330), ("Asia/Tokyo", 540)] {
+        set_zone(zone);
+        until(&format!("a line has the time of {zone}"), || {
+            fs::write(&log, "").expect("truncated");
+            daemon.say("log 1");
+            let text = until("a line", || {
+                fs::read_to_string(&log).ok().filter(|text| text.contains("line 0"))
+            });
+            let utc_s = SystemTime::now().duration_since(UNIX_EPOCH).expect("a time").as_secs();
+            let minute = (utc_s / 60 + offset_min) % 1440;
+            text.contains(&format!(" {:02}:{:02}:", minute / 60, minute % 60)).then_some(())
+        });
+    }
 }
