@@ -42,7 +42,7 @@ impl controller::Machine for ThisMachine {
         let mut known = self.manager.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let time = known.and_then(|pid| time_of(pid, daemon));
         if time.is_none() {
-            *known = find(daemon);
+            *known = host::procfs::own_daemons_named(daemon).first().copied();
         }
         time.or_else(|| time_of((*known)?, daemon))
     }
@@ -70,12 +70,6 @@ fn time_of(pid: u32, name: &str) -> Option<Duration> {
     let per_second = sysconf(SysconfVar::CLK_TCK).ok()??;
     let per_second = u64::try_from(per_second).ok().filter(|ticks| *ticks > 0)?;
     Some(Duration::from_millis(ticks * 1000 / per_second))
-}
-
-fn find(name: &str) -> Option<u32> {
-    let processes = fs::read_dir("/proc").ok()?.filter_map(Result::ok);
-    let pids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
-    pids.into_iter().find(|pid| fields(*pid, name).is_some())
 }
 
 #[cfg(test)]

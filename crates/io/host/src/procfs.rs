@@ -9,14 +9,24 @@ pub fn root_daemons_named(name: &str) -> Vec<u32> {
     find(Path::new("/proc"), name)
 }
 
+/// The daemons of the caller's own user that have this name, without their forks. The kernel
+/// keeps the first 15 bytes of a name.
+pub fn own_daemons_named(name: &str) -> Vec<u32> {
+    let uid = nix::unistd::getuid().as_raw();
+    matching(Path::new("/proc"), |process, _| process.name == name && process.uid == uid)
+}
+
 /// The processes that run `program`, without their forks. A program without a slash is
 /// matched by the name of the process, which must then belong to user 0.
 pub(crate) fn find(proc: &Path, program: &str) -> Vec<u32> {
-    let own = Process::read(&proc.join("self"));
-    let is_match = |process: &Process, directory: &Path| match program.contains('/') {
+    matching(proc, |process, directory| match program.contains('/') {
         true => executes(directory, program),
-        false => process.name == program && process.is_root,
-    };
+        false => process.name == program && process.uid == 0,
+    })
+}
+
+fn matching(proc: &Path, is_match: impl Fn(&Process, &Path) -> bool) -> Vec<u32> {
+    let own = Process::read(&proc.join("self"));
     let entries = std::fs::read_dir(proc).into_iter().flatten().flatten();
     let parents: BTreeMap<u32, u32> = entries
         .filter_map(|entry| {
@@ -42,7 +52,7 @@ fn executes(directory: &Path, program: &str) -> bool {
 struct Process {
     name: String,
     parent: u32,
-    is_root: bool,
+    uid: u32,
     /// How many PID namespaces it is in. Unlike the namespace links, any user can read this.
     depth: usize,
     /// Its PID and network namespaces, where they can be read.
@@ -61,7 +71,7 @@ impl Process {
         Some(Self {
             name: field("Name:")?.trim().to_owned(),
             parent: field("PPid:")?.trim().parse().ok()?,
-            is_root: field("Uid:")?.split_whitespace().next() == Some("0"),
+            uid: field("Uid:")?.split_whitespace().next()?.parse().ok()?,
             depth: field("NSpid:").map_or(1, |pids| pids.split_whitespace().count()),
             namespaces: ["ns/pid", "ns/net"].map(|ns| std::fs::read_link(directory.join(ns)).ok()),
         })
