@@ -90,4 +90,18 @@ mod tests {
         assert!(machine.load().is_some() && machine.processors() > 0);
         assert_eq!(machine.time_of("no such daemon"), None);
     }
+
+    #[test]
+    fn all_online_processors_count_under_a_narrow_affinity() {
+        use nix::sched::{CpuSet, sched_getcpu, sched_setaffinity};
+
+        let mut one = CpuSet::new();
+        one.set(sched_getcpu().expect("a processor")).expect("in range");
+        // Process ID 0 is the calling thread.
+        sched_setaffinity(nix::unistd::Pid::from_raw(0), &one).expect("an affinity");
+        let stat = fs::read_to_string("/proc/stat").expect("readable");
+        let is_processor = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
+        let online = u32::try_from(stat.lines().filter(is_processor).count()).expect("a few");
+        assert_eq!(ThisMachine::default().processors(), online);
+    }
 }
