@@ -8,9 +8,6 @@ use sansio::edge::{Channel, Conn, Frame, Level};
 /// The limit for the incomplete messages of all connections together.
 const PENDING_MAX_MIB: usize = 256;
 
-/// These services have messages of their own, which pass unchanged.
-const COROSYNC_SERVICES: [&str; 5] = ["cfg", "cmap", "cpg", "quorum", "votequorum"];
-
 pub(crate) struct Multipart {
     buffer: usize,
     connections: BTreeMap<Conn, Parts>,
@@ -24,7 +21,8 @@ impl Multipart {
 
 impl host::Framing for Multipart {
     fn opened(&mut self, conn: Conn, service: &str) {
-        if !COROSYNC_SERVICES.contains(&service) {
+        // Corosync's services have messages of their own, which pass unchanged.
+        if ring_service::Service::named(service).is_none() {
             self.connections.insert(conn, Parts::default());
         }
     }
