@@ -1,7 +1,7 @@
 //! Alerts: programs that tell somebody, started side by side as the cluster's
 //! user.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use sansio::edge::{Care, ChildEvent, Conn, Level, Output, Spawn};
@@ -14,8 +14,10 @@ use crate::standard::{Action, Standard, ended};
 /// How long alerts get at the end beyond their own time.
 const DRAIN: Duration = Duration::from_secs(5);
 const EINVAL: i32 = -22;
-/// Alerts under way; more are refused.
-const ALERTS: usize = 512;
+/// How many alert agents run at once. The rest of the driver's children are left to resources.
+const RUNNING_MAX: usize = 512;
+/// How many more may wait for their turn.
+const WAITING_MAX: usize = 20_000;
 const ENOBUFS: i32 = -105;
 
 /// Alerts under way.
@@ -23,15 +25,18 @@ const ENOBUFS: i32 = -105;
 pub(super) struct Alerts {
     /// How many there were: agents get it as their sequence.
     sequence: u64,
-    running: BTreeMap<u64, Running>,
+    running: BTreeMap<u64, Alert>,
+    waiting: VecDeque<Alert>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Running {
+struct Alert {
     id: String,
     client: String,
     path: String,
     timeout_ms: i32,
+    /// The client's variables for the agent; empty once it has started.
+    variables: Vec<(String, String)>,
 }
 
 impl Alerts {
@@ -52,36 +57,58 @@ impl Executor {
         if self.stopping {
             return 0;
         }
-        if self.alerts.running.len() >= ALERTS {
-            let text = format!("Cannot send alert {id}: {ALERTS} are under way");
+        if self.alerts.waiting.len() >= WAITING_MAX {
+            let text = format!(
+                "Cannot send alert {id}: the limit of {WAITING_MAX} waiting alerts is reached"
+            );
             self.log(Level::Warning, text);
             return ENOBUFS;
         }
         let client = self.clients.get(conn).map(|client| client.id.clone()).unwrap_or_default();
-        self.log(Level::Info, format!("Executing alert {id} for {client}"));
+        let mut variables = data.parameters();
+        variables.retain(|(name, value)| {
+            !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0')
+        });
+        let timeout_ms = data.number("lrmd_timeout");
+        self.alerts.waiting.push_back(Alert { id, client, path, timeout_ms, variables });
+        self.start_next_alert();
+        0
+    }
+
+    /// Starts the oldest waiting alert if there is room. Its timeout begins now.
+    fn start_next_alert(&mut self) {
+        if self.alerts.running.len() >= RUNNING_MAX {
+            return;
+        }
+        let Some(mut alert) = self.alerts.waiting.pop_front() else { return };
+        self.log(Level::Info, format!("Executing alert {} for {}", alert.id, alert.client));
         self.alerts.sequence += 1;
         let number = self.alerts.sequence;
         let mut env = self.config.places.environment.clone();
-        env.extend(data.parameters().into_iter().filter(|(name, value)| {
-            !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0')
-        }));
+        env.extend(std::mem::take(&mut alert.variables));
         for name in ["CRM_notify_node_sequence", "CRM_alert_node_sequence"] {
             env.push((name.to_owned(), number.to_string()));
         }
-        let timeout_ms = data.number("lrmd_timeout");
+        let timeout_ms = u64::try_from(alert.timeout_ms).ok().filter(|ms| *ms > 0);
         let child = self.new_child(Runs::Alert(number));
-        self.alerts.running.insert(number, Running { id, client, path: path.clone(), timeout_ms });
         self.out.push(Output::Spawn(Spawn {
             child,
-            program: path,
+            program: alert.path.clone(),
             args: Vec::new(),
             env,
             stdin: Vec::new(),
-            timeout_ms: u64::try_from(timeout_ms).ok().filter(|ms| *ms > 0).unwrap_or(u64::MAX),
+            timeout_ms: timeout_ms.unwrap_or(u64::MAX),
             stdout_max: 0,
             care: Care { user: self.config.cluster_user, ..Care::default() },
         }));
-        0
+        self.alerts.running.insert(number, alert);
+    }
+
+    /// The time for alerts at shutdown is over.
+    pub(super) fn abandon_alerts(&mut self) {
+        let count = self.alerts.running.len() + self.alerts.waiting.len();
+        self.log(Level::Warning, format!("Exiting although {count} alerts have not completed"));
+        self.exit();
     }
 
     pub(super) fn alert_ended(&mut self, number: u64, event: &ChildEvent) {
@@ -110,6 +137,7 @@ impl Executor {
                 self.log(Level::Notice, format!("{text} (client {client})"));
             }
         }
+        self.start_next_alert();
         if self.stopping && self.alerts.running.is_empty() {
             self.exit();
         }

@@ -262,7 +262,7 @@ impl Executor {
             Wake::Unit(op) => self.look_at_unit(now, op),
             Wake::UnitDeadline(op) => self.unit_too_late(now, op),
             Wake::Fencer => self.reach_fencer(now),
-            Wake::Drained => self.exit(),
+            Wake::Drained => self.abandon_alerts(),
         }
     }
 

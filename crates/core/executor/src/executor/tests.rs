@@ -1,5 +1,6 @@
 //! The core, asked and answered without a machine.
 
+mod alerts;
 mod fencing;
 mod orders;
 mod units;
