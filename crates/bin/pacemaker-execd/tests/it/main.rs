@@ -3,6 +3,7 @@
 mod hostile;
 mod hush;
 mod leftovers;
+mod output;
 mod real;
 mod room;
 mod talks;

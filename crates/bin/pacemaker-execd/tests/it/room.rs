@@ -1,6 +1,7 @@
 //! The executors under test, and the private directories that they run in.
 
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 pub(crate) use exec_compare::room::REFERENCE;
 
@@ -19,4 +20,17 @@ pub(crate) fn isolated(body: impl FnOnce()) {
 /// that has its own namespaces.
 pub(crate) fn furnish() {
     exec_compare::room::furnish(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/agents"));
+}
+
+/// Waits until the executor's log contains `text`, and returns the whole log.
+pub(crate) fn log_with(text: &str) -> String {
+    let end = Instant::now() + Duration::from_secs(30);
+    loop {
+        let log = std::fs::read_to_string("/tmp/execd.log").unwrap_or_default();
+        if log.contains(text) {
+            return log;
+        }
+        assert!(Instant::now() < end, "the log lacks {text:?}:\n{log}");
+        std::thread::sleep(Duration::from_millis(10));
+    }
 }

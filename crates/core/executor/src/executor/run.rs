@@ -242,6 +242,10 @@ impl Executor {
         if begun && outcome.exit != ocf::OK {
             op.changed_wall_s = seconds(now);
         }
+        // Metadata is parsed by the client, so it must arrive whole.
+        if let Some(output) = outcome.output.as_mut().filter(|_| op.action != "meta-data") {
+            keep_end(output);
+        }
         self.log_said(id, event);
         self.ended(now, id, outcome);
     }
@@ -286,14 +290,14 @@ impl Executor {
             [(Level::Info, "error output", &said.stderr[..]), (Level::Debug, "output", stdout)]
         {
             let text = String::from_utf8_lossy(bytes);
-            let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
-            let skipped = lines.len().saturating_sub(LINES_MAX);
-            if skipped > 0 {
-                let limit = format!("only the last {LINES_MAX} are logged");
-                self.log(level, format!("{label} {what} has {} lines; {limit}", lines.len()));
+            let mut backwards = text.lines().rev().filter(|line| !line.trim().is_empty());
+            let last: Vec<&str> = backwards.by_ref().take(LINES_MAX).collect();
+            if backwards.next().is_some() {
+                let limit = format!("only the last {LINES_MAX} lines are logged");
+                self.log(level, format!("{label} {what} has {} bytes; {limit}", bytes.len()));
             }
-            for line in &lines[skipped..] {
-                let shown = line.chars().filter(|c| !c.is_control()).take(LINE_MAX);
+            for line in last.iter().rev() {
+                let shown = line.chars().filter(|c| *c == '\t' || !c.is_control()).take(LINE_MAX);
                 self.log(level, format!("{label} {what} [ {} ]", shown.collect::<String>()));
             }
         }
@@ -342,6 +346,23 @@ impl Executor {
 /// Lines of an agent's standard error in the log, and their length.
 const LINES_MAX: usize = 100;
 const LINE_MAX: usize = 1000;
+
+/// How much of an agent's output a result carries, in bytes. Escaping, compressing and parsing
+/// 10 MiB would stall the executor and the controller for seconds.
+const RESULT_OUTPUT_MAX: usize = 512 << 10;
+
+/// Cuts an output to its end, where an agent reports its error, and notes the cut in it.
+fn keep_end(output: &mut String) {
+    if output.len() <= RESULT_OUTPUT_MAX {
+        return;
+    }
+    let mut from = output.len() - RESULT_OUTPUT_MAX;
+    while !output.is_char_boundary(from) {
+        from += 1;
+    }
+    let limit_kib = RESULT_OUTPUT_MAX >> 10;
+    *output = format!("{}\n(only the last {limit_kib} KiB of output are kept)\n", &output[from..]);
+}
 
 fn said(event: &ChildEvent) -> Option<&sansio::edge::Said> {
     match event {
