@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use exec_compare::{Talk, runs};
 
-use crate::room::{OURS, isolated};
+use crate::room::{OURS, isolated, log_with};
 
 fn kill_the_executor_and_restart_it() {
     let mut first = Talk::start(OURS);
@@ -77,4 +77,35 @@ fn kill_the_executor_in_each_action() {
 #[test]
 fn no_action_outlives_its_killed_executor() {
     isolated(kill_the_executor_in_each_action);
+}
+
+const FILL_RUN: &str = "mount -o remount,size=1m /run && ! cat /dev/zero >/run/filler 2>/dev/null";
+
+fn fill_run() {
+    let status = std::process::Command::new("sh").args(["-c", FILL_RUN]).status();
+    assert!(status.expect("a shell").success());
+}
+
+#[test]
+fn agents_run_with_a_warning_when_run_is_full_from_the_start() {
+    isolated(|| {
+        fill_run();
+        let mut talk = Talk::start(OURS);
+        let heard = talk.run("register r ocf:testing:bad\nawait 1\nexec r start how=well\nawait 1");
+        assert!(heard.contains("exec_op_status=\"0\" exec_rc=\"0\""), "{heard}");
+        log_with("Cannot write the child registry");
+    });
+}
+
+#[test]
+fn agents_are_still_registered_when_run_fills_up_later() {
+    isolated(|| {
+        let mut first = Talk::start(OURS);
+        fill_run();
+        first.run("register r ocf:testing:bad\nexec r start how=children\nthere sleep 7654");
+        drop(first);
+        assert!(runs("sleep 7654"));
+        let _second = Talk::start(OURS);
+        assert!(!runs("sleep 7654"));
+    });
 }
