@@ -115,6 +115,8 @@ pub struct Executor {
     /// Questions about units that are not answered.
     unit_calls: BTreeMap<UnitId, OpId>,
     next_unit_call: u64,
+    /// Whether systemd has ever answered.
+    has_systemd: bool,
     timers: BTreeSet<(Mono, Wake)>,
     /// When each is due: the same as in `timers`.
     armed: BTreeMap<Wake, Mono>,
@@ -151,6 +153,7 @@ impl Executor {
             next_child: 0,
             unit_calls: BTreeMap::new(),
             next_unit_call: 0,
+            has_systemd: false,
             timers: BTreeSet::new(),
             armed: BTreeMap::new(),
             fencer: Fencer::new(codec),

@@ -8,7 +8,8 @@
 //! ```
 //!
 //! The bus and systemd may go away and come back, as they do when they are
-//! upgraded: for [`PATIENCE`] an action takes no notice of that.
+//! upgraded. An action retries until its timeout, or only for [`PATIENCE`] if systemd has never
+//! answered this executor.
 
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ use super::{Executor, Wake, seconds};
 use crate::outcome::{ExecStatus, Outcome, ocf};
 use crate::standard::{Goal, Verdict, drop_in, look_again_in, settle_time, unit_name, verdict};
 
-/// How long systemd may be out of reach in the middle of an action.
+/// How long an action retries on a node that may have no systemd at all.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// How long an answer may take where the action itself has no limit.
 const ANSWER: Duration = Duration::from_secs(25);
@@ -124,6 +125,7 @@ impl Executor {
         if !matches!(answer, UnitAnswer::Refused(UnitRefusal::Unreachable(_))) {
             work.away_since = None;
         }
+        self.has_systemd |= matches!(answer, UnitAnswer::Accepted | UnitAnswer::State(_));
         match answer {
             UnitAnswer::Accepted => {
                 work.accepted = Some(now.mono);
@@ -181,7 +183,8 @@ impl Executor {
     fn unit_away(&mut self, now: Now, id: OpId, why: &str) {
         let Some(work) = self.ops.get_mut(&id).and_then(|op| op.unit.as_mut()) else { return };
         let since = *work.away_since.get_or_insert(now.mono);
-        if now.mono.since(since) < PATIENCE {
+        let waits_for_deadline = self.has_systemd && work.deadline.is_some();
+        if waits_for_deadline || now.mono.since(since) < PATIENCE {
             let again = now.mono + look_again_in(work.looks);
             work.looks += 1;
             return self.arm(again, Wake::Unit(id));
@@ -231,6 +234,7 @@ impl Executor {
     pub(super) fn unit_too_late(&mut self, now: Now, id: OpId) {
         let Some(op) = self.ops.get(&id) else { return };
         let Some(work) = &op.unit else { return };
+        let cause = if work.away_since.is_some() { " while systemd was unreachable" } else { "" };
         let reason = if work.accepted.is_some() {
             "Investigate reason for timeout, and adjust configured operation timeout if necessary"
                 .to_owned()
@@ -240,7 +244,7 @@ impl Executor {
                 op.action, op.agent.name
             )
         };
-        self.log(Level::Warning, format!("{}: timed out", self.unit_label(id)));
+        self.log(Level::Warning, format!("{}: timed out{cause}", self.unit_label(id)));
         let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Timeout, reason);
         self.unit_ended(now, id, failed);
     }

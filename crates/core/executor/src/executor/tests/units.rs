@@ -27,6 +27,16 @@ impl Bench {
         call.verb
     }
 
+    /// Gives the same answer to every question, once a second.
+    fn answer_for(&mut self, seconds: u32, answer: &UnitAnswer) {
+        for _ in 0..seconds {
+            for (id, _) in self.unit_calls() {
+                self.input(Input::Unit { id, answer: answer.clone() });
+            }
+            self.pass(1000);
+        }
+    }
+
     fn unit(agent: &str) -> Self {
         let mut bench = Self::new();
         bench.register("u", "systemd", agent);
@@ -101,14 +111,35 @@ fn a_bus_that_comes_back_in_time_is_not_told_of() {
     bench.pass(100);
     bench.answer(seen("active", "simple"));
     assert!(bench.told()[0].contains(" 0/0 "));
+    // Now that systemd is known to exist, an action waits for it until its timeout of 20 s.
     bench.exec("u", "monitor", 0);
-    for _ in 0..20 {
-        let Some((id, _)) = bench.unit_calls().pop() else { break };
-        bench.input(Input::Unit { id, answer: away() });
-        bench.pass(1000);
-    }
+    bench.answer_for(15, &away());
+    bench.answer(seen("active", "simple"));
+    assert!(bench.told()[0].contains(" 0/0 "));
+    bench.exec("u", "monitor", 0);
+    bench.answer_for(20, &away());
+    let told = bench.told();
+    assert!(told.len() == 1 && told[0].contains(" 1/2 "), "{told:?}");
+}
+
+#[test]
+fn without_systemd_an_action_fails_after_five_seconds() {
+    let mut bench = Bench::unit("web");
+    bench.exec("u", "monitor", 0);
+    bench.answer_for(6, &away());
     let told = bench.told();
     assert!(told.len() == 1 && told[0].contains(" 1/4 "), "{told:?}");
+}
+
+#[test]
+fn a_monitor_times_out_on_a_unit_that_stays_activating() {
+    for interval_ms in [0, 5000] {
+        let mut bench = Bench::unit("web");
+        bench.exec("u", "monitor", interval_ms);
+        bench.answer_for(20, &seen("activating", "notify"));
+        let told = bench.told();
+        assert!(told.len() == 1 && told[0].contains(" 1/2 "), "{told:?}");
+    }
 }
 
 #[test]
