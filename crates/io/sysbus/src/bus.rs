@@ -269,4 +269,68 @@ mod tests {
         lock(&connection.waiting).sent.remove(&1);
         bus.read_exact(&mut vec![0; len]).await.unwrap();
     }
+
+    /// A private `dbus-daemon` with the system bus's limit of pending replies.
+    struct RealBus {
+        process: std::process::Child,
+        directory: PathBuf,
+    }
+
+    impl RealBus {
+        fn start() -> Self {
+            let directory = std::env::temp_dir().join(format!("real-bus-{}", std::process::id()));
+            std::fs::create_dir_all(&directory).unwrap();
+            let config = format!(
+                "<busconfig><listen>unix:path={}/socket</listen><auth>EXTERNAL</auth>\
+                 <limit name='max_replies_per_connection'>128</limit>\
+                 <policy context='default'><allow send_destination='*'/>\
+                 <allow receive_sender='*'/></policy></busconfig>",
+                directory.display()
+            );
+            std::fs::write(directory.join("bus.conf"), config).unwrap();
+            let mut command = std::process::Command::new("dbus-daemon");
+            command.arg(format!("--config-file={}/bus.conf", directory.display()));
+            command.args(["--nofork", "--print-address"]).stdout(std::process::Stdio::piped());
+            let mut bus = Self { process: command.spawn().expect("dbus-daemon"), directory };
+            // It prints its address once it listens.
+            let mut stdout = io::BufReader::new(bus.process.stdout.as_mut().unwrap());
+            io::BufRead::read_line(&mut stdout, &mut String::new()).unwrap();
+            bus
+        }
+
+        async fn connect(&self) -> Connection {
+            Connection::open(&self.directory.join("socket")).await.unwrap()
+        }
+    }
+
+    impl Drop for RealBus {
+        fn drop(&mut self) {
+            let _ = self.process.kill();
+            let _ = self.process.wait();
+            let _ = std::fs::remove_dir_all(&self.directory);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_real_bus_refuses_no_call_to_a_stalled_service() {
+        let bus = RealBus::start();
+        // The first connection gets the name ":1.0". This one never replies.
+        let service = bus.connect().await;
+        let client = bus.connect().await;
+        let call =
+            Call { destination: ":1.0", path: "/", interface: "a.b", member: "M", args: &[] };
+        let mut answers = Vec::new();
+        for _ in 0..QUEUE {
+            answers.push(client.ask(&call).await.unwrap());
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+        assert_eq!(lock(&client.waiting).calls.len(), QUEUE, "the bus has refused calls");
+
+        // The bus now fails the pending calls, which makes room for the others.
+        drop(service);
+        for answer in answers {
+            let Err(Failed::Said { name, .. }) = answer.get().await else { panic!("no error") };
+            assert!(name.ends_with(".NoReply") || name.ends_with(".ServiceUnknown"), "{name}");
+        }
+    }
 }
