@@ -130,3 +130,26 @@ fn full_units_are_as_under_the_reference() {
     assert_eq!(differences(&reference, &kept), "", "Debian's (-) and what is kept (+)");
     assert_eq!(differences(&reference, &ours), "", "Debian's (-) and ours (+)");
 }
+
+/// Each monitor has five calls pending at once, and the system bus allows 128.
+#[test]
+fn full_units_pass_two_hundred_simultaneous_monitors() {
+    const COUNT: usize = 200;
+    let client =
+        Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("many.talk")));
+    require(Kind::Full);
+    let _machine = lab::layout::MachineLock::acquire().unwrap();
+    let lab = nodes();
+    let each = |line: fn(usize) -> String| (0..COUNT).map(line).collect::<String>();
+    let register = each(|n| format!("register u{n} systemd:exec-simple\nawait 1\n"));
+    let monitor = each(|n| format!("exec u{n} monitor\n"));
+    // The monitors pile up while the bus is stopped.
+    let script = format!(
+        "do systemctl start dbus exec-simple; systemctl show -P MainPID dbus >/run/bus.pid\n\
+         {register}do kill -STOP $(cat /run/bus.pid)\n\
+         {monitor}do kill -CONT $(cat /run/bus.pid)\nawait {COUNT}\n"
+    );
+    std::fs::write(lab.dir().share().join("many.talk"), script).unwrap();
+    let heard = talk(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
+    assert_eq!(heard.matches("exec_op_status=\"0\" exec_rc=\"0\"").count(), COUNT, "{heard}");
+}
