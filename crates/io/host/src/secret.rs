@@ -9,8 +9,8 @@ use std::path::Path;
 
 use md5::{Digest, Md5};
 
-/// A value is shorter; longer ones are cut, as the reference does.
-const VALUE_MAX: u64 = 254;
+/// The size limit of a value, in bytes. Linux limits an environment variable to 128 KiB.
+const VALUE_MAX: usize = 64 << 10;
 
 /// The secret in `file`, if its digest in `file.sign` says that it is whole.
 ///
@@ -30,7 +30,11 @@ fn first_line(file: &str) -> Result<Vec<u8>, String> {
     let failed = |error| format!("{file}: {error}");
     let opened = std::fs::File::open(Path::new(file)).map_err(failed)?;
     let mut line = Vec::new();
-    BufReader::new(opened.take(VALUE_MAX)).read_until(b'\n', &mut line).map_err(failed)?;
+    let limited = opened.take(VALUE_MAX as u64 + 1);
+    BufReader::new(limited).read_until(b'\n', &mut line).map_err(failed)?;
+    if line.strip_suffix(b"\n").unwrap_or(&line).len() > VALUE_MAX {
+        return Err(format!("{file} exceeds the limit of {} KiB for a secret", VALUE_MAX >> 10));
+    }
     if line.is_empty() {
         return Err(format!("{file} is empty"));
     }
@@ -65,6 +69,12 @@ mod tests {
         std::fs::write(path, "anders").expect("written");
         let why = read(path).expect_err("another digest");
         assert!(why.contains("set the secret again") && !why.contains("anders"), "{why}");
+        let token = vec![b't'; VALUE_MAX];
+        std::fs::write(path, [&token[..], b"\n"].concat()).expect("written");
+        std::fs::write(&sign, hex(&Md5::digest(&token))).expect("written");
+        assert_eq!(read(path), Ok(token));
+        std::fs::write(path, vec![b't'; VALUE_MAX + 1]).expect("written");
+        assert!(read(path).expect_err("too long").contains("limit of 64 KiB"));
         std::fs::write(path, "").expect("written");
         assert!(read(path).expect_err("empty").contains("empty"));
         std::fs::remove_dir_all(folder).expect("removed");
