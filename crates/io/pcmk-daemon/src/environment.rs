@@ -46,6 +46,12 @@ pub fn is_true(value: &str) -> bool {
     ["true", "on", "yes", "y", "1"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
+/// The value of a boolean setting. None: it is neither a word for yes nor one for no.
+pub(crate) fn boolean(value: &str) -> Option<bool> {
+    let is_false = ["false", "off", "no", "n", "0"].iter().any(|no| value.eq_ignore_ascii_case(no));
+    (is_false || is_true(value)).then_some(!is_false)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -58,6 +64,12 @@ mod tests {
         assert_eq!(both.option("debug"), None);
         let empty = Environment::of(&[("HA_debug", "yes"), ("PCMK_debug", "")]);
         assert_eq!(empty.option("debug"), Some(""));
+    }
+
+    #[test]
+    fn an_invalid_boolean_is_not_false() {
+        let values = ["Yes", "OFF", "0", "", "yes # as shipped", "yes\r"];
+        assert_eq!(values.map(boolean), [Some(true), Some(false), Some(false), None, None, None]);
     }
 
     #[test]

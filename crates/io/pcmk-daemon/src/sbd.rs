@@ -17,8 +17,8 @@ pub fn timeout_ms() -> Option<u64> {
     runs().then(|| watchdog_timeout().as_deref().and_then(interval_ms).map_or(0, u64::from))
 }
 
-/// `SBD_SYNC_RESOURCE_STARTUP`. None: it is not set, and sbd uses the default it was built with.
+/// `SBD_SYNC_RESOURCE_STARTUP`. None: it is not set or not valid, and sbd uses the default that it
+/// was built with.
 pub fn syncs_startup() -> Option<bool> {
-    let value = std::env::var("SBD_SYNC_RESOURCE_STARTUP").ok();
-    value.filter(|value| !value.is_empty()).map(|value| crate::is_true(&value))
+    crate::environment::boolean(&std::env::var("SBD_SYNC_RESOURCE_STARTUP").ok()?)
 }
