@@ -71,11 +71,20 @@ fn serve(run: Run) -> ExitCode {
     let Started { config: mut process, warnings } =
         pcmk_daemon::start(Role::Pacemakerd, &environment, &options);
     troubles.extend(warnings);
+    troubles.extend(pcmk_daemon::ignored_settings(&environment));
     if let Err(why) = prepare(&mut process) {
         host::say_once(&process, "main", &[(Level::Error, &why)]);
         return ExitCode::from(exit::FATAL);
     }
+    let detail_log = process.logs.iter().find_map(|sink| match &sink.target {
+        host::log::Target::File { path, .. } => Some(path.display().to_string()),
+        _ => None,
+    });
     host::run(process, move |now, _| {
+        if let Some(path) = detail_log {
+            let text = format!("Additional logging available in {path}");
+            host::log::say("main", Level::Notice, &text);
+        }
         for trouble in troubles {
             host::log::say("main", Level::Warning, &trouble);
         }

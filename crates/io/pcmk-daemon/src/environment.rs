@@ -28,10 +28,11 @@ impl Environment {
     }
 
     /// The value of a setting by its name without prefix: `logfile` is
-    /// `PCMK_logfile`, else `HA_logfile`.
+    /// `PCMK_logfile`, else `HA_logfile`. Surrounding white space is removed: the init script
+    /// passes on the carriage returns of a file with CRLF line endings.
     pub fn option(&self, name: &str) -> Option<&str> {
         let value = |prefix: &&str| self.variables.get(&format!("{prefix}{name}"));
-        PREFIXES.iter().find_map(value).map(String::as_str)
+        PREFIXES.iter().find_map(value).map(|value| value.trim())
     }
 
     /// Whether a setting is on for a daemon: it is true, or it names the daemon
@@ -62,6 +63,7 @@ mod tests {
         assert_eq!(both.option("logfile"), Some("/new"));
         assert_eq!(Environment::of(&[("HA_logfile", "/old")]).option("logfile"), Some("/old"));
         assert_eq!(both.option("debug"), None);
+        assert_eq!(Environment::of(&[("PCMK_logfile", " /a\r")]).option("logfile"), Some("/a"));
         let empty = Environment::of(&[("HA_debug", "yes"), ("PCMK_debug", "")]);
         assert_eq!(empty.option("debug"), Some(""));
     }

@@ -18,6 +18,7 @@ mod logs;
 mod multipart;
 mod program;
 pub mod sbd;
+mod settings;
 mod zone;
 
 use host::Config;
@@ -28,6 +29,7 @@ use sansio::Now;
 
 pub use environment::{Environment, is_true};
 pub use program::{Program, Word};
+pub use settings::ignored_settings;
 pub use zone::zone_name;
 
 /// Where daemons stand, so that their core dumps lie together.

@@ -121,20 +121,22 @@ fn system_log(detail: Level, environment: &Environment) -> Option<SinkConfig> {
         return None;
     }
     let facility = log::facility(facility).unwrap_or(log::DAEMON);
-    let level = priority(environment.option("logpriority")).min(detail);
+    let level = environment.option("logpriority").and_then(priority);
+    let level = level.unwrap_or(Level::Notice).min(detail);
     let target = Target::Syslog { socket: SYSLOG.into(), facility };
     Some(SinkConfig::new("syslog", target, Some(level)))
 }
 
-/// A level by its name in syslog; what is not known counts as the default.
-fn priority(name: Option<&str>) -> Level {
+/// A level by its name in `PCMK_logpriority`.
+pub(crate) fn priority(name: &str) -> Option<Level> {
     match name {
-        Some("emerg" | "alert" | "crit") => Level::Critical,
-        Some("error") => Level::Error,
-        Some("warning") => Level::Warning,
-        Some("info") => Level::Info,
-        Some("debug") => Level::Debug,
-        _ => Level::Notice,
+        "emerg" | "alert" | "crit" => Some(Level::Critical),
+        "error" => Some(Level::Error),
+        "warning" => Some(Level::Warning),
+        "notice" => Some(Level::Notice),
+        "info" => Some(Level::Info),
+        "debug" => Some(Level::Debug),
+        _ => None,
     }
 }
 
