@@ -16,7 +16,9 @@ fn with_logs(
     settings: &Environment,
     daemon: &str,
 ) -> Vec<(String, String)> {
-    all.retain(|(name, _)| name != "NOTIFY_SOCKET");
+    all.retain(|(name, _)| name != "NOTIFY_SOCKET" && name != "PCMK_service");
+    // An agent can tell by this whether the cluster or crm_resource runs it.
+    all.push(("PCMK_service".to_owned(), daemon.to_owned()));
     let mut set = |name: &str, value: &str| {
         for name in [format!("PCMK_{name}"), format!("HA_{name}")] {
             all.retain(|(known, _)| *known != name);
@@ -55,8 +57,12 @@ mod tests {
             &settings,
             "pacemaker-execd",
         );
-        let wanted =
-            [("A", "b"), ("PCMK_LOGFILE", "/var/log/p.log"), ("HA_LOGFILE", "/var/log/p.log")];
+        let wanted = [
+            ("A", "b"),
+            ("PCMK_service", "pacemaker-execd"),
+            ("PCMK_LOGFILE", "/var/log/p.log"),
+            ("HA_LOGFILE", "/var/log/p.log"),
+        ];
         assert_eq!(all, wanted.map(|(name, value)| pair(name, value)));
     }
 }
