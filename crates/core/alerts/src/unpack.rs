@@ -84,6 +84,14 @@ impl Alert {
                 self.variables.insert(name.to_owned(), value.to_owned());
             }
         }
+        for set in element.elements().filter(|child| child.is("instance_attributes")).skip(1) {
+            let text = format!(
+                "Alert {}: ignoring instance_attributes {} because only the first set is used",
+                self.id,
+                set.attr("id").or(set.attr("id-ref")).unwrap_or_default()
+            );
+            warn(findings, text);
+        }
         let mut meta: BTreeMap<&str, &str> = BTreeMap::new();
         Sets::new("meta_attributes").unpack(element, facts, findings, &mut meta);
         if meta.get("enabled").is_some_and(|value| !is_true(value)) {
@@ -254,6 +262,21 @@ mod tests {
         assert_eq!(list, []);
         let texts: Vec<_> = findings.complaints.iter().map(|c| &*c.text).collect();
         assert_eq!(texts, ["Ignoring invalid alert without id", "Ignoring alert c: No path"]);
+    }
+
+    #[test]
+    fn a_second_set_of_instance_attributes_is_ignored_with_a_warning() {
+        let (list, findings) = read(
+            "<alerts><alert id='a' path='/a'><instance_attributes id='one'/>
+             <instance_attributes id='two'><nvpair id='n' name='x' value='1'/>
+             </instance_attributes></alert></alerts>",
+        );
+        assert!(list[0].variables.is_empty());
+        let texts: Vec<_> = findings.complaints.iter().map(|c| &*c.text).collect();
+        assert_eq!(
+            texts,
+            ["Alert a: ignoring instance_attributes two because only the first set is used"]
+        );
     }
 
     #[test]
