@@ -171,6 +171,13 @@ fn a_child_that_does_not_read_or_writes_without_end_is_bounded() {
 }
 
 #[test]
+fn a_child_that_prints_in_a_loop_times_out() {
+    let daemon = Daemon::start(&[]);
+    daemon.say(&format!("spawn 1 500 5 - {}", shell("yes >&2 & yes")));
+    assert_eq!(daemon.hear(), "child 1 timed-out");
+}
+
+#[test]
 fn more_than_may_run_at_once_wait_and_do_not_fail() {
     let daemon = Daemon::start(&["children=1"]);
     let scratch = Scratch::new();
@@ -238,6 +245,21 @@ fn a_child_is_what_the_daemon_was_before_it_made_itself_special() {
     assert!(
         plain.contains("SigBlk: 0000000000000000") || plain.contains("SigBlk:\t0000000000000000")
     );
+}
+
+#[test]
+fn a_child_does_not_inherit_the_priority_that_the_daemon_was_started_with() {
+    let mut launcher = std::process::Command::new("chrt");
+    launcher.args(["--rr", "1", "nice", "-n", "-5"]).arg(command(&[]).get_program());
+    launcher.stdin(Stdio::null()).stdout(Stdio::piped());
+    let daemon = Daemon::from(launcher);
+    // These fields are the nice value, the real-time priority and the policy.
+    let of = |pid: &str| {
+        let script = format!("cut -d' ' -f19,40,41 /proc/{pid}/stat");
+        daemon.ask(&format!("spawn 1 9999 99 - {}", shell(&script)))
+    };
+    assert!(of(&daemon.pid().to_string()).ends_with(" 1 2\n"));
+    assert_eq!(of("self"), "child 1 exited 0 0 0 0\n");
 }
 
 #[test]
