@@ -105,6 +105,11 @@ impl AttrSets {
         self.0.iter().any(|set| set.element.is_some())
     }
 
+    /// The names in all sets, whether or not their rules apply.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().flat_map(|set| &set.pairs).map(|(name, _)| &**name)
+    }
+
     /// The names that are told to have no value, by `#default`.
     pub fn defaulted(&self, facts: &Facts<'_>) -> Vec<Arc<str>> {
         let mut names = Vec::new();

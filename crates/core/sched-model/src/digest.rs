@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ha_xml::Document;
 use ha_xml::digest::v1_of_attributes;
 
 use crate::attributes::{Attrs, put, value};
@@ -76,9 +77,20 @@ fn add(parameters: &mut Parameters, name: &str, value: &str) {
 }
 
 fn add_all(parameters: &mut Parameters, attrs: &Attrs) {
-    for (name, value) in attrs {
+    for (name, value) in attrs.iter().filter(|(name, _)| is_parameter_name(name)) {
         parameters.entry(Arc::clone(name)).or_insert_with(|| Arc::clone(value));
     }
+}
+
+/// Whether a parameter with this name can be passed to an agent [SCHED-13]. The transition
+/// graph carries a parameter as an XML attribute, or as an element if its name starts with a
+/// digit. The graph and the digests must omit the same names, or the resource restarts for ever.
+pub fn is_parameter_name(name: &str) -> bool {
+    // Ordinary names are recognized without building a document.
+    let is_ordinary = name.len() <= 64
+        && name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-'));
+    is_ordinary || name.starts_with(|c: char| c.is_ascii_digit()) || Document::new(name).is_ok()
 }
 
 /// The name of a meta-attribute where parameters stand.

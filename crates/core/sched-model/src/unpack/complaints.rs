@@ -3,6 +3,7 @@
 use ha_xml::NodeRef;
 
 use crate::cluster::Cluster;
+use crate::digest::is_parameter_name;
 use crate::flags::RscFlags;
 use crate::ids::RscIdx;
 use crate::report::Once;
@@ -76,7 +77,8 @@ impl Cluster {
         }
     }
 
-    /// Names the invalid values that upstream silently reads as false or as zero.
+    /// Names the invalid values that upstream silently reads as false or as zero, and the
+    /// parameters that have an unusable name.
     fn complain_of_invalid_values(&self, rsc: RscIdx) {
         let resource = &self[rsc];
         let id = &resource.def.id;
@@ -102,6 +104,15 @@ impl Cluster {
                     check(op.attr("id").unwrap_or(id), name, word);
                 }
             }
+        }
+        let of_operations = resource.def.ops.iter().flat_map(|op| op.params.names());
+        let names = resource.def.params.names().chain(of_operations);
+        for name in names.filter(|name| !is_parameter_name(name)) {
+            let text = format!(
+                "Ignoring parameter '{name}' of {id} because its name cannot be passed to an \
+                 agent (use letters, digits, '_' and '-')"
+            );
+            self.reports.invalid_value(PLACE, text);
         }
     }
 

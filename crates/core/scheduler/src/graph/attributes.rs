@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use sched_model::digest::meta_name;
+use sched_model::digest::{is_parameter_name, meta_name};
 use sched_model::{ActionIdx, Kind, RscFlags, RscIdx};
 use transition::{Resource, Text};
 
@@ -11,6 +11,10 @@ use crate::plan::Plan;
 
 /// Names and values.
 type Pairs = Vec<(Text, Text)>;
+
+/// A fencing action stops taking node attributes at this size, because an XML element has a
+/// limited number of attributes. Neither the controller nor the fencer reads them.
+const MAX_FENCING_ATTRIBUTES: usize = 512;
 
 /// Texts that many actions have, each made once.
 #[derive(Debug, Default)]
@@ -26,6 +30,7 @@ impl Words {
             return known.clone();
         }
         let new = (!name.contains(['#', ':'])).then(|| Text::from(meta_name(name)));
+        let new = new.filter(|new| is_parameter_name(new));
         self.meta.insert(name.into(), new.clone());
         new
     }
@@ -57,8 +62,10 @@ impl Attributes<'_> {
 
     fn add_parameter(&mut self, name: &Text, value: &Text) {
         if name.starts_with(|c: char| c.is_ascii_digit()) {
-            self.numbered.push((Arc::clone(name), Arc::clone(value)));
-        } else {
+            if !self.numbered.iter().any(|(known, _)| known == name) {
+                self.numbered.push((Arc::clone(name), Arc::clone(value)));
+            }
+        } else if is_parameter_name(name) {
             self.add(name, value);
         }
     }
@@ -88,7 +95,7 @@ impl Plan {
         let mut attributes = Attributes { words: &mut words, named, numbered: Vec::new() };
         let action = &self.actions[at];
         for (name, value) in &action.params {
-            attributes.add(name, value);
+            attributes.add_parameter(name, value);
         }
         for (name, value) in params.iter().flat_map(|params| params.iter()) {
             attributes.add_parameter(name, value);
@@ -107,6 +114,9 @@ impl Plan {
             self.add_guest_meta(at, rsc, &mut attributes);
         } else if let Some(node) = node.filter(|_| &*action.task == "stonith") {
             for (name, value) in &self[node].attrs {
+                if attributes.named.len() >= MAX_FENCING_ATTRIBUTES {
+                    break;
+                }
                 attributes.add_meta(name, value);
             }
         }

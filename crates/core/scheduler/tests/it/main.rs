@@ -5,6 +5,7 @@ mod cluster;
 mod explain;
 mod hostile;
 mod moves;
+mod names;
 mod nodes;
 mod paths;
 mod relations;

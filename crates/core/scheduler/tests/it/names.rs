@@ -1,0 +1,54 @@
+//! The schema allows any text as a name, and no such name may cost the transition [SCHED-13].
+
+use ha_xml::Form;
+use scheduler::Plan;
+
+use crate::cluster::{LOST, Small, done};
+
+const ODD_NAMES: [&str; 5] = ["ip ", "a b", "drbd/0", "-x", ""];
+
+fn odd_set(element: &str, id: &str) -> String {
+    let pair = |(at, name)| format!(r#"<nvpair id="{id}{at}" name="{name}" value="1"/>"#);
+    let pairs: String = ODD_NAMES.into_iter().enumerate().map(pair).collect();
+    format!(r#"<{element} id="{id}">{pairs}</{element}>"#)
+}
+
+fn graph_text(plan: &Plan) -> String {
+    plan.graph().to_document().expect("the graph is XML").to_text(Form::FORMATTED)
+}
+
+#[test]
+fn an_unusable_parameter_is_reported_and_the_resource_starts() {
+    let more = format!(
+        r#"{}<operations><op id="o" name="start" interval="0">{}<instance_attributes id="n">
+        <nvpair id="n1" name="1st" value="x"/></instance_attributes></op></operations>"#,
+        odd_set("instance_attributes", "p"),
+        odd_set("meta_attributes", "m")
+    );
+    let plan = Small::of(1).primitive("a", &[], &more).plan();
+    let graph = graph_text(&plan);
+    assert!(graph.contains("a_start_0") && graph.contains(r#"<param name="1st" value="x"/>"#));
+    let reports = plan.reports.list();
+    let ignored = reports.iter().filter(|report| report.text.starts_with("Ignoring parameter"));
+    assert_eq!(ignored.count(), ODD_NAMES.len(), "{reports:?}");
+}
+
+#[test]
+fn an_unusable_parameter_restarts_nothing() {
+    let small = Small::of(1).primitive("a", &[], &odd_set("instance_attributes", "p"));
+    assert_eq!(done(&small.ran(0, "a", "start", 0).plan()), [""; 0]);
+}
+
+#[test]
+fn a_node_is_fenced_whatever_attributes_it_has() {
+    let small = Small::of(2)
+        .fencing()
+        .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
+        .node_set(1, &odd_set("instance_attributes", "p"))
+        .state(1, LOST);
+    let many: String =
+        (0..1100).map(|at| format!(r#"<nvpair id="x{at}" name="x{at}" value="1"/>"#)).collect();
+    let many = format!(r#"<instance_attributes id="x">{many}</instance_attributes>"#);
+    let graph = graph_text(&small.node_set(1, &many).plan());
+    assert!(graph.contains(r#"CRM_meta_stonith_action="reboot""#), "{graph}");
+}
