@@ -138,7 +138,7 @@ pub struct Reports {
     list: RefCell<Vec<Report>>,
     said: Cell<u32>,
     wants_info: bool,
-    /// How many entries of `list` are info-level.
+    /// How many entries of `list` are only for the log of the daemon.
     infos: Cell<usize>,
 }
 
@@ -219,6 +219,17 @@ impl Reports {
     /// A line for the detail log. `text` is called only if the line is kept.
     #[inline]
     pub fn info(&self, place: &'static str, text: impl FnOnce() -> String) {
+        self.for_log(Kind::Info, place, text);
+    }
+
+    /// A notice that only the scheduler daemon logs. It counts against the limit of info lines.
+    #[inline]
+    pub fn log_notice(&self, place: &'static str, text: impl FnOnce() -> String) {
+        self.for_log(Kind::Notice, place, text);
+    }
+
+    #[inline]
+    fn for_log(&self, kind: Kind, place: &'static str, text: impl FnOnce() -> String) {
         if !self.wants_info() {
             return;
         }
@@ -227,7 +238,7 @@ impl Reports {
         } else {
             format!("Omitting further info messages for this transition (limit: {MOST_INFO})")
         };
-        self.list.borrow_mut().push(Report { kind: Kind::Info, place, text, tolerated: false });
+        self.list.borrow_mut().push(Report { kind, place, text, tolerated: false });
     }
 
     /// A configuration error that does not make `crm_verify` fail.

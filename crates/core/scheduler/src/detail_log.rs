@@ -78,6 +78,47 @@ impl Plan {
         });
     }
 
+    /// Logs that a resource waits for the return of a node that was shut down.
+    pub(crate) fn log_shutdown_lock(&self, rsc: RscIdx, node: NodeIdx) {
+        self.reports.info("pcmk__primitive_shutdown_lock", || {
+            let expiry = match self.options.shutdown_lock_limit {
+                0 => String::new(),
+                limit => format!(" (expires @{})", self[rsc].lock_time.saturating_add(limit)),
+            };
+            format!("Locking {} to {} due to shutdown{expiry}", self[rsc].id, self[node].name)
+        });
+    }
+
+    /// Logs why a live migration that has begun ends in a restart.
+    pub(crate) fn log_broken_migration(&self, rsc: RscIdx, active_nodes: usize) {
+        self.reports.log_notice("pcmk__primitive_create_actions", || {
+            let name =
+                |node: Option<NodeIdx>| node.map_or("unspecified node", |node| &self[node].name);
+            let (source, target) = (name(self[rsc].partial_source), name(self[rsc].partial_target));
+            let cause = if active_nodes > 2 {
+                format!("is migrating from {source} to {target} and possibly active elsewhere")
+            } else {
+                format!("can no longer migrate from {source} to {target}")
+            };
+            format!("Forcing recovery of {} because it {cause}", self[rsc].id)
+        });
+    }
+
+    /// Logs that fencing takes the place of a stop. `waits` says whether recovery has to wait
+    /// for the fencing.
+    pub(crate) fn log_implicit_stop(&self, rsc: RscIdx, node: NodeIdx, waits: bool) {
+        const PLACE: &str = "order_stop_vs_fencing";
+        let (id, node) = (&self[rsc].id, &self[node].name);
+        let when = if waits { "after" } else { "because" };
+        if self[rsc].is(RscFlags::FAILED) {
+            self.reports.log_notice(PLACE, || {
+                format!("Stop of failed resource {id} is implicit {when} {node} is fenced")
+            });
+        } else {
+            self.reports.info(PLACE, || format!("{id}_stop_0 is implicit {when} {node} is fenced"));
+        }
+    }
+
     /// Logs a `Leave` line for each primitive that the transition does not change.
     pub(crate) fn log_unchanged(&self, changes: &[Change]) {
         if !self.reports.wants_info() {

@@ -46,6 +46,11 @@ impl Cluster {
         self.because(|cluster| cluster.cause_of_entry(entry, rsc, node));
         let bundled = self.is_bundled(rsc);
         if !bundled && self.histories[entry].is_masked_probe() {
+            self.reports.log_notice("mask_probe_failure", || {
+                let result = agent_status_text(recorded_rc);
+                let (id, node) = (&self[rsc].id, &self[node].name);
+                format!("Treating probe result '{result}' for {id} on {node} as 'not running'")
+            });
             self.mask_probe(&look, *last_failure, on_fail);
             return;
         }

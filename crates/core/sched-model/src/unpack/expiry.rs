@@ -107,6 +107,13 @@ impl Cluster {
             return true;
         }
         if self[node].online && !self[node].unclean {
+            self.reports.log_notice("process_expired_result", || {
+                let interval = crate::text::readable_interval(look.interval_ms);
+                let (task, id, node) = (&look.task, &self[rsc].id, &self[node].name);
+                format!(
+                    "Rescheduling {interval}-interval {task} of {id} on {node} after failure expired"
+                )
+            });
             // Another digest makes the operation be set up anew.
             self.histories[entry].is_outdated = true;
             return true;

@@ -224,6 +224,7 @@ impl Cluster {
             self[own].unseen = false;
         }
         if !matches!(self[rsc].role, Role::Stopped | Role::Unknown) {
+            self.log_if_removed(rsc, node);
             self.add_running(rsc, node, saved != OnFail::Ignore);
             match on_fail {
                 OnFail::Ignore => {}
@@ -365,6 +366,26 @@ impl Cluster {
         if self[rsc].remote_reconnect_ms != 0 {
             self[rsc].next_role = Role::Stopped;
         }
+    }
+
+    /// Logs what will happen to an active resource that is no longer configured.
+    fn log_if_removed(&self, rsc: RscIdx, node: NodeIdx) {
+        if !self[rsc].is(RscFlags::REMOVED) {
+            return;
+        }
+        self.reports.log_notice("process_rsc_state", || {
+            let (id, node) = (&self[rsc].id, &self[node].name);
+            if self[rsc].is(RscFlags::MANAGED) {
+                format!(
+                    "Removed resource {id} is active on {node} and will be stopped when possible"
+                )
+            } else {
+                format!(
+                    "Removed resource {id} must be stopped manually on {node} because \
+                     stop-orphan-resources is set to false"
+                )
+            }
+        });
     }
 
     /// Notes that a resource is active on a node.

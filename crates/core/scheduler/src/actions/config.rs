@@ -74,9 +74,21 @@ impl Plan {
     ) -> bool {
         let history = &self.histories.states[state].resources[entry];
         let def = &self[rsc].def;
-        let differs =
-            ["type", "class", "provider"].map(|name| def.attr(name) != history.attr(name));
-        let changes = differs.into_iter().filter(|differs| *differs).count();
+        let mut changes = 0;
+        for name in ["type", "class", "provider"] {
+            let (old, new) = (history.attr(name), def.attr(name));
+            changes += usize::from(old != new);
+            if old != new && active {
+                self.reports.log_notice("pcmk__rsc_agent_changed", || {
+                    let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
+                    let (id, node) = (&self[rsc].id, &self[node].name);
+                    format!(
+                        "Forcing restart of {id} on {node} because {name} changed from '{old}' \
+                         to '{new}'"
+                    )
+                });
+            }
+        }
         for _ in 0..changes {
             self.trigger_unfencing(Some(rsc), Some(node), "Device definition changed", None);
         }
@@ -148,8 +160,12 @@ impl Plan {
         }
         if matches!(digest.verdict, Verdict::Restart | Verdict::Mismatch) {
             self.reports.info("rsc_action_digest_cmp", || {
-let (id, node) = (&self[rsc].id, &self[node].name);
-format!("Parameters to {interval_ms}ms-interval {task} action for {id} on {node} changed") });
+                let (id, node) = (&self[rsc].id, &self[node].name);
+                format!(
+                    "Parameters to {interval_ms}ms-interval {task} action for {id} on {node} \
+                     changed"
+                )
+            });
         }
         match digest.verdict {
             Verdict::Match => return false,

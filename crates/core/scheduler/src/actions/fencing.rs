@@ -191,6 +191,7 @@ impl Plan {
         let by_fencing = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
         for stop in stops {
             self.actions[stop].flags.set(by_fencing);
+            self.log_implicit_stop(rsc, target, implied);
             if implied {
                 if !self.is_bundled(rsc) {
                     self.actions.order(fencing, stop, Relation::GUEST_ALLOWED);

@@ -116,6 +116,7 @@ impl Plan {
         {
             // The migration goes on.
         } else if source.is_some() || target.is_some() {
+            self.log_broken_migration(rsc, all);
             plan.stop = true;
             plan.migrates = false;
             let resource = &mut self[rsc];
@@ -286,6 +287,9 @@ impl Plan {
         if self[rsc].is(RscFlags::FAILED) || self[node].unclean || !self[node].online {
             return;
         }
+        self.reports.log_notice("pcmk__schedule_cleanup", || {
+            format!("Scheduling clean-up of {} on {}", self[rsc].id, self[node].name)
+        });
         let how = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
         self.task_action(rsc, "delete", Some(node), optional);
         self.order_own(rsc, "stop", "delete", how);

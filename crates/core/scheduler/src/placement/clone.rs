@@ -94,6 +94,12 @@ impl Plan {
                 return self.apply_coloc_to(dependent, instance, index);
             }
             if mandatory {
+                self.reports.log_notice("pcmk__clone_apply_coloc_score", || {
+                    let (id, clone) = (&self[dependent].id, &self[clone].id);
+                    format!(
+                        "{id} cannot run because it cannot interleave with any instance of {clone}"
+                    )
+                });
                 self.because_of_colocation(index);
                 self.refuse(dependent);
                 self.assign_to(dependent, None, true, true);

@@ -184,6 +184,7 @@ impl Plan {
             self[rsc].lock_time = since.filter(|since| *since != 0).unwrap_or(self.now);
         }
         let Some(lock) = self[rsc].lock_node else { return };
+        self.log_shutdown_lock(rsc, lock);
         let limit = self.options.shutdown_lock_limit;
         if limit > 0 {
             let until = self[rsc].lock_time.saturating_add(limit).saturating_add(1);

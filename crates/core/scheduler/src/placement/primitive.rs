@@ -97,8 +97,12 @@ impl Plan {
             self[rsc].allowed = archive;
             self.take_back(rsc, mark);
             self.reports.info("apply_this_with", || {
-let (rsc, primary) = (&self[rsc].id, &self[primary].id);
-format!("{rsc}: Reverting scores from colocation with {primary} because no nodes allowed") });
+                let (rsc, primary) = (&self[rsc].id, &self[primary].id);
+                format!(
+                    "{rsc}: Reverting scores from colocation with {primary} because no nodes \
+                     allowed"
+                )
+            });
         }
     }
 
@@ -108,6 +112,13 @@ format!("{rsc}: Reverting scores from colocation with {primary} because no nodes
             self.because(|cluster| causes::stopped(cluster, rsc));
             self.add_score_everywhere(rsc, -INFINITY);
         } else if next_role > role && !self.quorate && self.options.no_quorum == NoQuorum::Freeze {
+            self.reports.log_notice("pcmk__primitive_assign", || {
+                let (id, from, to) = (&self[rsc].id, role.text(), next_role.text());
+                format!(
+                    "Resource {id} cannot be elevated from {from} to {to} due to \
+                     no-quorum-policy=freeze"
+                )
+            });
             self[rsc].next_role = role;
         }
     }

@@ -269,6 +269,11 @@ impl Plan {
         let frozen = self[instance].role < Role::Promoted
             && !self.quorate
             && self.options.no_quorum == NoQuorum::Freeze;
+        if frozen && chosen.is_some() {
+            self.reports.log_notice("set_instance_role", || {
+                format!("Clone instance {} cannot be promoted without quorum", self[instance].id)
+            });
+        }
         match chosen.filter(|_| !frozen) {
             None => self.set_next_unpromoted(instance),
             Some(chosen) => {

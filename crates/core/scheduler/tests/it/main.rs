@@ -2,6 +2,7 @@
 
 mod clones;
 mod cluster;
+mod detail_log;
 mod explain;
 mod hostile;
 mod moves;
