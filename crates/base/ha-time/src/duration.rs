@@ -53,13 +53,12 @@ impl Duration {
         Ok(amount)
     }
 
-    /// Seconds, as the reference counts them for intervals: a month is 30 days;
-    /// of years and days the first counts nothing, because they are taken for
-    /// the date that is so many years and days from the beginning.
+    /// The length in seconds as an interval, in which a year has 365 days and a month has 30.
+    /// Pacemaker up to 3.0 does not count the first year and the first day (5b715ebfcb).
     pub fn interval_s(self) -> i64 {
-        let years = if self.years > 0 { crate::calendar::days_before_year(self.years) } else { 0 };
+        let years = 365 * i64::from(self.years.max(0));
         let months = 30 * i64::from(self.months.max(0));
-        let days = i64::from(self.days.saturating_sub(1).max(0));
+        let days = i64::from(self.days.max(0));
         (years + months + days) * crate::time::DAY_S + i64::from(self.seconds)
     }
 
@@ -154,9 +153,9 @@ mod tests {
     fn seconds_of_intervals() {
         let seconds = |text| parsed(text).interval_s();
         assert_eq!(seconds("PT5M"), 300);
-        assert_eq!(seconds("P1D"), 0);
-        assert_eq!(seconds("P3DT1S"), 172_801);
+        assert_eq!(seconds("P1D"), 86_400);
+        assert_eq!(seconds("P3DT1S"), 259_201);
         assert_eq!(seconds("P1M"), 2_592_000);
-        assert_eq!(seconds("P2Y"), 31_536_000);
+        assert_eq!(seconds("P2Y"), 63_072_000);
     }
 }

@@ -98,7 +98,7 @@ mod tests {
     #[test]
     fn intervals() {
         assert_eq!(interval_ms("PT5M"), Some(300_000));
-        assert_eq!(interval_ms("P1D"), Some(0));
+        assert_eq!(interval_ms("P1D"), Some(86_400_000));
         assert_eq!(interval_ms("P1000Y"), Some(4_294_967_000));
         assert_eq!(interval_ms("5000000s"), Some(u32::MAX));
         assert_eq!(interval_ms("PT-1S"), None);
