@@ -45,14 +45,3 @@ pub struct Here {
     /// Seconds east of UTC of the local time zone at that moment.
     pub utc_offset_s: i32,
 }
-
-impl Here {
-    /// The offset of a text that gives a time without one: the local one now,
-    /// whatever the date. In hours and minutes; west of UTC a part of an hour
-    /// goes the wrong way (-3:30 is taken as -2:30), as in the reference.
-    fn offset_of_texts_s(self) -> i32 {
-        let hours = self.utc_offset_s / 3600;
-        let minutes = (self.utc_offset_s - hours * 3600) / 60;
-        hours * 3600 + if hours < 0 { minutes.abs() } else { minutes } * 60
-    }
-}

@@ -11,8 +11,8 @@ use crate::{Here, ParseError, Time};
 impl Time {
     /// Reads a date (`YYYY-MM-DD`, `YYYYMMDD`, `YYYY-DDD`, `YYYY-Www-D`), with
     /// a time behind `T` or a blank (`HH`, `HH:MM`, `HH:MM:SS`, `HHMMSS`) and an
-    /// offset behind a blank (`Z` stands anywhere); a time alone, which is of
-    /// today; or `epoch`. What follows is not looked at.
+    /// offset, with or without a blank (`Z` stands anywhere); a time alone, which
+    /// is of today; or `epoch`. What follows is not looked at.
     ///
     /// A date alone is midnight in UTC; a time without offset is local.
     ///
@@ -40,12 +40,12 @@ impl Time {
 
     fn with_time(self, text: &str, here: Here) -> Result<Self, ParseError> {
         let second = time_of_day(text)?;
-        let offset = text
-            .find('Z')
-            .map(|at| &text[at..])
+        let offset = attached_offset(text)
+            .or_else(|| text.find('Z').map(|at| &text[at..]))
             .or_else(|| text.find(' ').map(|at| text[at..].trim_start_matches(is_space)));
         let offset_s = match offset {
-            None => here.offset_of_texts_s(),
+            // The current local offset applies, whatever the date.
+            None => here.utc_offset_s,
             Some(offset) => parse_offset(offset)?,
         };
         let time = Self { second, offset_s, ..self };
@@ -54,6 +54,14 @@ impl Time {
         }
         Ok(Self { second: 0, ..time }.plus_days(1))
     }
+}
+
+/// The offset that directly follows a time of day, as in `12:30:00+01:00`.
+fn attached_offset(time: &str) -> Option<&str> {
+    let rest =
+        time.trim_start_matches(|c: char| c.is_ascii_digit() || matches!(c, ':' | '.' | ','));
+    let digits = rest.strip_prefix(['+', '-'])?;
+    (rest.len() < time.len() && digits.starts_with(|c: char| c.is_ascii_digit())).then_some(rest)
 }
 
 fn is_epoch(text: &str) -> bool {
@@ -186,11 +194,13 @@ mod tests {
         assert_eq!(shown("2024-02-28T24:00:00Z"), "2024-02-29 00:00:00Z");
         assert_eq!(shown("2024-02-28 1230 +0130"), "2024-02-28 12:30:00 +01:30");
         assert_eq!(shown("2024-02-28T12:30:15 -05"), "2024-02-28 12:30:15 -05:00");
-        assert_eq!(shown("2024-02-28T12:30+01:00"), "2024-02-28 12:30:00 -02:30");
+        assert_eq!(shown("2024-02-28T12:30+01:00"), "2024-02-28 12:30:00 +01:00");
+        assert_eq!(shown("2024-02-28T12:30:15.25-0500"), "2024-02-28 12:30:15 -05:00");
+        assert_eq!(shown("2024-02-28T12:30/2025-01-01"), "2024-02-28 12:30:00 -03:30");
         assert_eq!(shown("2024-02-28T12 anything"), "2024-02-28 12:00:00Z");
-        assert_eq!(shown("2024-02-28T"), "2024-02-28 00:00:00 -02:30");
+        assert_eq!(shown("2024-02-28T"), "2024-02-28 00:00:00 -03:30");
         assert_eq!(shown("T10:00 Z"), "2023-11-14 10:00:00Z");
-        assert_eq!(shown("10:00"), "2023-11-14 10:00:00 -02:30");
+        assert_eq!(shown("10:00"), "2023-11-14 10:00:00 -03:30");
     }
 
     #[test]

@@ -5,8 +5,9 @@ use std::process::Command;
 
 use sansio::Rng;
 
+/// 2.1.5 misreads half-hour zones west of UTC, so none is listed; `ha-time` tests them.
 const ZONES: [&str; 5] =
-    ["UTC", "Europe/Berlin", "America/St_Johns", "Asia/Kathmandu", "Pacific/Auckland"];
+    ["UTC", "Europe/Berlin", "America/Sao_Paulo", "Asia/Kathmandu", "Pacific/Auckland"];
 const MODIFIERS: [&str; 9] = ["", "-s", "-S", "-L", "-O", "-W", "-LO", "-WL", "-sS"];
 
 /// Output, messages and exit status of one of the two.
@@ -133,6 +134,15 @@ impl Texts {
     }
 }
 
+/// Whether a sign directly follows a time of day. 2.1.5 ignores such an offset (6a5d557775).
+fn has_attached_offset(text: &str) -> bool {
+    text.match_indices(['+', '-']).any(|(at, _)| {
+        let before = text[..at].trim_end_matches(|c: char| c.is_ascii_digit() || ":.,".contains(c));
+        let time = &text[before.len()..at];
+        time.contains(':') || (!time.is_empty() && before.ends_with(['T', ' ']))
+    })
+}
+
 #[test]
 fn inputs_from_a_seed() {
     let seed = std::env::var("ISO8601_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1);
@@ -158,7 +168,9 @@ fn inputs_from_a_seed() {
                 args.extend(["-p".to_string(), texts.perhaps_damaged(period)]);
             }
         }
-        same(zone, &args);
+        if !args.iter().any(|arg| has_attached_offset(arg)) {
+            same(zone, &args);
+        }
     }
 }
 
