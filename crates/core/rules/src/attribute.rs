@@ -49,8 +49,11 @@ pub(crate) fn expression(
     let Some(comparison) = comparison(element, id, findings) else {
         return ReturnCode::UNPACK_ERROR;
     };
-    let reference = reference(element, comparison, id, facts, findings);
     let actual = facts.node.and_then(|node| node.value(attribute));
+    // An empty value matches an empty attribute as well as a missing one.
+    let both_empty = actual == Some("") && element.attr("value") == Some("");
+    let reference = reference(element, comparison, id, facts, findings);
+    let reference = if both_empty { actual } else { reference };
     let by = type_of(element, comparison, actual, reference, id, findings);
     holds(comparison, actual, reference, by)
 }

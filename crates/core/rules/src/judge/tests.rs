@@ -106,7 +106,8 @@ fn parts_of_dates_are_those_of_the_local_time() {
 #[test]
 fn attributes() {
     let node: BTreeMap<&str, &str> =
-        [("#uname", "n1"), ("size", "10"), ("ratio", "1.5"), ("site-db", "a")].into();
+        [("#uname", "n1"), ("size", "10"), ("ratio", "1.5"), ("site-db", "a"), ("empty", "")]
+            .into();
     let meta: BTreeMap<&str, &str> = [("wanted", "10")].into();
     let groups = [Some(0..2)];
     let facts = Facts {
@@ -131,6 +132,9 @@ fn attributes() {
         (r#"attribute="none" operation="lt" value="5""#, false),
         (r#"attribute="none" operation="ne" value="5""#, true),
         (r#"attribute="none" operation="eq" value="""#, true),
+        (r#"attribute="empty" operation="eq" value="""#, true),
+        (r#"attribute="empty" operation="ne" value="""#, false),
+        (r#"attribute="size" operation="eq" value="""#, false),
         (r#"attribute="size" operation="eq" value="wanted" value-source="meta""#, true),
         (r#"attribute="size" operation="eq" value="wanted" value-source="param""#, false),
         (r#"attribute="site-%0" operation="defined""#, true),
