@@ -44,6 +44,15 @@ pub(crate) fn expression(
         ));
         return ReturnCode::UNPACK_ERROR;
     };
+    // As an undefined attribute it would pass "ne", and a ban that Pacemaker 2.1.5 never
+    // applied would stop the resource on every node.
+    if attribute == "#role" {
+        findings.warn(format!(
+            "Treating expression {id} as not passing because #role is not supported (set the \
+             role of the location constraint or its rule instead)"
+        ));
+        return ReturnCode::OP_UNSATISFIED;
+    }
     let expanded = facts.matched.and_then(|matched| matched.replace(attribute));
     let attribute = expanded.as_deref().unwrap_or(attribute);
     let Some(comparison) = comparison(element, id, findings) else {

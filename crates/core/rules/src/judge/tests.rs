@@ -139,6 +139,7 @@ fn attributes() {
         (r#"attribute="size" operation="eq" value="wanted" value-source="param""#, false),
         (r#"attribute="site-%0" operation="defined""#, true),
         (r#"attribute="size" operation="eq" value="11" type="odd""#, true),
+        (r##"attribute="#role" operation="ne" value="Master""##, false),
         (r#"attribute="size""#, false),
         (r#"operation="defined""#, false),
     ] {
