@@ -261,10 +261,17 @@ fn template_key(op: &OpConfig) -> (Option<Arc<str>>, Option<String>) {
     (op.name.clone(), role.map(str::to_owned))
 }
 
+/// Pacemaker 2.1.5 ignores the case of a standard action, so the timeout of `Start` applies.
+fn standard_spelling(name: &str) -> &str {
+    const STANDARD: [&str; 8] =
+        ["start", "stop", "monitor", "promote", "demote", "notify", "migrate_to", "migrate_from"];
+    STANDARD.into_iter().find(|known| known.eq_ignore_ascii_case(name)).unwrap_or(name)
+}
+
 fn read_op(document: &Arc<Document>, op: NodeRef<'_>) -> OpConfig {
     OpConfig {
         id: op.attr("id").map(Into::into),
-        name: op.attr("name").map(Into::into),
+        name: op.attr("name").map(|name| standard_spelling(name).into()),
         interval_ms: text::interval_ms(op.attr("interval")),
         role: op.attr("role").map(Into::into),
         enabled: op.attr("enabled").and_then(text::boolean).unwrap_or(true),

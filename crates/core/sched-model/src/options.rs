@@ -125,7 +125,8 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         |name: &str, default: bool| value(&all, name).and_then(text::boolean).unwrap_or(default);
     let seconds = |name: &str| i64::from(valid_interval(value(&all, name)).unwrap_or(0) / 1000);
     let fencing = flag("stonith-enabled", true);
-    let fence_action = match value(&all, "stonith-action") {
+    let action = value(&all, "stonith-action").map(str::to_ascii_lowercase);
+    let fence_action = match action.as_deref() {
         Some("off" | "poweroff") => "off",
         _ => "reboot",
     };

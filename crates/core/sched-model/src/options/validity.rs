@@ -96,8 +96,9 @@ const TOLERATED: &[&str] = &[
 
 impl Must {
     fn allows(self, word: &str) -> bool {
+        // A score is case-sensitive, so "-infinity" must be reported and not read as the default.
         let infinite = |signs: &[&str]| {
-            signs.iter().any(|sign| word.eq_ignore_ascii_case(&format!("{sign}INFINITY")))
+            word.strip_suffix("INFINITY").is_some_and(|sign| signs.contains(&sign))
         };
         match self {
             Self::Boolean => text::boolean(word).is_some(),
@@ -208,6 +209,12 @@ pub(super) fn complain(document: &Document, all: &Attrs, reports: &Reports) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn infinity_is_case_sensitive() {
+        assert!(Must::Integer.allows("-INFINITY") && Must::Positive.allows("INFINITY"));
+        assert!(!Must::Integer.allows("-infinity") && !Must::Positive.allows("-INFINITY"));
+    }
 
     #[test]
     fn what_is_invalid_gives_way_to_the_default() {

@@ -52,3 +52,17 @@ fn a_node_is_fenced_whatever_attributes_it_has() {
     let graph = graph_text(&small.node_set(1, &many).plan());
     assert!(graph.contains(r#"CRM_meta_stonith_action="reboot""#), "{graph}");
 }
+
+#[test]
+fn the_case_of_an_action_does_not_matter() {
+    let start = r#"<operations><op id="o" name="Start" interval="0" timeout="77"/></operations>"#;
+    let small = Small::of(2)
+        .fencing()
+        .option("stonith-action", "Off")
+        .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
+        .primitive("a", &[], start)
+        .state(1, LOST);
+    let graph = graph_text(&small.plan());
+    assert!(graph.contains(r#"CRM_meta_timeout="77000""#), "{graph}");
+    assert!(graph.contains(r#"CRM_meta_stonith_action="off""#), "{graph}");
+}
