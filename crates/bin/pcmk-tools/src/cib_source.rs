@@ -8,6 +8,7 @@ mod file;
 mod live;
 mod shadow;
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -20,6 +21,16 @@ use file::FileCib;
 pub(crate) use shadow::{ACTIVE, path as shadow_path};
 
 const ENOTCONN: LegacyCode = LegacyCode(-107);
+
+/// One of the `CIB_*` variables. As in Pacemaker 2.1.9, an empty one counts as unset.
+pub(crate) fn variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| !value.is_empty())
+}
+
+/// The user whose ACLs apply, if `CIB_user` names one.
+pub(crate) fn acl_user() -> Option<String> {
+    variable("CIB_user")?.into_string().ok()
+}
 
 /// Which CIB it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +47,7 @@ impl Place {
     /// # Errors
     /// `CIB_port` is set; that has been said.
     pub(crate) fn check(&self, tool: &str) -> Result<(), LegacyCode> {
-        if matches!(self, Self::Live) && std::env::var_os("CIB_port").is_some() {
+        if matches!(self, Self::Live) && variable("CIB_port").is_some() {
             eprintln!("{tool}: CIB_port is set, but other machines' CIBs cannot be reached yet");
             return Err(ENOTCONN);
         }
@@ -53,7 +64,7 @@ impl Place {
 
     /// As the environment says, but for the shadow.
     pub(crate) fn without_shadow() -> Self {
-        match std::env::var_os("CIB_file") {
+        match variable("CIB_file") {
             Some(file) => Self::File(file.into()),
             None => Self::Live,
         }
@@ -102,7 +113,7 @@ impl CibSource {
             }
             Place::File(path) => Kind::File(FileCib::load(tool, path)?),
         };
-        Ok(Self { kind, user: std::env::var("CIB_user").ok() })
+        Ok(Self { kind, user: acl_user() })
     }
 
     /// A CIB that is nowhere but here: it is changed as one in a file, and never

@@ -22,7 +22,7 @@ pub(crate) fn path(name: &str) -> PathBuf {
 }
 
 fn folder() -> PathBuf {
-    if let Some(folder) = std::env::var_os("CIB_shadow_dir") {
+    if let Some(folder) = super::variable("CIB_shadow_dir") {
         return folder.into();
     }
     let user = User::from_uid(geteuid()).ok().flatten();

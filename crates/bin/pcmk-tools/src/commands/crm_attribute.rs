@@ -9,7 +9,7 @@ use posix_regex::Regex;
 
 use crate::arguments::{Opt, Parsed};
 use crate::attributes::{self, ENOTUNIQ, ENXIO, Pair, Trouble, Wanted};
-use crate::cib_source::CibSource;
+use crate::cib_source::{CibSource, Place};
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
 use crate::daemons::{self, Transient};
 use crate::nodes;
@@ -285,7 +285,7 @@ fn why(code: ReturnCode) -> String {
 /// The node whose attributes are meant.
 fn node(asked: &Asked, cib: &mut CibSource) -> Result<(String, nodes::Node), End> {
     let named = nodes::of_environment(asked.node.as_deref()).or_else(|| asked.node.clone());
-    let in_file = std::env::var_os("CIB_file").is_some();
+    let in_file = Place::without_shadow() != Place::Live;
     let name = match named {
         Some(name) => name,
         None if in_file => local_name(),
@@ -310,7 +310,7 @@ fn by_manager(
     wait: Option<&str>,
     output: &mut Output,
 ) -> bool {
-    let in_file = ["CIB_file", "CIB_shadow"].iter().any(|name| std::env::var_os(name).is_some());
+    let in_file = Place::of_environment() != Place::Live;
     let value = match &asked.action {
         Action::Query | Action::List(_) => return false,
         Action::Delete => None,

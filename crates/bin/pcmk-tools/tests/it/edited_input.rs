@@ -2,6 +2,8 @@
 
 use std::io::Write;
 
+use lone_based::{Mode, Setup};
+
 use crate::beside::{Did, Place, Side, words};
 use crate::crm_attribute::CIB;
 
@@ -106,4 +108,14 @@ fn a_cib_without_a_schema_is_simulated_without_validation() {
     assert!(did.code == Some(0) && did.err.contains("Schema validation"), "{did:?}");
     let next = place(&CIB.replace("pacemaker-3.9", "pacemaker-next"));
     assert_eq!(run(&next, "cibadmin -B", "").code, Some(0));
+}
+
+#[test]
+fn an_empty_variable_counts_as_unset() {
+    let mut place = Place::live(Side::Ours, |files| Setup::reference(Mode::Cluster, files));
+    for name in ["CIB_file", "CIB_shadow", "CIB_port", "CIB_user"] {
+        place.set(name, "");
+    }
+    let did = run(&place, "cibadmin -Q", "");
+    assert!(did.code == Some(0) && did.out.contains("<configuration"), "{did:?}");
 }

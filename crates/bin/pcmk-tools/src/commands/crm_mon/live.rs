@@ -106,7 +106,7 @@ impl Cluster {
 
     fn query(&mut self) -> Result<Document, ReturnCode> {
         let options = CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL);
-        let user = std::env::var("CIB_user").ok();
+        let user = crate::cib_source::acl_user();
         let call = Call { options, user: user.as_deref(), ..Call::new("cib_query") };
         let reply = self.cib.call(call).map_err(|why| why.code().modern())?;
         let code = reply.code;
