@@ -65,13 +65,15 @@ fn read(found: NodeRef<'_>) -> Option<Node> {
     Some(Node { id: id?, name, is_remote })
 }
 
+/// Whether a name is one of the two aliases of the local node.
+pub(crate) fn means_local(name: &str) -> bool {
+    name.eq_ignore_ascii_case("auto") || name.eq_ignore_ascii_case("localhost")
+}
+
 /// The node that a resource agent runs for, from what the cluster gave it in the
 /// environment, when the node is left open (`auto`, `localhost`, or not said).
 pub(crate) fn of_environment(given: Option<&str>) -> Option<String> {
-    let left_open = given.is_none_or(|name| {
-        name.eq_ignore_ascii_case("auto") || name.eq_ignore_ascii_case("localhost")
-    });
-    if !left_open {
+    if !given.is_none_or(means_local) {
         return None;
     }
     let var = |name: &str| std::env::var(name).ok();

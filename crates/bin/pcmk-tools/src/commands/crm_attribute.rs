@@ -285,6 +285,8 @@ fn why(code: ReturnCode) -> String {
 /// The node whose attributes are meant.
 fn node(asked: &Asked, cib: &mut CibSource) -> Result<(String, nodes::Node), End> {
     let named = nodes::of_environment(asked.node.as_deref()).or_else(|| asked.node.clone());
+    // A node that is really called "localhost" takes precedence over the alias.
+    let named = named.filter(|name| !nodes::means_local(name) || nodes::named(cib, name).is_ok());
     let in_file = Place::without_shadow() != Place::Live;
     let name = match named {
         Some(name) => name,

@@ -119,3 +119,11 @@ fn an_empty_variable_counts_as_unset() {
     let did = run(&place, "cibadmin -Q", "");
     assert!(did.code == Some(0) && did.out.contains("<configuration"), "{did:?}");
 }
+
+#[test]
+fn localhost_and_auto_mean_the_local_node() {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").expect("readable");
+    let place = place(&CIB.replace("uname=\"n1\"", &format!("uname=\"{}\"", host.trim())));
+    assert_eq!(run(&place, "crm_attribute -N localhost -n new -v 7", "").code, Some(0));
+    assert_eq!(run(&place, "crm_attribute -N auto -n new -Gq", "").out, "7\n");
+}
