@@ -36,9 +36,9 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// The format of a name.
+    /// The format of a name, in any case.
     pub(crate) fn named(name: &str) -> Option<Self> {
-        match name {
+        match name.to_ascii_lowercase().as_str() {
             "text" => Some(Self::Text),
             "xml" => Some(Self::Xml),
             "none" => Some(Self::None),

@@ -127,3 +127,11 @@ fn localhost_and_auto_mean_the_local_node() {
     assert_eq!(run(&place, "crm_attribute -N localhost -n new -v 7", "").code, Some(0));
     assert_eq!(run(&place, "crm_attribute -N auto -n new -Gq", "").out, "7\n");
 }
+
+#[test]
+fn the_case_of_an_output_format_does_not_matter() {
+    for line in ["crm_mon -1 --output-as=XML", "crm_resource -L --output-as=Xml"] {
+        let did = run(&place(CIB), line, "");
+        assert!(did.code == Some(0) && did.out.starts_with("<pacemaker-result"), "{line}: {did:?}");
+    }
+}

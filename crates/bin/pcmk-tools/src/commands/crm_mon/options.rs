@@ -272,14 +272,14 @@ fn format(given: &Parsed, is_cgi: bool) -> Result<Format, Refusal> {
         "as-xml" => Some(Ok(Format::OldXml)),
         "simple-status" => Some(Ok(Format::Line)),
         "disable-ncurses" => Some(Ok(Format::Text)),
-        "output-as" => Some(match value.as_str() {
+        "output-as" => Some(match value.to_ascii_lowercase().as_str() {
             "console" => Ok(Format::Console),
             "text" => Ok(Format::Text),
             "html" => Ok(Format::Html),
             "xml" => Ok(Format::Xml),
             "none" => Ok(Format::None),
-            other => {
-                let text = format!("Error creating output format {other}: Unknown output format");
+            _ => {
+                let text = format!("Error creating output format {value}: Unknown output format");
                 Err((ExitCode::ERROR, text))
             }
         }),
