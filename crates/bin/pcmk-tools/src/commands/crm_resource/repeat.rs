@@ -72,9 +72,11 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
     }
 }
 
-/// The resources on which agents are at work.
+/// The resources with a pending operation. A node that has left will never report a result.
 fn at_work(cib: NodeRef<'_>) -> Vec<String> {
-    let status = cib.child("status").into_iter().flat_map(NodeRef::descendants);
+    let states = cib.child("status").into_iter().flat_map(NodeRef::elements);
+    let present = states.filter(|state| !matches!(state.attr("crmd"), Some("offline" | "0")));
+    let status = present.flat_map(NodeRef::descendants);
     let busy = status.filter(|element| element.is("lrm_resource") && is_under_way(*element));
     busy.map(|resource| resource.xml_id().unwrap_or_default().to_owned()).collect()
 }
@@ -83,12 +85,19 @@ fn at_work(cib: NodeRef<'_>) -> Vec<String> {
 /// for stays behind if it fails at once, or if the resource is stopped before it ran.
 fn is_under_way(resource: NodeRef<'_>) -> bool {
     let entries = || resource.children().filter(|element| element.is("lrm_rsc_op"));
-    let is_open = |entry: &NodeRef<'_>| entry.attr("rc-code") == Some(UNDER_WAY);
+    // A failure entry is a result, even if it has the status of a pending operation.
+    let is_open = |entry: &NodeRef<'_>| {
+        entry.attr("rc-code") == Some(UNDER_WAY)
+            && !entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0"))
+    };
+    let time = |entry: NodeRef<'_>| entry.attr("last-rc-change")?.parse::<i64>().ok();
     let is_over = |asked: NodeRef<'_>| {
         let recurs = asked.attr("interval").is_some_and(|interval| interval != "0");
         entries().filter(|entry| !is_open(entry)).any(|end| {
+            let failed_since = end.attr("operation_key") == asked.attr("operation_key")
+                && time(asked).is_some_and(|asked| time(end) >= Some(asked));
             end.attr("transition-key") == asked.attr("transition-key")
-                || (recurs && end.attr("operation") == Some("stop"))
+                || (recurs && (failed_since || end.attr("operation") == Some("stop")))
         })
     };
     entries().filter(is_open).any(|asked| !is_over(asked))
@@ -397,8 +406,29 @@ mod tests {
             )
         };
         let entries: String = entries.iter().map(entry).collect();
-        let cib = format!("<cib><status><lrm_resource>{entries}</lrm_resource></status></cib>");
+        is_busy_on("online", &entries)
+    }
+
+    fn is_busy_on(crmd: &str, entries: &str) -> bool {
+        let cib = format!(
+            "<cib><status><node_state crmd='{crmd}'><lrm_resource>{entries}</lrm_resource>\
+             </node_state></status></cib>"
+        );
         !at_work(Document::parse(cib.as_bytes()).unwrap().root()).is_empty()
+    }
+
+    #[test]
+    fn a_monitor_that_cannot_complete_is_not_waited_for() {
+        let entry = |id: &str, time: u32| {
+            format!(
+                "<lrm_rsc_op id='{id}' operation_key='a_monitor_1000' interval='1000' \
+                 rc-code='193' transition-key='{id}' last-rc-change='{time}'/>"
+            )
+        };
+        let pending = entry("a_monitor_1000", 50);
+        assert!(is_busy_on("online", &pending) && !is_busy_on("offline", &pending));
+        let failed_at = |time| format!("{pending}{}", entry("a_last_failure_0", time));
+        assert!(is_busy_on("online", &failed_at(49)) && !is_busy_on("online", &failed_at(50)));
     }
 
     #[test]
