@@ -3,7 +3,9 @@
 //! Source: Pacemaker 2.1.5's tools with `CIB_file`, and `lib/cib/cib_file.c`.
 
 use std::cell::Cell;
+use std::fs::File;
 use std::io::Write;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use cib::{Cib, Level, Operation, Outcome};
@@ -188,19 +190,38 @@ fn write(path: &Path, document: &Document) -> std::io::Result<()> {
     if path == Path::new("-") {
         return std::io::stdout().write_all(text.as_bytes());
     }
-    let mut file = std::fs::File::create(path)?;
-    if path.extension().is_some_and(|extension| extension == "bz2") {
-        let mut packer = bzip2::write::BzEncoder::new(&mut file, bzip2::Compression::best());
+    let bytes = if path.extension().is_some_and(|extension| extension == "bz2") {
+        let mut packer = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::best());
         packer.write_all(text.as_bytes())?;
-        packer.finish()?;
+        packer.finish()?
     } else {
-        file.write_all(text.as_bytes())?;
+        text.into_bytes()
+    };
+    let mut file = File::options().write(true).create(true).truncate(false).open(path)?;
+    if file.metadata()?.is_file() {
+        overwrite(&file, &bytes)?;
+    } else {
+        file.write_all(&bytes)?;
     }
     match file.sync_all() {
         // A pipe or a terminal has nothing to sync.
         Err(why) if why.kind() == std::io::ErrorKind::InvalidInput => Ok(()),
         synced => synced,
     }
+}
+
+/// Replaces the content of a regular file. The part beyond the old end is written first, so
+/// that a full disk leaves the old content intact.
+fn overwrite(file: &File, bytes: &[u8]) -> std::io::Result<()> {
+    let old_len = file.metadata()?.len();
+    let split = usize::try_from(old_len).map_or(bytes.len(), |len| len.min(bytes.len()));
+    let (head, tail) = bytes.split_at(split);
+    if let Err(why) = file.write_all_at(tail, old_len) {
+        let _ = file.set_len(old_len);
+        return Err(why);
+    }
+    file.write_all_at(head, 0)?;
+    file.set_len(bytes.len() as u64)
 }
 
 /// What is wrong with a file; the reference says the code alone.

@@ -135,3 +135,15 @@ fn the_case_of_an_output_format_does_not_matter() {
         assert!(did.code == Some(0) && did.out.starts_with("<pacemaker-result"), "{line}: {did:?}");
     }
 }
+
+#[test]
+fn a_file_that_cannot_grow_keeps_its_content() {
+    let place = place(CIB);
+    let file = place.path().join("cib.xml");
+    // A limit on the size of files has the effect of a full disk.
+    let script = r#"trap '' XFSZ; ulimit -f 1; exec "$0" crm_attribute -n x -v "$1""#;
+    let mut command = std::process::Command::new("sh");
+    command.args(["-c", script, crate::OURS, &"x".repeat(CIB.len())]).env("CIB_file", &file);
+    assert!(!command.output().expect("sh runs").status.success());
+    assert_eq!(std::fs::read_to_string(file).expect("readable"), CIB);
+}
