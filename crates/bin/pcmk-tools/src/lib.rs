@@ -52,7 +52,16 @@ pub fn main() -> ExitCode {
     umask(umask(private) | private);
     let name = file_name(&called);
     match commands::find(name) {
-        Some(run) => ExitCode::from(run(&called, &args).status()),
+        Some(run) => {
+            let code = run(&called, &args);
+            // A truncated backup or patch must not look like a complete one.
+            let Some(why) = print::lost_output() else { return ExitCode::from(code.status()) };
+            print::print_error(&format!(
+                "Could not write the output: {}\n",
+                output::of_system(why)
+            ));
+            ExitCode::from(ha_types::codes::ExitCode::IOERR.status())
+        }
         None => {
             eprintln!("pcmk-tools: there is no tool '{name}'; there are: {}", commands::names());
             ExitCode::from(ha_types::codes::ExitCode::USAGE.status())

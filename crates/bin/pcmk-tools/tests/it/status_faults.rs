@@ -50,6 +50,13 @@ fn results_that_cannot_be_written_are_a_failure() {
 }
 
 #[test]
+fn a_backup_onto_a_full_disk_is_a_failure() {
+    let full = std::fs::File::create("/dev/full").expect("opened");
+    let output = place(CIB).command_of("cibadmin").arg("-Q").stdout(full).output();
+    assert_eq!(output.expect("cibadmin runs").status.code(), Some(74));
+}
+
+#[test]
 fn a_delete_with_the_wrong_type_fails() {
     let place = place(CIB);
     let did = run(&place, "crm_resource -D -r cl -t primitive");
