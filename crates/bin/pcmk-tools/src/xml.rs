@@ -121,6 +121,20 @@ impl From<status::Element> for Element {
     }
 }
 
+/// A value from the command line in a form that XML can hold. Like Pacemaker, this writes a
+/// control character as an octal escape such as `\033`.
+pub(crate) fn storable(value: &str) -> String {
+    let mut out = String::with_capacity(value.len());
+    for c in value.chars() {
+        if c < ' ' && !matches!(c, '\t' | '\n' | '\r') {
+            out.push_str(&format!("\\{:03o}", u32::from(c)));
+        } else {
+            out.push(c);
+        }
+    }
+    out
+}
+
 fn attribute(name: &str, value: &str) -> String {
     format!(" {name}=\"{}\"", escaped(value))
 }

@@ -217,13 +217,15 @@ fn tell(asked: &Asked) -> Result<(), ReturnCode> {
     let deletes = asked.command == Command::Delete;
     let name = if asked.is_pattern { "attr_regex" } else { "attr_name" };
     let set_type = if asked.utilization { "utilization" } else { "instance_attributes" };
+    // Without a value, the request would delete the attribute.
+    let value = asked.value.as_deref().map(crate::xml::storable);
     let attributes = [
         head[0],
         head[1],
         (name, asked.name.as_deref()),
         ("attr_set_type", Some(set_type)),
         ("task", Some(task)),
-        ("attr_value", asked.value.as_deref()),
+        ("attr_value", value.as_deref()),
         ("attr_dampening", asked.delay.as_deref().filter(|_| !deletes)),
         host,
         ("attr_set", asked.set.as_deref().filter(|_| !deletes)),

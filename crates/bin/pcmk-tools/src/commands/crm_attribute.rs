@@ -184,7 +184,9 @@ fn read(given: &Parsed) -> Asked {
             "set-name" => asked.set = value(),
             "delete" | "delete-attr" => asked.action = Action::Delete,
             "query" | "get-value" => asked.action = Action::Query,
-            "update" | "attr-value" => asked.action = Action::Update(value().unwrap_or_default()),
+            "update" | "attr-value" => {
+                asked.action = Action::Update(crate::xml::storable(&value().unwrap_or_default()));
+            }
             "list-options" => asked.action = Action::List(value().unwrap_or_default()),
             "all" => asked.all = true,
             "wait" => asked.wait = value(),

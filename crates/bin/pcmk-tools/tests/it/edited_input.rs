@@ -147,3 +147,15 @@ fn a_file_that_cannot_grow_keeps_its_content() {
     assert!(!command.output().expect("sh runs").status.success());
     assert_eq!(std::fs::read_to_string(file).expect("readable"), CIB);
 }
+
+#[test]
+fn a_control_character_is_stored_as_an_octal_escape() {
+    for line in
+        ["crm_attribute -n new -v", "crm_ticket -t t -S new -v", "crm_resource -r vm -p new -v"]
+    {
+        let mut words = words(line);
+        words.push("a\u{1b}b".into());
+        let did = place(CIB).run(&words[0], &words[1..], "");
+        assert!(did.files["cib.xml"].contains(r#""a\033b""#), "{line}: {did:?}");
+    }
+}

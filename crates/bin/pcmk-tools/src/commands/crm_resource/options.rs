@@ -268,7 +268,7 @@ impl Asked {
             "element" => self.set_kind = SetKind::Element,
             "set-name" => self.set = given(),
             "nvpair" => self.pair = given(),
-            "parameter-value" => self.value = given(),
+            "parameter-value" => self.value = Some(crate::xml::storable(value)),
             "get-parameter" | "get-property" | "set-parameter" | "delete-parameter"
             | "set-property" => self.property = given(),
             "xml-file" => self.xml_file = given(),

@@ -192,7 +192,7 @@ fn read(given: &Parsed) -> Asked {
             "activate" => asked.set.insert("standby", "false".to_owned()),
             "delete-attr" => asked.delete.extend(value()),
             "set-attr" => asked.name = value(),
-            "attr-value" => asked.value = value(),
+            "attr-value" => asked.value = value().as_deref().map(crate::xml::storable),
             "default" => asked.default = value(),
             "force" => asked.force = true,
             "ticket" => asked.ticket = value(),
