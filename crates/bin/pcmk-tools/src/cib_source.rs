@@ -16,6 +16,7 @@ use cib_client::{Call, CallOptions, Channel, Client, Reply};
 use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::Document;
 
+use crate::print::print_error;
 use file::FileCib;
 
 pub(crate) use shadow::{ACTIVE, path as shadow_path};
@@ -48,7 +49,8 @@ impl Place {
     /// `CIB_port` is set; that has been said.
     pub(crate) fn check(&self, tool: &str) -> Result<(), LegacyCode> {
         if matches!(self, Self::Live) && variable("CIB_port").is_some() {
-            eprintln!("{tool}: CIB_port is set, but other machines' CIBs cannot be reached yet");
+            let why = "CIB_port is set, but other machines' CIBs cannot be reached yet";
+            print_error(&format!("{tool}: {why}\n"));
             return Err(ENOTCONN);
         }
         Ok(())

@@ -2,6 +2,7 @@
 
 use crate::arguments::{Opt, Parsed, parse};
 use crate::output::Output;
+use crate::print::{print, print_error};
 use crate::xml::Element;
 use ha_types::codes::ExitCode;
 
@@ -95,7 +96,7 @@ impl Tool<'_> {
     pub(crate) fn start(&self, args: &[String]) -> Result<Started, ExitCode> {
         let given = self.given(args)?;
         if let Some(help) = self.help(&given) {
-            print!("{help}");
+            print(&help);
             return Err(ExitCode::OK);
         }
         let output = self.output(&given, args)?;
@@ -112,11 +113,11 @@ impl Tool<'_> {
     pub(crate) fn start_plain(&self, args: &[String]) -> Result<Parsed, ExitCode> {
         let given = self.given(args)?;
         if let Some(help) = self.help(&given) {
-            print!("{help}");
+            print(&help);
             return Err(ExitCode::OK);
         }
         if given.has("version") {
-            print!("{}", version_text());
+            print(&version_text());
             return Err(ExitCode::OK);
         }
         Ok(given)
@@ -133,7 +134,7 @@ impl Tool<'_> {
 
     /// Says on standard error why the tool fails.
     pub(crate) fn fail(&self, code: ExitCode, why: &str) -> ExitCode {
-        eprintln!("{}: {why}", self.name);
+        print_error(&format!("{}: {why}\n", self.name));
         code
     }
 

@@ -197,7 +197,7 @@ impl Output {
     pub(crate) fn error(&mut self, text: &str) {
         match self.format {
             Format::Xml => self.errors.push(Element::new("error").text(text)),
-            Format::Text => eprintln!("{text}"),
+            Format::Text => print_error(&format!("{text}\n")),
             Format::None => {}
         }
     }

@@ -12,6 +12,7 @@ use crate::cib_source;
 use crate::common::{OUTPUT_GROUP, Started, Tool};
 use crate::input::Origin;
 use crate::output::Output;
+use crate::print::print_error;
 use crate::times::here;
 use crate::xml::Element;
 
@@ -127,7 +128,7 @@ fn cib(started: &Started) -> Result<Document, (ExitCode, String)> {
     };
     origin.read().map_err(|why| {
         if started.verbosity() > 0 {
-            eprintln!("crm_rule: {why}");
+            print_error(&format!("crm_rule: {why}\n"));
         }
         (ExitCode::DATAERR, format!("crm_rule: {complaint}"))
     })

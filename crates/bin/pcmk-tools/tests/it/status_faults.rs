@@ -52,8 +52,17 @@ fn results_that_cannot_be_written_are_a_failure() {
 #[test]
 fn a_backup_onto_a_full_disk_is_a_failure() {
     let full = std::fs::File::create("/dev/full").expect("opened");
-    let output = place(CIB).command_of("cibadmin").arg("-Q").stdout(full).output();
+    let place = place(CIB);
+    let output = place.command_of("cibadmin").arg("-Q").stdout(full).output();
     assert_eq!(output.expect("cibadmin runs").status.code(), Some(74));
+}
+
+#[test]
+fn the_exit_status_survives_a_full_log() {
+    let full = std::fs::File::create("/dev/full").expect("opened");
+    let place = place(CIB);
+    let output = place.command_of("crm_attribute").args(["-G", "-n", "no"]).stderr(full).output();
+    assert_eq!(output.expect("crm_attribute runs").status.code(), Some(105));
 }
 
 #[test]

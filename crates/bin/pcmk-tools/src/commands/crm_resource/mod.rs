@@ -29,6 +29,7 @@ use local_agents::Installed;
 
 use crate::common::{Started, Tool};
 use crate::output::Output;
+use crate::print::print_error;
 
 use options::{Asked, Command, Given};
 use scene::Scene;
@@ -75,7 +76,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         Ok(started) => started,
         Err(ended) => {
             if ended == ExitCode::ERROR {
-                eprintln!("Error performing operation: {}", ended.text());
+                print_error(&format!("Error performing operation: {}\n", ended.text()));
             }
             return ended;
         }
