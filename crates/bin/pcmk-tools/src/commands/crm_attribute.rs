@@ -9,7 +9,7 @@ use posix_regex::Regex;
 
 use crate::arguments::{Opt, Parsed};
 use crate::attributes::{self, ENOTUNIQ, ENXIO, Pair, Trouble, Wanted};
-use crate::cib_source::CibSource;
+use crate::cib_source::{CibSource, Place};
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
 use crate::daemons::{self, Transient};
 use crate::nodes;
@@ -184,7 +184,9 @@ fn read(given: &Parsed) -> Asked {
             "set-name" => asked.set = value(),
             "delete" | "delete-attr" => asked.action = Action::Delete,
             "query" | "get-value" => asked.action = Action::Query,
-            "update" | "attr-value" => asked.action = Action::Update(value().unwrap_or_default()),
+            "update" | "attr-value" => {
+                asked.action = Action::Update(crate::xml::storable(&value().unwrap_or_default()));
+            }
             "list-options" => asked.action = Action::List(value().unwrap_or_default()),
             "all" => asked.all = true,
             "wait" => asked.wait = value(),
@@ -285,7 +287,9 @@ fn why(code: ReturnCode) -> String {
 /// The node whose attributes are meant.
 fn node(asked: &Asked, cib: &mut CibSource) -> Result<(String, nodes::Node), End> {
     let named = nodes::of_environment(asked.node.as_deref()).or_else(|| asked.node.clone());
-    let in_file = std::env::var_os("CIB_file").is_some();
+    // A node that is really called "localhost" takes precedence over the alias.
+    let named = named.filter(|name| !nodes::means_local(name) || nodes::named(cib, name).is_ok());
+    let in_file = Place::without_shadow() != Place::Live;
     let name = match named {
         Some(name) => name,
         None if in_file => local_name(),
@@ -310,7 +314,7 @@ fn by_manager(
     wait: Option<&str>,
     output: &mut Output,
 ) -> bool {
-    let in_file = ["CIB_file", "CIB_shadow"].iter().any(|name| std::env::var_os(name).is_some());
+    let in_file = Place::of_environment() != Place::Live;
     let value = match &asked.action {
         Action::Query | Action::List(_) => return false,
         Action::Delete => None,
