@@ -192,7 +192,7 @@ impl Controller {
             is_newer(version, best.version) || (version == best.version && is_own)
         });
         if better {
-            let schema = tuple.attr("validate-with").unwrap_or("(missing)");
+            let schema = tuple.attr("validate-with").unwrap_or("none");
             if !is_schema(schema) {
                 return Some(format!("its CIB is of the unknown schema version {schema}"));
             }
@@ -472,6 +472,7 @@ fn is_named(peer: &Peer, name: &str) -> bool {
 
 /// Whether a CIB's `validate-with` is a version that this release knows.
 fn is_schema(name: &str) -> bool {
-    name == "none"
-        || schema::Version::named(name).is_some_and(|version| schema::VERSIONS.contains(&version))
+    let name = name.to_ascii_lowercase();
+    schema::OTHER_NAMES.contains(&name.as_str())
+        || schema::Version::named(&name).is_some_and(|version| schema::VERSIONS.contains(&version))
 }

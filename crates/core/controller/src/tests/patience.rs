@@ -6,6 +6,7 @@ use super::kit::{Kit, action, fence, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
 use crate::manager::{Ask, Purpose};
 use crate::note::element;
+use crate::roster::Join;
 use crate::state::State;
 
 #[test]
@@ -20,6 +21,26 @@ fn the_first_plan_after_a_join_is_delayed_too() {
     assert_eq!(kit.count("pengine", &[]), 0);
     kit.pass(2);
     assert_eq!((kit.count("pengine", &[]), &kit.core.state), (1, &State::Idle));
+}
+
+#[test]
+fn a_node_joins_with_every_schema_that_upstream_accepts() {
+    for (schema, refusals) in [
+        ("", 0),
+        ("validate-with='None'", 0),
+        ("validate-with='pacemaker-next'", 0),
+        ("validate-with='pacemaker-1.1'", 0),
+        ("validate-with='pacemaker-99.0'", 1),
+    ] {
+        let mut kit = Kit::new();
+        kit.silent.insert(2);
+        kit.is_elected();
+        kit.silent.clear();
+        let request = join_request(&kit.core.round.id.to_string(), "9");
+        kit.hears(2, &request.replace("validate-with=\"pacemaker-3.9\"", schema));
+        assert_eq!(kit.count("log", &["unknown schema"]), refusals, "{schema}");
+        assert_eq!(kit.join_of(2) == Join::Confirmed, refusals == 0, "{schema}");
+    }
 }
 
 #[test]
