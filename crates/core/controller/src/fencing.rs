@@ -442,6 +442,7 @@ impl Controller {
 
     /// The CIB says that a node is gone, with all that was known of it.
     fn write_fenced(&mut self, now: Now, name: &str, uuid: &str) {
+        let name = &self.canonical_name(name);
         let node = uuid.parse::<u32>().ok();
         let may_be_back = node.is_some_and(|node| self.may_be_back(node));
         if let Some(node) = node {

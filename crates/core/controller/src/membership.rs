@@ -7,7 +7,9 @@ use cib::{CallOptions, Level as Feature, Operation};
 use ha_types::Node;
 use ha_xml::{Document, NodeRef};
 use local_resources::LocalResources;
-use messages::{Destination, Kind, Leaving, Peer, PeerEvent, Processes, Reason, State as Presence};
+use messages::{
+    Destination, Kind, Known, Leaving, Peer, PeerEvent, Processes, Reason, State as Presence,
+};
 use sansio::edge::Level;
 use sansio::{Now, Wall, mutant};
 use transition::Next;
@@ -113,6 +115,16 @@ impl Controller {
         let is = |peer: &&Peer| peer.name.as_deref().is_some_and(|n| n.eq_ignore_ascii_case(name));
         let mut all = self.cluster.peers().iter().map(|(_, peer)| peer);
         all.find(is)?.node.map(|node| node.0)
+    }
+
+    /// A node's name as the CIB spells it. Clients may use any case, but XPath compares exactly.
+    pub(crate) fn canonical_name(&mut self, name: &str) -> String {
+        let known = match self.cluster.with_peers(|peers| peers.known(0, Some(name), true)) {
+            Some(Known::Peer(key)) => self.cluster.peers().peer(key).and_then(|p| p.name.clone()),
+            Some(Known::Configured(node)) => Some(node.name),
+            None => None,
+        };
+        known.unwrap_or_else(|| name.to_owned())
     }
 
     pub(crate) fn is_active(&self, node: u32) -> bool {

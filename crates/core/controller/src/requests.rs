@@ -75,7 +75,7 @@ impl Controller {
     fn delete_history(&mut self, now: Now, message: NodeRef<'_>) {
         let Some(action) = data(message) else { return };
         let rsc = action.child("primitive").and_then(NodeRef::xml_id).unwrap_or_default();
-        let node = action.attr("on_node").unwrap_or_default();
+        let node = self.canonical_name(action.attr("on_node").unwrap_or_default());
         let xpath =
             format!("//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{rsc}']");
         let options = cib::CallOptions::XPATH;

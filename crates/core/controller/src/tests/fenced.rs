@@ -147,3 +147,16 @@ fn being_fenced_while_alive_is_critical() {
     });
     assert_eq!(level, Some(Level::Critical));
 }
+
+#[test]
+fn history_is_deleted_whatever_the_case_of_the_node_name() {
+    let mut kit = Kit::decides();
+    kit.goes(3);
+    kit.event("stonith-ng", &notice("N3", 0));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "]/*"]), 1, "{:?}", kit.asked);
+
+    let cleanup = "<rsc_op mode='cib' on_node='N3'><primitive id='web'/></rsc_op>";
+    kit.hears(2, &message("lrm_delete", "crm_sys_to='crmd' crm_sys_from='client'", cleanup));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "web"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("cib_shm", &["N3"]), 0);
+}
