@@ -525,9 +525,10 @@ impl Controller {
              {result} | event={id}"
         );
         self.log(Level::Notice, text);
-        if !self.leading {
-            let count = self.fencing.failures.entry(target.to_ascii_lowercase()).or_default();
-            *count = if outcome.ok { 0 } else { *count + 1 };
+        if outcome.ok {
+            self.fencing.forget_failures(&target);
+        } else if !self.leading {
+            *self.fencing.failures.entry(target.to_ascii_lowercase()).or_default() += 1;
         }
         if outcome.ok || mutant::active("CTRL-29/weaken") {
             self.peer_was_fenced(now, &target, &client, &by);

@@ -160,3 +160,16 @@ fn history_is_deleted_whatever_the_case_of_the_node_name() {
     assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "web"]), 1, "{:?}", kit.asked);
     assert_eq!(kit.count("cib_shm", &["N3"]), 0);
 }
+
+#[test]
+fn a_successful_fencing_clears_earlier_failures() {
+    let mut member = Kit::follows();
+    member.event("stonith-ng", &notice("n3", 1));
+    let mut dc = fencing();
+    dc.event("stonith-ng", &fenced(last_call(&dc), 1));
+    for mut kit in [member, dc] {
+        assert!(kit.core.fencing.has_failed("n3"));
+        kit.event("stonith-ng", &notice("n3", 0));
+        assert!(!kit.core.fencing.has_failed("n3"));
+    }
+}
