@@ -42,7 +42,7 @@ mod manager;
 mod membership;
 mod news;
 mod note;
-mod option_checks;
+mod option_reader;
 mod options;
 mod react;
 mod requests;

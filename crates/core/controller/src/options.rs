@@ -7,6 +7,7 @@ use cib::{CallOptions, Operation};
 use ha_time::interval::interval_ms;
 use ha_time::{Here, Time};
 use ha_xml::NodeRef;
+use rules::value::score;
 use rules::{Facts, Findings, Sets};
 use sansio::Now;
 use sansio::edge::Level;
@@ -14,7 +15,8 @@ use sansio::edge::Level;
 use crate::Controller;
 use crate::core::exit;
 use crate::manager::{Ask, Purpose};
-use crate::note::{add, element, is_true, seconds};
+use crate::note::{add, element, seconds};
+use crate::option_reader::OptionReader;
 
 /// The set that options are written to, and that counts before all others.
 const BOOTSTRAP: &str = "cib-bootstrap-options";
@@ -65,49 +67,46 @@ impl Default for Options {
 
 impl Options {
     fn of(values: &BTreeMap<String, String>, places: BTreeMap<String, (String, String)>) -> Self {
-        let value = |names: &[&str]| names.iter().find_map(|name| values.get(*name));
-        let time = |names: &[&str], default_s: u64| {
-            let set = value(names).and_then(|text| interval_ms(text));
-            set.map_or(Duration::from_secs(default_s), |ms| Duration::from_millis(ms.into()))
+        let mut read = OptionReader::new(values);
+        let quorum_policy = read.choice(
+            "no-quorum-policy",
+            &["stop", "freeze", "ignore", "demote", "fence", "suicide"],
+        );
+        let positive = |text: &str| u32::try_from(score(text)?).ok().filter(|number| *number > 0);
+        // A negative limit is valid and means the same as 0.
+        let limit = |text: &str| score(text).map(|number| u32::try_from(number).unwrap_or(0));
+        let watchdog = |text: &str| {
+            let is_valid = text.trim_start().starts_with('-') || interval_ms(text).is_some();
+            is_valid.then(|| text.to_owned())
         };
-        // No patience at all would end every election, join and shutdown before it began.
-        let limit = |names: &[&str], default_s: u64| match time(names, default_s) {
-            Duration::ZERO => Duration::from_secs(default_s),
-            set => set,
-        };
-        let is = |name: &str| value(&[name]).is_some_and(|text| is_true(text));
-        let number = |name: &str| u32::try_from(rules::value::score(value(&[name])?)?).ok();
-        let word = |name: &str, words: &[&str]| {
-            value(&[name]).is_some_and(|text| words.iter().any(|w| text.eq_ignore_ascii_case(w)))
-        };
-        let threshold = value(&["load-threshold"]).map_or("80%", String::as_str);
-        let threshold = threshold.trim().trim_end_matches('%').parse::<f64>().unwrap_or(80.0);
         Self {
-            dc_deadtime: limit(&["dc-deadtime"], 20),
-            recheck_interval: time(&["cluster-recheck-interval"], 15 * 60),
-            election_timeout: limit(&["election-timeout"], 2 * 60),
-            shutdown_escalation: limit(&["shutdown-escalation"], 20 * 60),
-            integration_timeout: limit(
-                &["join-integration-timeout", "crmd-integration-timeout"],
-                3 * 60,
-            ),
-            finalization_timeout: limit(
-                &["join-finalization-timeout", "crmd-finalization-timeout"],
-                30 * 60,
-            ),
-            transition_delay: time(&["transition-delay", "crmd-transition-delay"], 0),
-            node_pending_timeout: time(&["node-pending-timeout"], 0),
-            shutdown_lock: is("shutdown-lock"),
-            fencing_max_attempts: number("stonith-max-attempts").filter(|n| *n > 0).unwrap_or(10),
-            panics_when_fenced: word("fence-reaction", &["panic"]),
-            panics_without_quorum: word("no-quorum-policy", &["suicide", "fence"]),
-            freezes: word("no-quorum-policy", &["freeze"]),
-            fences_unseen: value(&["startup-fencing"]).is_none_or(|text| is_true(text)),
-            load_threshold: threshold.max(0.0) / 100.0,
-            node_action_limit: number("node-action-limit").unwrap_or(0),
+            dc_deadtime: read.timeout(&["dc-deadtime"], 20),
+            recheck_interval: read.duration(&["cluster-recheck-interval"], 15 * 60),
+            election_timeout: read.timeout(&["election-timeout"], 2 * 60),
+            shutdown_escalation: read.timeout(&["shutdown-escalation"], 20 * 60),
+            integration_timeout: read
+                .timeout(&["join-integration-timeout", "crmd-integration-timeout"], 3 * 60),
+            finalization_timeout: read
+                .timeout(&["join-finalization-timeout", "crmd-finalization-timeout"], 30 * 60),
+            transition_delay: read.duration(&["transition-delay", "crmd-transition-delay"], 0),
+            node_pending_timeout: read.duration(&["node-pending-timeout"], 0),
+            shutdown_lock: read.boolean("shutdown-lock", false),
+            fencing_max_attempts: read
+                .parse(&["stonith-max-attempts"], "a positive number", positive)
+                .unwrap_or(10),
+            panics_when_fenced: read.choice("fence-reaction", &["stop", "panic"]) == "panic",
+            panics_without_quorum: matches!(quorum_policy, "suicide" | "fence"),
+            freezes: quorum_policy == "freeze",
+            fences_unseen: read.boolean("startup-fencing", true),
+            load_threshold: read.fraction("load-threshold", 0.8),
+            node_action_limit: read.parse(&["node-action-limit"], "a number", limit).unwrap_or(0),
             has_cluster_name: values.contains_key("cluster-name"),
-            watchdog_timeout: values.get("stonith-watchdog-timeout").cloned(),
-            invalid: crate::option_checks::warnings(values),
+            watchdog_timeout: read.parse(
+                &["stonith-watchdog-timeout"],
+                "a duration such as 30s, or a negative number",
+                watchdog,
+            ),
+            invalid: read.into_warnings(),
             places,
         }
     }
@@ -209,6 +208,36 @@ impl Controller {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn with(name: &str, value: &str) -> Options {
+        Options::of(&[(name.to_owned(), value.to_owned())].into(), BTreeMap::new())
+    }
+
+    #[test]
+    fn an_invalid_value_gives_the_default_and_one_warning() {
+        for (name, valid, invalid) in [
+            ("fence-reaction", "Panic", "reboot"),
+            ("dc-deadtime", "2min", "soon"),
+            ("election-timeout", "PT1M", "0"),
+            ("crmd-transition-delay", "1", "-1"),
+            ("stonith-max-attempts", "INFINITY", "0"),
+            ("load-threshold", "0%", "-5%"),
+            ("load-threshold", "62.5%", "0"),
+            ("node-action-limit", "3", "many"),
+            ("startup-fencing", "OFF", "flase"),
+            ("shutdown-lock", "Y", "maybe"),
+            ("no-quorum-policy", "Freeze", "frozen"),
+            ("stonith-watchdog-timeout", "-1", "auto"),
+        ] {
+            let accepted = with(name, valid);
+            assert!(accepted.invalid.is_empty() && accepted != Options::default(), "{name}");
+            let mut replaced = with(name, invalid);
+            let warnings = std::mem::take(&mut replaced.invalid);
+            assert_eq!((warnings.len(), replaced), (1, Options::default()), "{name}");
+            assert!(warnings[0].contains(&format!("'{name}' because '{invalid}'")));
+        }
+        assert_eq!(with("node-action-limit", "-1"), Options::default());
+    }
 
     #[test]
     fn options_have_defaults_and_old_names() {
