@@ -143,6 +143,7 @@ impl Controller {
     /// The others hear when this node is busier than it was, or no longer.
     pub(crate) fn tell_load(&mut self, now: Now) {
         self.watch_load(now);
+        self.recheck_if_clock_stepped(now, INTERVAL);
         let machine = self.machine.clone();
         let reading = self.load.measure(now, &*machine, self.options.load_threshold);
         let mode = reading.mode;

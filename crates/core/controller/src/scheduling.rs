@@ -244,14 +244,24 @@ impl Controller {
     /// Rules may say something else later: the scheduler says when, and looks again
     /// at the latest after `cluster-recheck-interval`.
     pub(crate) fn wait_for_recheck(&mut self, now: Now) {
-        let interval = self.options.recheck_interval;
+        // An interval of 0 turns off polling only. Failure timeouts and rules still expire.
+        let interval = Some(self.options.recheck_interval).filter(|interval| !interval.is_zero());
         let wanted = self.course.recheck_by().map(|at| {
             let left = u64::try_from(at.saturating_sub(seconds(now))).unwrap_or(0);
             if left == 0 { AT_ONCE } else { Duration::from_secs(left) }
         });
-        let wait = wanted.map_or(interval, |wanted| wanted.min(interval));
-        if !wait.is_zero() {
+        if let Some(wait) = wanted.into_iter().chain(interval).min() {
             self.timers.arm(Timer::Recheck, now.mono + wait);
+        }
+    }
+
+    /// The recheck timer is monotonic, but rules and failure timeouts follow the wall clock.
+    /// This check runs every `period` and catches a forward step of that clock.
+    pub(crate) fn recheck_if_clock_stepped(&mut self, now: Now, period: Duration) {
+        let is_overdue = self.course.recheck_by().is_some_and(|at| at <= seconds(now));
+        let deadline = self.timers.deadline(Timer::Recheck);
+        if is_overdue && deadline.is_some_and(|at| at > now.mono + period) {
+            self.recheck(now);
         }
     }
 

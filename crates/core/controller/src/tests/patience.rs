@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::kit::{Kit, action, fence, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
 use crate::manager::{Ask, Purpose};
-use crate::note::element;
+use crate::note::{element, seconds};
 use crate::roster::Join;
 use crate::state::State;
 
@@ -97,4 +97,33 @@ fn the_wish_to_leave_is_written_again_where_it_was_lost() {
     kit.asked.clear();
     kit.declines();
     assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\"", "attr_value"]), 1);
+}
+
+/// An idle DC whose last transition asked for a recheck in ten minutes.
+fn recheck_in_ten_minutes(interval: Duration) -> Kit {
+    let mut kit = Kit::decides();
+    kit.core.options.recheck_interval = interval;
+    let recheck = format!("recheck-by='{}' transition_id", seconds(kit.now) + 600);
+    kit.plan(&plan(50, "").replace("transition_id", &recheck));
+    kit.asked.clear();
+    kit
+}
+
+#[test]
+fn failures_expire_although_polling_is_off() {
+    let mut kit = recheck_in_ten_minutes(Duration::ZERO);
+    kit.pass(599);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.pass(2);
+    assert_eq!(kit.count("pengine", &[]), 1);
+}
+
+#[test]
+fn a_clock_step_past_the_recheck_time_runs_the_scheduler() {
+    let mut kit = recheck_in_ten_minutes(Duration::from_secs(900));
+    kit.pass(60);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.now.wall.0 += 3600 * 1_000_000_000;
+    kit.pass(60);
+    assert_eq!(kit.count("pengine", &[]), 1);
 }
