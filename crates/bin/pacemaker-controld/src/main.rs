@@ -113,8 +113,18 @@ fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> Result
         feature_limit,
         sbd_timeout: pcmk_daemon::sbd::watchdog_timeout(),
         start_state: environment.option("node_start_state").map(str::to_owned),
-        action_limit: environment.option("node_action_limit").and_then(|text| text.parse().ok()),
+        action_limit: action_limit(environment),
     })
+}
+
+fn action_limit(environment: &Environment) -> Option<u32> {
+    let text = environment.option("node_action_limit").filter(|text| !text.is_empty())?;
+    let limit = text.trim().parse().ok();
+    if limit.is_none() {
+        let warning = format!("Ignoring PCMK_node_action_limit={text}: expected a positive number");
+        host::log::say("main", Level::Warning, &warning);
+    }
+    limit
 }
 
 /// A UUID that nobody else has, from the kernel.

@@ -99,6 +99,13 @@ impl Load {
         shares.fold(wanted, |limit, share| if limit == 0 { share } else { limit.min(share) })
     }
 
+    /// A node whose controller has left must not throttle the recovery of its resources.
+    pub(crate) fn clear_overload(&mut self, node: &str) {
+        if let Some(node) = self.nodes.get_mut(&node.to_ascii_lowercase()) {
+            node.mode = node.mode.min(Mode::Low);
+        }
+    }
+
     /// How busy this node is.
     fn measure(&mut self, now: Now, machine: &dyn Machine, target: f64) -> Reading {
         let processors = machine.processors();
@@ -159,6 +166,27 @@ impl Controller {
         }
         let was = before.map_or("undetermined", Mode::name);
         self.log(Level::Info, format!("New throttle mode: {} load (was {was})", mode.name()));
+        self.broadcast_load(now);
+    }
+
+    /// Applies `node-action-limit` after the options were read.
+    pub(crate) fn update_job_max(&mut self, now: Now) {
+        let max = self.job_max();
+        // Once the DC has a limit from this node, it no longer uses its own default for it.
+        if std::mem::replace(&mut self.load.default_max, max) != max && self.load.told.is_some() {
+            self.broadcast_load(now);
+        }
+    }
+
+    /// A new DC assumes low load and its own limit. This corrects it if either is unsafe here.
+    pub(crate) fn repeat_load_at_join(&mut self, now: Now) {
+        if self.config.action_limit.is_some() || self.load.told > Some(Mode::Low) {
+            self.broadcast_load(now);
+        }
+    }
+
+    fn broadcast_load(&mut self, now: Now) {
+        let mode = self.load.told.unwrap_or_default();
         let (to, from) = (system::CONTROLLER, system::CONTROLLER);
         let heading = Heading { task: "throttle", to, from, host: None };
         let (mode, max) = ((mode as i32).to_string(), self.load.default_max.to_string());

@@ -339,6 +339,7 @@ impl Controller {
         }
         if !appeared {
             self.voter_is_gone(&name);
+            self.load.clear_overload(&name);
         }
         if matches!(self.state, State::Stopping(_)) || !self.manager.line.is_ready() {
             return;

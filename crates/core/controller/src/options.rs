@@ -176,6 +176,7 @@ impl Controller {
             resources.set_alerts(self.alerts.clone(), self.machine.zone_name());
         }
         self.has_options = true;
+        self.update_job_max(now);
         self.check_watchdog(now);
         self.start_when_ready(now);
     }

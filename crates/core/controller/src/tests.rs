@@ -7,4 +7,5 @@ mod level;
 mod patience;
 mod returns;
 mod rules;
+mod throttle;
 mod users;

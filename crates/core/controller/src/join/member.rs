@@ -146,6 +146,7 @@ impl Controller {
             self.set_attribute(now, &own, "shutdown", None, false);
             self.set_start_state(now);
         }
+        self.repeat_load_at_join(now);
         let confirm = self.for_dc(now, "join_confirm", &from).around(state.root());
         let confirm = confirm.with("join_id", &join);
         let text = format!("Confirming join-{join}: sending local operation history to {from}");
