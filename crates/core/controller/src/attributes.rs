@@ -7,7 +7,7 @@ use crm_ipc::Codec;
 use ha_xml::Form;
 use messages::{Peer, State as Presence};
 use sansio::Now;
-use sansio::edge::{Level, Output};
+use sansio::edge::{Channel, Frame, Level, Output};
 
 use crate::Controller;
 use crate::core::{Timer, exit};
@@ -27,12 +27,30 @@ const MOST_WAITING: usize = 10_000;
 #[derive(Clone, Debug)]
 pub(crate) struct Attributes {
     pub(crate) line: Line,
-    waiting: VecDeque<String>,
+    waiting: VecDeque<Update>,
+    /// Updates that are sent but not acknowledged, with their request numbers, oldest first.
+    in_flight: VecDeque<(i32, Update)>,
+}
+
+/// A request to the attribute manager.
+#[derive(Clone, Debug)]
+struct Update {
+    text: String,
+    /// An update is repeated only once, in case it is what makes the daemon exit.
+    is_repeat: bool,
 }
 
 impl Attributes {
     pub(crate) fn new(codec: Codec) -> Self {
-        Self { line: Line::new(codec), waiting: VecDeque::new() }
+        Self { line: Line::new(codec), waiting: VecDeque::new(), in_flight: VecDeque::new() }
+    }
+
+    /// The daemon acknowledges requests in order, so earlier ones have arrived too.
+    pub(crate) fn acknowledged(&mut self, frame: &Frame) {
+        let at = self.in_flight.iter().position(|(id, _)| *id == frame.id);
+        if let Some(at) = at.filter(|_| frame.channel == Channel::Response) {
+            self.in_flight.drain(..=at);
+        }
     }
 }
 
@@ -47,19 +65,24 @@ impl Controller {
 
     pub(crate) fn attributes_connected(&mut self, _: Now) {
         self.attributes.line.ready();
-        for text in std::mem::take(&mut self.attributes.waiting) {
-            self.tell_attributes(text);
+        for update in std::mem::take(&mut self.attributes.waiting) {
+            self.send_update(update);
         }
     }
 
     pub(crate) fn attributes_closed(&mut self, now: Now, why: &str) {
         self.attributes.line.stage = Stage::Off;
+        // [CTRL-50] Nothing else would repeat a lost shutdown request or fail count.
+        let lost = self.attributes.in_flight.drain(..).filter(|(_, update)| !update.is_repeat);
+        self.attributes
+            .waiting
+            .extend(lost.map(|(_, update)| Update { is_repeat: true, ..update }));
         if self.attributes.waiting.is_empty() || self.over {
             return;
         }
         if self.attributes.line.attempts >= ATTEMPTS {
             let text = format!("Could not update attributes: no attribute manager: {why}");
-            self.log(Level::Error, text);
+            self.log(if self.leading { Level::Critical } else { Level::Error }, text);
             if self.leading {
                 // Another node can do better.
                 self.end(exit::FATAL);
@@ -70,16 +93,25 @@ impl Controller {
     }
 
     fn tell_attributes(&mut self, text: String) {
+        self.send_update(Update { text, is_repeat: false });
+    }
+
+    fn send_update(&mut self, update: Update) {
         if !self.attributes.line.is_ready() {
             if self.attributes.waiting.len() >= MOST_WAITING {
                 return self.log(Level::Error, "Too many changes of attributes wait");
             }
-            self.attributes.waiting.push_back(text);
+            self.attributes.waiting.push_back(update);
             return self.connect_attributes();
         }
         let conn = self.attributes.line.conn();
-        match self.attributes.line.request(true, text.as_bytes()) {
-            Ok((_, frame)) => self.out.push(Output::Frame { conn, frame }),
+        match self.attributes.line.request(true, update.text.as_bytes()) {
+            Ok((id, frame)) => {
+                self.out.push(Output::Frame { conn, frame });
+                if self.attributes.in_flight.len() < MOST_WAITING {
+                    self.attributes.in_flight.push_back((id, update));
+                }
+            }
             Err(why) => self.log(Level::Error, format!("Cannot update an attribute: {why}")),
         }
     }

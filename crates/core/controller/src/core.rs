@@ -385,7 +385,9 @@ impl Controller {
             self.fencer_said(now, frame);
         } else if self.scheduler.line.owns(conn) {
             self.scheduler_said(now, frame);
-        } else if !self.attributes.line.owns(conn) {
+        } else if self.attributes.line.owns(conn) {
+            self.attributes.acknowledged(frame);
+        } else {
             self.client_said(now, conn, frame);
         }
     }

@@ -84,7 +84,9 @@ pub(super) struct Kit {
     pub(super) absent: &'static str,
     /// The scheduler does not answer.
     pub(super) scheduler_hangs: bool,
-    /// Its next graphs; without one nothing is to be done.
+    /// The attribute manager does not acknowledge requests.
+    pub(super) attrd_hangs: bool,
+    /// The scheduler's next graphs; without one nothing is to be done.
     pub(super) graphs: VecDeque<String>,
     /// What it was asked last.
     pub(super) reference: String,
@@ -149,6 +151,7 @@ impl Kit {
             held: Vec::new(),
             absent: "",
             scheduler_hangs: false,
+            attrd_hangs: false,
             graphs: VecDeque::new(),
             reference: String::new(),
             exit: None,
@@ -423,6 +426,7 @@ impl Kit {
             "stonith-ng" if text.contains("register") || text.contains("st_notify") => {
                 self.respond(conn, id, "<stonith_command st_clientid=\"me\"/>");
             }
+            "attrd" if !self.attrd_hangs => self.respond(conn, id, "<ack/>"),
             "pengine" => {
                 self.reference = attr(text, "reference").expect("a request has one");
                 self.plans += 1;

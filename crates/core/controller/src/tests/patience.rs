@@ -127,3 +127,17 @@ fn a_clock_step_past_the_recheck_time_runs_the_scheduler() {
     kit.pass(60);
     assert_eq!(kit.count("pengine", &[]), 1);
 }
+
+#[test]
+fn an_update_that_attrd_did_not_acknowledge_is_sent_once_more() {
+    let mut kit = Kit::decides();
+    kit.attrd_hangs = true;
+    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    for repeats in [1, 0] {
+        kit.asked.clear();
+        kit.loses("attrd");
+        kit.pass(2);
+        assert_eq!(kit.count("attrd", &[]), repeats);
+        assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\""]), repeats);
+    }
+}
