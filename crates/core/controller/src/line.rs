@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags};
+use crm_ipc::{Codec, Flags, IpcError};
 use ha_xml::{Document, ParseOptions};
 use sansio::edge::{Conn, Frame};
 
@@ -31,6 +31,8 @@ pub(crate) struct Line {
     pub(crate) stage: Stage,
     /// Tries since the last success.
     pub(crate) attempts: u32,
+    /// The size from which no receiver accepts a message, in bytes.
+    pub(crate) text_max: usize,
     codec: Codec,
     conn: Conn,
     number: i32,
@@ -39,7 +41,7 @@ pub(crate) struct Line {
 impl Line {
     pub(crate) fn new(codec: Codec) -> Self {
         let stage = Stage::Off;
-        Self { stage, attempts: 0, codec, conn: Conn(0), number: 0 }
+        Self { stage, attempts: 0, text_max: messages::TEXT_MAX, codec, conn: Conn(0), number: 0 }
     }
 
     /// A new connection is under way.
@@ -77,6 +79,10 @@ impl Line {
     /// # Errors
     /// It does not fit the connection; why, and the remedy.
     pub(crate) fn request(&mut self, answered: bool, text: &[u8]) -> Result<(i32, Frame), String> {
+        // The codec would compress the text first, and send it if it then fits the buffer.
+        if text.len() >= self.text_max {
+            return Err(IpcError::AboveLimit.to_string());
+        }
         let flags = if answered { Flags::CLIENT_RESPONSE } else { Flags::NONE };
         self.number = self.number.checked_add(1).unwrap_or(1);
         let frame = self.codec.request(self.number, flags, text).map_err(|why| why.to_string())?;

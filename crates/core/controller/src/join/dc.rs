@@ -359,7 +359,7 @@ impl Controller {
         if rc < 0 {
             let (join, why) = (self.round.id, ha_types::codes::LegacyCode(rc).text());
             let text = format!("join-{join} node history update for node {node} failed: {why}");
-            return self.fail(now, Level::Error, text);
+            return self.fail(now, Level::Critical, text);
         }
         self.check_join(now);
     }

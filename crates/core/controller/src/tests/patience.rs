@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::kit::{Kit, action, fence, join_request, message, plan, start};
+use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
 use crate::manager::{Ask, Purpose};
 use crate::note::{element, seconds};
@@ -73,8 +73,25 @@ fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
     let state = element("node_state", &[("x", &noise)]);
     kit.core.ask(kit.now, Ask::modify("status", &state), Purpose::History("n2".into()));
+    kit.run();
+    assert_eq!((kit.exit, kit.count("cib_shm", &["cib_modify", noise.as_str()])), (None, 1));
+    assert!(!kit.core.manager.has_changes_under_way());
+}
+
+#[test]
+fn a_history_that_cannot_be_sent_does_not_count_as_written() {
+    let mut kit = Kit::new();
+    kit.core.manager.line.text_max = 10_000;
+    kit.silent.insert(2);
+    kit.is_elected();
+    let join = kit.core.round.id.to_string();
+    kit.hears(2, &join_request(&join, "0"));
+    let history = format!("<lrm_resources x='{}'/>", "x".repeat(10_000));
+    kit.hears(2, &join_confirm(2, &join).replace("<lrm_resources/>", &history));
     kit.pass(1);
-    assert_eq!((kit.exit, kit.count("log", &["PCMK_ipc_buffer"])), (None, 0));
+    assert_eq!(kit.count("log", &["exceeds the IPC limit"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("log", &["history update for node n2 failed"]), 1);
+    assert_eq!((kit.exit, kit.count("pengine", &[])), (Some(1), 0));
 }
 
 #[test]
