@@ -1,13 +1,13 @@
 //! What this node's resources have gone through, for DCs that do not know it.
 
-use executor::{Data, Text, ocf};
+use executor::{Data, ExecStatus, Text, ocf};
 use ha_xml::NodeRef;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 use sched_model::key::op_key;
 
 use crate::deletion::quoted;
-use crate::entry::pending;
+use crate::entry::{is_state, pending};
 use crate::op::{Agent, Op, Parameters};
 use crate::output::{CibCall, Output, Xml};
 use crate::resources::LocalResources;
@@ -52,7 +52,8 @@ impl Record {
         if op.interval_ms == 0 && !op.is_cancelled() {
             self.last = Some(op.clone());
             let starts = ["start", "reload", "reload-agent", "monitor"];
-            if starts.contains(&op.action.as_str()) && !op.has_failed() {
+            // A probe expects an inactive resource, so finding an active one counts as a failure.
+            if (starts.contains(&op.action.as_str()) && !op.has_failed()) || found_active(op) {
                 self.started_with = Some(op.of_agent());
             }
         }
@@ -181,6 +182,12 @@ impl LocalResources {
             record.failed = record.failed.take().filter(|op| !is_meant(op));
         }
     }
+}
+
+/// Whether a monitor found the resource active in any role.
+fn found_active(op: &Op) -> bool {
+    let is_active = op.exit == ocf::OK || (is_state(op.exit) && op.exit != ocf::NOT_RUNNING);
+    op.action == "monitor" && op.status == Some(ExecStatus::Done) && is_active
 }
 
 /// [LRM-2] Whether a pending entry would take the place of the last result and tell the scheduler

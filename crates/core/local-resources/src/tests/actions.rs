@@ -204,3 +204,17 @@ fn a_stop_does_not_overtake_the_start_that_waits_for_metadata() {
     let ends: Vec<_> = bench.heard().into_iter().filter(|line| line.contains(" 0:0")).collect();
     assert_eq!(ends, ["cib web_last_0 start 0:0", "cib web_last_0 stop 0:0"]);
 }
+
+#[test]
+fn a_stop_gets_the_parameters_that_a_probe_found_active() {
+    for (found, port) in [(0, "80"), (8, "80"), (1, "8080")] {
+        let mut bench = Bench::new();
+        bench.order("monitor", "probe port='80'");
+        bench.describes(AGENT);
+        bench.ends(found);
+        bench.order("stop", "port='8080'");
+        bench.settle();
+        let wanted = ("OCF_RESKEY_port".to_owned(), port.to_owned());
+        assert!(bench.agents[0].env.contains(&wanted), "probe result {found}");
+    }
+}
