@@ -103,6 +103,7 @@ impl Controller {
         }
         keep_failures_of_today(&mut input, seconds(now));
         keep_arrivals(&mut input);
+        share_restart_digests(&mut input);
         input
     }
 }
@@ -220,6 +221,31 @@ fn keep_failures_of_today(input: &mut Document, now_s: i64) {
     let open: Vec<_> = open.collect();
     for entry in open {
         set(input, entry, "last-rc-change", &now_s.to_string());
+    }
+}
+
+/// [CTRL-51] A probe that finds a resource active has two entries, and only `_last_0` says which
+/// parameters need a restart. The scheduler would restart the resource because of the other one.
+/// The CIB is left alone: a later failure would be merged into that entry and keep the old digest.
+fn share_restart_digests(input: &mut Document) {
+    let mut copies = Vec::new();
+    for resource in resources(input) {
+        let entry = |suffix: &str| {
+            resource.elements().find(|entry| entry.xml_id().is_some_and(|id| id.ends_with(suffix)))
+        };
+        let Some((last, failure)) = entry("_last_0").zip(entry("_last_failure_0")) else {
+            continue;
+        };
+        let found_active = last.attr("operation") == Some("monitor")
+            && matches!(last.attr("rc-code"), Some("0" | "8" | "190" | "191"));
+        if found_active && last.attr("transition-magic") == failure.attr("transition-magic") {
+            for name in ["op-force-restart", "op-restart-digest"] {
+                copies.extend(last.attr(name).map(|value| (failure.id(), name, value.to_owned())));
+            }
+        }
+    }
+    for (entry, name, value) in copies {
+        set(input, entry, name, &value);
     }
 }
 

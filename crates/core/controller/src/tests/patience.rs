@@ -158,3 +158,21 @@ fn an_update_that_attrd_did_not_acknowledge_is_sent_once_more() {
         assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\""]), repeats);
     }
 }
+
+#[test]
+fn both_entries_of_a_probe_allow_a_reload() {
+    for (failure, digests) in [("0:0;1", 2), ("0:7;2", 1)] {
+        let mut kit = Kit::decides();
+        kit.states = format!(
+            "<node_state id='2'><lrm><lrm_resources><lrm_resource id='web'>\
+             <lrm_rsc_op id='web_last_failure_0' transition-magic='{failure}'/>\
+             <lrm_rsc_op id='web_last_0' transition-magic='0:0;1' operation='monitor' rc-code='0' \
+             op-force-restart=' root ' op-restart-digest='abc'/>\
+             </lrm_resource></lrm_resources></lrm></node_state>"
+        );
+        kit.plan(&plan(50, ""));
+        let (_, input) = kit.asked.iter().rfind(|(to, _)| to == "pengine").expect("a request");
+        assert_eq!(input.matches("op-restart-digest=\"abc\"").count(), digests);
+        assert_eq!(input.matches("op-force-restart=\" root \"").count(), digests);
+    }
+}
