@@ -86,7 +86,8 @@ fn serve(verbosity: u32) -> ExitCode {
         host::log::say("main", Level::Notice, "Starting Pacemaker controller");
         let config = core_config(now, &environment, user)?;
         let machine = Arc::new(ThisMachine::default());
-        let core = Controller::new(config, machine, Arc::new(SystemUsers::default()));
+        let core = Controller::new(config, machine, Arc::new(SystemUsers::default()))
+            .with_agent_environment(agent_environment());
         Ok(Made { core, setup: Vec::new() })
     })
 }
@@ -115,6 +116,14 @@ fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> Result
         start_state: environment.option("node_start_state").map(str::to_owned),
         action_limit: action_limit(environment),
     })
+}
+
+/// This process's environment, without the service manager's socket.
+fn agent_environment() -> Vec<(String, String)> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .filter(|(name, _)| name != "NOTIFY_SOCKET")
+        .collect()
 }
 
 fn action_limit(environment: &Environment) -> Option<u32> {

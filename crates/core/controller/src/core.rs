@@ -194,6 +194,8 @@ pub struct Controller {
     pub(crate) attributes: Attributes,
     pub(crate) executor: Executor,
     pub(crate) resources: Option<LocalResources>,
+    /// The variables that agents inherit when they print their metadata.
+    pub(crate) agent_environment: Vec<(String, String)>,
     pub(crate) clients: Clients,
     pub(crate) load: Load,
     pub(crate) references: References,
@@ -242,6 +244,7 @@ impl Controller {
             attributes: Attributes::new(codec),
             executor: Executor::new(codec),
             resources: None,
+            agent_environment: Vec::new(),
             clients: Clients::new(codec, config.cluster_uid, config.seed),
             load: Load::default(),
             references: References::default(),
@@ -257,6 +260,14 @@ impl Controller {
         };
         controller.connect_manager();
         controller
+    }
+
+    /// Sets the variables that agents inherit when they print their metadata. Without them an
+    /// agent may not find its interpreter or libraries, and is then restarted instead of reloaded.
+    #[must_use]
+    pub fn with_agent_environment(mut self, variables: Vec<(String, String)>) -> Self {
+        self.agent_environment = variables;
+        self
     }
 
     pub(crate) fn new_conn(&mut self) -> Conn {

@@ -84,6 +84,7 @@ impl Controller {
         }));
         let local = local_resources::Node { name, id: own.uuid.clone(), is_remote: false };
         let mut resources = LocalResources::new(local);
+        resources.inherit_environment(&self.agent_environment);
         resources.set_alerts(self.alerts.clone(), self.machine.zone_name());
         self.resources = Some(resources);
         self.own = Some(own);

@@ -182,10 +182,16 @@ impl LocalResources {
         }
     }
 
-    /// Where agents are that are asked what they are, and their environment; else
-    /// Pacemaker's usual folders.
-    pub fn set_places(&mut self, places: Places) {
-        self.places = places;
+    /// Adds variables to the environment in which agents print their metadata. As in the
+    /// executor, `OCF_RA_PATH` also says where agents are.
+    pub fn inherit_environment(&mut self, variables: &[(String, String)]) {
+        for (name, value) in variables {
+            if name == "OCF_RA_PATH" && !value.is_empty() {
+                self.places.ocf_path.clone_from(value);
+            }
+            self.places.environment.retain(|(known, _)| known != name);
+            self.places.environment.push((name.clone(), value.clone()));
+        }
     }
 
     /// The controller's state has changed.

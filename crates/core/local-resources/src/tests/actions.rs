@@ -1,6 +1,8 @@
 //! Actions of transitions, from the order to the history.
 
 use super::bench::{AGENT, Bench, action};
+use crate::Output;
+use crate::op::Agent;
 
 /// Of entries of actions that do not recur.
 const LISTS: &str = "op-force-restart=root op-secure-params=key";
@@ -217,4 +219,17 @@ fn a_stop_gets_the_parameters_that_a_probe_found_active() {
         let wanted = ("OCF_RESKEY_port".to_owned(), port.to_owned());
         assert!(bench.agents[0].env.contains(&wanted), "probe result {found}");
     }
+}
+
+#[test]
+fn metadata_is_read_in_the_inherited_environment() {
+    let mut ours = Bench::new().ours;
+    let variables = [("PATH", "/opt/bin"), ("OCF_RA_PATH", "/opt/ocf")]
+        .map(|(name, value)| (name.to_owned(), value.to_owned()));
+    ours.inherit_environment(&variables);
+    ours.ask_agent(&Agent { class: "ocf".into(), provider: Some("p".into()), name: "Web".into() });
+    let Some(Output::Describe(question)) = ours.poll_output() else { panic!("no agent is run") };
+    let spawn = &question.programs[0];
+    let paths: Vec<_> = spawn.env.iter().filter(|(name, _)| name == "PATH").collect();
+    assert_eq!((spawn.program.as_str(), paths), ("/opt/ocf/p/Web", vec![&variables[0]]));
 }
