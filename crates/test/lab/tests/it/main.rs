@@ -18,6 +18,7 @@ mod fenced;
 mod full;
 mod host_mounts;
 mod keys;
+mod large;
 mod link;
 mod live;
 mod membership;
