@@ -53,7 +53,7 @@ pub(crate) struct Options {
     pub(crate) has_cluster_name: bool,
     /// After which time a node that is fenced by its watchdog is held for dead.
     pub(crate) watchdog_timeout: Option<String>,
-    /// A warning for each value that is not valid.
+    /// A warning for each invalid value of an option or an alert.
     invalid: Vec<String>,
     /// Where each option stands: the ids of its set and of itself.
     places: BTreeMap<String, (String, String)>,
@@ -158,7 +158,10 @@ impl Controller {
             self.stays_down |= rc == EACCES || rc == SCHEMA_VALIDATION;
             return self.fail(now, Level::Error, text);
         };
-        let options = Options::read(section, now);
+        let mut options = Options::read(section, now);
+        let (facts, mut findings) = (Facts::at(local_time(now)), Findings::default());
+        let alerts = find("alerts").map(|list| alerts::unpack(list, &facts, &mut findings));
+        options.invalid.extend(findings.complaints.into_iter().map(|complaint| complaint.text));
         for warning in &options.invalid {
             if !self.options.invalid.contains(warning) {
                 self.log(Level::Warning, warning.clone());
@@ -168,9 +171,6 @@ impl Controller {
         if let Some(election) = &mut self.election {
             election.set_timeout(self.options.election_timeout);
         }
-        let facts = Facts::at(local_time(now));
-        let alerts =
-            find("alerts").map(|list| alerts::unpack(list, &facts, &mut Findings::default()));
         self.alerts = alerts.unwrap_or_default();
         if let Some(resources) = &mut self.resources {
             resources.set_alerts(self.alerts.clone(), self.machine.zone_name());

@@ -173,3 +173,18 @@ fn a_successful_fencing_clears_earlier_failures() {
         assert!(!kit.core.fencing.has_failed("n3"));
     }
 }
+
+#[test]
+fn alerts_and_their_invalid_values_are_logged() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
+         <meta_attributes id='m'><nvpair id='t' name='timeout' value='soon'/></meta_attributes>\
+         <recipient id='r' value='admin'/></alert></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    for _ in 0..2 {
+        kit.core.options_read(kit.now, 0, Some(options.root()));
+    }
+    kit.event("stonith-ng", &notice("n3", 1));
+    assert_eq!(kit.count("log", &["Alert a has invalid timeout value 'soon'"]), 1);
+    assert_eq!(kit.count("log", &["Sending fencing alert via a to admin"]), 1);
+}
