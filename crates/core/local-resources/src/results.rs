@@ -17,6 +17,8 @@ use crate::resources::{Active, LocalResources};
 /// Exit statuses that DCs before 3.2.0 know in place of what was not executed.
 const CONNECTION_DIED: i32 = 189;
 const DECLINED: i32 = 99;
+/// How many lines of one action's output are logged.
+const OUTPUT_LINES_MAX: usize = 1000;
 
 impl LocalResources {
     /// An action has ended, or is treated so. `agent`: its resource's, if that is
@@ -149,9 +151,21 @@ impl LocalResources {
         let node = node.clone();
         self.log(level, text);
         if let Some(output) = op.output.as_ref().filter(|_| op.exit != ocf::OK) {
-            for line in output.lines() {
-                self.log(Level::Notice, format!("{}@{node} output [ {line} ]", op.name()));
-            }
+            self.log_output(&format!("{}@{node}", op.name()), output);
+        }
+    }
+
+    /// Logs the end of an agent's output. All of it could stall the event loop for seconds.
+    fn log_output(&mut self, action: &str, output: &str) {
+        let omitted = output.lines().count().saturating_sub(OUTPUT_LINES_MAX);
+        if omitted > 0 {
+            let text = format!(
+                "{action} printed {omitted} more lines; only the last {OUTPUT_LINES_MAX} are logged"
+            );
+            self.log(Level::Notice, text);
+        }
+        for line in output.lines().skip(omitted) {
+            self.log(Level::Notice, format!("{action} output [ {line} ]"));
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::bench::{AGENT, Bench, action};
 use crate::Output;
-use crate::op::Agent;
+use crate::op::{Agent, Op};
 
 /// Of entries of actions that do not recur.
 const LISTS: &str = "op-force-restart=root op-secure-params=key";
@@ -232,4 +232,22 @@ fn metadata_is_read_in_the_inherited_environment() {
     let spawn = &question.programs[0];
     let paths: Vec<_> = spawn.env.iter().filter(|(name, _)| name == "PATH").collect();
     assert_eq!((spawn.program.as_str(), paths), ("/opt/ocf/p/Web", vec![&variables[0]]));
+}
+
+#[test]
+fn only_the_last_lines_of_a_long_output_are_logged() {
+    let bench = Bench::new();
+    let (mut ours, now) = (bench.ours, bench.now);
+    let output = Some("y\n".repeat(5000) + "the cause\n");
+    let op = Op { rsc: "web".into(), action: "stop".into(), exit: 1, output, ..Op::default() };
+    ours.ended(now, op, None, None);
+    let lines: Vec<String> = std::iter::from_fn(|| ours.poll_output())
+        .filter_map(|output| match output {
+            Output::Log { text, .. } if text.starts_with("web_stop_0@n1") => Some(text),
+            _ => None,
+        })
+        .collect();
+    assert_eq!(lines.len(), 1001);
+    assert!(lines[0].ends_with("4001 more lines; only the last 1000 are logged"));
+    assert!(lines[1000].ends_with("output [ the cause ]"));
 }
