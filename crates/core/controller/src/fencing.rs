@@ -442,6 +442,7 @@ impl Controller {
 
     /// The CIB says that a node is gone, with all that was known of it.
     fn write_fenced(&mut self, now: Now, name: &str, uuid: &str) {
+        let name = &self.canonical_name(name);
         let node = uuid.parse::<u32>().ok();
         let may_be_back = node.is_some_and(|node| self.may_be_back(node));
         if let Some(node) = node {
@@ -524,9 +525,10 @@ impl Controller {
              {result} | event={id}"
         );
         self.log(Level::Notice, text);
-        if !self.leading {
-            let count = self.fencing.failures.entry(target.to_ascii_lowercase()).or_default();
-            *count = if outcome.ok { 0 } else { *count + 1 };
+        if outcome.ok {
+            self.fencing.forget_failures(&target);
+        } else if !self.leading {
+            *self.fencing.failures.entry(target.to_ascii_lowercase()).or_default() += 1;
         }
         if outcome.ok || mutant::active("CTRL-29/weaken") {
             self.peer_was_fenced(now, &target, &client, &by);
