@@ -16,6 +16,7 @@ mod executor;
 mod faults;
 mod fenced;
 mod full;
+mod guides;
 mod host_mounts;
 mod keys;
 mod link;

@@ -24,7 +24,7 @@ const AREAS: &[(&str, &[&str])] = &[
             "storm::",
         ],
     ),
-    ("packaging", &["dist ", "full::", "rustdoc"]),
+    ("packaging", &["dist ", "full::", "guides::", "rustdoc"]),
     ("scheduler", &["sched", "transition"]),
     ("supervisor", &["supervisor", "pacemakerd"]),
     ("tools", &["tools", "beside", "status ", "pcs", "console::", "days::", "live::", "monitor::"]),
