@@ -105,6 +105,18 @@ impl AttrSets {
         self.0.iter().any(|set| set.element.is_some())
     }
 
+    /// Removes white space around the names. Pacemaker writes the name of a parameter into XML
+    /// unchecked, so the agent receives `"ip "` as `ip`.
+    #[must_use]
+    pub fn with_trimmed_names(mut self) -> Self {
+        for (name, _) in self.0.iter_mut().flat_map(|set| &mut set.pairs) {
+            if name.trim_ascii().len() < name.len() {
+                *name = name.trim_ascii().into();
+            }
+        }
+        self
+    }
+
     /// The names in all sets, whether or not their rules apply.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().flat_map(|set| &set.pairs).map(|(name, _)| &**name)

@@ -184,7 +184,7 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
         id,
         attrs,
         meta: sets("meta_attributes"),
-        params: sets("instance_attributes"),
+        params: sets("instance_attributes").with_trimmed_names(),
         utilization: sets("utilization"),
         ops: read_ops(document, template, node),
         template: template.and(node.attr("template")).map(Into::into),
@@ -277,6 +277,6 @@ fn read_op(document: &Arc<Document>, op: NodeRef<'_>) -> OpConfig {
         enabled: op.attr("enabled").and_then(text::boolean).unwrap_or(true),
         attrs: op.attrs().map(|a| (a.name.into(), a.value.into())).collect(),
         meta: AttrSets::read(document, op, "meta_attributes"),
-        params: AttrSets::read(document, op, "instance_attributes"),
+        params: AttrSets::read(document, op, "instance_attributes").with_trimmed_names(),
     }
 }

@@ -5,7 +5,7 @@ use scheduler::Plan;
 
 use crate::cluster::{LOST, Small, done};
 
-const ODD_NAMES: [&str; 5] = ["ip ", "a b", "drbd/0", "-x", ""];
+const ODD_NAMES: [&str; 5] = ["a=b", "a b", "drbd/0", "-x", ""];
 
 fn odd_set(element: &str, id: &str) -> String {
     let pair = |(at, name)| format!(r#"<nvpair id="{id}{at}" name="{name}" value="1"/>"#);
@@ -65,4 +65,12 @@ fn the_case_of_an_action_does_not_matter() {
     let graph = graph_text(&small.plan());
     assert!(graph.contains(r#"CRM_meta_timeout="77000""#), "{graph}");
     assert!(graph.contains(r#"CRM_meta_stonith_action="off""#), "{graph}");
+}
+
+#[test]
+fn white_space_around_a_parameter_name_is_ignored() {
+    let set = r#"<instance_attributes id="p"><nvpair id="q" name="ip " value="1"/>
+        </instance_attributes>"#;
+    let graph = graph_text(&Small::of(1).primitive("a", &[], set).plan());
+    assert!(graph.contains(r#" ip="1""#), "{graph}");
 }
