@@ -42,7 +42,7 @@ impl controller::Machine for ThisMachine {
         let mut known = self.manager.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let time = known.and_then(|pid| time_of(pid, daemon));
         if time.is_none() {
-            *known = find(daemon);
+            *known = host::procfs::own_daemons_named(daemon).first().copied();
         }
         time.or_else(|| time_of((*known)?, daemon))
     }
@@ -72,12 +72,6 @@ fn time_of(pid: u32, name: &str) -> Option<Duration> {
     Some(Duration::from_millis(ticks * 1000 / per_second))
 }
 
-fn find(name: &str) -> Option<u32> {
-    let processes = fs::read_dir("/proc").ok()?.filter_map(Result::ok);
-    let pids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
-    pids.into_iter().find(|pid| fields(*pid, name).is_some())
-}
-
 #[cfg(test)]
 mod tests {
     use controller::Machine;
@@ -95,5 +89,19 @@ mod tests {
         assert!(machine.user_time() > Duration::ZERO);
         assert!(machine.load().is_some() && machine.processors() > 0);
         assert_eq!(machine.time_of("no such daemon"), None);
+    }
+
+    #[test]
+    fn all_online_processors_count_under_a_narrow_affinity() {
+        use nix::sched::{CpuSet, sched_getcpu, sched_setaffinity};
+
+        let mut one = CpuSet::new();
+        one.set(sched_getcpu().expect("a processor")).expect("in range");
+        // Process ID 0 is the calling thread.
+        sched_setaffinity(nix::unistd::Pid::from_raw(0), &one).expect("an affinity");
+        let stat = fs::read_to_string("/proc/stat").expect("readable");
+        let is_processor = |line: &&str| line.starts_with("cpu") && !line.starts_with("cpu ");
+        let online = u32::try_from(stat.lines().filter(is_processor).count()).expect("a few");
+        assert_eq!(ThisMachine::default().processors(), online);
     }
 }

@@ -86,7 +86,8 @@ fn serve(verbosity: u32) -> ExitCode {
         host::log::say("main", Level::Notice, "Starting Pacemaker controller");
         let config = core_config(now, &environment, user)?;
         let machine = Arc::new(ThisMachine::default());
-        let core = Controller::new(config, machine, Arc::new(SystemUsers::default()));
+        let core = Controller::new(config, machine, Arc::new(SystemUsers::default()))
+            .with_agent_environment(agent_environment());
         Ok(Made { core, setup: Vec::new() })
     })
 }
@@ -113,8 +114,26 @@ fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> Result
         feature_limit,
         sbd_timeout: pcmk_daemon::sbd::watchdog_timeout(),
         start_state: environment.option("node_start_state").map(str::to_owned),
-        action_limit: environment.option("node_action_limit").and_then(|text| text.parse().ok()),
+        action_limit: action_limit(environment),
     })
+}
+
+/// This process's environment, without the service manager's socket.
+fn agent_environment() -> Vec<(String, String)> {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .filter(|(name, _)| name != "NOTIFY_SOCKET")
+        .collect()
+}
+
+fn action_limit(environment: &Environment) -> Option<u32> {
+    let text = environment.option("node_action_limit").filter(|text| !text.is_empty())?;
+    let limit = text.trim().parse().ok();
+    if limit.is_none() {
+        let warning = format!("Ignoring PCMK_node_action_limit={text}: expected a positive number");
+        host::log::say("main", Level::Warning, &warning);
+    }
+    limit
 }
 
 /// A UUID that nobody else has, from the kernel.

@@ -36,9 +36,9 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// The format of a name.
+    /// The format of a name, in any case.
     pub(crate) fn named(name: &str) -> Option<Self> {
-        match name {
+        match name.to_ascii_lowercase().as_str() {
             "text" => Some(Self::Text),
             "xml" => Some(Self::Xml),
             "none" => Some(Self::None),
@@ -197,7 +197,7 @@ impl Output {
     pub(crate) fn error(&mut self, text: &str) {
         match self.format {
             Format::Xml => self.errors.push(Element::new("error").text(text)),
-            Format::Text => eprintln!("{text}"),
+            Format::Text => print_error(&format!("{text}\n")),
             Format::None => {}
         }
     }

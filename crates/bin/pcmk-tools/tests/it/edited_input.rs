@@ -2,6 +2,8 @@
 
 use std::io::Write;
 
+use lone_based::{Mode, Setup};
+
 use crate::beside::{Did, Place, Side, words};
 use crate::crm_attribute::CIB;
 
@@ -106,4 +108,54 @@ fn a_cib_without_a_schema_is_simulated_without_validation() {
     assert!(did.code == Some(0) && did.err.contains("Schema validation"), "{did:?}");
     let next = place(&CIB.replace("pacemaker-3.9", "pacemaker-next"));
     assert_eq!(run(&next, "cibadmin -B", "").code, Some(0));
+}
+
+#[test]
+fn an_empty_variable_counts_as_unset() {
+    let mut place = Place::live(Side::Ours, |files| Setup::reference(Mode::Cluster, files));
+    for name in ["CIB_file", "CIB_shadow", "CIB_port", "CIB_user"] {
+        place.set(name, "");
+    }
+    let did = run(&place, "cibadmin -Q", "");
+    assert!(did.code == Some(0) && did.out.contains("<configuration"), "{did:?}");
+}
+
+#[test]
+fn localhost_and_auto_mean_the_local_node() {
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").expect("readable");
+    let place = place(&CIB.replace("uname=\"n1\"", &format!("uname=\"{}\"", host.trim())));
+    assert_eq!(run(&place, "crm_attribute -N localhost -n new -v 7", "").code, Some(0));
+    assert_eq!(run(&place, "crm_attribute -N auto -n new -Gq", "").out, "7\n");
+}
+
+#[test]
+fn the_case_of_an_output_format_does_not_matter() {
+    for line in ["crm_mon -1 --output-as=XML", "crm_resource -L --output-as=Xml"] {
+        let did = run(&place(CIB), line, "");
+        assert!(did.code == Some(0) && did.out.starts_with("<pacemaker-result"), "{line}: {did:?}");
+    }
+}
+
+#[test]
+fn a_file_that_cannot_grow_keeps_its_content() {
+    let place = place(CIB);
+    let file = place.path().join("cib.xml");
+    // A limit on the size of files has the effect of a full disk.
+    let script = r#"trap '' XFSZ; ulimit -f 1; exec "$0" crm_attribute -n x -v "$1""#;
+    let mut command = std::process::Command::new("sh");
+    command.args(["-c", script, crate::OURS, &"x".repeat(CIB.len())]).env("CIB_file", &file);
+    assert!(!command.output().expect("sh runs").status.success());
+    assert_eq!(std::fs::read_to_string(file).expect("readable"), CIB);
+}
+
+#[test]
+fn a_control_character_is_stored_as_an_octal_escape() {
+    for line in
+        ["crm_attribute -n new -v", "crm_ticket -t t -S new -v", "crm_resource -r vm -p new -v"]
+    {
+        let mut words = words(line);
+        words.push("a\u{1b}b".into());
+        let did = place(CIB).run(&words[0], &words[1..], "");
+        assert!(did.files["cib.xml"].contains(r#""a\033b""#), "{line}: {did:?}");
+    }
 }

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::kit::{Kit, action, fence, join_request, message, plan, start};
+use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
 use crate::manager::{Ask, Purpose};
-use crate::note::element;
+use crate::note::{element, seconds};
+use crate::roster::Join;
 use crate::state::State;
 
 #[test]
@@ -20,6 +21,26 @@ fn the_first_plan_after_a_join_is_delayed_too() {
     assert_eq!(kit.count("pengine", &[]), 0);
     kit.pass(2);
     assert_eq!((kit.count("pengine", &[]), &kit.core.state), (1, &State::Idle));
+}
+
+#[test]
+fn a_node_joins_with_every_schema_that_upstream_accepts() {
+    for (schema, refusals) in [
+        ("", 0),
+        ("validate-with='None'", 0),
+        ("validate-with='pacemaker-next'", 0),
+        ("validate-with='pacemaker-1.1'", 0),
+        ("validate-with='pacemaker-99.0'", 1),
+    ] {
+        let mut kit = Kit::new();
+        kit.silent.insert(2);
+        kit.is_elected();
+        kit.silent.clear();
+        let request = join_request(&kit.core.round.id.to_string(), "9");
+        kit.hears(2, &request.replace("validate-with=\"pacemaker-3.9\"", schema));
+        assert_eq!(kit.count("log", &["unknown schema"]), refusals, "{schema}");
+        assert_eq!(kit.join_of(2) == Join::Confirmed, refusals == 0, "{schema}");
+    }
 }
 
 #[test]
@@ -52,8 +73,25 @@ fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
     let state = element("node_state", &[("x", &noise)]);
     kit.core.ask(kit.now, Ask::modify("status", &state), Purpose::History("n2".into()));
+    kit.run();
+    assert_eq!((kit.exit, kit.count("cib_shm", &["cib_modify", noise.as_str()])), (None, 1));
+    assert!(!kit.core.manager.has_changes_under_way());
+}
+
+#[test]
+fn a_history_that_cannot_be_sent_does_not_count_as_written() {
+    let mut kit = Kit::new();
+    kit.core.manager.line.text_max = 10_000;
+    kit.silent.insert(2);
+    kit.is_elected();
+    let join = kit.core.round.id.to_string();
+    kit.hears(2, &join_request(&join, "0"));
+    let history = format!("<lrm_resources x='{}'/>", "x".repeat(10_000));
+    kit.hears(2, &join_confirm(2, &join).replace("<lrm_resources/>", &history));
     kit.pass(1);
-    assert_eq!((kit.exit, kit.count("log", &["PCMK_ipc_buffer"])), (None, 0));
+    assert_eq!(kit.count("log", &["exceeds the IPC limit"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("log", &["history update for node n2 failed"]), 1);
+    assert_eq!((kit.exit, kit.count("pengine", &[])), (Some(1), 0));
 }
 
 #[test]
@@ -76,4 +114,65 @@ fn the_wish_to_leave_is_written_again_where_it_was_lost() {
     kit.asked.clear();
     kit.declines();
     assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\"", "attr_value"]), 1);
+}
+
+/// An idle DC whose last transition asked for a recheck in ten minutes.
+fn recheck_in_ten_minutes(interval: Duration) -> Kit {
+    let mut kit = Kit::decides();
+    kit.core.options.recheck_interval = interval;
+    let recheck = format!("recheck-by='{}' transition_id", seconds(kit.now) + 600);
+    kit.plan(&plan(50, "").replace("transition_id", &recheck));
+    kit.asked.clear();
+    kit
+}
+
+#[test]
+fn failures_expire_although_polling_is_off() {
+    let mut kit = recheck_in_ten_minutes(Duration::ZERO);
+    kit.pass(599);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.pass(2);
+    assert_eq!(kit.count("pengine", &[]), 1);
+}
+
+#[test]
+fn a_clock_step_past_the_recheck_time_runs_the_scheduler() {
+    let mut kit = recheck_in_ten_minutes(Duration::from_secs(900));
+    kit.pass(60);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.now.wall.0 += 3600 * 1_000_000_000;
+    kit.pass(60);
+    assert_eq!(kit.count("pengine", &[]), 1);
+}
+
+#[test]
+fn an_update_that_attrd_did_not_acknowledge_is_sent_once_more() {
+    let mut kit = Kit::decides();
+    kit.attrd_hangs = true;
+    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    for repeats in [1, 0] {
+        kit.asked.clear();
+        kit.loses("attrd");
+        kit.pass(2);
+        assert_eq!(kit.count("attrd", &[]), repeats);
+        assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\""]), repeats);
+    }
+}
+
+#[test]
+fn both_entries_of_a_probe_allow_a_reload() {
+    for (failure, digests) in [("0:0;1", 2), ("0:7;2", 1)] {
+        let mut kit = Kit::decides();
+        kit.states = format!(
+            "<node_state id='2'><lrm><lrm_resources><lrm_resource id='web'>\
+             <lrm_rsc_op id='web_last_failure_0' transition-magic='{failure}'/>\
+             <lrm_rsc_op id='web_last_0' transition-magic='0:0;1' operation='monitor' rc-code='0' \
+             op-force-restart=' root ' op-restart-digest='abc'/>\
+             </lrm_resource></lrm_resources></lrm></node_state>"
+        );
+        kit.plan(&plan(50, ""));
+        let (_, input) = kit.asked.iter().rfind(|(to, _)| to == "pengine").expect("a request");
+        assert_eq!(input.matches("op-restart-digest=\"abc\"").count(), digests);
+        assert_eq!(input.matches("op-force-restart=\" root \"").count(), digests);
+    }
 }

@@ -14,7 +14,7 @@ use super::answers::Asker;
 use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent, remapped};
 use super::search::SearchId;
 use super::{Deed, Engine, Runs, Wake, counted, span, spawn, targeting};
-use crate::verdict::Verdict;
+use crate::verdict::{Verdict, output_of};
 
 /// A command that has no timeout of its own, in seconds.
 const TIMEOUT_S: i64 = 60;
@@ -63,6 +63,8 @@ pub(super) struct Command {
     pub(super) delay_s: i64,
     pub(super) delayed: bool,
     pub(super) run: Option<Run>,
+    /// The process ID of the agent that ran last, which links the result to its logged output.
+    pid: Option<u32>,
 }
 
 impl Command {
@@ -77,6 +79,7 @@ impl Command {
             delay_s: 0,
             delayed: false,
             run: None,
+            pid: None,
         }
     }
 
@@ -108,7 +111,7 @@ impl Engine {
         let Some(command) = self.commands.get_mut(&id) else { return };
         device.pending.push_back(id);
         command.device = Some(device_id.to_owned());
-        (command.run, command.delayed) = (None, false);
+        (command.run, command.delayed, command.pid) = (None, false, None);
         let delay = device.delay_s(&command.action, command.target.as_deref());
         let (action, target) = (command.action.clone(), command.target.clone());
         let requested_s = command.delay_s;
@@ -168,7 +171,7 @@ impl Engine {
     pub(super) fn pump(&mut self, now: Now, device_id: &str) {
         loop {
             let Some(device) = self.devices.get(device_id) else { return };
-            if self.agents.traits(&device.def.agent).is_none() {
+            if self.agents.settled(&device.def.agent).is_none() {
                 return;
             }
             let runs = |command: &&Command| {
@@ -272,6 +275,7 @@ impl Engine {
         let Some(run) = &mut command.run else { return };
         run.tries += 1;
         let run = *run;
+        command.pid = output_of(event).map(|said| said.pid);
         let device = command.device.as_deref().and_then(|device| self.devices.get(device));
         let traits = device.and_then(|device| self.agents.traits(&device.def.agent));
         let (mut timeout_s, mut tries, mut program) = (command.timeout_s, TRIES, String::new());
@@ -287,7 +291,7 @@ impl Engine {
         if super::device::is_fencing(&command.action) {
             verdict.shorten_output();
         }
-        self.log_said(&program, event);
+        self.log_output(program.rsplit('/').next().unwrap_or_default(), event, !verdict.is_ok());
         let early = now.mono.since(run.begun) * 10 < span(timeout_s) * 7;
         let timed_out = verdict.status == Some(executor::ExecStatus::Timeout);
         if !verdict.is_ok() && !program.is_empty() {
@@ -309,27 +313,13 @@ impl Engine {
 
     pub(super) fn try_again(&mut self, now: Now, id: CommandId) {
         let Some(command) = self.commands.get(&id) else { return };
-        let known = command.device.as_ref().is_some_and(|device| self.devices.contains_key(device));
-        if known {
-            self.begin(now, id);
-        } else {
-            self.command_ended(now, id, &removed());
-        }
-    }
-
-    /// What an agent wrote to standard error, line by line.
-    fn log_said(&mut self, program: &str, event: &ChildEvent) {
-        let (ChildEvent::Exited { said, .. }
-        | ChildEvent::Signalled { said, .. }
-        | ChildEvent::TimedOut { said }) = event
-        else {
-            return;
-        };
-        let text = String::from_utf8_lossy(&said.stderr).into_owned();
-        let name = program.rsplit('/').next().unwrap_or_default();
-        for line in text.lines().filter(|line| !line.trim().is_empty()).take(LINES_MAX) {
-            let line: String = line.chars().filter(|c| !c.is_control()).take(LINE_MAX).collect();
-            self.log(Level::Warning, format!("{name}[{}] stderr: [ {line} ]", said.pid));
+        match command.device.as_ref().and_then(|device| self.devices.get(device)) {
+            None => self.command_ended(now, id, &removed()),
+            // The device has a new agent, whose metadata query is still running.
+            Some(device) if self.agents.traits(&device.def.agent).is_none() => {
+                self.alarms.arm(Wake::Retry(id), now.mono + BEFORE_RETRY);
+            }
+            Some(_) => self.begin(now, id),
         }
     }
 
@@ -474,8 +464,9 @@ impl Engine {
         let left = command.others.len();
         let left = (left > 0).then(|| format!(" ({} remaining)", counted(left, "device")));
         let text = format!(
-            "Operation '{}'{}{} {how}{}{}{} | {}{}",
+            "Operation '{}'{}{}{} {how}{}{}{} | {}{}",
             command.action,
+            command.pid.map(|pid| format!(" [{pid}]")).unwrap_or_default(),
             targeting(command.target.as_deref()),
             using.unwrap_or_default(),
             reason.unwrap_or_default(),
@@ -487,10 +478,6 @@ impl Engine {
         self.log(level, text);
     }
 }
-
-/// Lines of an agent's standard error in the log, and their length.
-const LINES_MAX: usize = 100;
-const LINE_MAX: usize = 1000;
 
 /// What a command ends with whose device is gone.
 pub(super) fn removed() -> Verdict {

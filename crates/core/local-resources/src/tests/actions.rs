@@ -1,6 +1,8 @@
 //! Actions of transitions, from the order to the history.
 
 use super::bench::{AGENT, Bench, action};
+use crate::Output;
+use crate::op::{Agent, Op};
 
 /// Of entries of actions that do not recur.
 const LISTS: &str = "op-force-restart=root op-secure-params=key";
@@ -203,4 +205,49 @@ fn a_stop_does_not_overtake_the_start_that_waits_for_metadata() {
     bench.describes(AGENT);
     let ends: Vec<_> = bench.heard().into_iter().filter(|line| line.contains(" 0:0")).collect();
     assert_eq!(ends, ["cib web_last_0 start 0:0", "cib web_last_0 stop 0:0"]);
+}
+
+#[test]
+fn a_stop_gets_the_parameters_that_a_probe_found_active() {
+    for (found, port) in [(0, "80"), (8, "80"), (1, "8080")] {
+        let mut bench = Bench::new();
+        bench.order("monitor", "probe port='80'");
+        bench.describes(AGENT);
+        bench.ends(found);
+        bench.order("stop", "port='8080'");
+        bench.settle();
+        let wanted = ("OCF_RESKEY_port".to_owned(), port.to_owned());
+        assert!(bench.agents[0].env.contains(&wanted), "probe result {found}");
+    }
+}
+
+#[test]
+fn metadata_is_read_in_the_inherited_environment() {
+    let mut ours = Bench::new().ours;
+    let variables = [("PATH", "/opt/bin"), ("OCF_RA_PATH", "/opt/ocf")]
+        .map(|(name, value)| (name.to_owned(), value.to_owned()));
+    ours.inherit_environment(&variables);
+    ours.ask_agent(&Agent { class: "ocf".into(), provider: Some("p".into()), name: "Web".into() });
+    let Some(Output::Describe(question)) = ours.poll_output() else { panic!("no agent is run") };
+    let spawn = &question.programs[0];
+    let paths: Vec<_> = spawn.env.iter().filter(|(name, _)| name == "PATH").collect();
+    assert_eq!((spawn.program.as_str(), paths), ("/opt/ocf/p/Web", vec![&variables[0]]));
+}
+
+#[test]
+fn only_the_last_lines_of_a_long_output_are_logged() {
+    let bench = Bench::new();
+    let (mut ours, now) = (bench.ours, bench.now);
+    let output = Some("y\n".repeat(5000) + "the cause\n");
+    let op = Op { rsc: "web".into(), action: "stop".into(), exit: 1, output, ..Op::default() };
+    ours.ended(now, op, None, None);
+    let lines: Vec<String> = std::iter::from_fn(|| ours.poll_output())
+        .filter_map(|output| match output {
+            Output::Log { text, .. } if text.starts_with("web_stop_0@n1") => Some(text),
+            _ => None,
+        })
+        .collect();
+    assert_eq!(lines.len(), 1001);
+    assert!(lines[0].ends_with("4001 more lines; only the last 1000 are logged"));
+    assert!(lines[1000].ends_with("output [ the cause ]"));
 }

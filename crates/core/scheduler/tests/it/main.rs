@@ -2,9 +2,11 @@
 
 mod clones;
 mod cluster;
+mod detail_log;
 mod explain;
 mod hostile;
 mod moves;
+mod names;
 mod nodes;
 mod paths;
 mod relations;
