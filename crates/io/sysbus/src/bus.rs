@@ -330,7 +330,7 @@ mod tests {
         drop(service);
         for answer in answers {
             let Err(Failed::Said { name, .. }) = answer.get().await else { panic!("no error") };
-            assert!(name.ends_with(".NoReply") || name.ends_with(".ServiceUnknown"), "{name}");
+            assert!(name.ends_with(".NoReply") || name.ends_with(".NameHasNoOwner"), "{name}");
         }
     }
 }
