@@ -57,6 +57,9 @@ fn options_without_effect_are_named() {
         (section("nozzle", "name: noz0"), "nozzle.name"),
         (section("logging", "fileline: on"), "logging.fileline"),
         (section("logging", "to_logfile: yes"), "logging.to_logfile"),
+        (section("logging", "tags: enter|leave"), "logging.tags"),
+        (section("logging", "to_file: no"), "logging.to_file is obsolete: use to_logfile"),
+        (section("logging", "syslog_level: info"), "use syslog_priority"),
     ] {
         let warnings = load(text).unwrap().warnings;
         assert!(warnings.len() == 1 && warnings[0].contains(named), "{named}: {warnings:?}");
@@ -100,4 +103,20 @@ fn two_rings_with_names_and_no_transport_still_mean_knet() {
     let text = TWO_RINGS.replace(" transport: udpu\n", "").replace("unknown-", "198.51.100.");
     let refused = load(text.replace("nodeid:", "name: n\n  nodeid:")).unwrap_err();
     assert!(refused.reason.contains("knet"), "{refused}");
+}
+
+/// Corosync 3 starts with this file, so its meaning must stay the same.
+#[test]
+fn a_second_ring_that_overrides_the_port_of_link_0_is_named() {
+    let text = TWO_RINGS.replace("  ring1_addr: unknown-1\n", "");
+    let config = load(text.replace("  ring1_addr: unknown-2\n", "")).unwrap();
+    assert_eq!(config.links[0].port, 5407);
+    let named = config.warnings.iter().filter(|w| w.contains("ignores 'ringnumber: 1'"));
+    assert_eq!(named.count(), 1, "{:?}", config.warnings);
+}
+
+#[test]
+fn a_key_with_a_space_is_refused_with_the_characters_that_are_allowed() {
+    let refused = load(with_totem("token timeout: 3000")).unwrap_err().to_string();
+    assert!(refused.contains("c:5:") && refused.contains("letters, digits"), "{refused}");
 }

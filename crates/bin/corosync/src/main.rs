@@ -46,7 +46,6 @@ mod exit {
     pub(crate) const NOT_STORED: u8 = 21;
 }
 
-const PID_FILE: &str = "/run/corosync.pid";
 /// Names the folder of the flight recording; without it nothing is recorded.
 const RECORDING_VARIABLE: &str = "SYSTOLE_RECORDING";
 const SERVICES: [&str; 5] = ["cmap", "cfg", "cpg", "quorum", "votequorum"];
@@ -58,9 +57,11 @@ const PRIORITY: i32 = 99;
 /// The nice values with the highest and the lowest priority.
 const NICE_HIGHEST: i32 = -20;
 const NICE_LOWEST: i32 = 19;
+const MEMORY_NOT_LOCKED: &str = "Could not increase RLIMIT_MEMLOCK, not locking memory: swapping \
+    can delay the token. Grant CAP_SYS_RESOURCE or set LimitMEMLOCK=infinity";
 
 fn main() -> ExitCode {
-    let (file, foreground, test) = match arguments::parse(std::env::args_os()) {
+    let (file, pid_file, foreground, test) = match arguments::parse(std::env::args_os()) {
         Ok(Command::Help) => {
             print!("{}", arguments::USAGE);
             return ExitCode::SUCCESS;
@@ -69,7 +70,7 @@ fn main() -> ExitCode {
             print!("{}", arguments::version());
             return ExitCode::SUCCESS;
         }
-        Ok(Command::Run { file, foreground, test }) => (file, foreground, test),
+        Ok(Command::Run { file, pid_file, foreground, test }) => (file, pid_file, foreground, test),
         Err(why) => {
             eprintln!("corosync: {why}\n{}", arguments::USAGE);
             return ExitCode::FAILURE;
@@ -87,10 +88,10 @@ fn main() -> ExitCode {
     config.warnings.extend(blackbox_warning(&config));
     for error in logs::unopenable_files(&process(&config, true)) {
         // To syslog, whatever the file says: it may be the only one who hears it.
-        if !error.is_disk_full() {
+        if !error.is_disk_fault() {
             return fail(&logs::unset(), exit::LOGGING, &format!("parse error in config: {error}"));
         }
-        let text = format!("{error} Log lines are lost until the disk has room.");
+        let text = format!("{error} Log lines are lost until the disk can be written.");
         host::say_once(&logs::unset(), "MAIN", &[(Level::Warning, &text)]);
     }
     if test {
@@ -100,7 +101,16 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     config.warnings.extend(key.as_ref().and_then(|key| key.warning.clone()));
-    run(&file, foreground, reading, &config, key.map(|loaded| loaded.key))
+    // The daemon changes to its state directory, and must still find these files.
+    let absolute = |path: PathBuf| std::path::absolute(&path).unwrap_or(path);
+    run(
+        &absolute(file),
+        absolute(pid_file),
+        foreground,
+        reading,
+        &config,
+        key.map(|loaded| loaded.key),
+    )
 }
 
 /// Ends before there is a daemon; the configuration says who is told why.
@@ -124,6 +134,7 @@ fn configuration(reading: &Reading) -> Result<(Config, Option<Loaded>), (u8, Str
 
 fn run(
     file: &Path,
+    pid_file: PathBuf,
     foreground: bool,
     reading: Reading,
     config: &Config,
@@ -145,6 +156,7 @@ fn run(
     if !foreground && let Err(why) = nix::unistd::daemon(true, false) {
         return fail(&process, exit::FORK, &format!("cannot go to the background: {why}"));
     }
+    process.pid_file = Some(pid_file);
     process.network = Some(sockets::network(config));
     process.recorder = recording();
     process.request_filter = Some(Box::new(zero_copy::ZeroCopy::new()));
@@ -156,7 +168,8 @@ fn run(
     process.protection = protected.map(|protected| Box::new(protected) as Box<_>);
     process.read_config = Some(reload(file, key, config.totem.clone()));
     process.set_logs = Some(Arc::new(move |running, bytes| logs::set(running, bytes, foreground)));
-    let (warnings, notices) = (config.warnings.clone(), config.notices.clone());
+    let (mut warnings, notices) = (config.warnings.clone(), config.notices.clone());
+    warnings.extend((!process.realtime.lock_memory).then(|| MEMORY_NOT_LOCKED.to_owned()));
     let node = config.local.node;
     host::run(process, move |now, handle| {
         logs::say_start(&handle.logs, &warnings, &notices);
@@ -218,7 +231,6 @@ fn process(config: &Config, foreground: bool) -> host::Config {
     let mut process = logs::process(&config.logging, foreground);
     process.node = config.local.node.0;
     process.names_clients = true;
-    process.pid_file = Some(PID_FILE.into());
     process.exits = host::Exits {
         running: exit::RUNNING,
         pid_file: exit::PID_FILE,

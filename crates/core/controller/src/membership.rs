@@ -7,7 +7,9 @@ use cib::{CallOptions, Level as Feature, Operation};
 use ha_types::Node;
 use ha_xml::{Document, NodeRef};
 use local_resources::LocalResources;
-use messages::{Destination, Kind, Leaving, Peer, PeerEvent, Processes, Reason, State as Presence};
+use messages::{
+    Destination, Kind, Known, Leaving, Peer, PeerEvent, Processes, Reason, State as Presence,
+};
 use sansio::edge::Level;
 use sansio::{Now, Wall, mutant};
 use transition::Next;
@@ -82,6 +84,7 @@ impl Controller {
         }));
         let local = local_resources::Node { name, id: own.uuid.clone(), is_remote: false };
         let mut resources = LocalResources::new(local);
+        resources.inherit_environment(&self.agent_environment);
         resources.set_alerts(self.alerts.clone(), self.machine.zone_name());
         self.resources = Some(resources);
         self.own = Some(own);
@@ -113,6 +116,16 @@ impl Controller {
         let is = |peer: &&Peer| peer.name.as_deref().is_some_and(|n| n.eq_ignore_ascii_case(name));
         let mut all = self.cluster.peers().iter().map(|(_, peer)| peer);
         all.find(is)?.node.map(|node| node.0)
+    }
+
+    /// A node's name as the CIB spells it. Clients may use any case, but XPath compares exactly.
+    pub(crate) fn canonical_name(&mut self, name: &str) -> String {
+        let known = match self.cluster.with_peers(|peers| peers.known(0, Some(name), true)) {
+            Some(Known::Peer(key)) => self.cluster.peers().peer(key).and_then(|p| p.name.clone()),
+            Some(Known::Configured(node)) => Some(node.name),
+            None => None,
+        };
+        known.unwrap_or_else(|| name.to_owned())
     }
 
     pub(crate) fn is_active(&self, node: u32) -> bool {
@@ -327,6 +340,7 @@ impl Controller {
         }
         if !appeared {
             self.voter_is_gone(&name);
+            self.load.clear_overload(&name);
         }
         if matches!(self.state, State::Stopping(_)) || !self.manager.line.is_ready() {
             return;

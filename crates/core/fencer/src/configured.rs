@@ -21,7 +21,7 @@ pub struct Reading {
     pub now: i64,
     /// How far local time is east of UTC, in seconds.
     pub utc_offset_s: i32,
-    /// After how long sbd's watchdog ends this node, if sbd runs; milliseconds.
+    /// `SBD_WATCHDOG_TIMEOUT` in milliseconds, if it is set.
     pub sbd_timeout_ms: Option<u64>,
 }
 
@@ -58,7 +58,8 @@ impl Job for Reading {
     fn run(&self, _: &Cancel<'_>) -> Self::Outcome {
         let Self { now, utc_offset_s, patterns, .. } = *self;
         let view = View { now, utc_offset_s, patterns, without_status: true, ..View::default() };
-        let cluster = Cluster::unpack_at(&self.cib, view).map_err(|why| why.to_string())?;
+        let cluster =
+            Cluster::unpack_at(&self.with_own_node(), view).map_err(|why| why.to_string())?;
         let mut cluster = Plan::by_location(cluster).into_cluster();
         let mut configured = Configured {
             levels: levels(self.cib.root()),
@@ -74,13 +75,31 @@ impl Job for Reading {
 }
 
 impl Reading {
-    /// A negative one is twice what sbd has.
-    fn watchdog_ms(&self, cluster: &Cluster) -> u64 {
-        let value = cluster.options.raw("stonith-watchdog-timeout", "0").trim();
-        if value.starts_with('-') {
-            return self.sbd_timeout_ms.unwrap_or(0).saturating_mul(2);
+    /// The CIB with an entry for this node. Only a DC adds that entry, and a new node must be able
+    /// to fence before there is one.
+    fn with_own_node(&self) -> Document {
+        let mut cib = self.cib.snapshot();
+        let is_own = |node: NodeRef<'_>| {
+            node.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(&self.own))
+        };
+        let nodes = cib.root().child("configuration").and_then(|node| node.child("nodes"));
+        let nodes = nodes.filter(|nodes| !nodes.elements().any(is_own)).map(NodeRef::id);
+        if let Some(node) = nodes.and_then(|nodes| cib.add_element(nodes, "node").ok()) {
+            for name in ["id", "uname"] {
+                // If the name is refused, the node is unknown and uses no device.
+                let _ = cib.set_attr(node, name, &self.own);
+            }
         }
-        text::milliseconds(value).and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0)
+        cib
+    }
+
+    /// How long to wait for the watchdog of a lost node.
+    fn watchdog_ms(&self, cluster: &Cluster) -> u64 {
+        let sbd_ms = u32::try_from(self.sbd_timeout_ms.unwrap_or(0)).unwrap_or(u32::MAX);
+        let value = cluster.options.raw("stonith-watchdog-timeout", "0");
+        let wait_ms = ha_time::interval::stonith_watchdog_ms(value, sbd_ms);
+        // Pacemaker accepts equal timeouts, but only a longer wait proves the reset (FENCE-5).
+        u64::from(wait_ms) * if wait_ms == sbd_ms { 2 } else { 1 }
     }
 
     /// A resource, or what is in it; of a clone one instance says all.
@@ -124,8 +143,10 @@ impl Reading {
         if cluster.is_disabled(rsc) {
             return Some("it is disabled".into());
         }
-        if watchdog_ms == 0 && &*cluster[rsc].id == WATCHDOG {
-            return Some("watchdog fencing is disabled".into());
+        if &*cluster[rsc].id == WATCHDOG {
+            // Locations do not apply. Without the host list, a node would assume that all nodes
+            // have a watchdog.
+            return (watchdog_ms == 0).then(|| "watchdog fencing is disabled".into());
         }
         let score = |rsc: RscIdx| {
             let node = cluster.node_named(&self.own)?;
@@ -168,4 +189,57 @@ fn nodes(cib: NodeRef<'_>) -> Nodes {
         nodes.attributes.insert(name.to_owned(), pairs.collect());
     }
     nodes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What `n1` reads from a CIB that does not list it yet, if sbd's timeout is 5 s.
+    fn read(watchdog_timeout: &str, resources: &str, constraints: &str) -> Configured {
+        let text = format!(
+            "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' \
+             admin_epoch='0'><configuration><crm_config><cluster_property_set id='s'>\
+             <nvpair id='t' name='stonith-watchdog-timeout' value='{watchdog_timeout}'/>\
+             </cluster_property_set></crm_config><nodes><node id='2' uname='n2'/></nodes>\
+             <resources>{resources}</resources><constraints>{constraints}</constraints>\
+             </configuration><status/></cib>"
+        );
+        let reading = Reading {
+            cib: Document::parse(text.as_bytes()).expect("XML"),
+            patterns: None,
+            own: "n1".into(),
+            now: 0,
+            utc_offset_s: 0,
+            sbd_timeout_ms: Some(5000),
+        };
+        reading.run(&Cancel::new(&|| false)).expect("a configuration")
+    }
+
+    #[test]
+    fn the_watchdog_timeout_is_read_as_the_controller_reads_it() {
+        let waits = ["0", "-1", "8", "PT8S"].map(|value| read(value, "", "").watchdog_ms);
+        assert_eq!(waits, [0, 10_000, 8000, 8000]);
+    }
+
+    #[test]
+    fn a_watchdog_timeout_equal_to_that_of_sbd_is_doubled() {
+        assert_eq!(read("5s", "", "").watchdog_ms, 10_000);
+    }
+
+    #[test]
+    fn the_watchdog_device_is_read_on_a_node_that_may_not_run_it() {
+        let resources = "<primitive id='watchdog' class='stonith' type='fence_watchdog'/>\
+                         <primitive id='f' class='stonith' type='fence_x'/>";
+        let ban =
+            |id| format!("<rsc_location id='no-{id}' rsc='{id}' node='n1' score='-INFINITY'/>");
+        let devices = read("10", resources, &(ban("watchdog") + &ban("f"))).devices;
+        assert_eq!(devices.iter().map(|device| &*device.id).collect::<Vec<_>>(), ["watchdog"]);
+    }
+
+    #[test]
+    fn a_node_that_is_not_in_the_cib_yet_has_devices() {
+        let resources = "<primitive id='f' class='stonith' type='fence_x'/>";
+        assert_eq!(read("0", resources, "").devices.len(), 1);
+    }
 }

@@ -44,13 +44,25 @@ pub(crate) fn expression(
         ));
         return ReturnCode::UNPACK_ERROR;
     };
+    // As an undefined attribute it would pass "ne", and a ban that Pacemaker 2.1.5 never
+    // applied would stop the resource on every node.
+    if attribute == "#role" {
+        findings.warn(format!(
+            "Treating expression {id} as not passing because #role is not supported (set the \
+             role of the location constraint or its rule instead)"
+        ));
+        return ReturnCode::OP_UNSATISFIED;
+    }
     let expanded = facts.matched.and_then(|matched| matched.replace(attribute));
     let attribute = expanded.as_deref().unwrap_or(attribute);
     let Some(comparison) = comparison(element, id, findings) else {
         return ReturnCode::UNPACK_ERROR;
     };
-    let reference = reference(element, comparison, id, facts, findings);
     let actual = facts.node.and_then(|node| node.value(attribute));
+    // An empty value matches an empty attribute as well as a missing one.
+    let both_empty = actual == Some("") && element.attr("value") == Some("");
+    let reference = reference(element, comparison, id, facts, findings);
+    let reference = if both_empty { actual } else { reference };
     let by = type_of(element, comparison, actual, reference, id, findings);
     holds(comparison, actual, reference, by)
 }

@@ -28,10 +28,11 @@ impl Environment {
     }
 
     /// The value of a setting by its name without prefix: `logfile` is
-    /// `PCMK_logfile`, else `HA_logfile`.
+    /// `PCMK_logfile`, else `HA_logfile`. Surrounding white space is removed: the init script
+    /// passes on the carriage returns of a file with CRLF line endings.
     pub fn option(&self, name: &str) -> Option<&str> {
         let value = |prefix: &&str| self.variables.get(&format!("{prefix}{name}"));
-        PREFIXES.iter().find_map(value).map(String::as_str)
+        PREFIXES.iter().find_map(value).map(|value| value.trim())
     }
 
     /// Whether a setting is on for a daemon: it is true, or it names the daemon
@@ -46,6 +47,12 @@ pub fn is_true(value: &str) -> bool {
     ["true", "on", "yes", "y", "1"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
+/// The value of a boolean setting. None: it is neither a word for yes nor one for no.
+pub(crate) fn boolean(value: &str) -> Option<bool> {
+    let is_false = ["false", "off", "no", "n", "0"].iter().any(|no| value.eq_ignore_ascii_case(no));
+    (is_false || is_true(value)).then_some(!is_false)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -56,8 +63,15 @@ mod tests {
         assert_eq!(both.option("logfile"), Some("/new"));
         assert_eq!(Environment::of(&[("HA_logfile", "/old")]).option("logfile"), Some("/old"));
         assert_eq!(both.option("debug"), None);
+        assert_eq!(Environment::of(&[("PCMK_logfile", " /a\r")]).option("logfile"), Some("/a"));
         let empty = Environment::of(&[("HA_debug", "yes"), ("PCMK_debug", "")]);
         assert_eq!(empty.option("debug"), Some(""));
+    }
+
+    #[test]
+    fn an_invalid_boolean_is_not_false() {
+        let values = ["Yes", "OFF", "0", "", "yes # as shipped", "yes\r"];
+        assert_eq!(values.map(boolean), [Some(true), Some(false), Some(false), None, None, None]);
     }
 
     #[test]

@@ -13,11 +13,11 @@ mod administrator;
 pub mod campaign;
 mod deciding;
 mod inputs;
-mod refresh;
 mod run;
 mod shape;
 mod silent;
 mod telling;
+mod tools;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -231,6 +231,7 @@ impl Whole {
             cluster_uid: None,
             settings,
             reset: Reset::Reboot,
+            flush: false,
         };
         Fencer::new(boot.now, config, Arc::new(Root)).with_patterns(&posix_regex::Extended)
     }
@@ -304,7 +305,7 @@ impl Stack for Whole {
             }
             CLIENT => Box::new(Driven::new(self.administrator(boot), None)),
             "pacemaker-fenced" => driven(Self::fencer(boot)),
-            "pacemaker-attrd" => driven(self.attributes(boot)),
+            "pacemaker-attrd" => driven(self.attributes(boot).respawned(boot.is_respawn)),
             name => unreachable!("{name} is in the table and not here"),
         }
     }

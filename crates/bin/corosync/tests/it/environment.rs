@@ -1,6 +1,6 @@
 //! Startup on a host with a dead name server, no real-time scheduling, or a full disk.
 
-use crate::node::{OURS, before_start, printed};
+use crate::node::{OURS, REFERENCE, before_start, printed};
 
 /// The first name server is silent, and the second has 10.9.9.1 for every name.
 const NAME_SERVERS: &str = r#"
@@ -85,4 +85,78 @@ fn an_unreadable_uidgid_directory_is_skipped_with_a_warning() {
     let session = r#"touch /etc/corosync/uidgid.d; "$DAEMON" -t 2>&1"#;
     let text = printed(&before_start(OURS, session));
     assert!(text.contains("ignoring /etc/corosync/uidgid.d: Not a directory"), "{text}");
+}
+
+/// The address stays tentative until the other end of the link comes up.
+#[test]
+fn an_ipv6_address_is_bound_once_duplicate_address_detection_has_passed() {
+    let session = r#"
+        set -e
+        sed -i "s/10.9.9./$PREFIX/; s/version: 2/&\n downcheck: 100/" /etc/corosync/corosync.conf
+        ip link add here type veth peer name there; ip link set here up
+        ip addr add ${PREFIX}1/64 dev here
+        start
+        wait_until grep -q "duplicate address detection" /run/log
+        ip link set there up
+        wait_until sh -c "ss -uan | grep -q '${PREFIX}1.*:5405'"
+        echo bound
+    "#;
+    for prefix in ["fd00:9::", "fe80::"] {
+        let output = before_start(OURS, &format!("PREFIX={prefix}\n{session}"));
+        assert_eq!(printed(&output), "bound\n", "{prefix}");
+    }
+}
+
+#[test]
+fn a_read_only_state_directory_stops_the_start_as_upstream() {
+    let session = r#"
+        start; kill $(cat /run/corosync.pid); wait_until test ! -e /run/corosync.pid
+        mount -o remount,ro /var/lib/corosync
+        "$DAEMON" -f 2>/dev/null; echo "status $?"
+        grep -o -m1 "Read-only file system" /run/log
+    "#;
+    for daemon in [OURS, REFERENCE] {
+        let text = printed(&before_start(daemon, session));
+        assert_eq!(text, "status 21\nRead-only file system\n", "{daemon}");
+    }
+}
+
+#[test]
+fn the_daemon_starts_when_the_disk_of_its_log_is_read_only() {
+    let session = r#"
+        set -e
+        mkdir /run/ro; mount -t tmpfs -o ro none /run/ro
+        sed -i "s, logfile: .*, logfile: /run/ro/log," /etc/corosync/corosync.conf
+        start 2>&1
+    "#;
+    let text = printed(&before_start(OURS, session));
+    assert!(text.contains("Read-only file system (30). Log lines are lost"), "{text}");
+}
+
+#[test]
+fn memory_that_cannot_be_locked_is_named_in_a_warning() {
+    let session = r#"
+        set -e
+        ulimit -l 64
+        setpriv --bounding-set -sys_resource "$DAEMON"
+        wait_until grep RLIMIT_MEMLOCK /run/log; grep RLIMIT_MEMLOCK /run/log
+    "#;
+    let text = printed(&before_start(OURS, session));
+    assert!(text.contains("warning") && text.contains("not locking memory"), "{text}");
+}
+
+#[test]
+fn a_full_dev_shm_is_named_in_the_log_and_refuses_only_new_clients() {
+    let session = r#"
+        set -e
+        mount -o remount,size=16m /dev/shm
+        start
+        wait_until sh -c 'test -z "$(ls /dev/shm)"'
+        cat /dev/zero >/dev/shm/filler 2>/dev/null || true
+        corosync-cmapctl -g totem.version >/dev/null 2>&1 || echo refused
+        wait_until grep "in /dev/shm: No space left on device" /run/log
+        rm /dev/shm/filler
+        corosync-cmapctl -g totem.version
+    "#;
+    assert_eq!(printed(&before_start(OURS, session)), "refused\ntotem.version (u32) = 2\n");
 }

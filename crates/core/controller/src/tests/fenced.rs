@@ -147,3 +147,44 @@ fn being_fenced_while_alive_is_critical() {
     });
     assert_eq!(level, Some(Level::Critical));
 }
+
+#[test]
+fn history_is_deleted_whatever_the_case_of_the_node_name() {
+    let mut kit = Kit::decides();
+    kit.goes(3);
+    kit.event("stonith-ng", &notice("N3", 0));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "]/*"]), 1, "{:?}", kit.asked);
+
+    let cleanup = "<rsc_op mode='cib' on_node='N3'><primitive id='web'/></rsc_op>";
+    kit.hears(2, &message("lrm_delete", "crm_sys_to='crmd' crm_sys_from='client'", cleanup));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "web"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("cib_shm", &["N3"]), 0);
+}
+
+#[test]
+fn a_successful_fencing_clears_earlier_failures() {
+    let mut member = Kit::follows();
+    member.event("stonith-ng", &notice("n3", 1));
+    let mut dc = fencing();
+    dc.event("stonith-ng", &fenced(last_call(&dc), 1));
+    for mut kit in [member, dc] {
+        assert!(kit.core.fencing.has_failed("n3"));
+        kit.event("stonith-ng", &notice("n3", 0));
+        assert!(!kit.core.fencing.has_failed("n3"));
+    }
+}
+
+#[test]
+fn alerts_and_their_invalid_values_are_logged() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
+         <meta_attributes id='m'><nvpair id='t' name='timeout' value='soon'/></meta_attributes>\
+         <recipient id='r' value='admin'/></alert></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    for _ in 0..2 {
+        kit.core.options_read(kit.now, 0, Some(options.root()));
+    }
+    kit.event("stonith-ng", &notice("n3", 1));
+    assert_eq!(kit.count("log", &["Alert a has invalid timeout value 'soon'"]), 1);
+    assert_eq!(kit.count("log", &["Sending fencing alert via a to admin"]), 1);
+}

@@ -170,7 +170,7 @@ pub(crate) struct Device {
 impl Device {
     pub(crate) fn new(def: Definition) -> Self {
         let param = |name: &str| def.params.get(name).map_or("", String::as_str);
-        let hosts = names(param("pcmk_host_list"));
+        let hosts = host_list(param("pcmk_host_list"));
         let aliases = host_map(param("pcmk_host_map"));
         Self { hosts, aliases, def, ..Self::default() }
     }
@@ -225,12 +225,12 @@ impl Device {
         }
     }
 
-    /// `pcmk_ACTION_timeout` in seconds. A reboot that the agent cannot do is an off.
+    /// `pcmk_ACTION_timeout` in seconds. A reboot that the agent cannot do is an off. A value
+    /// below one second counts as unset, because it would kill the agent as soon as it starts.
     pub(crate) fn own_timeout_s(&self, traits: &Traits, action: &str) -> Option<i64> {
         let action = remapped(traits, action);
-        let value = self.param(&format!("pcmk_{action}_timeout"))?;
-        let timeout_ms = sched_model::text::milliseconds(value)?;
-        Some((timeout_ms / 1000).min(i64::from(i32::MAX)))
+        let timeout_ms = interval_ms(self.param(&format!("pcmk_{action}_timeout")));
+        Some(i64::from(timeout_ms / 1000)).filter(|timeout_s| *timeout_s > 0)
     }
 
     /// The least and the most that an action against a target is put off, in seconds.
@@ -280,14 +280,23 @@ pub(crate) fn contains(list: &[String], name: &str) -> bool {
     list.iter().any(|known| known.eq_ignore_ascii_case(name))
 }
 
-/// Of `node1:10s;node2:0s` the part of a target, else the whole.
+/// The delay of a target in `pcmk_delay_base`. In `5s;node1:10s`, `node1` also matches the target
+/// `node1.example.com`, and the entry without a name is for all other targets.
 fn for_target<'a>(value: &'a str, target: Option<&str>) -> &'a str {
     if !value.contains(':') {
         return value;
     }
-    let parts = value.split([';', ' ', '\t']).filter_map(|part| part.split_once(':'));
-    let mut own = parts.filter(|(name, _)| target.is_some_and(|t| t.eq_ignore_ascii_case(name)));
-    own.next().map_or("", |(_, delay)| delay)
+    let named = |wanted: &str| {
+        let mut pairs = entries(value).filter_map(|entry| entry.split_once(':'));
+        pairs.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, delay)| delay)
+    };
+    let own = target.and_then(|target| named(target).or_else(|| named(target.split_once('.')?.0)));
+    own.or_else(|| entries(value).next().filter(|entry| !entry.contains(':'))).unwrap_or_default()
+}
+
+/// The entries of a list that is separated by semicolons or white space.
+pub(super) fn entries(list: &str) -> impl Iterator<Item = &str> {
+    list.split(|c: char| c == ';' || c.is_ascii_whitespace()).filter(|entry| !entry.is_empty())
 }
 
 /// `name:port;name=port`, where a backslash takes a separator's meaning away.
@@ -304,7 +313,7 @@ fn host_map(text: &str) -> BTreeMap<String, String> {
                     name = Some(before);
                 }
             }
-            ';' | ' ' | '\t' => {
+            ';' | ' ' | '\t' | '\n' | '\r' => {
                 let port = std::mem::take(&mut part);
                 if let Some(name) = name.take() {
                     map.insert(name.to_ascii_lowercase(), port);
@@ -316,24 +325,33 @@ fn host_map(text: &str) -> BTreeMap<String, String> {
     map
 }
 
-/// Names in a list as people and agents write it: separated by blanks, commas,
-/// semicolons, ends of lines, also by `\n` spelt out. Lines in which an agent complains,
-/// and states beside names, are none.
+/// The names in `pcmk_host_list`, which are separated by white space, commas, semicolons or a
+/// literal `\n`. A name ends before the first character that a host name cannot have.
+pub(super) fn host_list(text: &str) -> Vec<String> {
+    words(text).take(TARGETS_MAX).map(str::to_owned).collect()
+}
+
+/// The targets in the output of an agent's `list` action, without error messages and without the
+/// power states that some agents print beside the names.
 ///
 /// Source: `stonith__parse_targets()` of Pacemaker 2.1.9.
 pub fn names(text: &str) -> Vec<String> {
-    let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
     let lines = text.split('\n').flat_map(|line| line.split("\\n"));
-    let lines = lines.filter(|line| !line.contains("invalid") && !line.contains("variable"));
-    let words = lines
-        .flat_map(|line| line.split(|c: char| c.is_ascii_whitespace() || c == ',' || c == ';'));
-    words
-        .map(|word| &word[..word.find(|c| !is_name(c)).unwrap_or(word.len())])
-        .filter(|word| !word.is_empty())
+    lines
+        .filter(|line| !line.contains("invalid") && !line.contains("variable"))
+        .flat_map(words)
         .filter(|word| !word.eq_ignore_ascii_case("on") && !word.eq_ignore_ascii_case("off"))
         .take(TARGETS_MAX)
         .map(str::to_owned)
         .collect()
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
+    let words = text.split("\\n").flat_map(entries).flat_map(|entry| entry.split(','));
+    words
+        .map(move |word| &word[..word.find(|c| !is_name(c)).unwrap_or(word.len())])
+        .filter(|word| !word.is_empty())
 }
 
 #[cfg(test)]
@@ -392,6 +410,14 @@ mod tests {
     }
 
     #[test]
+    fn configured_lists_lose_no_node() {
+        let listed = device(&[("pcmk_host_list", "n1,n2.invalid variable-db")]);
+        assert_eq!(listed.hosts, ["n1", "n2.invalid", "variable-db"]);
+        let mapped = device(&[("pcmk_host_map", "n1:1;\r\nn2:2\nn3:3")]);
+        assert_eq!(["n1", "n2", "n3"].map(|n| mapped.alias(n)), [Some("1"), Some("2"), Some("3")]);
+    }
+
+    #[test]
     fn lists_are_read_as_people_and_agents_write_them() {
         assert_eq!(names("n1 n2,n3;n4\\nn5\n n6"), ["n1", "n2", "n3", "n4", "n5", "n6"]);
         assert_eq!(
@@ -414,6 +440,10 @@ mod tests {
         let of_nodes = device(&[("pcmk_delay_base", "node1:10s;node2:0s")]);
         assert_eq!(delay(&of_nodes, "off", "NODE1"), (10, 0));
         assert_eq!(delay(&of_nodes, "off", "node10"), (0, 0), "no node but that one");
+        assert_eq!(delay(&of_nodes, "off", "node1.example.com"), (10, 0));
+        let mixed = device(&[("pcmk_delay_base", "5s;n1:10s n1.b:0")]);
+        let bases = ["n1", "n1.a", "n1.b", "n2"].map(|target| delay(&mixed, "off", target).0);
+        assert_eq!(bases, [10, 10, 0, 5]);
     }
 
     #[test]

@@ -12,6 +12,7 @@
 
 mod agents;
 mod answers;
+mod checks;
 mod command;
 mod device;
 mod history;
@@ -66,7 +67,7 @@ pub struct Settings {
     pub seed: u64,
     /// How patterns of the topology are matched.
     pub matches: Matches,
-    /// After how long the watchdog of this node ends it, if sbd runs; milliseconds.
+    /// `SBD_WATCHDOG_TIMEOUT` in milliseconds, if it is set.
     pub sbd_timeout_ms: Option<u64>,
 }
 
@@ -168,6 +169,8 @@ pub struct Engine {
     devices: BTreeMap<String, Device>,
     agents: Agents,
     topology: Topology,
+    /// The levels of the CIB when it was last read.
+    cib_levels: Vec<Level>,
     watchdog: Watchdog,
     commands: BTreeMap<CommandId, Command>,
     searches: BTreeMap<SearchId, Search>,
@@ -201,6 +204,7 @@ impl Engine {
             devices: BTreeMap::new(),
             agents: Agents::default(),
             topology: Topology::default(),
+            cib_levels: Vec::new(),
             watchdog: Watchdog::default(),
             commands: BTreeMap::new(),
             searches: BTreeMap::new(),

@@ -100,3 +100,40 @@ fn the_transport_stays_and_the_rest_of_the_file_counts() {
     let said = "Modified entry 'totem.transport' in corosync.conf cannot be changed at run-time";
     assert_eq!(node.last_log("totem.transport"), said);
 }
+
+#[test]
+fn datagrams_still_go_to_the_port_and_group_that_the_node_is_bound_to() {
+    let port = "interface {\n mcastport: 5500\n }";
+    let group = "cluster_name: a\n interface {\n mcastaddr: 239.1.1.1\n }";
+    for (transport, before, after, key) in [
+        ("udpu", "", port, "totem.interface.0.mcastport"),
+        ("udp", "cluster_name: a", group, "totem.interface.0.mcastaddr"),
+        ("udp", "cluster_name: a", "cluster_name: b", "totem.cluster_name"),
+    ] {
+        let file = |totem: &str| with_nodes(totem, &[1, 2]).replace("udpu", transport);
+        let mut node = Node1::of(setup(&file(before)));
+        node.run();
+        let destinations = |node: &Node1| {
+            [totem::To::All, totem::To::Node(Node(2))].map(|to| node.core.routes.to(to))
+        };
+        let (bound, shown) = (destinations(&node), node.value(key).cloned());
+        node.reload(&file(&format!("{after}\n token: 4000")));
+        assert_eq!(destinations(&node), bound, "{key}");
+        assert_eq!(node.value(key), shown.as_ref(), "{key}");
+        assert!(node.last_log(key).contains("cannot be changed at run-time"), "{key}");
+        assert_eq!(node.number("runtime.config.totem.token"), Some(4000), "{key}");
+    }
+}
+
+#[test]
+fn a_node_without_a_nodelist_still_knows_its_peers_after_a_reload() {
+    let text = "totem {\n version: 2\n interface {\n  bindnetaddr: 10.0.0.0\n  \
+                mcastaddr: 239.1.1.1\n }\n}\n";
+    let mut node = Node1::of(setup(text));
+    node.run();
+    node.input(join_for(0));
+    node.reload(text);
+    assert_eq!(node.value("config.reload_status"), Some(&Value::I32(1)));
+    let to_peer = node.core.routes.to(totem::To::Node(Node(2)));
+    assert_eq!(to_peer, [(sansio::edge::Link(0), ([10, 0, 0, 2], 5405).into())]);
+}

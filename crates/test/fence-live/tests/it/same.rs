@@ -173,9 +173,9 @@ fn odd() {
 }
 
 #[test]
-fn a_configured_plug_is_the_one_that_is_switched() {
+fn the_agents_library_switches_the_configured_plug_without_its_own_timeouts() {
     let output = heard(&client("plug"), DAEMONS[1].1, TOOLS[1].1);
-    assert!(output.contains("\nreboot vm-seven\n"), "{output}");
+    assert!(output.contains("\nreboot vm-seven\ndisable-timeout 1\n"), "{output}");
 }
 
 /// The plugin has the name of a fence agent, which must not run in its place.
@@ -192,4 +192,5 @@ fn installed_agents_have_the_same_capabilities_and_input() {
     let output = compare("installed");
     let rebooted = output.lines().filter(|line| line.contains(" action=reboot "));
     assert!(rebooted.count() > 50, "{output}");
+    assert!(output.contains("'recorded_fence_scsi' requires unfencing"), "{output}");
 }
