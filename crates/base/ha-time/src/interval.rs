@@ -48,11 +48,10 @@ pub fn interval_ms(text: &str) -> Option<u32> {
 }
 
 /// The cluster option `stonith-watchdog-timeout` in milliseconds, given sbd's watchdog timeout.
-/// A negative value means twice sbd's timeout. 0 disables watchdog fencing, as an invalid value does.
+/// 0 disables watchdog fencing. As in Pacemaker, a negative or invalid value means twice sbd's
+/// timeout.
 pub fn stonith_watchdog_ms(text: &str, sbd_ms: u32) -> u32 {
-    let text = text.trim();
-    let automatic = if text.starts_with('-') { sbd_ms.saturating_mul(2) } else { 0 };
-    interval_ms(text).unwrap_or(automatic)
+    interval_ms(text.trim()).unwrap_or(sbd_ms.saturating_mul(2))
 }
 
 /// An interval for people: `1d2h3m4.005s`, `10ms`, `0s`.
@@ -116,8 +115,8 @@ mod tests {
 
     #[test]
     fn watchdog_timeouts() {
-        let values = ["-1", " -5s", "20", "20 seconds", "PT20S", "0", "-0", "x"];
-        let expected = [10_000, 10_000, 20_000, 20_000, 20_000, 0, 0, 0];
+        let values = ["-1", " -5s", "20", "20 seconds", "PT20S", "0", "-0", "auto"];
+        let expected = [10_000, 10_000, 20_000, 20_000, 20_000, 0, 0, 10_000];
         assert_eq!(values.map(|text| stonith_watchdog_ms(text, 5000)), expected);
     }
 

@@ -51,6 +51,20 @@ impl<'a> OptionReader<'a> {
         value.unwrap_or(Duration::from_secs(default_s))
     }
 
+    /// `stonith-watchdog-timeout` as it was written. An invalid value does not select the default,
+    /// which would disable watchdog fencing.
+    pub(crate) fn watchdog_timeout(&mut self) -> Option<String> {
+        let name = "stonith-watchdog-timeout";
+        let value = self.values.get(name)?.clone();
+        if !value.trim_start().starts_with('-') && interval_ms(value.trim()).is_none() {
+            self.warnings.push(format!(
+                "Using twice SBD_WATCHDOG_TIMEOUT for cluster option '{name}' because '{value}' \
+                 is invalid: expected a duration such as 30s, or a negative number"
+            ));
+        }
+        Some(value)
+    }
+
     pub(crate) fn boolean(&mut self, name: &str, default: bool) -> bool {
         self.parse(&[name], "true or false", sched_model::text::boolean).unwrap_or(default)
     }

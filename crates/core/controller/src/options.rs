@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cib::{CallOptions, Operation};
-use ha_time::interval::interval_ms;
 use ha_time::{Here, Time};
 use ha_xml::NodeRef;
 use rules::value::score;
@@ -75,10 +74,6 @@ impl Options {
         let positive = |text: &str| u32::try_from(score(text)?).ok().filter(|number| *number > 0);
         // A negative limit is valid and means the same as 0.
         let limit = |text: &str| score(text).map(|number| u32::try_from(number).unwrap_or(0));
-        let watchdog = |text: &str| {
-            let is_valid = text.trim_start().starts_with('-') || interval_ms(text).is_some();
-            is_valid.then(|| text.to_owned())
-        };
         Self {
             dc_deadtime: read.timeout(&["dc-deadtime"], 20),
             recheck_interval: read.duration(&["cluster-recheck-interval"], 15 * 60),
@@ -101,11 +96,7 @@ impl Options {
             load_threshold: read.fraction("load-threshold", 0.8),
             node_action_limit: read.parse(&["node-action-limit"], "a number", limit).unwrap_or(0),
             has_cluster_name: values.contains_key("cluster-name"),
-            watchdog_timeout: read.parse(
-                &["stonith-watchdog-timeout"],
-                "a duration such as 30s, or a negative number",
-                watchdog,
-            ),
+            watchdog_timeout: read.watchdog_timeout(),
             invalid: read.into_warnings(),
             places,
         }
@@ -228,7 +219,6 @@ mod tests {
             ("startup-fencing", "OFF", "flase"),
             ("shutdown-lock", "Y", "maybe"),
             ("no-quorum-policy", "Freeze", "frozen"),
-            ("stonith-watchdog-timeout", "-1", "auto"),
         ] {
             let accepted = with(name, valid);
             assert!(accepted.invalid.is_empty() && accepted != Options::default(), "{name}");
@@ -238,6 +228,13 @@ mod tests {
             assert!(warnings[0].contains(&format!("'{name}' because '{invalid}'")));
         }
         assert_eq!(with("node-action-limit", "-1"), Options::default());
+    }
+
+    #[test]
+    fn an_invalid_watchdog_timeout_is_kept_with_a_warning() {
+        assert!(with("stonith-watchdog-timeout", "-1").invalid.is_empty());
+        let auto = with("stonith-watchdog-timeout", "auto");
+        assert_eq!((auto.watchdog_timeout.as_deref(), auto.invalid.len()), (Some("auto"), 1));
     }
 
     #[test]

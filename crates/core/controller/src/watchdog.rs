@@ -90,7 +90,8 @@ pub(crate) mod tests {
     #[test]
     pub(crate) fn a_watchdog_is_faster_than_who_relies_on_it() {
         assert_eq!(objection("0", 5000, false), None);
-        assert_eq!(objection("nonsense", 5000, false), None);
+        assert_eq!(objection("auto", 5000, true), None);
+        assert!(objection("auto", 5000, false).is_some());
         assert_eq!(objection("10s", 5000, true), None);
         assert_eq!(objection("-1", 5000, true), None);
         assert!(objection("3s", 5000, true).is_some());

@@ -227,7 +227,7 @@ impl Executor {
         let wanted = request.data().and_then(|data| data.text("lrmd_watchdog"));
         let sbd = self.config.sbd_timeout_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX));
         let wanted_ms =
-            ha_time::interval::stonith_watchdog_ms(wanted.unwrap_or_default(), sbd.unwrap_or(0));
+            ha_time::interval::stonith_watchdog_ms(wanted.unwrap_or("0"), sbd.unwrap_or(0));
         let why = match sbd {
             _ if wanted_ms == 0 => return 0,
             None => "configured but SBD not active".to_owned(),
