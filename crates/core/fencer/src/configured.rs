@@ -3,6 +3,7 @@
 
 use ha_xml::{Document, NodeRef};
 use sansio::{Cancel, Job};
+use sched_model::digest::is_parameter_name;
 use sched_model::{Cluster, RscFlags, RscIdx, View, text};
 use scheduler::Plan;
 
@@ -129,7 +130,8 @@ impl Reading {
                     id: id.to_string(),
                     agent: cluster[rsc].def.attr("type").unwrap_or_default().to_owned(),
                     namespace: None,
-                    params: params.iter().map(own).collect(),
+                    // The scheduler omits the same names from the device's start.
+                    params: params.iter().map(own).filter(|p| is_parameter_name(&p.0)).collect(),
                     unfences: cluster[rsc]
                         .meta("provides")
                         .is_some_and(|what| what.eq_ignore_ascii_case("unfencing")),
@@ -241,5 +243,15 @@ mod tests {
     fn a_node_that_is_not_in_the_cib_yet_has_devices() {
         let resources = "<primitive id='f' class='stonith' type='fence_x'/>";
         assert_eq!(read("0", resources, "").devices.len(), 1);
+    }
+
+    #[test]
+    fn a_device_has_the_parameters_that_its_start_has() {
+        let resources = "<primitive id='f' class='stonith' type='fence_x'>\
+            <instance_attributes id='p'><nvpair id='a' name='ip ' value='1'/>\
+            <nvpair id='b' name='2nd' value='1'/><nvpair id='c' name='action=on' value='1'/>\
+            <nvpair id='d' name='a b' value='1'/></instance_attributes></primitive>";
+        let devices = read("0", resources, "").devices;
+        assert_eq!(devices[0].params.keys().map(String::as_str).collect::<Vec<_>>(), ["2nd", "ip"]);
     }
 }
