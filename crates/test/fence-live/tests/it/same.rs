@@ -178,6 +178,14 @@ fn the_agents_library_switches_the_configured_plug_without_its_own_timeouts() {
     assert!(output.contains("\nreboot vm-seven\ndisable-timeout 1\n"), "{output}");
 }
 
+#[test]
+fn parameters_whose_names_are_not_xml_names_reach_the_agent() {
+    for (daemon, fenced) in DAEMONS {
+        let output = heard(&client("names"), fenced, TOOLS[1].1);
+        assert!(output.contains("\n2nd=b action=off ip=a "), "{daemon}: {output}");
+    }
+}
+
 /// The plugin has the name of a fence agent, which must not run in its place.
 #[test]
 fn linux_ha_plugins() {

@@ -130,7 +130,13 @@ impl Client {
             set(&mut device, root, "namespace", namespace)?;
         }
         for (name, value) in &def.params {
-            set(&mut device, list, name, value)?;
+            let name = name.trim();
+            if set(&mut device, list, name, value).is_err() {
+                // A name that is not an XML name is sent in an element, which both fencers read.
+                let param = device.add_element(list, "param").map_err(|_| ReturnCode(22))?;
+                set(&mut device, param, "name", name)?;
+                set(&mut device, param, "value", value)?;
+            }
         }
         self.change("st_device_register", &device.to_text(ha_xml::Form::UNFORMATTED))
     }
