@@ -6,6 +6,7 @@
 mod agents;
 mod client;
 mod history;
+mod html;
 mod options;
 
 use fencer::options as flags;
@@ -18,13 +19,14 @@ use options::{Action, Asked};
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = options::tool(called);
-    let mut started = match tool.start(args) {
+    let xml_request = html::as_xml_request(args);
+    let mut started = match tool.start(xml_request.as_deref().unwrap_or(args)) {
         Ok(started) => started,
         Err(ended) => return ended,
     };
     let asked = match options::read(&started.given, started.verbosity()) {
         Ok(asked) => asked,
-        Err(why) if started.output.is_xml() => {
+        Err(why) if started.output.is_xml() && xml_request.is_none() => {
             started.output.error(&why);
             return started.output.finish(ExitCode::USAGE);
         }
@@ -32,6 +34,10 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     };
     started.output.set_quiet(asked.quiet);
     let code = act(&asked, &mut started.output);
+    if xml_request.is_some() {
+        let xml = started.output.document(code);
+        return html::finish(&xml, started.given.value("output-to"), code);
+    }
     started.output.finish(code)
 }
 
