@@ -24,6 +24,7 @@ matrix! {
         levels: "fence/04-levels.scn",
         banned: "fence/05-banned.scn",
         suicide: "fence/06-suicide.scn",
+        priority: "fence/07-priority.scn",
     }
 }
 

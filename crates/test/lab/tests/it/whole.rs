@@ -38,6 +38,7 @@ on_our_stack! {
     fencing_goes_by_levels: "fence/04-levels.scn",
     a_device_is_banned: "fence/05-banned.scn",
     a_node_fences_itself: "fence/06-suicide.scn",
+    priority_decides_a_race: "fence/07-priority.scn",
     nodes_stand_by: "sched/01-standby.scn",
     a_resource_fails: "sched/02-failure.scn",
     resources_move_and_migrate: "sched/03-moves.scn",
