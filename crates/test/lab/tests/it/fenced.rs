@@ -110,6 +110,33 @@ fn the_lock_managers_calls_have_a_node_fenced() {
     assert_eq!(calls(None), expected);
 }
 
+/// A device that uses cluster-glue's `null` plugin for a host outside the cluster.
+const PLUGIN: &str = "<primitive id='plugin' class='stonith' type='null'>\
+    <instance_attributes id='p-i'><nvpair id='p-i-l' name='hostlist' value='x1'/>\
+    </instance_attributes><operations><op id='p-m' name='monitor' interval='2s'/></operations>\
+    </primitive>";
+
+tests! {
+    a_linux_ha_plugin_runs_upstream: plugin_runs(None);
+    a_linux_ha_plugin_runs_on_our_stack: plugin_runs(Some("ours"));
+}
+
+/// The plugin's device is started, monitored and used to fence.
+fn plugin_runs(mix: Option<&str>) {
+    let (lab, _machine) = fencers(mix);
+    let patience = Duration::from_secs(120);
+    let create = ["cibadmin", "-C", "-o", "resources", "--xml-text", PLUGIN];
+    wait_for("a configuration", patience, || lab.run_in(1, &create).is_ok());
+    let monitor = "//lrm_rsc_op[@id='plugin_monitor_2000'][@rc-code='0']";
+    let query = ["cibadmin", "-Q", "--xpath", monitor];
+    wait_for("a successful monitor", patience, || lab.run_in(1, &query).is_ok());
+    lab.run_in(1, &["stonith_admin", "--reboot", "x1", "--timeout", "60"]).unwrap();
+    let history = lab.run_in(1, &["stonith_admin", "--history", "x1"]).unwrap();
+    assert!(history.contains("reboot of x1 successful"), "{history}");
+    let metadata = lab.run_in(1, &["crm_resource", "--show-metadata", "stonith:null"]).unwrap();
+    assert!(metadata.contains("<parameter name=\"hostlist\""), "{metadata}");
+}
+
 /// What is configured for keys on a shared disk, and a service that needs one.
 const KEYS: &str = "<resources>\
     <primitive id='keys' class='stonith' type='fence_keys'>\
