@@ -6,8 +6,8 @@ use std::path::Path;
 
 use corosync_conf::host::ServiceManager;
 use corosync_conf::{Host, Interface, Wanted};
+use host::lookup::ip_of;
 use nix::ifaddrs::{InterfaceAddress, getifaddrs};
-use nix::sys::socket::SockaddrStorage;
 use nix::unistd::{Group, User};
 
 /// Looks up everything but host names, which [`crate::resolver`] adds. An unknown user or group
@@ -50,8 +50,8 @@ fn interfaces() -> Vec<Interface> {
 }
 
 fn interface(found: &InterfaceAddress) -> Option<Interface> {
-    let address = ip(found.address.as_ref()?)?;
-    let mask = found.netmask.as_ref().and_then(ip);
+    let address = ip_of(found.address.as_ref()?)?;
+    let mask = found.netmask.as_ref().and_then(ip_of);
     let prefix_len = match mask {
         Some(IpAddr::V4(mask)) => mask.to_bits().leading_ones(),
         Some(IpAddr::V6(mask)) => mask.to_bits().leading_ones(),
@@ -66,9 +66,4 @@ fn interface(found: &InterfaceAddress) -> Option<Interface> {
     // Names from addresses are asked of no server: a resolver that hangs would
     // keep the node from starting, and the nodelist is found by addresses too.
     Some(Interface { address, prefix_len: u8::try_from(prefix_len).ok()?, name: None })
-}
-
-fn ip(storage: &SockaddrStorage) -> Option<IpAddr> {
-    let v4 = storage.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip()));
-    v4.or_else(|| storage.as_sockaddr_in6().map(|v6| IpAddr::V6(v6.ip())))
 }

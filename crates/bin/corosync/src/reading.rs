@@ -26,7 +26,7 @@ pub(crate) fn read(file: &Path) -> Result<(Reading, Vec<String>), String> {
         if let Some(why) = skipped_services.first().filter(|_| !document.has_nodelist) {
             return Err(why.clone());
         }
-        resolver::resolve_names(&document.keys, &mut host);
+        resolver::resolve_names(&document, &mut host);
     }
     skipped.extend(skipped_services);
     let warnings = skipped.iter().map(|why| format!("ignoring {why}")).collect();

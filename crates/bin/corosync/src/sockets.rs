@@ -64,9 +64,7 @@ fn scoped(address: IpAddr, port: u16, own: IpAddr) -> SocketAddr {
 }
 
 fn address_of(found: &InterfaceAddress) -> Option<IpAddr> {
-    let storage = found.address.as_ref()?;
-    let v4 = storage.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip()));
-    v4.or_else(|| storage.as_sockaddr_in6().map(|v6| IpAddr::V6(v6.ip())))
+    host::lookup::ip_of(found.address.as_ref()?)
 }
 
 /// Binds what the transport needs: for udpu one socket; for udp those for the

@@ -23,6 +23,7 @@ mod jobs;
 mod launch;
 mod leftovers;
 pub mod log;
+pub mod lookup;
 mod machine;
 mod net;
 mod notify;
