@@ -29,7 +29,7 @@ impl ConnNumbers {
     }
 }
 
-/// Bounds of what clients can make a service hold. docs/COMPATIBILITY.md lists the defaults.
+/// Bounds of what clients can make a service hold. docs/SECURITY.md lists the defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Connections of one user; user 0 has no such limit.
