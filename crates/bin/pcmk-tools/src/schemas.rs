@@ -49,7 +49,7 @@ pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
     let Some(name) = document.root().attr("validate-with") else {
         return Verdict::Unchecked;
     };
-    if name == "none" {
+    if schema::disables_validation(name) {
         return Verdict::Unchecked;
     }
     let version = match name {

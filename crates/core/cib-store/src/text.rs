@@ -95,7 +95,8 @@ fn defines_resources(cib: NodeRef<'_>) -> bool {
 /// A mistyped section name hides every resource. The schema reports that,
 /// unless validation is off.
 fn has_misplaced_resources(cib: NodeRef<'_>) -> bool {
-    let is_validated = cib.attr("validate-with").is_some_and(|schema| schema != "none");
+    let is_validated =
+        cib.attr("validate-with").is_some_and(|schema| !schema.eq_ignore_ascii_case("none"));
     !is_validated && !has_resources(cib) && defines_resources(cib)
 }
 

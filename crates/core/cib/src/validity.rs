@@ -48,7 +48,7 @@ impl Validity {
                 document.set_attr(root, "validate-with", "none")?;
                 return Ok(Judged::Anew(Self(None)));
             }
-            Some("none") => return Ok(Judged::Anew(Self(None))),
+            Some(name) if schema::disables_validation(name) => return Ok(Judged::Anew(Self(None))),
             // Pacemaker's schema for features under development extends its newest one.
             Some("pacemaker-next") => newest,
             Some(name) => {

@@ -282,7 +282,9 @@ fn make_usable(cib: &mut Document, reports: &Reports) -> bool {
     let named = cib.root().attr("validate-with").map(str::to_owned);
     reports.deprecated_schema(named.as_deref());
     let version = named.as_deref().and_then(Version::named);
-    let is_other = named.as_deref().is_some_and(|name| matches!(name, "none" | "pacemaker-next"));
+    let is_other = named
+        .as_deref()
+        .is_some_and(|name| schema::disables_validation(name) || name == "pacemaker-next");
     if is_other || version.is_some_and(|version| version >= OLDEST_USABLE) {
         return true;
     }

@@ -25,4 +25,4 @@ mod version;
 pub use rng::{files, rng, versions_rng};
 pub use upgrade::{UpgradeError, Upgraded, upgrade};
 pub use validate::{MOST_VIOLATIONS, Names, NamesChange, Rule, Validator, Violation};
-pub use version::{NoVersion, OTHER_NAMES, VERSIONS, Version};
+pub use version::{NoVersion, OTHER_NAMES, VERSIONS, Version, disables_validation};

@@ -35,6 +35,12 @@ impl fmt::Display for Version {
     }
 }
 
+/// Whether this value of `validate-with` switches validation off. Pacemaker ignores its case. The
+/// other names must match exactly, because each schema lists them.
+pub fn disables_validation(name: &str) -> bool {
+    name.eq_ignore_ascii_case("none")
+}
+
 /// A text is not a version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoVersion;

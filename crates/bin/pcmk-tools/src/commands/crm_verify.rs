@@ -277,7 +277,7 @@ fn can_be_used(cib: &mut Document, findings: &mut Findings<'_>) -> bool {
         Ok(upgraded) => upgraded.to,
         Err(_) => cib.root().attr("validate-with").and_then(Version::named),
     };
-    let is_unchecked = cib.root().attr("validate-with") == Some("none");
+    let is_unchecked = cib.root().attr("validate-with").is_some_and(schema::disables_validation);
     if is_unchecked || to.is_some_and(|to| to >= OLDEST_USABLE) {
         return true;
     }

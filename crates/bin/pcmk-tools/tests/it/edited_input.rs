@@ -106,6 +106,8 @@ fn a_cib_without_a_schema_is_simulated_without_validation() {
     let unnamed = invalid.replace(" validate-with=\"pacemaker-3.9\"", "");
     let did = run(&place(&unnamed), "crm_simulate -x cib.xml", "");
     assert!(did.code == Some(0) && did.err.contains("Schema validation"), "{did:?}");
+    let did = run(&place(&invalid.replace("pacemaker-3.9", "None")), "crm_simulate -x cib.xml", "");
+    assert!(did.code == Some(0) && did.err.contains("Schema validation"), "{did:?}");
     let next = place(&CIB.replace("pacemaker-3.9", "pacemaker-next"));
     assert_eq!(run(&next, "cibadmin -B", "").code, Some(0));
 }

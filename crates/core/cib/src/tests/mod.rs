@@ -169,6 +169,8 @@ fn what_the_schema_refuses_is_answered_with_the_reasons() {
     assert_eq!(code(&run(&mut cib, Operation::Create, "resources", twice)), -203);
     let unknown = run(&mut cib, Operation::Modify, "", "<cib validate-with='pacemaker-9.9'/>");
     assert_eq!(code(&unknown), -203);
+    assert_eq!(code(&run(&mut cib, Operation::Modify, "", "<cib validate-with='None'/>")), 0);
+    assert_eq!(code(&run(&mut cib, Operation::Modify, "nodes", "<node id='1' color='red'/>")), 0);
 }
 
 #[test]

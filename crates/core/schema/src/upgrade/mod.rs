@@ -59,7 +59,7 @@ pub fn upgrade(document: &mut Document, limit: Version) -> Result<Upgraded, Upgr
     let named = document.root().attr("validate-with");
     let from = named.and_then(Version::named).filter(|version| VERSIONS.contains(version));
     let mut done = Upgraded { from, to: from, notes: Vec::new() };
-    if from.is_some_and(|from| from >= limit) || named == Some("none") {
+    if from.is_some_and(|from| from >= limit) || named.is_some_and(crate::disables_validation) {
         return Ok(done);
     }
     let mut work = document.snapshot();

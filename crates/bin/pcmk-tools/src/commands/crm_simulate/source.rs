@@ -18,7 +18,6 @@ const NOT_VALIDATED: &str = "Schema validation of configuration is disabled (sup
      validate-with set to \"none\" is deprecated and will be removed in a future release)\n";
 /// The language that everything is upgraded to at least.
 const OLDEST_USABLE: Version = Version::new(3, 0);
-const NONE: &str = "none";
 
 /// Reads a CIB, brings it to a language that the cluster works with, and checks it.
 ///
@@ -66,7 +65,7 @@ pub(crate) fn usable(
         status.map_err(|why| unfit(format!("{tool}: {why}")))?;
     }
     let claimed = document.root().attr("validate-with").map(str::to_owned);
-    if claimed.as_deref() == Some(NONE) {
+    if claimed.as_deref().is_some_and(schema::disables_validation) {
         print_error(NOT_VALIDATED);
         return Ok(document);
     }
