@@ -84,6 +84,16 @@ pub struct Order {
     pub variables: Vec<(String, String)>,
 }
 
+impl Order {
+    /// The line that Pacemaker logs when it sends this alert for `event`.
+    pub fn log_line(&self, event: &Event<'_>) -> String {
+        let recipient = self.variables.iter().find(|(name, _)| name == "CRM_alert_recipient");
+        let recipient = recipient.map(|(_, value)| value.as_str()).filter(|v| !v.is_empty());
+        let (kind, to) = (event.kind(), recipient.unwrap_or("(null)"));
+        format!("Sending {kind} alert via {} to {to}", self.id)
+    }
+}
+
 /// Which agents are told of an event, and what.
 ///
 /// Of a probe that finds what was expected nobody is told: the cluster looks for

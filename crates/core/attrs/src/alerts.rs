@@ -125,6 +125,7 @@ impl Attrs {
             zone: &alerts::zone(local(now), self.alerts.zone_name),
         };
         for order in orders(&self.alerts.list, &event, &moment) {
+            self.log(Level::Info, order.log_line(&event));
             self.order(&order);
         }
     }

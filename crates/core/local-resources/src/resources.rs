@@ -331,10 +331,7 @@ impl LocalResources {
             zone: &alerts::zone(Time::at(here), self.zone_name),
         };
         for order in alerts::orders(&self.alerts, event, &moment) {
-            let recipient = order.variables.iter().find(|(name, _)| name == "CRM_alert_recipient");
-            let recipient = recipient.map(|(_, value)| value.as_str()).filter(|v| !v.is_empty());
-            let (kind, to) = (event.kind(), recipient.unwrap_or("(null)"));
-            self.log(Level::Info, format!("Sending {kind} alert via {} to {to}", order.id));
+            self.log(Level::Info, order.log_line(event));
             self.link.alert(&mut self.out, &order);
         }
     }

@@ -56,4 +56,6 @@ fn an_alert_has_the_id_of_a_node_that_the_update_names() {
     world.deliver_all();
     let sent = world.members[&1].to_executor.concat();
     assert!(sent.contains(r#"CRM_alert_nodeid="1""#), "{sent}");
+    let logs = &world.members[&1].logs;
+    assert!(logs.iter().any(|line| line == "Sending attribute alert via a to (null)"), "{logs:?}");
 }
