@@ -51,7 +51,7 @@ pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFa
 
 pub(crate) fn not_ours(config: &Config, name: &str) -> String {
     format!(
-        "{} must be a regular file, not a link, that user hacluster can read (chown \
+        "{} must be a regular file, or a link to one, that user hacluster can read (chown \
          hacluster:haclient and chmod 600)",
         at(config, name)
     )

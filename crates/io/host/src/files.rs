@@ -239,8 +239,12 @@ fn remove(folder: &OwnedFd, name: &str) -> Result<(), Errno> {
 }
 
 /// What a file holds; a fifo or a device in its place is not waited for.
+///
+/// A daemon follows a symbolic link, as Pacemaker does. Root does not, because the directory's
+/// owner could point the link at a file that only root may read.
 fn read(folder: &OwnedFd, name: &str, max: u64) -> Result<Option<Vec<u8>>, FileError> {
-    let flags = OFlag::O_RDONLY | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
+    let mut flags = OFlag::O_RDONLY | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
+    flags.set(OFlag::O_NOFOLLOW, Uid::effective().is_root());
     let file = match openat(folder, checked(name)?, flags, Mode::empty()) {
         Err(Errno::ENOENT) => return Ok(None),
         file => File::from(file.map_err(failed)?),

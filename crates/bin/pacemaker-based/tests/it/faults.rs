@@ -88,6 +88,29 @@ crm_attribute: Error performing operation: No such device or address
 ended 0
 "#;
 
+const LINKED: &str = r#"
+ln -s /run/linked.xml $cib/cib.xml
+chown -hR hacluster:haclient /var/lib/pacemaker /var/log/pacemaker
+timeout 10 "$1" -s -w 2>/dev/null; echo "dangling $?"
+cat >/run/linked.xml <<END
+<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration>
+<crm_config/><nodes/><resources><primitive id="web" class="lsb" type="web"/></resources>
+<constraints/></configuration></cib>
+END
+chmod 644 /run/linked.xml
+begin "$1"
+say crm_attribute -n color -v blue
+kill $daemon; wait $daemon; echo "ended $?"
+grep -c 'id="web"\|value="blue"' $cib/cib.xml /run/linked.xml
+"#;
+
+const LINKED_SAYS: &str = "dangling 66
+= 0
+ended 0
+/var/lib/pacemaker/cib/cib.xml:2
+/run/linked.xml:1
+";
+
 fn run(script: &str) -> (String, String) {
     let output = Command::new("unshare")
         .args(["--mount", "--net", "--pid", "--fork", "--mount-proc", "--kill-child"])
@@ -103,6 +126,12 @@ fn run(script: &str) -> (String, String) {
 fn a_full_disk_is_told_and_comes_back() {
     let (out, err) = run(FULL);
     assert_eq!(out, FULL_SAYS, "{err}");
+}
+
+#[test]
+fn a_symbolic_link_is_read_and_replaced_but_a_dangling_one_stops_the_start() {
+    let (out, err) = run(LINKED);
+    assert_eq!(out, LINKED_SAYS, "{err}");
 }
 
 #[test]

@@ -149,6 +149,10 @@ impl Start {
 
     fn primary(&mut self, found: Vec<FileFound>, config: &Config) -> Next {
         self.keep(found);
+        // A dangling link is no deliberate removal: its target may be on a missing mount [STO-15].
+        if self.has(names::XML) && self.content(names::XML).is_none() {
+            return Next::Refused(say::not_ours(config, names::XML));
+        }
         self.at = At::Archives;
         match text::read(self.content(names::XML), self.content(names::SIG)) {
             Ok(read) => {

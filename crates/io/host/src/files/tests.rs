@@ -88,7 +88,7 @@ fn what_is_expected_is_compared_by_content() {
 }
 
 #[test]
-fn nothing_is_followed_out_of_the_directory_and_no_fifo_is_waited_for() {
+fn no_link_is_written_through_or_read_by_root_and_no_fifo_is_waited_for() {
     let dir = Scratch::new("files-link");
     let folder = Folder::locked(dir.path());
     let victim = dir.path().join("victim");
@@ -96,9 +96,9 @@ fn nothing_is_followed_out_of_the_directory_and_no_fifo_is_waited_for() {
     std::os::unix::fs::symlink(&victim, dir.path().join("f")).unwrap();
     nix::unistd::mkfifo(&dir.path().join("fifo"), Mode::S_IRUSR).unwrap();
     assert!(folder.perform(&[append("f", 4, b"x")]).is_err());
-    for name in ["f", "fifo"] {
-        assert!(folder.perform(&[FileStep::Read { name: name.into(), max: 99 }]).is_err());
-    }
+    let read = |name: &str| folder.perform(&[FileStep::Read { name: name.into(), max: 99 }]);
+    assert!(read("fifo").is_err());
+    assert_eq!(read("f").is_err(), Uid::effective().is_root());
     folder.perform(&[create("f", b"new")]).unwrap();
     assert_eq!(std::fs::read_to_string(&victim).unwrap(), "mine");
     let listed = folder.perform(&[FileStep::List { prefix: "f".into() }]).unwrap().remove(0);
