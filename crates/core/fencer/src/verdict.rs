@@ -1,7 +1,7 @@
 //! What came of an action or a request, and its form in messages.
 
 use executor::ExecStatus;
-use executor::standard::{Action, Standard, ended};
+use executor::standard::{Action, Standard, ended, output_of};
 use ha_xml::NodeRef;
 use sansio::edge::{ChildEvent, Said};
 use sansio::mutant;
@@ -214,16 +214,6 @@ impl Verdict {
             message.set_of(node, "st_output", output);
         }
         message.set_of(node, "st_rc", &self.legacy_code().to_string());
-    }
-}
-
-/// The process ID and the output of an agent, if it was started.
-pub(crate) fn output_of(event: &ChildEvent) -> Option<&Said> {
-    match event {
-        ChildEvent::Exited { said, .. }
-        | ChildEvent::Signalled { said, .. }
-        | ChildEvent::TimedOut { said } => Some(said),
-        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => None,
     }
 }
 

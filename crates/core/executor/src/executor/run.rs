@@ -233,7 +233,7 @@ impl Executor {
             // It was killed because nobody wants it: no failure.
             outcome.exit = ocf::OK;
         }
-        if let Some(said) = said(event) {
+        if let Some(said) = standard::output_of(event) {
             op.pid = said.pid;
         }
         // As the reference: one that was not even begun is no change.
@@ -282,7 +282,9 @@ impl Executor {
     /// Logs the last lines of what an agent wrote. The controller logs a failed action's output
     /// again, as a notice.
     fn log_said(&mut self, id: OpId, event: &ChildEvent) {
-        let (Some(op), Some(said)) = (self.ops.get(&id), said(event)) else { return };
+        let (Some(op), Some(said)) = (self.ops.get(&id), standard::output_of(event)) else {
+            return;
+        };
         let label = format!("{}[{}]", standard::key(&op.rsc, &op.action, op.interval_ms), said.pid);
         let has_failed = !matches!(event, ChildEvent::Exited { code: 0, .. });
         let stdout = if has_failed { &said.stdout[..] } else { &[] };
@@ -362,15 +364,6 @@ fn keep_end(output: &mut String) {
     }
     let limit_kib = RESULT_OUTPUT_MAX >> 10;
     *output = format!("{}\n(only the last {limit_kib} KiB of output are kept)\n", &output[from..]);
-}
-
-fn said(event: &ChildEvent) -> Option<&sansio::edge::Said> {
-    match event {
-        ChildEvent::Exited { said, .. }
-        | ChildEvent::Signalled { said, .. }
-        | ChildEvent::TimedOut { said } => Some(said),
-        ChildEvent::SpawnFailed { .. } | ChildEvent::NoSecret { .. } => None,
-    }
 }
 
 impl super::Resource {

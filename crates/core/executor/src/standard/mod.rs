@@ -4,7 +4,7 @@
 mod results;
 mod units;
 
-pub use results::{Action, ended, lsb_to_ocf, ocf_to_ocf};
+pub use results::{Action, ended, lsb_to_ocf, ocf_to_ocf, output_of};
 pub(crate) use units::{Goal, Verdict, drop_in, look_again_in, settle_time, unit_name, verdict};
 
 /// Where LSB scripts are.

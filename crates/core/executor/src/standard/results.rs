@@ -175,7 +175,8 @@ fn signal_name(signal: i32) -> String {
     name.into()
 }
 
-fn said(event: &ChildEvent) -> Option<&Said> {
+/// The process ID and the output of an agent, if it was started.
+pub fn output_of(event: &ChildEvent) -> Option<&Said> {
     match event {
         ChildEvent::Exited { said, .. }
         | ChildEvent::Signalled { said, .. }
@@ -186,7 +187,7 @@ fn said(event: &ChildEvent) -> Option<&Said> {
 
 /// The last reason in an agent's standard error.
 pub(crate) fn exit_reason(event: &ChildEvent) -> Option<String> {
-    let text = String::from_utf8_lossy(&said(event)?.stderr);
+    let text = String::from_utf8_lossy(&output_of(event)?.stderr);
     let (_, reason) = text.rsplit_once(REASON_PREFIX)?;
     let line = reason.split('\n').next().unwrap_or_default();
     let mut end = line.len().min(REASON_MAX);
@@ -198,7 +199,7 @@ pub(crate) fn exit_reason(event: &ChildEvent) -> Option<String> {
 
 /// What the agent said: standard error if anything, else standard output.
 fn output(event: &ChildEvent) -> Option<String> {
-    let said = said(event)?;
+    let said = output_of(event)?;
     let bytes = if said.stderr.is_empty() { &said.stdout } else { &said.stderr };
     // The reference's texts end at the first NUL.
     let bytes = bytes.split(|byte| *byte == 0).next().unwrap_or_default();

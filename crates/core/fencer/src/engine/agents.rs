@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use executor::standard::output_of;
 use ha_types::codes::ReturnCode;
 use sansio::Now;
 use sansio::edge::{ChildEvent, Level};
 
 use super::device::{Traits, is_watchdog_agent};
 use super::{Engine, Runs, Wake};
-use crate::verdict::output_of;
 
 /// How long an agent may take to describe itself.
 const TIMEOUT_MS: u64 = 10_000;

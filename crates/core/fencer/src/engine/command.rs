@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use executor::standard::output_of;
 use sansio::edge::{ChildEvent, Level};
 use sansio::{Mono, Now, mutant};
 
@@ -14,7 +15,7 @@ use super::answers::Asker;
 use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent, remapped};
 use super::search::SearchId;
 use super::{Deed, Engine, Runs, Wake, counted, span, spawn, targeting};
-use crate::verdict::{Verdict, output_of};
+use crate::verdict::Verdict;
 
 /// A command that has no timeout of its own, in seconds.
 const TIMEOUT_S: i64 = 60;
