@@ -404,9 +404,19 @@ impl Cluster {
 
     /// Says that a node must be fenced, and sees to it where that is possible.
     pub fn fence_node(&mut self, node: NodeIdx, reason: &str, priority_delay: bool) {
+        self.fenced_because(node, None, reason);
+        self.require_fencing(node, reason, priority_delay);
+    }
+
+    /// As [`Cluster::fence_node`], where the state of one resource is the reason.
+    pub(crate) fn fence_node_for(&mut self, node: NodeIdx, rsc: RscIdx, reason: &str) {
+        self.fenced_because(node, Some(rsc), reason);
+        self.require_fencing(node, reason, false);
+    }
+
+    fn require_fencing(&mut self, node: NodeIdx, reason: &str, priority_delay: bool) {
         const PLACE: &str = "pe_fence_node";
         let outlook = if self.can_fence(node) { "will be fenced" } else { "is unclean" };
-        self.fenced_because(node, reason);
         if let Some(container) = self.guest_container(node) {
             let (failed, managed) =
                 (self[container].is(RscFlags::FAILED), self[container].is(RscFlags::MANAGED));

@@ -341,23 +341,26 @@ impl Cluster {
         }
     }
 
-    /// A node is to be fenced for this reason; it comes from the cause that was said last,
-    /// where that is of the same node, and from the node itself.
-    pub(crate) fn fenced_because(&mut self, node: NodeIdx, reason: &str) {
+    /// Records why a node is to be fenced. The cause cites the node, and the failures and the
+    /// history of the resource `about`, or of any resource on the node if none is given.
+    pub(crate) fn fenced_because(&mut self, node: NodeIdx, about: Option<RscIdx>, reason: &str) {
         if self.reasons.is_none() {
             return;
         }
         let name = Arc::clone(&self[node].name);
         let place = Cause::new("", "").at(self, node);
-        let running: Vec<RscIdx> = self[node].running.clone();
+        let running: Vec<RscIdx> =
+            about.map_or_else(|| self[node].running.clone(), |rsc| vec![rsc]);
         let history = running.iter().find_map(|rsc| {
             let of = self[*rsc].history_name.as_deref().unwrap_or(&self[*rsc].id);
             self.last_entry(&name, of)
         });
         let Some(ledger) = &mut self.reasons else { return };
         let mut cause = Cause::new("fencing", reason);
-        for failed in ledger.failures.iter().filter(|((_, on), _)| *on == node) {
-            cause = cause.after(Some(failed.1));
+        for ((rsc, on), failure) in &ledger.failures {
+            if *on == node && about.is_none_or(|about| about == *rsc) {
+                cause = cause.after(Some(&**failure));
+            }
         }
         if let Some(entry) = history {
             cause = cause.done(&name, &entry);

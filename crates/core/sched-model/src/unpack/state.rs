@@ -291,7 +291,7 @@ impl Cluster {
         } else {
             return;
         }
-        self.fence_node(node, &reason, false);
+        self.fence_node_for(node, rsc, &reason);
     }
 
     /// Does what a failure leads to.
@@ -306,7 +306,7 @@ impl Cluster {
             }
             OnFail::Fence => {
                 let reason = format!("{} failed there", self[rsc].id);
-                self.fence_node(node, &reason, false);
+                self.fence_node_for(node, rsc, &reason);
             }
             OnFail::Standby => {
                 self[node].standby = true;

@@ -203,3 +203,27 @@ fn what_a_score_is_made_of() {
     let origin = Origin::Configuration("wish".into());
     assert_eq!(two.steps[0].cause.origins, [origin]);
 }
+
+fn explanation_of(small: &Small) -> scheduler::Explanation {
+    let cluster = Cluster::unpack_with_reasons(&small.parsed(), view(1_700_000_000)).unwrap();
+    Plan::make(cluster, Telling::default()).explanation().unwrap()
+}
+
+#[test]
+fn fencing_cites_the_history_of_the_resource_that_it_names() {
+    let small = Small::of(2)
+        .fencing()
+        .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
+        .primitive("db", &[], "")
+        .primitive("web", &[], "")
+        .ran(1, "db", "start", 0)
+        .ran(1, "web", "start", 0)
+        .state(1, LOST);
+    let explanation = explanation_of(&small);
+    for id in ["db", "web"] {
+        let causes = &explanation.fencing[0].causes;
+        let cause = causes.iter().find(|cause| cause.text.starts_with(id)).expect(id);
+        let entry = Origin::History("two".into(), format!("{id}_last_0").into());
+        assert_eq!(cause.origins, [entry, Origin::Configuration("1".into())]);
+    }
+}
