@@ -130,7 +130,14 @@ impl Plan {
         if role > sched_model::Role::Unknown && role != self[rsc].next_role {
             return;
         }
-        let cause = self.reasons.is_some().then(|| self.location_cause(location));
+        let cause = self.reasons.is_some().then(|| {
+            let mut cause = self.location_cause(location);
+            // Only the later members of a group get other scores than the configured ones.
+            if nodes != self.locations[location].nodes.as_slice() {
+                cause.text.push_str(", whose score goes to the first member of the group");
+            }
+            cause
+        });
         self.because(|_| cause.unwrap_or_default());
         for (node, score) in nodes.iter().copied() {
             let of_node = self[node].discovery;

@@ -227,3 +227,18 @@ fn fencing_cites_the_history_of_the_resource_that_it_names() {
         assert_eq!(cause.origins, [entry, Origin::Configuration("1".into())]);
     }
 }
+
+#[test]
+fn a_later_member_is_told_where_the_score_of_its_group_went() {
+    let group = r#"<group id="g"><primitive id="a" class="ocf" provider="p" type="t"/>
+        <primitive id="b" class="ocf" provider="p" type="t"/></group>"#;
+    let ban = r#"<rsc_location id="l" rsc="g" node="one" score="-INFINITY"/>"#;
+    let explanation = explanation_of(&Small::of(1).resource(group).constraint(ban));
+    let texts = |id: &str| -> Vec<String> {
+        let report = explanation.resources.iter().find(|report| &*report.id == id).expect(id);
+        let steps = report.nodes[0].steps.iter().filter(|step| step.cause.kind == "location");
+        steps.map(|step| step.cause.text.clone()).collect()
+    };
+    assert_eq!(texts("a"), ["location l"]);
+    assert_eq!(texts("b"), ["location l, whose score goes to the first member of the group"]);
+}
