@@ -228,6 +228,12 @@ impl Reports {
         self.for_log(Kind::Notice, place, text);
     }
 
+    /// An error that only the scheduler daemon logs. It counts against the limit of info lines.
+    #[inline]
+    pub fn log_error(&self, place: &'static str, text: impl FnOnce() -> String) {
+        self.for_log(Kind::Complaint, place, text);
+    }
+
     #[inline]
     fn for_log(&self, kind: Kind, place: &'static str, text: impl FnOnce() -> String) {
         if !self.wants_info() {

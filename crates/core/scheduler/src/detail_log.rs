@@ -3,10 +3,10 @@
 //! The texts are those of Pacemaker 2.1.9, because administrators search for them. No text is
 //! built unless the caller set `View::with_info`.
 
-use sched_model::text::{readable_interval, readable_score};
+use sched_model::text::{INFINITY, readable_interval, readable_score};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
-use crate::plan::Plan;
+use crate::plan::{ColocationIdx, Plan};
 use crate::report::Change;
 
 impl Plan {
@@ -116,6 +116,45 @@ impl Plan {
             });
         } else {
             self.reports.info(PLACE, || format!("{id}_stop_0 is implicit {when} {node} is fenced"));
+        }
+    }
+
+    /// Logs a mandatory colocation that the placement of its two resources does not satisfy.
+    pub(crate) fn log_if_violated(&self, dependent: RscIdx, primary: RscIdx, index: ColocationIdx) {
+        const PLACE: &str = "pcmk__colocation_affects";
+        let colocation = &self.colocations[index];
+        let Some(node) = self[dependent].assigned_node() else { return };
+        // With a node attribute or a role, comparing the two nodes proves nothing.
+        if self[primary].is(RscFlags::UNASSIGNED)
+            || self[dependent].is(RscFlags::UNASSIGNED)
+            || !colocation.is_by_node()
+            || colocation.primary_role != sched_model::Role::Unknown
+        {
+            return;
+        }
+        let other = self[primary].assigned_node();
+        let (id, with, name) = (&self[dependent].id, &self[primary].id, &self[node].name);
+        if colocation.score >= INFINITY && other != Some(node) {
+            self.reports.log_error(PLACE, || {
+                let other = other.map_or("unspecified node", |other| &self[other].name);
+                format!("{id} must be colocated with {with} but is not ({name} vs. {other})")
+            });
+        } else if colocation.score <= -INFINITY && other == Some(node) {
+            self.reports.log_error(PLACE, || {
+                format!(
+                    "{id} and {with} must be anti-colocated but are assigned to the same node \
+                     ({name})"
+                )
+            });
+        }
+    }
+
+    /// Logs the stop of a resource that requires unfencing, if its node has not been unfenced.
+    pub(crate) fn log_if_not_unfenced(&self, rsc: RscIdx, node: NodeIdx) {
+        if self.own_attr(node, "#node-unfenced").is_none_or(|unfenced| unfenced == "0") {
+            self.reports.log_error("stop_resource", || {
+                format!("Stopping {} until {} can be unfenced", self[rsc].id, self[node].name)
+            });
         }
     }
 

@@ -248,6 +248,9 @@ impl Plan {
             if self[rsc].is(RscFlags::NEEDS_UNFENCING) {
                 let unfence = self.fence_op(node, Some("on"), true, None, false);
                 self.actions.order(stop, unfence, Relation::THEN_IMPLIES_FIRST);
+                if !optional {
+                    self.log_if_not_unfenced(rsc, node);
+                }
             }
         }
     }

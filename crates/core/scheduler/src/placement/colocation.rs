@@ -160,7 +160,10 @@ impl Plan {
         index: ColocationIdx,
     ) -> i32 {
         match self.affects(dependent, primary, index, false) {
-            Affects::Nothing => 0,
+            Affects::Nothing => {
+                self.log_if_violated(dependent, primary, index);
+                0
+            }
             Affects::Role => self.colocate_priority(dependent, primary, index),
             Affects::Location => {
                 self.colocate_scores(dependent, primary, index);

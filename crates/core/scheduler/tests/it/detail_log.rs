@@ -3,7 +3,7 @@
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 
-use crate::cluster::{LOST, Small, view};
+use crate::cluster::{LOST, Small, primitive, view};
 
 #[track_caller]
 fn assert_logs(small: &Small, line: &str) {
@@ -51,4 +51,30 @@ fn a_shutdown_lock_is_named() {
         .ran(1, "a", "start", 0)
         .attribute(1, "shutdown", "1699999000");
     assert_logs(&small, "Locking a to two due to shutdown");
+}
+
+#[test]
+fn a_violated_colocation_is_named() {
+    let clone = format!(
+        r#"<clone id="c"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>
+        <nvpair id="u" name="is-managed" value="false"/></meta_attributes>{}</clone>"#,
+        primitive("a", &[], "")
+    );
+    let small = Small::of(2)
+        .primitive("b", &[], "")
+        .resource(&clone)
+        .constraint(r#"<rsc_location id="l" rsc="b" node="two" score="-INFINITY"/>"#)
+        .constraint(r#"<rsc_colocation id="k" rsc="c" with-rsc="b" score="INFINITY"/>"#)
+        .ran(1, "a", "start", 0);
+    assert_logs(&small, "a:0 must be colocated with b but is not (two vs. one)");
+}
+
+#[test]
+fn a_stop_on_a_node_that_is_not_unfenced_is_named() {
+    let small = Small::of(2)
+        .fencing()
+        .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
+        .primitive("a", &[("requires", "unfencing"), ("target-role", "Stopped")], "")
+        .ran(1, "a", "start", 0);
+    assert_logs(&small, "Stopping a until two can be unfenced");
 }
