@@ -203,3 +203,42 @@ fn what_a_score_is_made_of() {
     let origin = Origin::Configuration("wish".into());
     assert_eq!(two.steps[0].cause.origins, [origin]);
 }
+
+fn explanation_of(small: &Small) -> scheduler::Explanation {
+    let cluster = Cluster::unpack_with_reasons(&small.parsed(), view(1_700_000_000)).unwrap();
+    Plan::make(cluster, Telling::default()).explanation().unwrap()
+}
+
+#[test]
+fn fencing_cites_the_history_of_the_resource_that_it_names() {
+    let small = Small::of(2)
+        .fencing()
+        .resource(r#"<primitive id="f" class="stonith" type="fence_x"/>"#)
+        .primitive("db", &[], "")
+        .primitive("web", &[], "")
+        .ran(1, "db", "start", 0)
+        .ran(1, "web", "start", 0)
+        .state(1, LOST);
+    let explanation = explanation_of(&small);
+    for id in ["db", "web"] {
+        let causes = &explanation.fencing[0].causes;
+        let cause = causes.iter().find(|cause| cause.text.starts_with(id)).expect(id);
+        let entry = Origin::History("two".into(), format!("{id}_last_0").into());
+        assert_eq!(cause.origins, [entry, Origin::Configuration("1".into())]);
+    }
+}
+
+#[test]
+fn a_later_member_is_told_where_the_score_of_its_group_went() {
+    let group = r#"<group id="g"><primitive id="a" class="ocf" provider="p" type="t"/>
+        <primitive id="b" class="ocf" provider="p" type="t"/></group>"#;
+    let ban = r#"<rsc_location id="l" rsc="g" node="one" score="-INFINITY"/>"#;
+    let explanation = explanation_of(&Small::of(1).resource(group).constraint(ban));
+    let texts = |id: &str| -> Vec<String> {
+        let report = explanation.resources.iter().find(|report| &*report.id == id).expect(id);
+        let steps = report.nodes[0].steps.iter().filter(|step| step.cause.kind == "location");
+        steps.map(|step| step.cause.text.clone()).collect()
+    };
+    assert_eq!(texts("a"), ["location l"]);
+    assert_eq!(texts("b"), ["location l, whose score goes to the first member of the group"]);
+}
