@@ -137,8 +137,8 @@ fn result(text: &str) -> Option<Fact> {
     let end = end.split(" (").next()?.trim();
     let is_check = matches!(task, "monitor" | "probe") || task.starts_with("recurring");
     if is_check {
-        // What a probe finds is no failure, and what is as it should be no news.
-        let is_bad = task != "probe" && end != "ok" && end != "promoted";
+        // A probe may find any state, and a monitor is cancelled before every stop.
+        let is_bad = task != "probe" && !matches!(end, "ok" | "promoted" | "Cancelled");
         return is_bad.then(|| Fact::Failed(node.to_owned(), format!("{resource} is {end}")));
     }
     Some(Fact::Done(action(task, resource), node.to_owned(), end.to_owned()))

@@ -78,3 +78,18 @@ fn damaged_lines_are_read_or_left_out() {
         let _ = last(read(&format!("{}\t{}", &all[..at], &all[at..])));
     }
 }
+
+fn controller_line(second: u32, text: &str) -> String {
+    format!("Dec  8 09:00:{second:02} n1 pacemaker-controld  [6] (controld) \tinfo: {text}\n")
+}
+
+#[test]
+fn a_cancelled_monitor_is_not_a_failure() {
+    let log = [
+        controller_line(1, "Result of monitor operation for web on n1: Cancelled | call=7"),
+        controller_line(2, "Result of stop operation for web on n1: ok"),
+    ]
+    .concat();
+    assert_eq!(read(&log).len(), 1);
+    assert_eq!(last(read(&log)), None);
+}
