@@ -98,6 +98,9 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
         if text.starts_with("Requesting fencing") {
             return Some(Fact::FencingAsked(between("targeting node ", " ")?));
         }
+        if text.starts_with("Initiating controller shutdown sequence") {
+            return Some(Fact::Leaves(by.to_owned()));
+        }
         if let Some(rest) = text.strip_prefix("Initiating ") {
             let (task, rest) = rest.split_once(" operation ")?;
             let (key, place) = rest.split_once(" on ")?;
@@ -107,9 +110,6 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
         }
         if text.starts_with("Result of ") {
             return result(text);
-        }
-        if text.starts_with("Shutting down cluster resource manager") {
-            return Some(Fact::Leaves(by.to_owned()));
         }
         return text.ends_with("S_IDLE").then_some(Fact::Idle);
     }

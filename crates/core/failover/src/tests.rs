@@ -93,3 +93,10 @@ fn a_cancelled_monitor_is_not_a_failure() {
     assert_eq!(read(&log).len(), 1);
     assert_eq!(last(read(&log)), None);
 }
+
+#[test]
+fn a_clean_shutdown_is_a_cause() {
+    let log = controller_line(1, "Initiating controller shutdown sequence | limit=1200000ms");
+    let story = last(read(&log)).expect("a node left");
+    assert_eq!(story.steps[0].fact, Fact::Leaves("n1".to_owned()));
+}
