@@ -188,3 +188,15 @@ fn alerts_and_their_invalid_values_are_logged() {
     assert_eq!(kit.count("log", &["Alert a has invalid timeout value 'soon'"]), 1);
     assert_eq!(kit.count("log", &["Sending fencing alert via a to admin"]), 1);
 }
+
+#[test]
+fn an_alert_variable_may_have_any_name() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
+         <instance_attributes id='i'><nvpair id='n' name='a/b' value='x'/></instance_attributes>\
+         </alert></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.event("stonith-ng", &notice("n3", 1));
+    assert_eq!(kit.count("lrmd", &["lrmd_alert_exec", "<param name=\"a/b\" value=\"x\""]), 1);
+}
