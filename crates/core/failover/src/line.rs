@@ -98,6 +98,9 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
         if text.starts_with("Requesting fencing") {
             return Some(Fact::FencingAsked(between("targeting node ", " ")?));
         }
+        if text.starts_with("Initiating controller shutdown sequence") {
+            return Some(Fact::Leaves(by.to_owned()));
+        }
         if let Some(rest) = text.strip_prefix("Initiating ") {
             let (task, rest) = rest.split_once(" operation ")?;
             let (key, place) = rest.split_once(" on ")?;
@@ -107,9 +110,6 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
         }
         if text.starts_with("Result of ") {
             return result(text);
-        }
-        if text.starts_with("Shutting down cluster resource manager") {
-            return Some(Fact::Leaves(by.to_owned()));
         }
         return text.ends_with("S_IDLE").then_some(Fact::Idle);
     }
@@ -137,8 +137,8 @@ fn result(text: &str) -> Option<Fact> {
     let end = end.split(" (").next()?.trim();
     let is_check = matches!(task, "monitor" | "probe") || task.starts_with("recurring");
     if is_check {
-        // What a probe finds is no failure, and what is as it should be no news.
-        let is_bad = task != "probe" && end != "ok" && end != "promoted";
+        // A probe may find any state, and a monitor is cancelled before every stop.
+        let is_bad = task != "probe" && !matches!(end, "ok" | "promoted" | "Cancelled");
         return is_bad.then(|| Fact::Failed(node.to_owned(), format!("{resource} is {end}")));
     }
     Some(Fact::Done(action(task, resource), node.to_owned(), end.to_owned()))

@@ -78,3 +78,25 @@ fn damaged_lines_are_read_or_left_out() {
         let _ = last(read(&format!("{}\t{}", &all[..at], &all[at..])));
     }
 }
+
+fn controller_line(second: u32, text: &str) -> String {
+    format!("Dec  8 09:00:{second:02} n1 pacemaker-controld  [6] (controld) \tinfo: {text}\n")
+}
+
+#[test]
+fn a_cancelled_monitor_is_not_a_failure() {
+    let log = [
+        controller_line(1, "Result of monitor operation for web on n1: Cancelled | call=7"),
+        controller_line(2, "Result of stop operation for web on n1: ok"),
+    ]
+    .concat();
+    assert_eq!(read(&log).len(), 1);
+    assert_eq!(last(read(&log)), None);
+}
+
+#[test]
+fn a_clean_shutdown_is_a_cause() {
+    let log = controller_line(1, "Initiating controller shutdown sequence | limit=1200000ms");
+    let story = last(read(&log)).expect("a node left");
+    assert_eq!(story.steps[0].fact, Fact::Leaves("n1".to_owned()));
+}
