@@ -4,9 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use crate::grammar::{self, What};
-use crate::legacy::Legacy;
-use crate::totem::{self, Transport};
-use crate::{Document, Files, Keys, characters, link};
+use crate::{Files, Keys, characters, link};
 
 /// What the configuration is read against; all of it plain data, so that a
 /// recording has it.
@@ -114,20 +112,6 @@ pub fn address_names(keys: &Keys) -> BTreeSet<String> {
         *item == "mcastaddr" || is_own_or_member && !has_nodelist
     });
     without_literals(of_nodes.chain(of_interfaces).filter_map(|(_, _, key)| keys.text(key)))
-}
-
-/// The address families in which the names of [`address_names`] are looked up [CONF-17].
-pub fn address_version(document: &Document) -> IpVersion {
-    // An invalid transport is reported when the configuration is checked.
-    let transport = totem::transport(document, &Legacy::of(document));
-    let transport = transport.map_or(Transport::Knet, |(transport, _)| transport);
-    let version = totem::ip_version(document, transport);
-    let count = |wanted: &str| {
-        document.keys.numbered("nodelist.node.").filter(|(_, item, _)| *item == wanted).count()
-    };
-    // A node without an ID takes it from its IPv4 address, even in an IPv6 cluster.
-    let needs_ipv4 = version == IpVersion::V6 && count("nodeid") < count("ring0_addr");
-    if needs_ipv4 { IpVersion::V6V4 } else { version }
 }
 
 /// The names of the nodes. Their addresses matter only as the last way to find the local node.

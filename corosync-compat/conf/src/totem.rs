@@ -159,6 +159,20 @@ pub(crate) fn transport(
     }
 }
 
+/// The address families in which the names of [`crate::host::address_names`] are looked up [CONF-17].
+pub fn address_version(document: &Document) -> IpVersion {
+    // An invalid transport is reported when the configuration is checked.
+    let transport = transport(document, &Legacy::of(document));
+    let transport = transport.map_or(Transport::Knet, |(transport, _)| transport);
+    let version = ip_version(document, transport);
+    let count = |wanted: &str| {
+        document.keys.numbered("nodelist.node.").filter(|(_, item, _)| *item == wanted).count()
+    };
+    // A node without an ID takes it from its IPv4 address, even in an IPv6 cluster.
+    let needs_ipv4 = version == IpVersion::V6 && count("nodeid") < count("ring0_addr");
+    if needs_ipv4 { IpVersion::V6V4 } else { version }
+}
+
 /// The addresses that names are resolved to.
 pub(crate) fn ip_version(document: &Document, transport: Transport) -> IpVersion {
     match document.keys.text("totem.ip_version") {

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::mpsc;
 
-use corosync_conf::host::{IpVersion, address_names, address_version, node_names};
+use corosync_conf::host::{IpVersion, address_names, node_names};
+use corosync_conf::totem::address_version;
 use corosync_conf::{Document, Host};
 use host::lookup::{AddressFamily, addresses};
 
