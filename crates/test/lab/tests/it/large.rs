@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use lab::{Mix, Spec};
+use lab::{Mix, NODE_SHARE, Spec};
 
 use crate::support::{light, tree, wait_for};
 
@@ -35,7 +35,8 @@ fn the_dc_runs_a_graph_above_the_ipc_buffer() {
     let controllers = || NODES.map(|node| lab.run_in(node, &oldest).unwrap());
     let before = controllers();
 
-    lab.run_in(1, &["sh", "-c", CONFIGURE]).unwrap();
+    std::fs::write(lab.dir().share().join("configure.sh"), CONFIGURE).unwrap();
+    lab.run_in(1, &["sh", &format!("{NODE_SHARE}/configure.sh")]).unwrap();
     let active_on = |node: u32| {
         let files = lab.run_in(node, &["ls", "/run/resource-agents"]).unwrap_or_default();
         files.matches("Dummy-r").count()
