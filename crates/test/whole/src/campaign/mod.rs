@@ -4,6 +4,7 @@
 mod dc;
 mod disks;
 mod hunts;
+mod late_fencing;
 mod menu;
 mod moments;
 mod routine;
@@ -83,6 +84,7 @@ impl Subject for Cluster {
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
             _ if disks::is_drawn(seed) => disks::draw(maker),
+            _ if late_fencing::is_drawn(seed) => late_fencing::draw(maker),
             true => maker.make(menu::ROUTINE),
             false if seed.is_multiple_of(CALM) => menu::calmly(maker, shape),
             false => maker.make(&menu::of(shape)),

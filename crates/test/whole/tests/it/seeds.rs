@@ -45,3 +45,15 @@ fn members_with_bad_disks_stay_in_the_cluster() {
         assert_eq!(campaign(&Cluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
     }
 }
+
+#[test]
+fn the_dc_stops_waiting_for_a_fenced_node_that_seemed_to_be_back() {
+    let mut counters = world::Counters::default();
+    for seed in [13, 36, 59] {
+        let summary = campaign(&Cluster, seed, Extent::Seeds(1), None, |_| {});
+        assert_eq!(summary.failed, []);
+        counters.merge(&summary.counters);
+    }
+    let missing = never_reached(&Cluster, &counters);
+    assert!(!missing.iter().any(|name| name == "timer fenced of pacemaker-controld"));
+}
