@@ -104,14 +104,17 @@ fn made_by_pcs(mix: &str, transport: &str) {
 
     history(&site, mix);
 
-    // The output of a failed test shows how the removal went.
-    eprintln!("{}", site.ok(1, "pcs cluster node remove n3"));
-    let logs = "crm_node -l; grep -h -i 'n3\\|purg' /var/log/pacemaker/pacemaker.log | tail -60";
-    eprintln!("{}", site.said(1, logs).0);
+    site.ok(1, "pcs cluster node remove n3");
     site.online(1, "n1 n2");
     let (left, _) = site.said(3, "ls /etc/corosync/corosync.conf /var/lib/pacemaker/cib/cib.xml");
     assert!(!left.lines().any(|line| line.starts_with('/')), "left on n3: {left}");
-    wait_for("n3 to leave the node list", PATIENCE, || !site.ok(1, "crm_node -l").contains("n3"));
+    let is_listed = |command| site.ok(1, command).contains("n3");
+    wait_for("n3 to leave the CIB", PATIENCE, || !is_listed("cibadmin --query --scope nodes"));
+    // Upstream's `crm_node --remove` disconnects without waiting for the controller, which then
+    // drops the request if it has not read it yet. A busy machine keeps n3 in that cache.
+    if mix != "reference" {
+        wait_for("n3 to leave the node list", PATIENCE, || !is_listed("crm_node -l"));
+    }
 
     site.ok(1, "pcs cluster stop --all");
     assert_eq!(site.units(1, "is-active"), "inactive inactive ");
