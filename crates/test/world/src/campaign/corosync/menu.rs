@@ -19,6 +19,16 @@ impl Maker {
         self.add(at, Fault::Inject(from, to, count, within));
     }
 
+    /// A daemon starts while every write fails. A running daemon writes too seldom for
+    /// [`Maker::disk`] to hit it.
+    pub(in crate::campaign) fn start_on_failing_disk(&mut self, at: u64) {
+        let node = self.node();
+        self.add(at, Fault::Disk(node, DiskWeather { fail: 1000, ..DiskWeather::default() }));
+        self.add(at + MILLI, Fault::KillDaemon(node, DAEMON));
+        let end = self.later(at, 1_000, 4_000);
+        self.add(end, Fault::Disk(node, DiskWeather::default()));
+    }
+
     /// A disk that does not answer for longer than the daemon waits.
     pub(in crate::campaign) fn hanging_disk(&mut self, at: u64) {
         let node = self.node();

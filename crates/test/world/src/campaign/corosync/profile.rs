@@ -230,6 +230,7 @@ impl Profile {
             Kind::Disks => vec![
                 Maker::disk,
                 Maker::hanging_disk,
+                Maker::start_on_failing_disk,
                 Maker::crash_while_writing,
                 Maker::killed_at_its_start,
                 Maker::killed_at_its_start,
