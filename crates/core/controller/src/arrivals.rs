@@ -54,7 +54,6 @@ struct Unheard {
     resource: NodeId,
     name: String,
     target: String,
-    since: String,
     key: String,
 }
 
@@ -75,14 +74,12 @@ fn unheard(input: &Document) -> Vec<Unheard> {
                 .attr("migrate_source")
                 .is_some_and(|source| departure.attr("on_node") == Some(source))
         };
-        let text = |name: &str| departure.attr(name).unwrap_or_default().to_owned();
         // A departure stays in the history, long after the resource has found another place.
         (!there.elements().any(is_heard) && !runs_on_a_member(input, name)).then(|| Unheard {
             resource: there.id(),
             name: name.to_owned(),
             target: target.to_owned(),
-            since: text("last-rc-change"),
-            key: text("transition-key"),
+            key: departure.attr("transition-key").unwrap_or_default().to_owned(),
         })
     });
     unheard.collect()
@@ -105,7 +102,6 @@ impl Unheard {
             ("op-status", "-1"),
             ("transition-key", &self.key),
             ("transition-magic", &magic),
-            ("last-rc-change", &self.since),
         ];
         add(input, self.resource, "lrm_rsc_op", &entry);
     }

@@ -31,6 +31,7 @@ mod course;
 mod dispatch;
 mod elect;
 mod executor;
+mod expiry;
 mod fencing;
 mod inspect;
 mod join;
@@ -109,6 +110,8 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-44/weaken",
     "CTRL-45/remove",
     "CTRL-45/weaken",
+    "CTRL-52/remove",
+    "CTRL-52/weaken",
 ];
 
 #[cfg(test)]

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use executor::ocf;
-use ha_xml::{Document, NodeId, NodeRef};
+use ha_xml::{Document, NodeRef};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use crate::Controller;
 use crate::arrivals::keep_arrivals;
+use crate::expiry;
 use crate::manager::Ask;
 use crate::membership::NodeUpdate;
 use crate::note::{add, is_true, seconds, set};
@@ -101,8 +102,9 @@ impl Controller {
         if !quorate && options(now, cib).freezes {
             believe_no_doubts(&mut input);
         }
-        keep_failures_of_today(&mut input, seconds(now));
         keep_arrivals(&mut input);
+        // This includes the pending starts that `keep_arrivals` adds.
+        expiry::postpone(&mut input, seconds(now));
         share_restart_digests(&mut input);
         input
     }
@@ -213,17 +215,6 @@ pub(crate) fn is_member(state: NodeRef<'_>) -> bool {
     state.attr("in_ccm").is_some_and(|since| since != "false" && since != "0")
 }
 
-/// [CTRL-40] Something may still run where the last that was done is an action that failed.
-/// Failures are forgotten after `failure-timeout`; this one is not before it was dealt with.
-fn keep_failures_of_today(input: &mut Document, now_s: i64) {
-    let resources = resources(input);
-    let open = resources.flat_map(open_failure);
-    let open: Vec<_> = open.collect();
-    for entry in open {
-        set(input, entry, "last-rc-change", &now_s.to_string());
-    }
-}
-
 /// [CTRL-51] A probe that finds a resource active has two entries, and only `_last_0` says which
 /// parameters need a restart. The scheduler would restart the resource because of the other one.
 /// The CIB is left alone: a later failure would be merged into that entry and keep the old digest.
@@ -306,30 +297,13 @@ pub(crate) fn runs_on_a_member(input: &Document, name: &str) -> bool {
     })
 }
 
-/// The entries of a resource's last failure, if nothing was done after it that is known.
-fn open_failure(resource: NodeRef<'_>) -> Vec<NodeId> {
-    let number = |entry: &NodeRef<'_>, name| entry.attr(name).and_then(|id| id.parse::<i64>().ok());
-    let call = |entry: &NodeRef<'_>| number(entry, "call-id");
-    let failed = resource.elements().find(|entry| {
-        entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0")) && leaves_doubt(*entry)
-    });
-    let Some(at) = failed.as_ref().and_then(call).filter(|_| !mutant::active("CTRL-40/remove"))
-    else {
-        return Vec::new();
-    };
-    if resource.elements().any(|entry| call(&entry) > Some(at)) {
-        return Vec::new();
-    }
-    resource.elements().filter(|entry| call(entry) == Some(at)).map(NodeRef::id).collect()
-}
-
 /// Recurring monitors change nothing, and of some probes the agent says that it runs nothing.
-fn leaves_doubt(entry: NodeRef<'_>) -> bool {
+pub(crate) fn leaves_doubt(entry: NodeRef<'_>) -> bool {
     let is = |name: &str, value: &str| entry.attr(name) == Some(value);
     let cannot_run = entry.attr("rc-code").is_some_and(|rc| matches!(rc.parse(), Ok(2..=7)));
     match entry.attr("operation") {
         Some("monitor") => is("interval", "0") && !cannot_run,
-        _ => !mutant::active("CTRL-40/weaken"),
+        _ => true,
     }
 }
 
@@ -409,34 +383,6 @@ pub(crate) mod tests {
             );
             let cib = Document::parse(cib.as_bytes()).expect("XML");
             assert_eq!(options(Now::default(), cib.root()).freezes, freezes);
-        }
-    }
-
-    #[test]
-    pub(crate) fn a_failure_is_not_forgotten_before_it_was_dealt_with() {
-        let entry = |id: &str, call: u32, rc: u32, task: &str| {
-            format!(
-                "<lrm_rsc_op id='web_{id}' operation='{task}' interval='0' call-id='{call}' \
-                 rc-code='{rc}' last-rc-change='77'/>"
-            )
-        };
-        let failure = |task, rc| entry("last_failure_0", 5, rc, task);
-        for (entries, renewed) in [
-            (failure("start", 1) + &entry("last_0", 5, 1, "start"), 2),
-            (failure("start", 1) + &entry("last_0", 4, 7, "monitor"), 1),
-            (failure("start", 1) + &entry("last_0", 6, 0, "stop"), 0),
-            (failure("monitor", 1) + &entry("last_0", 5, 1, "monitor"), 2),
-            (failure("monitor", 5) + &entry("last_0", 5, 5, "monitor"), 0),
-            (entry("last_0", 4, 0, "start"), 0),
-        ] {
-            let cib = format!(
-                "<cib><status><node_state id='2'><lrm id='2'><lrm_resources><lrm_resource id='web'>\
-                 {entries}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
-            );
-            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-            keep_failures_of_today(&mut cib, 99);
-            let new = cib.root().descendants().filter(|e| e.attr("last-rc-change") == Some("99"));
-            assert_eq!(new.count(), renewed, "{entries}");
         }
     }
 }

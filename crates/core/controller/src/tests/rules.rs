@@ -564,12 +564,13 @@ fn every_mutant_is_found() {
         a_node_leaves_when_its_actions_have_ended_and_are_written,
         without_its_executor_or_cib_a_controller_begins_anew,
     ];
-    let elsewhere: [fn(); 5] = [
+    let elsewhere: [fn(); 6] = [
         crate::watchdog::tests::a_watchdog_is_faster_than_who_relies_on_it,
         crate::arrivals::tests::what_arrives_is_not_started_elsewhere,
         crate::arrivals::tests::what_went_to_a_lost_node_may_run_there,
         crate::seen::tests::a_look_that_failed_does_not_say_that_it_ran,
-        crate::seen::tests::a_failure_is_not_forgotten_before_it_was_dealt_with,
+        crate::expiry::tests::a_failure_does_not_expire_before_its_recovery,
+        crate::expiry::tests::a_pending_action_does_not_expire,
     ];
     let survivors = crate::MUTANTS.iter().filter(|mutant| {
         sansio::mutant::set(Some(mutant));

@@ -39,6 +39,20 @@ fn a_refresh_during_a_move_starts_nothing_twice() {
     assert_eq!(summary.failed, []);
 }
 
+/// A failed `migrate_from` expired during maintenance, and the resource was started on the source
+/// without a stop on the target.
+#[test]
+fn a_failed_migration_is_stopped_after_its_failure_timeout() {
+    assert_eq!(campaign(&Cluster, 12_003_441, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
+/// The target's clock was behind, so its pending `migrate_from` had expired at once. The source
+/// lost quorum and recovered the resource.
+#[test]
+fn a_pending_migration_with_an_old_timestamp_starts_nothing_twice() {
+    assert_eq!(campaign(&Cluster, 12_003_500, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
 #[test]
 fn members_with_bad_disks_stay_in_the_cluster() {
     for seed in [7, 18, 29] {
@@ -54,6 +68,5 @@ fn the_dc_stops_waiting_for_a_fenced_node_that_seemed_to_be_back() {
         assert_eq!(summary.failed, []);
         counters.merge(&summary.counters);
     }
-    let missing = never_reached(&Cluster, &counters);
-    assert!(!missing.iter().any(|name| name == "timer fenced of pacemaker-controld"));
+    assert!(counters.timers.contains_key(&("pacemaker-controld", "fenced")));
 }

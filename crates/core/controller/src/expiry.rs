@@ -1,0 +1,153 @@
+//! Keeps `failure-timeout` from hiding a resource that may be active.
+//!
+//! The scheduler ignores every history entry that is older than `failure-timeout` and does not
+//! have its expected result. If that entry is the only sign that the resource may be active on a
+//! node, the scheduler starts it on another node as well.
+
+use ha_xml::{Document, NodeId, NodeRef};
+use sansio::mutant;
+use sched_model::key::{key_of_magic, parse_transition_key};
+
+use crate::note::set;
+use crate::seen::{leaves_doubt, resources};
+
+/// Gives the current time to the entries of the scheduler's input that must not expire yet.
+pub(crate) fn postpone(input: &mut Document, now_s: i64) {
+    let entries = resources(input).flat_map(|resource| {
+        let pending = resource.elements().filter(|entry| is_pending_action(*entry));
+        pending.map(NodeRef::id).chain(open_failures(resource))
+    });
+    for entry in entries.collect::<Vec<_>>() {
+        set(input, entry, "last-rc-change", &now_s.to_string());
+    }
+}
+
+/// [CTRL-52] A pending action has not failed, but the scheduler expires it like a failure. It is
+/// old if it is slow, if its node is lost, or if that node's clock is behind.
+fn is_pending_action(entry: NodeRef<'_>) -> bool {
+    let counts = match entry.attr("operation") {
+        Some("monitor") => false,
+        Some("start") => true,
+        _ => !mutant::active("CTRL-52/weaken"),
+    };
+    counts && entry.attr("op-status") == Some("-1") && !mutant::active("CTRL-52/remove")
+}
+
+/// [CTRL-40] The entries of failed actions that no other action has followed on this node.
+fn open_failures(resource: NodeRef<'_>) -> Vec<NodeId> {
+    let is_open = |failure: &NodeRef<'_>| {
+        is_failed_action(*failure)
+            && !resource.elements().any(|entry| is_later(entry, *failure))
+            && !mutant::active("CTRL-40/remove")
+    };
+    // A failure is recorded twice, as `_last_failure_0` and as `_last_0`.
+    let copies =
+        |failure| resource.elements().filter(move |entry| call_id(*entry) == call_id(failure));
+    resource.elements().filter(is_open).flat_map(copies).map(NodeRef::id).collect()
+}
+
+fn is_failed_action(entry: NodeRef<'_>) -> bool {
+    match entry.attr("operation") {
+        // A migration has one entry, whatever its result.
+        Some("migrate_to" | "migrate_from") => {
+            entry.attr("rc-code") != Some("0") && entry.attr("op-status") != Some("-1")
+        }
+        Some("start" | "stop") if mutant::active("CTRL-40/weaken") => false,
+        _ => {
+            entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0")) && leaves_doubt(entry)
+        }
+    }
+}
+
+/// Whether `entry` is the result of an action that ran after `failure`.
+fn is_later(entry: NodeRef<'_>, failure: NodeRef<'_>) -> bool {
+    let Some(call) = call_id(entry) else { return false };
+    if let Some(failed_call) = call_id(failure) {
+        return call > failed_call;
+    }
+    // The DC recorded this failure when no result came, so only its transition orders it. A new
+    // DC replaces the history of every node that joins, and the failure with it.
+    let transitions = transition(entry).zip(transition(failure));
+    transitions
+        .is_some_and(|((number, dc), (failed, failed_dc))| dc == failed_dc && number > failed)
+}
+
+/// The executor's number of an action. Pending actions and lost results have none.
+fn call_id(entry: NodeRef<'_>) -> Option<u32> {
+    entry.attr("call-id")?.parse().ok()
+}
+
+/// The number of the transition that requested an action, and the UUID of its DC.
+fn transition(entry: NodeRef<'_>) -> Option<(i64, &str)> {
+    let key = key_of_magic(entry.attr("transition-magic")?)?;
+    parse_transition_key(key).map(|(_, number, _, dc)| (number, dc))
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    /// A history entry from transition `number`. Code 193 makes it pending.
+    fn entry(id: &str, task: &str, call: i32, rc: u32, number: u32) -> String {
+        let status = if rc == 193 { -1 } else { 0 };
+        format!(
+            "<lrm_rsc_op id='web_{id}' operation='{task}' interval='0' call-id='{call}' \
+             rc-code='{rc}' op-status='{status}' transition-magic='{status}:{rc};4:{number}:0:dc' \
+             last-rc-change='77'/>"
+        )
+    }
+
+    /// The IDs of the entries that get the current time.
+    fn postponed(entries: &[String]) -> Vec<String> {
+        let cib = format!(
+            "<cib><status><node_state id='2'><lrm id='2'><lrm_resources><lrm_resource id='web'>\
+             {}</lrm_resource></lrm_resources></lrm></node_state></status></cib>",
+            entries.concat()
+        );
+        let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+        postpone(&mut cib, 99);
+        let new = cib.root().descendants().filter(|e| e.attr("last-rc-change") == Some("99"));
+        new.filter_map(|entry| Some(entry.xml_id()?.strip_prefix("web_")?.to_owned())).collect()
+    }
+
+    #[test]
+    pub(crate) fn a_failure_does_not_expire_before_its_recovery() {
+        let failure = |task, rc| entry("last_failure_0", task, 5, rc, 1);
+        let last = |task, call, rc| entry("last_0", task, call, rc, 1);
+        let both = ["last_failure_0", "last_0"];
+        assert_eq!(postponed(&[failure("start", 1), last("start", 5, 1)]), both);
+        assert_eq!(postponed(&[failure("start", 1), last("monitor", 4, 7)]), ["last_failure_0"]);
+        assert_eq!(postponed(&[failure("start", 1), last("stop", 6, 0)]), [""; 0]);
+        assert_eq!(postponed(&[failure("monitor", 1), last("monitor", 5, 1)]), both);
+        assert_eq!(postponed(&[failure("monitor", 5), last("monitor", 5, 5)]), [""; 0]);
+        assert_eq!(postponed(&[last("start", 4, 0)]), [""; 0]);
+    }
+
+    #[test]
+    fn a_failed_migration_does_not_expire_before_its_recovery() {
+        for task in ["migrate_to", "migrate_from"] {
+            let id = format!("{task}_0");
+            let migration = |rc| entry(&id, task, 5, rc, 1);
+            let probe = entry("last_0", "monitor", 4, 7, 0);
+            assert_eq!(postponed(&[probe.clone(), migration(1)]), [id.as_str()]);
+            assert_eq!(postponed(&[probe, migration(0)]), [""; 0]);
+            assert_eq!(postponed(&[entry("last_0", "stop", 6, 0, 2), migration(1)]), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn a_lost_result_does_not_expire_before_its_recovery() {
+        let lost = entry("last_failure_0", "start", -1, 1, 3);
+        let earlier = entry("migrate_to_0", "migrate_to", 8, 0, 2);
+        assert_eq!(postponed(&[earlier, lost.clone()]), ["last_failure_0"]);
+        assert_eq!(postponed(&[entry("last_0", "stop", 9, 0, 4), lost]), [""; 0]);
+    }
+
+    #[test]
+    pub(crate) fn a_pending_action_does_not_expire() {
+        for task in ["start", "stop", "promote", "migrate_from"] {
+            assert_eq!(postponed(&[entry("last_0", task, -1, 193, 1)]), ["last_0"], "{task}");
+        }
+        assert_eq!(postponed(&[entry("last_0", "monitor", -1, 193, 1)]), [""; 0]);
+    }
+}
