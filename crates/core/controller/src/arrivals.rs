@@ -113,7 +113,7 @@ fn state<'doc>(input: &'doc Document, name: &str) -> Option<NodeRef<'doc>> {
 }
 
 /// Whether a node is gone, and neither fenced nor stopped in order.
-fn is_lost(state: NodeRef<'_>) -> bool {
+pub(crate) fn is_lost(state: NodeRef<'_>) -> bool {
     let is_here = is_member(state) || mutant::active("CTRL-44/remove");
     !is_here && state.attr("in_ccm").is_some() && state.attr("expected") != Some("down")
 }

@@ -45,6 +45,7 @@ mod news;
 mod note;
 mod option_reader;
 mod options;
+mod partition;
 mod react;
 mod requests;
 mod results;
@@ -112,6 +113,8 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-45/weaken",
     "CTRL-52/remove",
     "CTRL-52/weaken",
+    "CTRL-53/remove",
+    "CTRL-53/weaken",
 ];
 
 #[cfg(test)]

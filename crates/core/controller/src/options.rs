@@ -44,6 +44,8 @@ pub(crate) struct Options {
     pub(crate) panics_without_quorum: bool,
     /// Without quorum, what runs goes on and nothing else is started.
     pub(crate) freezes: bool,
+    /// `no-quorum-policy` is `ignore`.
+    pub(crate) ignores_quorum: bool,
     /// `startup-fencing`
     pub(crate) fences_unseen: bool,
     /// From 0; 0 does not look at the load at all.
@@ -92,6 +94,7 @@ impl Options {
             panics_when_fenced: read.choice("fence-reaction", &["stop", "panic"]) == "panic",
             panics_without_quorum: matches!(quorum_policy, "suicide" | "fence"),
             freezes: quorum_policy == "freeze",
+            ignores_quorum: quorum_policy == "ignore",
             fences_unseen: read.boolean("startup-fencing", true),
             load_threshold: read.fraction("load-threshold", 0.8),
             node_action_limit: read.parse(&["node-action-limit"], "a number", limit).unwrap_or(0),

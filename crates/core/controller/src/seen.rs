@@ -19,7 +19,8 @@ use crate::roster::{Expected, Join};
 impl Controller {
     /// The states of nodes of which the CIB tells something else than we know, or nothing.
     pub(crate) fn absent(&self, now: Now, cib: NodeRef<'_>) -> Vec<Document> {
-        let fences_unseen = options(now, cib).fences_unseen;
+        let options = options(now, cib);
+        let fences_unseen = options.fences_unseen;
         let states = cib.child("status").into_iter().flat_map(NodeRef::elements);
         let is_remote = |state: &NodeRef<'_>| state.attr("remote_node").is_some_and(is_true);
         let states = states.filter(|state| state.is("node_state") && !is_remote(state));
@@ -31,7 +32,7 @@ impl Controller {
             let expected = (!is_believed && !mutant::active("CTRL-41/weaken")).then_some("member");
             Some(self.unseen(state.xml_id()?, state.attr("uname")?, expected))
         });
-        told.collect()
+        told.chain(self.unconfirmed_down(&options, cib)).collect()
     }
 
     /// [CTRL-41] Who came to decide alone may have the CIB of a time when others were there, and

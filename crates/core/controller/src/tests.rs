@@ -4,6 +4,7 @@ mod fenced;
 mod hostile;
 mod kit;
 mod level;
+mod partition;
 mod patience;
 mod returns;
 mod rules;

@@ -53,6 +53,13 @@ fn a_pending_migration_with_an_old_timestamp_starts_nothing_twice() {
     assert_eq!(campaign(&Cluster, 12_003_500, Extent::Seeds(1), None, |_| {}).failed, []);
 }
 
+/// With `no-quorum-policy=ignore`, two fenced nodes returned in different partitions. Each inherited
+/// a CIB that showed the other as down, and started the resources.
+#[test]
+fn two_dcs_without_quorum_do_not_take_each_other_for_down() {
+    assert_eq!(campaign(&Cluster, 14_000_116, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
 #[test]
 fn members_with_bad_disks_stay_in_the_cluster() {
     for seed in [7, 18, 29] {
