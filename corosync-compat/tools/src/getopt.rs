@@ -4,27 +4,12 @@
 
 use std::collections::VecDeque;
 
+use cli_help::Opt;
+
 use crate::output::say;
 
-/// Whether a long option has an argument.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Takes {
-    /// It has none.
-    Nothing,
-    /// It has one.
-    Argument,
-}
-
-/// A long option and the letter it stands for.
-pub(crate) type Long = (&'static str, Takes, char);
-
-/// What a command understands.
-pub(crate) struct Spec {
-    /// The letters, each with a colon after it if it has an argument.
-    pub(crate) letters: &'static str,
-    /// The long options; without any, `--word` is a row of letters.
-    pub(crate) long: &'static [Long],
-}
+/// The letter reported for an option that has only a long name. A command can have one such option.
+pub(crate) const NO_LETTER: char = '\0';
 
 /// What was found on a command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,8 +21,8 @@ pub(crate) enum Found {
 }
 
 /// Walks over a command line.
-pub(crate) struct Options<'a> {
-    spec: &'a Spec,
+pub(crate) struct Options {
+    known: Vec<Opt>,
     program: Vec<u8>,
     rest: VecDeque<Vec<u8>>,
     /// Letters that share a dash and are still to come.
@@ -47,13 +32,15 @@ pub(crate) struct Options<'a> {
     complain: fn(&[u8]),
 }
 
-impl<'a> Options<'a> {
-    /// Starts after the program's name, the first of `arguments`.
-    pub(crate) fn new(spec: &'a Spec, arguments: Vec<Vec<u8>>) -> Self {
+impl Options {
+    /// Starts after the program's name, the first of `arguments`. If no option in `tables` has a
+    /// long name, `--word` is a row of letters.
+    pub(crate) fn new(tables: &[&[Opt]], arguments: Vec<Vec<u8>>) -> Self {
+        let known = tables.concat();
         let mut rest = VecDeque::from(arguments);
         let program = rest.pop_front().unwrap_or_default();
         let complain = |text: &[u8]| say(text);
-        Self { spec, program, rest, cluster: VecDeque::new(), operands: Vec::new(), complain }
+        Self { known, program, rest, cluster: VecDeque::new(), operands: Vec::new(), complain }
     }
 
     /// The program's name as it was called.
@@ -73,7 +60,7 @@ impl<'a> Options<'a> {
                     self.operands.extend(self.rest.drain(..));
                     return None;
                 }
-                [b'-', b'-', name @ ..] if !self.spec.long.is_empty() => {
+                [b'-', b'-', name @ ..] if self.long_options().next().is_some() => {
                     return Some(self.long(name));
                 }
                 [b'-', first, others @ ..] => {
@@ -92,13 +79,10 @@ impl<'a> Options<'a> {
     }
 
     fn short(&mut self, letter: u8) -> Found {
-        let known = letter != b':' && letter != b';';
-        let at = self.spec.letters.bytes().position(|b| b == letter).filter(|_| known);
-        let Some(at) = at else {
+        let Some(opt) = self.known.iter().find(|opt| opt.short == Some(char::from(letter))) else {
             return self.wrong(&[b"invalid option -- '", &[letter], b"'"]);
         };
-        let takes = self.spec.letters.as_bytes().get(at + 1) == Some(&b':');
-        if !takes {
+        if opt.value.is_none() {
             return Found::Option(char::from(letter), Vec::new());
         }
         if !self.cluster.is_empty() {
@@ -116,18 +100,16 @@ impl<'a> Options<'a> {
             Some(at) => (&word[..at], Some(word[at + 1..].to_vec())),
             None => (word, None),
         };
-        let (full, takes, letter) = match self.find(name, word) {
+        let opt = match self.find(name, word) {
             Ok(found) => found,
             Err(complaint) => return self.wrong(&[&complaint]),
         };
-        let full = full.as_bytes();
-        match (takes, value) {
-            (Takes::Nothing, None) => Found::Option(letter, Vec::new()),
-            (Takes::Nothing, Some(_)) => {
-                self.wrong(&[b"option '--", full, b"' doesn't allow an argument"])
-            }
-            (Takes::Argument, Some(value)) => Found::Option(letter, value),
-            (Takes::Argument, None) => match self.rest.pop_front() {
+        let (full, letter) = (opt.long.as_bytes(), opt.short.unwrap_or(NO_LETTER));
+        match (opt.value, value) {
+            (None, None) => Found::Option(letter, Vec::new()),
+            (None, Some(_)) => self.wrong(&[b"option '--", full, b"' doesn't allow an argument"]),
+            (Some(_), Some(value)) => Found::Option(letter, value),
+            (Some(_), None) => match self.rest.pop_front() {
                 Some(value) => Found::Option(letter, value),
                 None => self.wrong(&[b"option '--", full, b"' requires an argument"]),
             },
@@ -136,24 +118,27 @@ impl<'a> Options<'a> {
 
     /// The long option of that name or, if it is the only one, that begins so;
     /// else what is wrong with the word.
-    fn find(&self, name: &[u8], word: &[u8]) -> Result<Long, Vec<u8>> {
-        let known = self.spec.long;
-        if let Some(exact) = known.iter().find(|(full, ..)| full.as_bytes() == name) {
+    fn find(&self, name: &[u8], word: &[u8]) -> Result<Opt, Vec<u8>> {
+        if let Some(exact) = self.long_options().find(|opt| opt.long.as_bytes() == name) {
             return Ok(*exact);
         }
-        let begins = |(full, ..): &&Long| full.as_bytes().starts_with(name);
-        let candidates: Vec<&Long> = known.iter().filter(begins).collect();
+        let candidates: Vec<&Opt> =
+            self.long_options().filter(|opt| opt.long.as_bytes().starts_with(name)).collect();
         match candidates.as_slice() {
             [] => Err([b"unrecognized option '--", word, b"'"].concat()),
             [only] => Ok(**only),
             many => {
                 let mut text = [b"option '--", word, b"' is ambiguous; possibilities:"].concat();
-                for (full, ..) in many {
-                    text.extend_from_slice(format!(" '--{full}'").as_bytes());
+                for opt in many {
+                    text.extend_from_slice(format!(" '--{}'", opt.long).as_bytes());
                 }
                 Err(text)
             }
         }
+    }
+
+    fn long_options(&self) -> impl Iterator<Item = &Opt> {
+        self.known.iter().filter(|opt| !opt.long.is_empty())
     }
 
     fn wrong(&self, parts: &[&[u8]]) -> Found {

@@ -7,20 +7,21 @@
 use std::path::Path;
 use std::time::SystemTime;
 
+use cli_help::{Opt, section};
 use corosync_client::{Cmap, Value};
 use host::replay::{describe, read, segments, show_time};
 
-use crate::getopt::{Found, Options, Spec};
+use crate::getopt::{Found, Options};
 use crate::output::{Exit, flush, print, say};
 
-const SPEC: Spec = Spec { letters: "h", long: &[] };
+const USAGE: &str = "\
+Usage: corosync-blackbox [DIRECTORY|FILE]
 
-const HELP: &str = "\
-Usage: corosync-blackbox [FOLDER|FILE]
-
-Prints what the daemon of this node recorded: its inputs with their times, and
-what they caused. Without a name, that is /var/lib/corosync/recording.
+Print a flight recording of corosync: the daemon's inputs and their times.
+The default directory is /var/lib/corosync/recording.
 ";
+
+const OPTIONS: &[Opt] = &[Opt::letter_only('h', "Print this help and exit")];
 
 /// Where the daemon records.
 const FOLDER: &str = "/var/lib/corosync/recording";
@@ -30,10 +31,11 @@ const DUMP: [&str; 2] = ["runtime.blackbox.dump_state", "runtime.blackbox.dump_f
 
 /// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
-    let mut options = Options::new(&SPEC, arguments);
+    let mut options = Options::new(&[OPTIONS], arguments);
     match options.next() {
         Some(Found::Option(..)) => {
-            print(HELP);
+            print(USAGE);
+            print(section("Options", OPTIONS));
             return Exit::Success;
         }
         Some(Found::Wrong) => return Exit::Failure,

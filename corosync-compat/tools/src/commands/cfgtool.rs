@@ -3,47 +3,35 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
+use cli_help::{Opt, section};
 use corosync_client::{Cfg, Cmap, CsError, MAX_LINKS, NodeStatus, Shutdown};
 
-use crate::getopt::{Found, Options, Spec, Takes};
+use crate::getopt::{Found, NO_LETTER, Options};
 use crate::numbers::whole;
 use crate::output::{Exit, flush, print, say};
 
-/// The letter of `--force`, which has none that a user could type.
-const FORCE: char = '\u{1}';
+const USAGE: &str = "\
+Usage: corosync-cfgtool -s [-b] | -n | -a NODEID
+       corosync-cfgtool -R | -L | -k NODEID | -H [--force]
 
-const SPEC: Spec = Spec {
-    letters: "i:snbrRLk:a:hH",
-    long: &[
-        ("if", Takes::Argument, 'i'),
-        ("status", Takes::Nothing, 's'),
-        ("nodes", Takes::Nothing, 'n'),
-        ("brief", Takes::Nothing, 'b'),
-        ("reload", Takes::Nothing, 'R'),
-        ("reopen", Takes::Nothing, 'L'),
-        ("kill", Takes::Argument, 'k'),
-        ("address", Takes::Argument, 'a'),
-        ("shutdown", Takes::Nothing, 'H'),
-        ("force", Takes::Nothing, FORCE),
-    ],
-};
-
-const HELP: &str = "\
-Usage: corosync-cfgtool [-b] -s | -n | -R | -L | -k NODEID | -a NODEID | -H [--force] | -h
-
-Shows how this node is connected, and steers the running daemon.
-
-  -s, --status          links of this node; with -b (--brief) one digit per node
-  -n, --nodes           nodes that are connected, with their links
-  -i, --if=LINK         accepted with -s and without effect
-  -R, --reload          every node of the cluster reads its corosync.conf again
-  -L, --reopen          the daemon opens its log files again
-  -k, --kill=NODEID     the node leaves the cluster and its daemon ends
-  -a, --address=NODEID  addresses of a node
-  -H, --shutdown        the daemon ends, unless a client objects
-      --force           with -H: whatever the clients say
-  -h                    this text
+Show the state of this node's links, and control the running corosync daemon.
 ";
+
+/// The error for an ambiguous abbreviation lists the long names in this order, as upstream does.
+const OPTIONS: &[Opt] = &[
+    Opt::new("if", 'i', "Accepted for compatibility; has no effect").takes("LINK"),
+    Opt::new("status", 's', "Show this node's links and whether each peer is connected"),
+    Opt::new("nodes", 'n', "Show the reachable peers and their links"),
+    Opt::new("brief", 'b', "With --status, show one character per node"),
+    Opt::new("reload", 'R', "Make every node reload its own corosync.conf"),
+    Opt::new("reopen", 'L', "Make the local daemon reopen its log files"),
+    Opt::new("kill", 'k', "Make corosync exit on the given node").takes("NODEID"),
+    Opt::new("address", 'a', "Show the addresses of the given node").takes("NODEID"),
+    Opt::new("shutdown", 'H', "Shut down the local daemon, unless a client refuses"),
+    Opt::long_only("force", "With --shutdown, shut down even if a client refuses"),
+    Opt::letter_only('h', "Print this help, unless another command is given"),
+    Opt::letter_only('r', ""),
+];
 
 /// A shutdown that is refused because the cluster is forming is asked for again
 /// so often, a second apart.
@@ -77,7 +65,7 @@ pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
 
 fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
     let mut wish = Wish { action: Action::Help, brief: false, force: false };
-    let mut options = Options::new(&SPEC, arguments);
+    let mut options = Options::new(&[OPTIONS], arguments);
     while let Some(found) = options.next() {
         let Found::Option(letter, value) = found else { return Err(Exit::Failure) };
         match letter {
@@ -89,7 +77,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
             'k' => wish.action = Action::Kill(parse_node(&value)?),
             'a' => wish.action = Action::Addresses(parse_node(&value)?),
             'b' => wish.brief = true,
-            FORCE => wish.force = true,
+            NO_LETTER => wish.force = true,
             // `-h` is what happens without an action, `-i` and `-r` do nothing.
             _ => {}
         }
@@ -104,7 +92,7 @@ fn parse_node(text: &[u8]) -> Result<u32, Exit> {
 
 fn run(wish: &Wish) -> Result<(), Exit> {
     match wish.action {
-        Action::Help => print(HELP),
+        Action::Help => print_help(),
         Action::Links => print_links(&Nodes::gather()?, wish.brief),
         Action::Nodes => print_nodes(&Nodes::gather()?),
         Action::Reload => reload()?,
@@ -114,6 +102,14 @@ fn run(wish: &Wish) -> Result<(), Exit> {
         Action::Shutdown => shutdown(wish.force)?,
     }
     Ok(())
+}
+
+fn print_help() {
+    let (modifiers, commands): (Vec<Opt>, Vec<Opt>) =
+        OPTIONS.iter().copied().partition(|opt| matches!(opt.long, "if" | "brief" | "force"));
+    print(USAGE);
+    print(section("Commands", &commands));
+    print(section("Options", &modifiers));
 }
 
 fn fail(text: impl AsRef<[u8]>) -> Exit {

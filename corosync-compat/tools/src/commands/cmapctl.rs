@@ -7,36 +7,49 @@ mod track;
 
 use std::time::Duration;
 
+use cli_help::{Opt, section};
 use corosync_client::{Cmap, CsError, Kind, Map, Track, Value};
 
-use crate::getopt::{Found, Options, Spec};
+use crate::getopt::{Found, Options};
 use crate::output::{Exit, flush, print, say};
 use render::Style;
 
-const SPEC: Spec = Spec { letters: "m:hqgsdDtTbp:C:", long: &[] };
-
-const HELP: &str = "\
+const USAGE: &str = "\
 Usage: corosync-cmapctl [-b] [-q] [-m MAP] [PREFIX...]
-       corosync-cmapctl [-b] [-q] [-m MAP] -g KEY...
-       corosync-cmapctl [-b] [-m MAP] -t KEY... | -T PREFIX...
-       corosync-cmapctl -s KEY TYPE VALUE | -d KEY... | -D PREFIX... | -p FILE | -C WHAT
+       corosync-cmapctl [-b] [-q] [-m MAP] -g KEY... | -t KEY... | -T PREFIX...
+       corosync-cmapctl -s KEY TYPE VALUE | -d KEY... | -D PREFIX...
+       corosync-cmapctl -p FILE | -C GROUP
 
-Shows and changes the keys of the running daemon. Without -g, -t, -T or a change
-it lists the keys that begin with one of the prefixes, or all.
+Show and change the keys of the local corosync daemon. Without a command, list
+the keys that start with one of the prefixes, or all keys.
 
-  -g  the values of keys                 -t  tells of changes of keys, until \"q\"
-  -s  sets a key                         -T  the same for all keys with a prefix
-  -d  deletes keys                       -D  deletes all keys with a prefix
-  -p  does what stands in a file, one key a line: KEY TYPE VALUE sets,
-      ^KEY deletes, ^^PREFIX deletes all with the prefix, # begins a comment
-  -C  resets statistics: knet, ipc, totem, schedmiss or all
-  -m  the map: icmap (also called default), or stats
-  -b  with the bytes of binary values    -q  values only
-  -h  this text
-
-TYPE is i8, u8, i16, u16, i32, u32, i64, u64, flt, dbl, str or bin. The value of
-bin is a file's name, or - for standard input.
+TYPE is i8, u8, i16, u16, i32, u32, i64, u64, flt, dbl, str or bin. For bin,
+VALUE is a file name, or - for standard input.
 ";
+
+const COMMANDS: &[Opt] = &[
+    Opt::letter_only('g', "Print the given keys"),
+    Opt::letter_only('s', "Set a key; the arguments are KEY TYPE VALUE"),
+    Opt::letter_only('d', "Delete the given keys"),
+    Opt::letter_only('D', "Delete all keys that start with one of the given prefixes"),
+    Opt::letter_only('t', "Print each change of the given keys, until you enter q"),
+    Opt::letter_only('T', "Print each change of keys with the given prefixes, until you enter q"),
+    Opt::letter_only(
+        'p',
+        "Apply the lines of FILE: KEY TYPE VALUE sets a key, ^KEY deletes one, and ^^PREFIX \
+         deletes by prefix",
+    )
+    .takes("FILE"),
+    Opt::letter_only('C', "Reset a group of statistics: knet, ipc, totem, schedmiss or all")
+        .takes("GROUP"),
+    Opt::letter_only('h', "Print this help and exit"),
+];
+
+const OPTIONS: &[Opt] = &[
+    Opt::letter_only('m', "Select the map: icmap (default) or stats").takes("MAP"),
+    Opt::letter_only('b', "Print the contents of binary values"),
+    Opt::letter_only('q', "Print only values, without key names and types"),
+];
 
 /// A daemon that is not ready is asked again so often, a second apart.
 const TRIES_AGAIN: u32 = 10;
@@ -85,7 +98,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
     let mut style = Style::default();
     let mut map = Map::Icmap;
     let mut is_map_set = false;
-    let mut options = Options::new(&SPEC, arguments);
+    let mut options = Options::new(&[COMMANDS, OPTIONS], arguments);
     while let Some(found) = options.next() {
         let Found::Option(letter, value) = found else { return Err(Exit::Failure) };
         match letter {
@@ -111,7 +124,9 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
                 }
             },
             _ => {
-                print(HELP);
+                print(USAGE);
+                print(section("Commands", COMMANDS));
+                print(section("Options", OPTIONS));
                 return Err(Exit::Success);
             }
         }

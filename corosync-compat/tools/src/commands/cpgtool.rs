@@ -1,22 +1,24 @@
 //! `corosync-cpgtool`: process groups and their members.
 
+use cli_help::{Opt, section};
 use corosync_client::{Cfg, Cpg, CsError, Iteration, Member};
 
-use crate::getopt::{Found, Options, Spec};
+use crate::getopt::{Found, Options};
 use crate::output::{Exit, escape, print, say};
 
-const SPEC: Spec = Spec { letters: "hd:ne", long: &[] };
+const USAGE: &str = "\
+Usage: corosync-cpgtool [-d CHARACTER] [-e] [-n]
 
-const HELP: &str = "\
-Usage: corosync-cpgtool [-d CHARACTER] [-e] [-n] [-h]
-
-Lists the process groups of the cluster and who is in them.
-
-  -d CHARACTER  stands between the fields; one line per member
-  -e            group names as they are, without escapes
-  -n            names of groups only
-  -h            this text
+List the cluster's closed process groups (CPG) and their members.
 ";
+
+const OPTIONS: &[Opt] = &[
+    Opt::letter_only('d', "Print one line per member, with CHARACTER between the fields")
+        .takes("CHARACTER"),
+    Opt::letter_only('e', "Print group names as raw bytes, without escaping"),
+    Opt::letter_only('n', "Print only the group names"),
+    Opt::letter_only('h', "Print this help and exit"),
+];
 
 #[derive(Default)]
 struct Wish {
@@ -35,14 +37,15 @@ pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
 
 fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
     let mut wish = Wish::default();
-    let mut options = Options::new(&SPEC, arguments);
+    let mut options = Options::new(&[OPTIONS], arguments);
     while let Some(found) = options.next() {
         match found {
             Found::Option('d', text) => wish.delimiter = text.first().copied().or(wish.delimiter),
             Found::Option('n', _) => wish.names_only = true,
             Found::Option('e', _) => wish.raw = true,
             Found::Option('h', _) => {
-                print(HELP);
+                print(USAGE);
+                print(section("Options", OPTIONS));
                 return Err(Exit::Success);
             }
             Found::Option(..) | Found::Wrong => return Err(Exit::Failure),

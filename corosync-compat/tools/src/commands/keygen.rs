@@ -6,32 +6,29 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
-use crate::getopt::{Found, Options, Spec, Takes};
+use cli_help::{Opt, section};
+
+use crate::getopt::{Found, Options};
 use crate::numbers::whole;
 use crate::output::{Exit, flush, print, say, system_text};
 
-const SPEC: Spec = Spec {
-    letters: "k:r:s:lh",
-    long: &[
-        ("key-file", Takes::Argument, 'k'),
-        ("less-secure", Takes::Nothing, 'l'),
-        ("random-file", Takes::Argument, 'r'),
-        ("size", Takes::Argument, 's'),
-        ("help", Takes::Nothing, 'h'),
-    ],
-};
+const USAGE: &str = "\
+Usage: corosync-keygen [-k FILE] [-r FILE] [-s BYTES]
 
-const HELP: &str = "\
-Usage: corosync-keygen [-k FILE] [-r FILE] [-s BYTES] [-l] [-h]
-
-Writes a new secret that the nodes of a cluster share.
-
-  -k, --key-file=FILE     where to write it; /etc/corosync/authkey if not given
-  -r, --random-file=FILE  where to take randomness from; /dev/urandom if not given
-  -s, --size=BYTES        its length, 128 to 4096; 256 if not given
-  -l, --less-secure       accepted and without effect
-  -h, --help              this text
+Generate the key that authenticates and encrypts a cluster's traffic.
 ";
+
+/// The error for an ambiguous abbreviation lists the long names in this order, as upstream does.
+const OPTIONS: &[Opt] = &[
+    Opt::new("key-file", 'k', "Write the key to FILE (default: /etc/corosync/authkey)")
+        .takes("FILE"),
+    Opt::new("less-secure", 'l', "Accepted for compatibility; has no effect"),
+    Opt::new("random-file", 'r', "Read random bytes from FILE (default: /dev/urandom)")
+        .takes("FILE"),
+    Opt::new("size", 's', "Set the key's length, from 128 to 4096 bytes (default: 256)")
+        .takes("BYTES"),
+    Opt::new("help", 'h', "Print this help and exit"),
+];
 
 /// Bytes of a key: the least, the most, and those taken if nobody says.
 const LEAST: i64 = 128;
@@ -59,7 +56,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
         random_file: b"/dev/urandom".to_vec(),
         size: USUAL,
     };
-    let mut options = Options::new(&SPEC, arguments);
+    let mut options = Options::new(&[OPTIONS], arguments);
     while let Some(found) = options.next() {
         match found {
             Found::Option('k', file) => wish.key_file = file,
@@ -67,7 +64,8 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
             Found::Option('s', size) => wish.size = parse_size(&options, &size)?,
             Found::Option('l', _) => {}
             Found::Option('h', _) => {
-                print(HELP);
+                print(USAGE);
+                print(section("Options", OPTIONS));
                 return Err(Exit::Success);
             }
             Found::Option(..) | Found::Wrong => {
@@ -79,7 +77,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
     Ok(wish)
 }
 
-fn parse_size(options: &Options<'_>, text: &[u8]) -> Result<usize, Exit> {
+fn parse_size(options: &Options, text: &[u8]) -> Result<usize, Exit> {
     let size = whole(text, LEAST, MOST).and_then(|size| usize::try_from(size).ok());
     size.ok_or_else(|| {
         let mut line = super::base_name(options.program()).to_vec();

@@ -5,35 +5,42 @@ mod render;
 
 use std::time::SystemTime;
 
+use cli_help::{Opt, section};
 use corosync_client::{
     Cfg, Cmap, CsError, Flags, Lookup, NodeInfo, Quorum, QuorumKind, View, Votequorum,
 };
 
-use crate::getopt::{Found, Options, Spec};
+use crate::getopt::{Found, Options};
 use crate::numbers::whole;
 use crate::output::{Exit, flush, print, say};
 use render::{List, Member, Status};
 
-const SPEC: Spec = Spec { letters: "VHaslpmfe:v:hin:o:", long: &[] };
-
-const HELP: &str = "\
-  -s            quorum and members; this is what happens without a command
-  -m            the same again at each change
-  -l            members only
-  -e VOTES      sets the votes that the cluster expects (*)
-  -v VOTES      sets the votes of this node or of that given with -n (*)
-  -n NODEID     the node that -v means
-  -f            removes a quorum device by force: dangerous (*)
-  -a            all names or addresses of a node
-  -i            addresses instead of names
-  -H            node ids in hexadecimal
-  -o a|i|n      members as the ring has them, by id, or by name
-  -p            a column of quorum devices in any case
-  -V            the version
-  -h            this text
-
-(*) only where votequorum is the provider
+const SUMMARY: &str = "\
+Show the cluster's quorum, votes and members, or change the votes.
+The commands -e, -v and -f require the votequorum provider.
 ";
+
+const COMMANDS: &[Opt] = &[
+    Opt::letter_only('s', "Show quorum, votes and members (default)"),
+    Opt::letter_only('m', "Show quorum, votes and members again at every change"),
+    Opt::letter_only('l', "List the members"),
+    Opt::letter_only('e', "Set the cluster's expected votes").takes("VOTES"),
+    Opt::letter_only('v', "Set the votes of this node, or of the node given with -n")
+        .takes("VOTES"),
+    Opt::letter_only('f', "Forcibly unregister this node's quorum device, which can cost quorum"),
+    Opt::letter_only('V', "Print the version and exit"),
+    Opt::letter_only('h', "Print this help and exit"),
+];
+
+const OPTIONS: &[Opt] = &[
+    Opt::letter_only('n', "Select the node whose votes -v sets").takes("NODEID"),
+    Opt::letter_only('a', "Show all names or addresses of each node"),
+    Opt::letter_only('i', "Show IP addresses instead of names"),
+    Opt::letter_only('H', "Show node IDs in hexadecimal"),
+    Opt::letter_only('o', "Sort members by a (ring order, the default), i (node ID) or n (name)")
+        .takes("ORDER"),
+    Opt::letter_only('p', "Show the Qdevice column even if no quorum device is registered"),
+];
 
 /// The version of the reference that the output follows.
 const VERSION: &str = "3.1.7";
@@ -97,7 +104,7 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
         order: Order::Ring,
     };
     let mut wish = Wish { command: Command::Status, node: None, style };
-    let mut options = Options::new(&SPEC, arguments);
+    let mut options = Options::new(&[COMMANDS, OPTIONS], arguments);
     while let Some(found) = options.next() {
         let Found::Option(letter, value) = found else {
             print_help(options.program());
@@ -140,7 +147,9 @@ fn parse(arguments: Vec<Vec<u8>>) -> Result<Wish, Exit> {
 
 fn print_help(program: &[u8]) {
     print([b"Usage: ", program, b" [COMMAND] [OPTION...]\n\n"].concat());
-    print(HELP);
+    print(SUMMARY);
+    print(section("Commands", COMMANDS));
+    print(section("Options", OPTIONS));
 }
 
 fn number(text: &[u8], least: i64, most: i64, complaint: &str) -> Result<u32, Exit> {

@@ -3,17 +3,21 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use lexopt::{Arg, Error, Parser};
+use cli_help::{Error, Opt, Reader};
 
-/// What `-h` prints, and what follows a mistake.
-pub(crate) const USAGE: &str = "\
-usage: corosync [-f] [-t] [-v] [-c FILE] [-l FILE]
-        -c FILE  read this configuration instead of /etc/corosync/corosync.conf
-        -f       stay in the foreground
-        -l FILE  lock this PID file instead of /run/corosync.pid
-        -t       check the configuration and exit
-        -v       print the version and exit
-";
+const OPTIONS: &[Opt] = &[
+    Opt::letter_only(
+        'c',
+        "Read the configuration from FILE (default: /etc/corosync/corosync.conf)",
+    )
+    .takes("FILE"),
+    Opt::letter_only('f', "Run in the foreground"),
+    Opt::letter_only('l', "Write the process ID to FILE and lock it (default: /run/corosync.pid)")
+        .takes("FILE"),
+    Opt::letter_only('t', "Validate the configuration, print errors and warnings, and exit"),
+    Opt::letter_only('v', "Print the version and exit"),
+    Opt::new("help", 'h', "Print this help and exit"),
+];
 
 const DEFAULT_FILE: &str = "/etc/corosync/corosync.conf";
 const DEFAULT_PID_FILE: &str = "/run/corosync.pid";
@@ -27,6 +31,15 @@ pub(crate) enum Command {
     Run { file: PathBuf, pid_file: PathBuf, foreground: bool, test: bool },
 }
 
+/// What `-h` prints, and what follows a usage error.
+pub(crate) fn help() -> String {
+    let options = cli_help::section("Options", OPTIONS);
+    format!(
+        "Usage: corosync [-f] [-t] [-v] [-c FILE] [-l FILE]\n\n\
+         Provide membership, quorum and ordered messaging for a cluster.\n{options}"
+    )
+}
+
 /// What `-v` prints; tools look for the name and the quoted version.
 pub(crate) fn version() -> String {
     let version = env!("CARGO_PKG_VERSION");
@@ -35,18 +48,17 @@ pub(crate) fn version() -> String {
 
 /// Reads the command line, the program's name first.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
-    let mut parser = Parser::from_iter(arguments);
+    let mut reader = Reader::new(&[OPTIONS], arguments);
     let (mut file, mut foreground, mut test) = (None, false, false);
     let mut pid_file = PathBuf::from(DEFAULT_PID_FILE);
-    while let Some(argument) = parser.next()? {
-        match argument {
-            Arg::Short('c') => file = Some(PathBuf::from(parser.value()?)),
-            Arg::Short('f') => foreground = true,
-            Arg::Short('l') => pid_file = PathBuf::from(parser.value()?),
-            Arg::Short('t') => test = true,
-            Arg::Short('v') => return Ok(Command::Version),
-            Arg::Short('h') | Arg::Long("help") => return Ok(Command::Help),
-            other => return Err(other.unexpected()),
+    while let Some((opt, value)) = reader.next_option()? {
+        match opt.short {
+            Some('c') => file = Some(PathBuf::from(value)),
+            Some('f') => foreground = true,
+            Some('l') => pid_file = PathBuf::from(value),
+            Some('t') => test = true,
+            Some('v') => return Ok(Command::Version),
+            _ => return Ok(Command::Help),
         }
     }
     let named = || std::env::var_os(FILE_VARIABLE).filter(|name| !name.is_empty());

@@ -63,7 +63,7 @@ const MEMORY_NOT_LOCKED: &str = "Could not increase RLIMIT_MEMLOCK, not locking 
 fn main() -> ExitCode {
     let (file, pid_file, foreground, test) = match arguments::parse(std::env::args_os()) {
         Ok(Command::Help) => {
-            print!("{}", arguments::USAGE);
+            print!("{}", arguments::help());
             return ExitCode::SUCCESS;
         }
         Ok(Command::Version) => {
@@ -72,7 +72,7 @@ fn main() -> ExitCode {
         }
         Ok(Command::Run { file, pid_file, foreground, test }) => (file, pid_file, foreground, test),
         Err(why) => {
-            eprintln!("corosync: {why}\n{}", arguments::USAGE);
+            eprint!("corosync: {why}\n{}", arguments::help());
             return ExitCode::FAILURE;
         }
     };

@@ -5,29 +5,68 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use cli_help::{Arg, Error, Opt, Reader, ValueExt};
 use host::log::{SinkConfig, Target};
-use lexopt::{Arg, Error, Parser, ValueExt};
 use sansio::edge::Level;
 
-/// What `--help` prints.
-pub(crate) const HELP: &str = "\
-Usage: miniatured ring --node N --peers N=ADDRESS:PORT,... --state-dir DIR --service NAME
-       miniatured keeper --node N --nodes N,N,... --service NAME --rsc NAME
-                         --agent PATH --fence-agent PATH
+const USAGE: &str = "\
+Usage: miniatured ring OPTION...
+       miniatured keeper OPTION...
 
-The two daemons of the cluster in miniature: a membership service, and one that
-keeps a resource running on one node.
-
-Both take:
-  --log KIND=VALUE       stderr=LEVEL, file=PATH, syslog=SOCKET or journal=SOCKET;
-                         may be given several times, instead of stderr=notice
-  --log-level LEVEL      of the logs other than stderr that follow (info)
-  --observe FILE         append observations for the checkers to FILE
-  --record DIR           keep a flight recording in DIR
-  --segment-bytes BYTES  size of a segment of the recording
-  --segments COUNT       segments that are kept
-  --pid-file FILE        write the process id and hold a lock
+Run a daemon of the miniature, Systole's example cluster. The ring daemon
+provides membership. The keeper daemon keeps one resource running on one node.
 ";
+
+const COMMON: &[Opt] = &[
+    Opt::long_only("node", "Set the local node's number (required)").takes("N"),
+    Opt::long_only("service", "Set the name of the ring daemon's IPC service (required)")
+        .takes("NAME"),
+    Opt::long_only(
+        "log",
+        "Log to stderr=LEVEL, file=PATH, syslog=SOCKET or journal=SOCKET; may be repeated \
+         (default: stderr=notice)",
+    )
+    .takes("TARGET"),
+    Opt::long_only(
+        "log-level",
+        "Set the level of later --log targets: error, warning, notice, info (default), debug or \
+         trace",
+    )
+    .takes("LEVEL"),
+    Opt::long_only("observe", "Append observations for the test checkers to FILE").takes("FILE"),
+    Opt::long_only("record", "Keep a flight recording in DIR").takes("DIR"),
+    Opt::long_only("segment-bytes", "Set the size of a recording's segments (default: 4194304)")
+        .takes("BYTES"),
+    Opt::long_only("segments", "Set how many segments a recording keeps (default: 8)")
+        .takes("COUNT"),
+    Opt::long_only("pid-file", "Write the process ID to FILE and lock it").takes("FILE"),
+    Opt::new("help", 'h', "Print this help and exit"),
+];
+
+const RING: &[Opt] = &[
+    Opt::long_only(
+        "peers",
+        "List all nodes, including this one, as N=ADDRESS:PORT, separated by commas (required)",
+    )
+    .takes("LIST"),
+    Opt::long_only("state-dir", "Keep the daemon's state in DIR (required)").takes("DIR"),
+];
+
+const KEEPER: &[Opt] = &[
+    Opt::long_only("nodes", "List the numbers of all nodes, separated by commas (required)")
+        .takes("LIST"),
+    Opt::long_only("rsc", "Set the name of the resource (required)").takes("NAME"),
+    Opt::long_only("agent", "Manage the resource with this agent (required)").takes("PATH"),
+    Opt::long_only("fence-agent", "Fence lost nodes with this agent (required)").takes("PATH"),
+];
+
+/// What `--help` prints.
+pub(crate) fn help() -> String {
+    let groups =
+        [("Common options", COMMON), ("Options for ring", RING), ("Options for keeper", KEEPER)];
+    let sections = groups.map(|(title, options)| cli_help::section(title, options)).concat();
+    format!("{USAGE}{sections}")
+}
 
 /// What to do.
 #[derive(Debug)]
@@ -85,28 +124,23 @@ struct Given {
 
 /// Reads the command line, the program's name first.
 pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
-    let mut parser = Parser::from_iter(arguments);
-    let daemon = match parser.next()? {
-        Some(Arg::Value(daemon)) => daemon.string()?,
-        Some(Arg::Long("help") | Arg::Short('h')) => return Ok(Command::Help),
-        Some(other) => return Err(other.unexpected()),
-        None => return Err("say which daemon: ring or keeper".into()),
+    let mut reader = Reader::new(&[COMMON, RING, KEEPER], arguments);
+    let daemon = match reader.next_argument()? {
+        Some(Arg::Operand(daemon)) => daemon.string()?,
+        Some(Arg::Option(opt, _)) if opt.long == "help" => return Ok(Command::Help),
+        _ => return Err("the first argument must be ring or keeper".into()),
     };
     let mut given = Given::default();
-    while let Some(argument) = parser.next()? {
-        match argument {
-            Arg::Long("help") | Arg::Short('h') => return Ok(Command::Help),
-            Arg::Long(name) => {
-                let name = name.to_string();
-                given.take(&name, parser.value()?)?;
-            }
-            other => return Err(other.unexpected()),
+    while let Some((opt, value)) = reader.next_option()? {
+        if opt.long == "help" {
+            return Ok(Command::Help);
         }
+        given.take(opt.long, value)?;
     }
     match daemon.as_str() {
         "ring" => given.ring().map(Command::Ring),
         "keeper" => given.keeper().map(Command::Keeper),
-        other => Err(format!("there is no daemon \"{other}\": ring or keeper").into()),
+        other => Err(format!("unknown daemon \"{other}\": use ring or keeper").into()),
     }
 }
 
@@ -132,7 +166,7 @@ impl Given {
             "segment-bytes" => common.segment_bytes = Some(value.parse()?),
             "segments" => common.segments = Some(value.parse()?),
             "pid-file" => common.pid_file = Some(value.into()),
-            other => return Err(format!("there is no option --{other}").into()),
+            other => return Err(format!("option --{other} is not implemented").into()),
         }
         Ok(())
     }
@@ -181,14 +215,14 @@ fn peers(text: &str) -> Result<BTreeMap<u32, SocketAddr>, String> {
 /// Numbers, or the list given to `--peers`, whose addresses a keeper ignores.
 fn nodes(text: &str) -> Result<BTreeSet<u32>, String> {
     let number = |part: &str| part.split('=').next()?.parse().ok();
-    let wrong = |part: &str| format!("\"{part}\" is not a node's number");
+    let wrong = |part: &str| format!("\"{part}\" is not a node number");
     text.split(',').map(|part| number(part).ok_or_else(|| wrong(part))).collect()
 }
 
 fn sink(text: &str, default: Level) -> Result<SinkConfig, String> {
     let (kind, value) = text.split_once('=').unwrap_or((text, ""));
     let path = || match value {
-        "" => Err(format!("--log {kind}= wants a path")),
+        "" => Err(format!("--log {kind}= requires a path")),
         value => Ok(PathBuf::from(value)),
     };
     let (target, level) = match kind {
@@ -196,7 +230,11 @@ fn sink(text: &str, default: Level) -> Result<SinkConfig, String> {
         "file" => (Target::File { path: path()?, mode: 0o640 }, default),
         "syslog" => (Target::Syslog { socket: path()?, facility: 3 }, default),
         "journal" => (Target::Journal { socket: path()? }, default),
-        other => return Err(format!("there is no log \"{other}\"")),
+        other => {
+            return Err(format!(
+                "unknown log target \"{other}\": use stderr, file, syslog or journal"
+            ));
+        }
     };
     Ok(SinkConfig::new(kind, target, Some(level)))
 }
@@ -209,7 +247,7 @@ fn level(text: &str) -> Result<Level, String> {
         "info" => Level::Info,
         "debug" => Level::Debug,
         "trace" => Level::Trace,
-        other => return Err(format!("there is no log level \"{other}\"")),
+        other => return Err(format!("unknown log level \"{other}\"")),
     })
 }
 
@@ -248,7 +286,7 @@ mod tests {
         assert!(why("ring --peers 1:2").contains("NODE=ADDRESS:PORT"));
         assert!(why("ring --nod 1").contains("--nod"));
         assert!(why("king").contains("king"));
-        assert!(why("ring --log file=").contains("wants a path"));
+        assert!(why("ring --log file=").contains("requires a path"));
         assert!(why("ring --node x").contains('x'));
     }
 }

@@ -16,7 +16,7 @@ use observe::Node;
 fn main() -> ExitCode {
     match arguments::parse(std::env::args_os()) {
         Ok(Command::Help) => {
-            print!("{}", arguments::HELP);
+            print!("{}", arguments::help());
             ExitCode::SUCCESS
         }
         Ok(Command::Ring(arguments)) => ring(arguments),

@@ -1,72 +1,41 @@
 //! The command line.
 
-use std::ffi::OsString;
+use cli_help::Opt;
+use pcmk_daemon::{LOGFILE_OPTION, Program};
 
-use lexopt::{Arg, Error, Parser, ValueExt};
+/// The long name of `-s`.
+pub(crate) const STAND_ALONE: &str = "stand-alone";
 
-/// What `--help` prints, and what follows a mistake.
-pub(crate) const USAGE: &str = "\
-pacemaker-attrd - keeps the attributes of nodes alike on all of them, and in the CIB's status
-Usage: pacemaker-attrd [options]
-Options:
- -?, --help             print this text
- -$, --version          print the version
- -V, --verbose          log more; may be repeated
- -s, --stand-alone      run without the CIB, as the invoking user (for tests)
- -l, --logfile=FILE     log to FILE; may be repeated
- -Q, --quiet            accepted, as other daemons of the suite have it
-";
-
-/// How to run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Run {
-    pub(crate) stand_alone: bool,
-    pub(crate) verbose: u32,
-    pub(crate) log_files: Vec<String>,
-}
-
-/// What to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Command {
-    Help,
-    Version,
-    Run(Run),
-}
-
-/// Reads the command line, the program's name first.
-pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
-    let mut parser = Parser::from_iter(arguments);
-    let mut run = Run::default();
-    while let Some(argument) = parser.next()? {
-        match argument {
-            Arg::Short('s') | Arg::Long("stand-alone") => run.stand_alone = true,
-            Arg::Short('V') | Arg::Long("verbose") => run.verbose += 1,
-            Arg::Short('Q') | Arg::Long("quiet") => {}
-            Arg::Short('l') | Arg::Long("logfile") => run.log_files.push(parser.value()?.string()?),
-            Arg::Short('$') | Arg::Long("version") => return Ok(Command::Version),
-            Arg::Short('?' | 'h') | Arg::Long("help") => return Ok(Command::Help),
-            other => return Err(other.unexpected()),
-        }
-    }
-    Ok(Command::Run(run))
-}
+/// The daemon's options.
+pub(crate) const PROGRAM: Program = Program {
+    name: crate::DAEMON,
+    purpose: "The attribute manager shares transient node attributes among the nodes and\n\
+              writes them to the CIB.",
+    options: &[
+        Opt::new(STAND_ALONE, 's', "Run without the CIB, as the invoking user (for testing)"),
+        LOGFILE_OPTION,
+    ],
+    words: &[],
+    single_word: false,
+};
 
 #[cfg(test)]
 mod tests {
+    use pcmk_daemon::{Arguments, Request};
+
     use super::*;
 
     #[test]
     fn options_are_those_of_the_reference() {
-        let parsed = |line: &str| {
-            let words = ["attrd"].into_iter().chain(line.split_whitespace()).map(OsString::from);
-            parse(words).map_err(|error| error.to_string())
+        let parsed = |line: &str| PROGRAM.parse(line.split(' ')).ok();
+        assert_eq!(parsed("attrd"), Some(Request::Serve(Arguments::default())));
+        let Some(Request::Serve(given)) = parsed("attrd -sVV -l /a --logfile=/b") else {
+            panic!("the daemon does not run")
         };
-        assert_eq!(parsed(""), Ok(Command::Run(Run::default())));
-        let log_files = vec!["/a".to_owned(), "/b".to_owned()];
-        let run = Run { stand_alone: true, verbose: 2, log_files };
-        assert_eq!(parsed("-sVV -l /a --logfile=/b"), Ok(Command::Run(run)));
-        assert_eq!(parsed("-$"), Ok(Command::Version));
-        assert_eq!(parsed("--help"), Ok(Command::Help));
-        assert!(parsed("metadata").is_err() && parsed("--bogus").is_err());
+        assert_eq!((given.has(STAND_ALONE), given.logs.verbosity), (true, 2));
+        assert_eq!(given.logs.log_files, ["/a", "/b"]);
+        assert_eq!(parsed("attrd -$"), Some(Request::Print(pcmk_daemon::version(), None)));
+        assert_eq!(parsed("attrd --help"), Some(Request::Print(PROGRAM.help(), None)));
+        assert!(parsed("attrd metadata").is_none() && parsed("attrd --bogus").is_none());
     }
 }

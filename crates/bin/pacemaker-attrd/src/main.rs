@@ -10,7 +10,6 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use arguments::{Command, Run};
 use attrs::{Attrs, Config, Patterns, SERVICE};
 use cib::Level;
 use election::ProcessorTime;
@@ -18,7 +17,7 @@ use host::privileges::{Capabilities, Role};
 use host::{Made, Service};
 use messages::Kind;
 use nix::sys::resource::{UsageWho, getrusage};
-use pcmk_daemon::{Environment, Options, Started};
+use pcmk_daemon::{Arguments, Environment, Started};
 use pcmk_ipc::{ClusterUser, SystemUsers};
 use posix_regex::Regex;
 use sansio::Now;
@@ -27,34 +26,19 @@ const DAEMON: &str = "pacemaker-attrd";
 
 /// `crm_exit_t` of what happens before there is a core.
 mod exit {
-    pub(crate) const USAGE: u8 = 64;
     pub(crate) const FATAL: u8 = 100;
 }
 
 fn main() -> ExitCode {
-    match arguments::parse(std::env::args_os()) {
-        Ok(Command::Help) => {
-            print!("{}", arguments::USAGE);
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Version) => {
-            print!("{}", pcmk_daemon::version());
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Run(run)) => serve(run),
-        Err(why) => {
-            eprint!("{DAEMON}: {why}\n{}", arguments::USAGE);
-            ExitCode::from(exit::USAGE)
-        }
-    }
+    arguments::PROGRAM.run(std::env::args_os(), serve)
 }
 
-fn serve(run: Run) -> ExitCode {
+fn serve(given: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
-    let options = Options { verbosity: run.verbose, log_files: run.log_files };
+    let stand_alone = given.has(arguments::STAND_ALONE);
     let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Attrd, &environment, &options);
-    if run.stand_alone
+        pcmk_daemon::start(Role::Attrd, &environment, &given.logs);
+    if stand_alone
         && let Some(privileges) = &mut process.privileges
         && nix::unistd::Uid::effective().is_root()
     {
@@ -89,7 +73,7 @@ fn serve(run: Run) -> ExitCode {
         }
         let text = "Starting Pacemaker node attribute manager";
         host::log::say("main", sansio::edge::Level::Notice, text);
-        let core = Attrs::new(config(now, run.stand_alone, user))
+        let core = Attrs::new(config(now, stand_alone, user))
             .respawned(respawned)
             .with_zone_name(pcmk_daemon::zone_name);
         Ok(Made { core, setup: Vec::new() })

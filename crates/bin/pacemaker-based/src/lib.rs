@@ -24,33 +24,16 @@ const DAEMON: &str = "pacemaker-based";
 
 /// `crm_exit_t` of what happens before there is a core.
 mod exit {
-    pub(crate) const USAGE: u8 = 64;
     pub(crate) const NO_INPUT: u8 = 66;
     pub(crate) const FATAL: u8 = 100;
 }
 
 /// The program: the status that it ends with.
 pub fn main() -> ExitCode {
-    match arguments::parse(std::env::args_os()) {
-        Ok(Command::Help) => {
-            print!("{}", arguments::USAGE);
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Version) => {
-            print!("{}", pcmk_daemon::version());
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Metadata) => {
-            print!("{}", metadata::METADATA);
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Settle(folder)) => settle::settle(&folder),
-        Ok(Command::Run(run)) => serve(run),
-        Err(why) => {
-            eprint!("{DAEMON}: {why}\n{}", arguments::USAGE);
-            ExitCode::from(exit::USAGE)
-        }
-    }
+    arguments::PROGRAM.run(std::env::args_os(), |given| match Command::new(given) {
+        Command::Settle(folder) => settle::settle(&folder),
+        Command::Run(run) => serve(run),
+    })
 }
 
 fn serve(run: Run) -> ExitCode {

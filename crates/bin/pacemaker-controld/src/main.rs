@@ -16,7 +16,7 @@ use host::privileges::Role;
 use host::{Made, Service};
 use machine::ThisMachine;
 use messages::Kind;
-use pcmk_daemon::{Environment, Options, Program, Started, Word};
+use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, Program, Started, Word};
 use pcmk_ipc::{ClusterUser, SystemUsers};
 use sansio::Now;
 use sansio::edge::Level;
@@ -28,19 +28,21 @@ const FATAL: u8 = 100;
 
 const PROGRAM: Program = Program {
     name: DAEMON,
-    purpose: "decides with the others what the cluster does, and sees to it",
+    purpose: "The controller elects the DC and executes the scheduler's decisions.",
+    options: OUTPUT_OPTIONS,
     words: &[
         Word {
             name: "metadata",
-            help: "print the options of the cluster that this daemon reads",
+            help: "the controller's cluster options, as XML",
             text: metadata::metadata,
         },
         Word {
             name: "version",
-            help: "print the version in the form that crm reads",
+            help: "the version in the format that crmsh reads",
             text: crm_version,
         },
     ],
+    single_word: true,
 };
 
 fn main() -> ExitCode {
@@ -52,11 +54,10 @@ fn crm_version() -> String {
     format!("CRM Version: 2.1.9 (systole {})\n", env!("CARGO_PKG_VERSION"))
 }
 
-fn serve(verbosity: u32) -> ExitCode {
+fn serve(given: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
-    let options = Options { verbosity, log_files: Vec::new() };
     let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Controld, &environment, &options);
+        pcmk_daemon::start(Role::Controld, &environment, &given.logs);
     process.recorder = pcmk_daemon::recorder();
     process.exits.cannot_start = FATAL;
     if pcmk_ipc::Client::connect(controller::SERVICE).is_ok() {

@@ -13,12 +13,11 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use arguments::{Command, Run};
 use executor::Executor;
 use executor::standard::Places;
 use host::privileges::Role;
 use host::{Made, Service};
-use pcmk_daemon::{Environment, Options, Started};
+use pcmk_daemon::{Arguments, Environment, Started};
 use pcmk_ipc::ClusterUser;
 use sansio::Now;
 use sansio::edge::{Level, User};
@@ -32,33 +31,17 @@ const LEFTOVERS: &str = "/run/pacemaker-execd.children";
 
 /// `crm_exit_t` of what happens before there is a core.
 mod exit {
-    pub(crate) const USAGE: u8 = 64;
     pub(crate) const FATAL: u8 = 100;
 }
 
 fn main() -> ExitCode {
-    match arguments::parse(std::env::args_os()) {
-        Ok(Command::Help) => {
-            print!("{}", arguments::USAGE);
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Version) => {
-            print!("{}", pcmk_daemon::version());
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Run(run)) => serve(run),
-        Err(why) => {
-            eprint!("{DAEMON}: {why}\n{}", arguments::USAGE);
-            ExitCode::from(exit::USAGE)
-        }
-    }
+    arguments::PROGRAM.run(std::env::args_os(), serve)
 }
 
-fn serve(run: Run) -> ExitCode {
+fn serve(given: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
-    let options = Options { verbosity: run.verbose, log_files: run.log_files };
     let Started { config: mut process, mut warnings } =
-        pcmk_daemon::start(Role::Execd, &environment, &options);
+        pcmk_daemon::start(Role::Execd, &environment, &given.logs);
     if let Err(why) = make_folder(Path::new(AGENTS_STATE)) {
         warnings.push(format!(
             "Could not create resource agent temporary directory {AGENTS_STATE}: {why}"

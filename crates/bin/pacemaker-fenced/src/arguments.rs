@@ -1,82 +1,64 @@
 //! The command line.
 
-use std::ffi::OsString;
+use cli_help::Opt;
+use pcmk_daemon::{Arguments, LOGFILE_OPTION, Program, Word};
 
-use lexopt::{Arg, Error, Parser, ValueExt};
-
-/// What `--help` prints, and what follows a mistake.
-pub(crate) const USAGE: &str = "\
-pacemaker-fenced - has nodes fenced by fence devices, and tells the cluster what came of it
-Usage: pacemaker-fenced [options] [metadata]
-Options:
- -?, --help               print this text
- -$, --version            print the version
- -V, --verbose            log more; may be repeated
- -s, --stand-alone        serve clients of this machine without a cluster, for tests
- -c, --stand-alone-w-cpg  take devices from clients alone and not from the CIB, for tests
- -l, --logfile=FILE       log to FILE; may be repeated
- -Q, --quiet              accepted, as other daemons of the suite have it
- metadata                 print the parameters that all fence devices have
-";
+/// The daemon's options and commands.
+pub(crate) const PROGRAM: Program = Program {
+    name: crate::DAEMON,
+    purpose: "The fencer runs fence agents and reports the results to the cluster.",
+    options: &[
+        Opt::new("stand-alone", 's', "Serve local clients without Corosync or a CIB (for testing)"),
+        Opt::new("stand-alone-w-cpg", 'c', "Connect to Corosync, but not to the CIB (for testing)"),
+        LOGFILE_OPTION,
+    ],
+    words: &[Word {
+        name: "metadata",
+        help: "the parameters common to all fence devices, as XML",
+        text: crate::metadata::metadata,
+    }],
+    single_word: false,
+};
 
 /// How to run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Run {
     pub(crate) stand_alone: bool,
     pub(crate) without_cib: bool,
-    pub(crate) verbose: u32,
-    pub(crate) log_files: Vec<String>,
 }
 
-/// What to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Command {
-    Help,
-    Version,
-    Metadata,
-    Run(Run),
-}
-
-/// Reads the command line, the program's name first.
-pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
-    let mut parser = Parser::from_iter(arguments);
-    let (mut run, mut metadata) = (Run::default(), false);
-    while let Some(argument) = parser.next()? {
-        match argument {
-            Arg::Short('s') | Arg::Long("stand-alone") => run.stand_alone = true,
-            Arg::Short('c') | Arg::Long("stand-alone-w-cpg") => run.without_cib = true,
-            Arg::Short('V') | Arg::Long("verbose") => run.verbose += 1,
-            Arg::Short('Q') | Arg::Long("quiet") => {}
-            Arg::Short('l') | Arg::Long("logfile") => run.log_files.push(parser.value()?.string()?),
-            Arg::Short('$') | Arg::Long("version") => return Ok(Command::Version),
-            Arg::Short('?' | 'h') | Arg::Long("help") => return Ok(Command::Help),
-            Arg::Value(word) if word.eq_ignore_ascii_case("metadata") => metadata = true,
-            other => return Err(other.unexpected()),
-        }
+impl Run {
+    pub(crate) fn new(given: &Arguments) -> Self {
+        Self { stand_alone: given.has("stand-alone"), without_cib: given.has("stand-alone-w-cpg") }
     }
-    Ok(if metadata { Command::Metadata } else { Command::Run(run) })
 }
 
 #[cfg(test)]
 mod tests {
+    use pcmk_daemon::Request;
+
     use super::*;
 
-    fn parsed(line: &str) -> Result<Command, String> {
-        let words = ["fenced"].into_iter().chain(line.split_whitespace()).map(OsString::from);
-        parse(words).map_err(|error| error.to_string())
+    fn parsed(line: &str) -> Option<Request> {
+        PROGRAM.parse(["fenced"].into_iter().chain(line.split_whitespace())).ok()
+    }
+
+    fn served(line: &str) -> Arguments {
+        let Some(Request::Serve(given)) = parsed(line) else { panic!("{line}: does not run") };
+        given
     }
 
     #[test]
     fn options_are_those_of_the_reference() {
-        let run = |stand_alone, without_cib, verbose, files: &[&str]| {
-            let log_files = files.iter().map(|file| (*file).to_owned()).collect();
-            Ok(Command::Run(Run { stand_alone, without_cib, verbose, log_files }))
-        };
-        assert_eq!(parsed(""), run(false, false, 0, &[]));
-        assert_eq!(parsed("-s -VV -l /a"), run(true, false, 2, &["/a"]));
-        assert_eq!(parsed("--stand-alone-w-cpg"), run(false, true, 0, &[]));
-        assert_eq!(parsed("metadata"), Ok(Command::Metadata));
-        assert_eq!(parsed("-?"), Ok(Command::Help));
-        assert!(parsed("--bogus").is_err() && parsed("file").is_err());
+        for (line, stand_alone, without_cib) in
+            [("", false, false), ("-s", true, false), ("--stand-alone-w-cpg", false, true)]
+        {
+            assert_eq!(Run::new(&served(line)), Run { stand_alone, without_cib }, "{line}");
+        }
+        let logs = served("-s -VV -l /a").logs;
+        assert_eq!((logs.verbosity, logs.log_files), (2, vec!["/a".to_owned()]));
+        assert_eq!(parsed("metadata"), Some(Request::Print(crate::metadata::metadata(), None)));
+        assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));
+        assert!(parsed("--bogus").is_none() && parsed("file").is_none());
     }
 }

@@ -12,13 +12,13 @@ use std::io::Read;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use arguments::{Command, Run};
+use arguments::Run;
 use fencer::Fencer;
 use fencer::engine::Settings;
 use host::privileges::Role;
 use host::{Made, Service};
 use messages::Kind;
-use pcmk_daemon::{Environment, Options, Started};
+use pcmk_daemon::{Arguments, Environment, Started};
 use pcmk_ipc::{ClusterUser, SystemUsers};
 use posix_regex::Regex;
 use sansio::edge::Level;
@@ -28,38 +28,19 @@ const DAEMON: &str = "pacemaker-fenced";
 
 /// `crm_exit_t` of what happens before there is a core.
 mod exit {
-    pub(crate) const USAGE: u8 = 64;
     pub(crate) const FATAL: u8 = 100;
 }
 
 /// The program: the status that it ends with.
 pub fn main() -> ExitCode {
-    match arguments::parse(std::env::args_os()) {
-        Ok(Command::Help) => {
-            print!("{}", arguments::USAGE);
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Version) => {
-            print!("{}", pcmk_daemon::version());
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Metadata) => {
-            print!("{}", metadata::metadata());
-            ExitCode::SUCCESS
-        }
-        Ok(Command::Run(run)) => serve(&run),
-        Err(why) => {
-            eprint!("{DAEMON}: {why}\n{}", arguments::USAGE);
-            ExitCode::from(exit::USAGE)
-        }
-    }
+    arguments::PROGRAM.run(std::env::args_os(), serve)
 }
 
-fn serve(run: &Run) -> ExitCode {
+fn serve(given: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
-    let options = Options { verbosity: run.verbose, log_files: run.log_files.clone() };
+    let run = Run::new(given);
     let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Fenced, &environment, &options);
+        pcmk_daemon::start(Role::Fenced, &environment, &given.logs);
     process.recorder = pcmk_daemon::recorder();
     if pcmk_ipc::Client::connect(fencer::SERVICE).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
@@ -133,7 +114,7 @@ fn seed() -> Result<u64, String> {
     Ok(u64::from_le_bytes(random))
 }
 
-fn cluster(run: &Run) -> cluster::Config {
+fn cluster(run: Run) -> cluster::Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     cluster::Config {
         kind: Some(Kind::STONITH_NG),

@@ -12,7 +12,7 @@ use std::process::ExitCode;
 
 use host::privileges::Role;
 use host::{Made, Service};
-use pcmk_daemon::{Environment, Options, Program, Started, Word};
+use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, Program, Started, Word};
 use pcmk_ipc::ClusterUser;
 use sansio::Now;
 use sansio::edge::{Level, User};
@@ -25,23 +25,25 @@ const FATAL: u8 = 100;
 
 const PROGRAM: Program = Program {
     name: DAEMON,
-    purpose: "works out what the cluster does next",
+    purpose: "The scheduler calculates the actions that bring the cluster to its configured\n\
+              state.",
+    options: OUTPUT_OPTIONS,
     words: &[Word {
         name: "metadata",
-        help: "print the options of the cluster that this daemon reads",
+        help: "the scheduler's cluster options, as XML",
         text: metadata::metadata,
     }],
+    single_word: true,
 };
 
 fn main() -> ExitCode {
     PROGRAM.run(std::env::args_os(), serve)
 }
 
-fn serve(verbosity: u32) -> ExitCode {
+fn serve(given: &Arguments) -> ExitCode {
     let environment = Environment::of_process();
-    let options = Options { verbosity, log_files: Vec::new() };
     let Started { config: mut process, warnings } =
-        pcmk_daemon::start(Role::Schedulerd, &environment, &options);
+        pcmk_daemon::start(Role::Schedulerd, &environment, &given.logs);
     process.state_folder = Some(schedulerd::FOLDER.into());
     process.recorder = pcmk_daemon::recorder();
     process.exits.cannot_start = FATAL;

@@ -2,24 +2,40 @@
 
 use std::ffi::OsString;
 
-use lexopt::{Arg, Error, Parser, ValueExt};
+use cli_help::{Error, Opt, Reader, ValueExt};
+use pcmk_daemon::COMMON_OPTIONS;
+
+const OPTIONS: &[Opt] = &[
+    Opt::new("standby", 's', "Start this node in standby mode"),
+    Opt::new("shutdown", 'S', "Shut down Pacemaker on this node and wait up to 30 minutes for it"),
+    Opt::new("features", 'F', "Print the version, feature set and build features, and exit"),
+    Opt::long_only("output-as", "Print the output of --features as text (default) or xml")
+        .takes("FORMAT"),
+    Opt::long_only(
+        "output-to",
+        "Write the output of --features to FILE (default: -, standard output)",
+    )
+    .takes("FILE"),
+    Opt::new("foreground", 'f', "Has no effect: pacemakerd always runs in the foreground"),
+    Opt::new("pid-file", 'p', "Has no effect: pacemakerd writes no PID file").takes("FILE"),
+    Opt::long_only("text-fancy", ""),
+];
+
+const HELP_ALIASES: &[Opt] = &[
+    Opt::long_only("help-all", "Same as --help"),
+    Opt::long_only("help-output", "Same as --help"),
+];
+
+const TABLES: &[&[Opt]] = &[OPTIONS, COMMON_OPTIONS, HELP_ALIASES];
 
 /// What `--help` prints.
-pub(crate) const USAGE: &str = "\
-pacemakerd - starts Pacemaker's daemons, looks after them and stops them
-Usage: pacemakerd [options]
-Options:
- -?, -h, --help         print this text
- -$, --version          print the version
- -V, --verbose          log more; may be repeated
- -F, --features         print the version and what this build can do
- -S, --shutdown         have the Pacemaker of this machine stop, and wait until it has
- -s, --standby          start this node in standby
- -f, --foreground       accepted; it always runs in the foreground
- -p, --pid-file=FILE    accepted; there is no such file
-     --output-as=FORM   of --features: text or xml
-     --output-to=FILE   where that goes; - is standard output
-";
+pub(crate) fn help() -> String {
+    let options = cli_help::section("Options", &TABLES.concat());
+    format!(
+        "Usage: pacemakerd [OPTION...]\n\n\
+         Start, monitor and stop Pacemaker's daemons on this node.\n{options}"
+    )
+}
 
 /// How to run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,26 +69,21 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Com
     let words: Vec<OsString> = arguments.into_iter().collect();
     let request: Vec<_> = words.iter().map(|word| word.to_string_lossy()).collect();
     let mut output = Output { request: request.join(" "), ..Output::default() };
-    let mut parser = Parser::from_iter(words.iter().cloned());
+    let mut reader = Reader::new(TABLES, words.iter().cloned());
     let mut run = Run::default();
     let (mut features, mut version, mut shutdown) = (false, false, false);
-    while let Some(argument) = parser.next()? {
-        match argument {
-            Arg::Short('V') | Arg::Long("verbose") => run.verbose += 1,
-            Arg::Short('s') | Arg::Long("standby") => run.standby = true,
-            Arg::Short('F') | Arg::Long("features") => features = true,
-            Arg::Short('S') | Arg::Long("shutdown") => shutdown = true,
-            Arg::Short('$') | Arg::Long("version") => version = true,
-            Arg::Short('f') | Arg::Long("foreground" | "text-fancy") => {}
-            Arg::Short('p') | Arg::Long("pid-file") => drop(parser.value()?),
-            Arg::Long("output-as") => output.xml = is_xml(&parser.value()?.string()?)?,
-            Arg::Long("output-to") => {
-                output.file = Some(parser.value()?.string()?).filter(|file| file != "-");
-            }
-            Arg::Short('?' | 'h') | Arg::Long("help" | "help-all" | "help-output") => {
-                return Ok(Command::Help);
-            }
-            other => return Err(other.unexpected()),
+    while let Some((opt, value)) = reader.next_option()? {
+        match opt.long {
+            "verbose" => run.verbose += 1,
+            "standby" => run.standby = true,
+            "features" => features = true,
+            "shutdown" => shutdown = true,
+            "version" => version = true,
+            "output-as" => output.xml = is_xml(&value.string()?)?,
+            "output-to" => output.file = Some(value.string()?).filter(|file| file != "-"),
+            "help" | "help-all" | "help-output" => return Ok(Command::Help),
+            // The remaining options have no effect.
+            _ => {}
         }
     }
     Ok(match (features, version, shutdown) {

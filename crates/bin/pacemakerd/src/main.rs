@@ -36,7 +36,7 @@ mod exit {
 fn main() -> ExitCode {
     match arguments::parse(std::env::args_os()) {
         Ok(Command::Help) => {
-            print!("{}", arguments::USAGE);
+            print!("{}", arguments::help());
             ExitCode::SUCCESS
         }
         Ok(Command::Version) => {

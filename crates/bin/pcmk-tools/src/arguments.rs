@@ -2,19 +2,7 @@
 //! use: options and other arguments in any order, `--long=value` and `--long
 //! value`, short options together, `--` before arguments that look like options.
 
-/// An option that a tool has.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Opt {
-    /// The name behind two dashes.
-    pub(crate) long: &'static str,
-    /// The letter behind one dash.
-    pub(crate) short: Option<char>,
-    /// What its value is called in the help; without one it takes none. In
-    /// brackets, it may be left out.
-    pub(crate) value: Option<&'static str>,
-    /// One line for the help.
-    pub(crate) help: &'static str,
-}
+pub(crate) use cli_help::Opt;
 
 /// A command line taken apart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

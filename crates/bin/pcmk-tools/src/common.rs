@@ -4,6 +4,7 @@ use crate::arguments::{Opt, Parsed, parse};
 use crate::output::Output;
 use crate::print::{print, print_error};
 use crate::xml::Element;
+use cli_help::section;
 use ha_types::codes::ExitCode;
 
 /// Behaviour and options are those of this version of Pacemaker.
@@ -18,29 +19,21 @@ pub(crate) fn dc_version() -> String {
 const AUTHOR: &str = "the Systole project, after Pacemaker";
 
 const HELP: &[Opt] = &[
-    Opt { long: "help", short: Some('h'), value: None, help: "Print this help" },
-    Opt { long: "help-all", short: None, value: None, help: "Print the help of all options" },
+    Opt::new("help", 'h', "Print the main options and the names of the option groups"),
+    Opt::long_only("help-all", "Print all options"),
 ];
 
 const GENERAL: &[Opt] = &[
-    Opt { long: "version", short: Some('$'), value: None, help: "Print the version" },
-    Opt { long: "verbose", short: Some('V'), value: None, help: "Say more; also several times" },
+    Opt::new("version", '$', "Print the version and exit"),
+    Opt::new("verbose", 'V', "Print more detail; may be repeated"),
 ];
 
 const OUTPUT: &[Opt] = &[
-    Opt {
-        long: "output-as",
-        short: None,
-        value: Some("FORMAT"),
-        help: "Format of the output: text (default), xml",
-    },
-    Opt {
-        long: "output-to",
-        short: None,
-        value: Some("DEST"),
-        help: "File for the output, or \"-\" for standard output",
-    },
-    Opt { long: "text-fancy", short: None, value: None, help: "Decorate the text" },
+    Opt::long_only("output-as", "Set the output format: text (default), xml or none")
+        .takes("FORMAT"),
+    Opt::long_only("output-to", "Write the output to the file DEST (default: -, standard output)")
+        .takes("DEST"),
+    Opt::long_only("text-fancy", "Add headings and bullets to lists in text output, if supported"),
 ];
 
 /// Options that belong together, with a help of their own.
@@ -124,7 +117,8 @@ impl Tool<'_> {
     }
 
     fn given(&self, args: &[String]) -> Result<Parsed, ExitCode> {
-        let helps: Vec<Opt> = self.groups.iter().map(Group::help).collect();
+        let helps: Vec<Opt> =
+            self.groups.iter().map(|group| Opt::long_only(group.help, "")).collect();
         // A tool may have a letter of its own for what another has for its help.
         let mut known = vec![self.options];
         known.extend(self.groups.iter().map(|group| group.options));
@@ -155,34 +149,36 @@ impl Tool<'_> {
         text.push_str(&format!("{name} - {}\n", self.summary));
         if general {
             let groups: Vec<Opt> = self.groups.iter().map(Group::help).collect();
-            text.push_str(&described("Help Options", &[HELP, &groups].concat()));
+            text.push_str(&section("Help Options", &[self.unshadowed(HELP), groups].concat()));
         }
         for group in self.groups {
             if all || given.has(group.help) {
-                text.push_str(&described(group.title, group.options));
+                text.push_str(&section(group.title, group.options));
             }
         }
         if general {
-            text.push_str(&described("Application Options", &[GENERAL, self.options].concat()));
+            let options = [self.unshadowed(GENERAL), self.options.to_vec()].concat();
+            text.push_str(&section("Application Options", &options));
         }
         Some(text)
+    }
+
+    /// The common options, without the letters that this tool uses for options of its own.
+    fn unshadowed(&self, common: &[Opt]) -> Vec<Opt> {
+        let is_free = |letter: &char| {
+            let grouped = self.groups.iter().flat_map(|group| group.options);
+            grouped.chain(self.options).all(|own| own.short != Some(*letter))
+        };
+        common.iter().map(|opt| Opt { short: opt.short.filter(is_free), ..*opt }).collect()
     }
 }
 
 impl Group {
     fn help(&self) -> Opt {
-        Opt { long: self.help, short: None, value: None, help: "Print the help of these options" }
+        // The table needs a static text, and a process prints its help only once.
+        let text = format!("Print the option group \"{}\"", self.title);
+        Opt::long_only(self.help, text.leak())
     }
-}
-
-fn described(title: &str, options: &[Opt]) -> String {
-    let line = |opt: &Opt| {
-        let short = opt.short.map_or(String::new(), |letter| format!("-{letter}, "));
-        let value = opt.value.map_or(String::new(), |value| format!("={value}"));
-        format!("  {:<22} {}\n", format!("{short}--{}{value}", opt.long), opt.help)
-    };
-    let shown = options.iter().filter(|opt| !opt.help.is_empty());
-    format!("\n{title}:\n{}", shown.map(line).collect::<String>())
 }
 
 /// What `--version` prints.
@@ -207,4 +203,27 @@ pub(crate) fn request(called: &str, args: &[String]) -> String {
     };
     let words = std::iter::once(called.to_string()).chain(args.iter().map(quoted));
     words.collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_help_omits_a_letter_that_the_tool_uses_otherwise() {
+        const LAST: &[Opt] = &[Opt::new("last", 'h', "Print the last")];
+        const GROUPS: &[Group] = &[OUTPUT_GROUP];
+        let tool = Tool {
+            called: "t",
+            name: "t",
+            arguments: "",
+            summary: "",
+            groups: GROUPS,
+            options: LAST,
+        };
+        let Ok(given) = tool.given(&["--help-all".to_owned()]) else { panic!("rejected") };
+        let help = tool.help(&given).expect("requested");
+        assert!(help.contains("\n  --help  ") && help.contains("\n  -h, --last  "), "{help}");
+        assert!(help.contains("\n  -V, --verbose  ") && help.contains("--output-as="), "{help}");
+    }
 }

@@ -167,6 +167,20 @@ impl Parser<'_> {
     }
 }
 
+/// Formats a titled group of options for a help text, as [`cli_help::section`] does.
+pub(crate) fn section(title: &str, options: &[Opt]) -> String {
+    let convert = |opt: &Opt| {
+        let value: Option<&'static str> = match opt.value {
+            Value::No => None,
+            Value::Needed(name) => Some(name),
+            // The table needs a static text, and a process prints its help only once.
+            Value::Perhaps(name) => Some(&*format!("[{name}]").leak()),
+        };
+        cli_help::Opt { long: opt.long, short: opt.short, value, help: opt.help }
+    };
+    cli_help::section(title, &options.iter().map(convert).collect::<Vec<_>>())
+}
+
 /// The options as lines of a help.
 pub(crate) fn described(options: &[Opt]) -> String {
     let shown = options.iter().filter(|opt| !opt.help.is_empty());
@@ -221,6 +235,14 @@ mod tests {
         assert_eq!(next.as_deref(), Some("-Qs"));
         let Said::Option { next, .. } = &parsed("-Q 1").said[0] else { panic!() };
         assert_eq!(next.as_deref(), Some("1"));
+    }
+
+    #[test]
+    fn the_help_shows_which_values_are_optional() {
+        let shown: Vec<Opt> = KNOWN.iter().map(|opt| Opt { help: "Text", ..*opt }).collect();
+        let help = section("Options", &shown);
+        assert!(help.starts_with("\nOptions:\n  -Q, --query  "), "{help}");
+        assert!(help.contains("-o, --scope=S  ") && help.contains("-S, --show[=HOW]  "), "{help}");
     }
 
     #[test]

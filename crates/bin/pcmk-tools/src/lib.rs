@@ -63,7 +63,7 @@ pub fn main() -> ExitCode {
             ExitCode::from(ha_types::codes::ExitCode::IOERR.status())
         }
         None => {
-            eprintln!("pcmk-tools: there is no tool '{name}'; there are: {}", commands::names());
+            eprintln!("pcmk-tools: unknown tool '{name}'; use one of: {}", commands::names());
             ExitCode::from(ha_types::codes::ExitCode::USAGE.status())
         }
     }

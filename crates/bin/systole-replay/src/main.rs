@@ -9,27 +9,46 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use lexopt::{Arg, Error, Parser, ValueExt};
+use cli_help::{Arg, Error, Opt, Reader, ValueExt};
 
-const HELP: &str = "\
-Usage: systole-replay print FILE|DIR...
-       systole-replay timeline DIR...
+const USAGE: &str = "\
+Usage: systole-replay print RECORDING...
+       systole-replay timeline RECORDING...
        systole-replay failover [--records DIR]... [LOG|DIR]...
-       systole-replay run --core corosync|mini-ring|mini-keeper [--from SEGMENT] [--quiet] FILE|DIR
+       systole-replay run --core CORE [--from SEGMENT] [--quiet] RECORDING
 
-print     what is recorded, record by record
-timeline  the recordings of several daemons and nodes, merged by wall clock
-failover  what happened in the last failover, with causes and durations: from the
-          logs of all nodes (a DIR is searched for pacemaker.log and corosync.log,
-          as crm_report collects them; without any, this node's own), with the
-          recordings of that time between them
-run       gives the recorded inputs to the core again, prints what it does, and
-          compares its outputs with those recorded; --from begins at the segment
-          with this number, whose snapshot replaces what came before
+print     Print every record of the flight recordings.
+timeline  Merge the recordings of several daemons and nodes by wall-clock time.
+failover  Print the steps of the last failover, with causes and durations, from
+          the given logs or this node's own. Directories are searched for
+          pacemaker.log and corosync.log.
+run       Replay the recorded inputs and compare the outputs with the recording.
 
-Exit status: 0 all is as recorded; 1 there is a difference; 2 a recording or a
-part of it cannot be read or replayed; 64 usage.
+A RECORDING is a daemon's recording directory or one segment file. The exit
+status is 0 on success, 1 if a replay differs from the recording, 2 if part of a
+recording cannot be read or replayed, and 64 for invalid arguments.
 ";
+
+const FAILOVER: &[Opt] = &[Opt::long_only(
+    "records",
+    "Also print what the recording in DIR holds for the time of the failover; may be repeated",
+)
+.takes("DIR")];
+
+const RUN: &[Opt] = &[
+    Opt::long_only(
+        "core",
+        "Name the daemon that made the recording: corosync, mini-ring or mini-keeper (required)",
+    )
+    .takes("CORE"),
+    Opt::long_only("from", "Start from the snapshot in the segment with this number")
+        .takes("SEGMENT"),
+    Opt::new("quiet", 'q', "Print only differences, gaps and the summary"),
+];
+
+const GENERAL: &[Opt] = &[Opt::new("help", 'h', "Print this help and exit")];
+
+const COMMANDS: &str = "print, timeline, failover or run";
 
 /// What the exit status says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,7 +82,7 @@ impl Command {
     fn run(self) -> Result<Verdict, String> {
         match self {
             Self::Help => {
-                print!("{HELP}");
+                print!("{}", help());
                 Ok(Verdict::Same)
             }
             Self::Print(paths) => Ok(print::print(&paths)),
@@ -74,38 +93,50 @@ impl Command {
     }
 }
 
+fn help() -> String {
+    let groups = [
+        ("Options for failover", FAILOVER),
+        ("Options for run", RUN),
+        ("General options", GENERAL),
+    ];
+    let sections = groups.map(|(title, options)| cli_help::section(title, options)).concat();
+    format!("{USAGE}{sections}")
+}
+
 fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error> {
-    let mut parser = Parser::from_iter(arguments);
+    let mut reader = Reader::new(&[FAILOVER, RUN, GENERAL], arguments);
     let (mut words, mut core, mut from, mut quiet) = (Vec::new(), None, None, false);
     let mut records = Vec::new();
-    while let Some(argument) = parser.next()? {
+    while let Some(argument) = reader.next_argument()? {
         match argument {
-            Arg::Short('h') | Arg::Long("help") => return Ok(Command::Help),
-            Arg::Long("core") => core = Some(parser.value()?.string()?),
-            Arg::Long("from") => from = Some(parser.value()?.parse()?),
-            Arg::Short('q') | Arg::Long("quiet") => quiet = true,
-            Arg::Long("records") => records.push(PathBuf::from(parser.value()?)),
-            Arg::Value(word) => words.push(word),
-            other => return Err(other.unexpected()),
+            Arg::Operand(word) => words.push(word),
+            Arg::Option(opt, value) => match (opt.long, value) {
+                ("core", Some(name)) => core = Some(name.string()?),
+                ("from", Some(segment)) => from = Some(segment.parse()?),
+                ("records", Some(path)) => records.push(PathBuf::from(path)),
+                ("quiet", _) => quiet = true,
+                _ => return Ok(Command::Help),
+            },
         }
     }
     let mut words = words.into_iter();
-    let verb = words.next().ok_or("say what to do: print, timeline, failover or run")?.string()?;
+    let verb =
+        words.next().ok_or_else(|| format!("a command is required: {COMMANDS}"))?.string()?;
     let mut paths: Vec<PathBuf> = words.map(PathBuf::from).collect();
     if verb == "failover" {
         return Ok(Command::Failover { logs: paths, records });
     }
     if paths.is_empty() {
-        return Err("say which recording".into());
+        return Err("a recording is required (see systole-replay --help)".into());
     }
     match verb.as_str() {
         "print" => Ok(Command::Print(paths)),
         "timeline" => Ok(Command::Timeline(paths)),
-        "run" if paths.len() > 1 => Err("run takes one recording".into()),
+        "run" if paths.len() > 1 => Err("run takes only one recording".into()),
         "run" => {
-            let core = core.ok_or("--core is missing")?;
+            let core = core.ok_or("run requires --core: corosync, mini-ring or mini-keeper")?;
             Ok(Command::Run { core, from, quiet, path: paths.remove(0) })
         }
-        other => Err(format!("there is no \"{other}\": print, timeline, failover or run").into()),
+        other => Err(format!("unknown command \"{other}\": use {COMMANDS}").into()),
     }
 }

@@ -28,7 +28,9 @@ use nix::unistd::Uid;
 use sansio::Now;
 
 pub use environment::{Environment, is_true};
-pub use program::{Program, Word};
+pub use program::{
+    Arguments, COMMON_OPTIONS, LOGFILE_OPTION, OUTPUT_OPTIONS, Program, Request, Word,
+};
 pub use settings::ignored_settings;
 pub use zone::zone_name;
 

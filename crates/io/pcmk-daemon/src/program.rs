@@ -1,66 +1,117 @@
-//! The command line of daemons that also print something: which options of the cluster
-//! they read, and whatever else their clients ask of the program itself.
+//! The command line of Pacemaker's daemons. Each daemon describes itself as a [`Program`], whose
+//! option table drives both the parser and the help.
 //!
-//! Source: the options of Pacemaker 2.1.9's scheduler and controller.
+//! Source: the options of Pacemaker 2.1.9's daemons.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::process::ExitCode;
 
-use lexopt::{Arg, Error, Parser, ValueExt};
+use cli_help::{Arg, Error, Opt, Reader, ValueExt};
 
-/// `crm_exit_t` of a command line that makes no sense, and of a file that cannot be made.
+use crate::Options;
+
+/// `crm_exit_t` for an invalid command line, and for an output file that cannot be written.
 const USAGE: u8 = 64;
 const CANNOT_CREATE: u8 = 73;
 
-/// Something that the program prints instead of serving.
+/// The options of every daemon, including pacemakerd.
+pub const COMMON_OPTIONS: &[Opt] = &[
+    Opt::new("help", 'h', "Print this help and exit"),
+    Opt::new("help", '?', ""),
+    Opt::new("version", '$', "Print the version and exit"),
+    Opt::new("verbose", 'V', "Also log to standard error; each repetition raises the log level"),
+];
+
+const QUIET: &[Opt] = &[Opt::new("quiet", 'Q', "Accepted for compatibility; has no effect")];
+
+/// The option that sets [`Options::log_files`].
+pub const LOGFILE_OPTION: Opt =
+    Opt::new("logfile", 'l', "Log to FILE instead of the detail log; may be repeated")
+        .takes("FILE");
+
+/// The options that control how a [`Word`] is printed.
+pub const OUTPUT_OPTIONS: &[Opt] = &[
+    Opt::long_only("output-as", "Accept text, xml or none; the output is the same for each")
+        .takes("FORMAT"),
+    Opt::long_only("output-to", "Write the command's output to FILE (default: -, standard output)")
+        .takes("FILE"),
+];
+
+/// A command, such as `metadata`, that makes the program print a text instead of running.
 #[derive(Clone, Copy, Debug)]
 pub struct Word {
-    /// The word on the command line.
+    /// The word on the command line, matched without regard to case.
     pub name: &'static str,
-    /// What is printed, for `--help`.
+    /// What the command prints, to complete the sentence "The NAME command prints ...".
     pub help: &'static str,
-    /// The text.
+    /// Produces the text.
     pub text: fn() -> String,
 }
 
-/// A daemon as a program.
+/// A daemon's command-line interface.
 #[derive(Clone, Copy, Debug)]
 pub struct Program {
-    /// Its name.
+    /// The program's name.
     pub name: &'static str,
-    /// What it does, for `--help`.
+    /// What the daemon does, for `--help`.
     pub purpose: &'static str,
-    /// What it prints when asked.
+    /// The daemon's options, apart from [`COMMON_OPTIONS`] and `--quiet`.
+    pub options: &'static [Opt],
+    /// The daemon's commands.
     pub words: &'static [Word],
+    /// Whether a second operand is an error, as in the controller and the scheduler. These check
+    /// operands after all options. The other daemons reject an unknown operand at once.
+    pub single_word: bool,
 }
 
 /// What a command line asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Asked {
-    /// How often `-V` was given.
-    Serve(u32),
-    /// A text; into a file, if one is named.
+pub enum Request {
+    /// Run the daemon.
+    Serve(Arguments),
+    /// Print a text, to the file if one is named.
     Print(String, Option<String>),
 }
 
+/// The options that a daemon was started with.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Arguments {
+    /// The result of `--verbose` and `--logfile`.
+    pub logs: Options,
+    /// The daemon's own options by long name, in the order given.
+    own: Vec<(&'static str, Option<OsString>)>,
+}
+
+impl Arguments {
+    /// Whether one of the daemon's own options was given.
+    pub fn has(&self, long: &str) -> bool {
+        self.own.iter().any(|(name, _)| *name == long)
+    }
+
+    /// The value that came with the option's last occurrence.
+    pub fn value(&self, long: &str) -> Option<&OsStr> {
+        self.own.iter().rfind(|(name, _)| *name == long)?.1.as_deref()
+    }
+}
+
 impl Program {
-    /// Prints what is asked for, or calls `serve` with the number of `-V`. The program's
-    /// name stands first in `arguments`. Returns the exit status.
+    /// Prints what the command line asks for, or calls `serve`. The first of `arguments` is the
+    /// program's name. Returns the exit status.
     pub fn run(
         &self,
         arguments: impl IntoIterator<Item = OsString>,
-        serve: impl FnOnce(u32) -> ExitCode,
+        serve: impl FnOnce(&Arguments) -> ExitCode,
     ) -> ExitCode {
         match self.parse(arguments) {
-            Ok(Asked::Serve(verbosity)) => serve(verbosity),
-            Ok(Asked::Print(text, None)) => {
+            Ok(Request::Serve(given)) => serve(&given),
+            Ok(Request::Print(text, None)) => {
                 print!("{text}");
                 ExitCode::SUCCESS
             }
-            Ok(Asked::Print(text, Some(file))) => match std::fs::write(&file, text) {
+            Ok(Request::Print(text, Some(file))) => match std::fs::write(&file, text) {
                 Ok(()) => ExitCode::SUCCESS,
                 Err(why) => {
-                    eprintln!("{}: {file}: {why}", self.name);
+                    eprintln!("{}: cannot write {file}: {why}", self.name);
                     ExitCode::from(CANNOT_CREATE)
                 }
             },
@@ -71,62 +122,73 @@ impl Program {
         }
     }
 
-    fn parse(&self, arguments: impl IntoIterator<Item = OsString>) -> Result<Asked, Error> {
-        let mut parser = Parser::from_iter(arguments);
-        let (mut verbosity, mut words, mut to) = (0, Vec::new(), None);
-        while let Some(argument) = parser.next()? {
-            match argument {
-                Arg::Short('V') | Arg::Long("verbose") => verbosity += 1,
-                Arg::Short('Q') | Arg::Long("quiet") => {}
-                Arg::Long("output-as") => {
-                    let form = parser.value()?.string()?;
-                    if !matches!(form.as_str(), "text" | "xml" | "none") {
-                        return Err(format!("Error creating output format {form}").into());
-                    }
+    /// Parses a command line, whose first element is the program's name.
+    ///
+    /// # Errors
+    /// An option or operand is invalid.
+    pub fn parse(
+        &self,
+        arguments: impl IntoIterator<Item = impl Into<OsString>>,
+    ) -> Result<Request, Error> {
+        let mut reader = Reader::new(&self.tables(), arguments);
+        let mut given = Arguments::default();
+        let mut words: Vec<String> = Vec::new();
+        let mut file: Option<String> = None;
+        while let Some(argument) = reader.next_argument()? {
+            let (opt, value) = match argument {
+                Arg::Option(opt, value) => (opt, value),
+                Arg::Operand(word) if self.single_word || self.word(&word).is_some() => {
+                    words.push(word.string()?);
+                    continue;
                 }
-                Arg::Long("output-to") => to = Some(parser.value()?.string()?),
-                Arg::Short('$') | Arg::Long("version") => {
-                    return Ok(Asked::Print(crate::version(), None));
-                }
-                Arg::Short('?' | 'h') | Arg::Long("help") => {
-                    return Ok(Asked::Print(self.help(), None));
-                }
-                Arg::Value(word) => words.push(word.string()?),
-                other => return Err(other.unexpected()),
+                Arg::Operand(other) => return Err(cli_help::unexpected(other)),
+            };
+            match (opt.long, value) {
+                ("help", _) => return Ok(Request::Print(self.help(), None)),
+                ("version", _) => return Ok(Request::Print(crate::version(), None)),
+                ("verbose", _) => given.logs.verbosity += 1,
+                ("quiet", _) => {}
+                ("logfile", Some(path)) => given.logs.log_files.push(path.string()?),
+                ("output-as", Some(format)) => check_format(&format.string()?)?,
+                ("output-to", Some(path)) => file = Some(path.string()?),
+                other => given.own.push(other),
             }
         }
-        let [asked] = &words[..] else {
-            return match words.is_empty() {
-                true => Ok(Asked::Serve(verbosity)),
-                false => Err("Unsupported extra command line parameters".into()),
-            };
-        };
-        match self.words.iter().find(|word| word.name.eq_ignore_ascii_case(asked)) {
-            Some(word) => Ok(Asked::Print((word.text)(), to.filter(|to| to != "-"))),
-            None => Err("Unsupported extra command line parameters".into()),
+        let Some(first) = words.first() else { return Ok(Request::Serve(given)) };
+        match self.word(OsStr::new(first)) {
+            Some(word) if words.len() == 1 || !self.single_word => {
+                Ok(Request::Print((word.text)(), file.filter(|file| file != "-")))
+            }
+            _ => Err("Unsupported extra command line parameters".into()),
         }
     }
 
-    fn help(&self) -> String {
-        let names: Vec<&str> = self.words.iter().map(|word| word.name).collect();
-        let words: String =
-            self.words.iter().map(|word| format!(" {:<22} {}\n", word.name, word.help)).collect();
-        format!(
-            "\
-{name} - {purpose}
-Usage: {name} [options] [{names}]
-Options:
- -?, --help             print this text
- -$, --version          print the version
- -V, --verbose          log more; may be repeated
- -Q, --quiet            accepted, as other daemons of the suite have it
-     --output-as=FORM   of what is printed: text or xml; both are the same
-     --output-to=FILE   where that goes; - is standard output
-{words}",
-            name = self.name,
-            purpose = self.purpose,
-            names = names.join("|")
-        )
+    /// What `--help` prints.
+    pub fn help(&self) -> String {
+        let Self { name, purpose, words, .. } = self;
+        let names: Vec<&str> = words.iter().map(|word| word.name).collect();
+        let operands =
+            if names.is_empty() { String::new() } else { format!(" [{}]", names.join("|")) };
+        let mut text = format!("Usage: {name} [OPTION...]{operands}\n\n{purpose}\n");
+        for word in *words {
+            text.push_str(&format!("The {} command prints {}.\n", word.name, word.help));
+        }
+        text + &cli_help::section("Options", &self.tables().concat())
+    }
+
+    fn tables(&self) -> [&'static [Opt]; 3] {
+        [self.options, COMMON_OPTIONS, QUIET]
+    }
+
+    fn word(&self, operand: &OsStr) -> Option<&'static Word> {
+        self.words.iter().find(|word| operand.eq_ignore_ascii_case(word.name))
+    }
+}
+
+fn check_format(format: &str) -> Result<(), Error> {
+    match format {
+        "text" | "xml" | "none" => Ok(()),
+        _ => Err(format!("Error creating output format {format}").into()),
     }
 }
 
@@ -136,29 +198,50 @@ mod tests {
 
     const PROGRAM: Program = Program {
         name: "daemon",
-        purpose: "serves",
-        words: &[Word { name: "metadata", help: "print the options", text: || "<x/>".into() }],
+        purpose: "Serves.",
+        options: OUTPUT_OPTIONS,
+        words: &[Word { name: "metadata", help: "the options", text: || "<x/>".into() }],
+        single_word: true,
     };
 
-    fn parsed(line: &str) -> Result<Asked, String> {
-        let words = ["daemon"].into_iter().chain(line.split_whitespace()).map(OsString::from);
-        PROGRAM.parse(words).map_err(|error| error.to_string())
+    fn parse_with(program: &Program, line: &str) -> Result<Request, String> {
+        let words = ["daemon"].into_iter().chain(line.split_whitespace());
+        program.parse(words).map_err(|error| error.to_string())
+    }
+
+    fn printed(text: &str, to: Option<&str>) -> Result<Request, String> {
+        Ok(Request::Print(text.to_owned(), to.map(str::to_owned)))
     }
 
     #[test]
     fn options_are_those_of_the_reference() {
-        let printed =
-            |text: &str, to: Option<&str>| Ok(Asked::Print(text.to_owned(), to.map(str::to_owned)));
-        assert_eq!(parsed(""), Ok(Asked::Serve(0)));
-        assert_eq!(parsed("-VV -Q"), Ok(Asked::Serve(2)));
+        let parsed = |line: &str| parse_with(&PROGRAM, line);
+        let served = |verbosity: u32| -> Result<Request, String> {
+            let logs = Options { verbosity, log_files: Vec::new() };
+            Ok(Request::Serve(Arguments { logs, own: Vec::new() }))
+        };
+        assert_eq!(parsed(""), served(0));
+        assert_eq!(parsed("-VV -Q"), served(2));
         assert_eq!(parsed("metadata"), printed("<x/>", None));
         assert_eq!(parsed("--output-as xml METADATA --output-to -"), printed("<x/>", None));
         assert_eq!(parsed("metadata --output-to=/x"), printed("<x/>", Some("/x")));
-        assert_eq!(parsed("--version"), printed(&crate::version(), None));
-        assert_eq!(parsed("-?"), printed(&PROGRAM.help(), None));
-        assert!(PROGRAM.help().contains("\n metadata               print the options\n"));
-        for line in ["--bogus", "file", "metadata more", "--output-as=html metadata"] {
+        for line in ["--version", "-$"] {
+            assert_eq!(parsed(line), printed(&crate::version(), None), "{line}");
+        }
+        for line in ["-?", "-h", "--help", "file --help"] {
+            assert_eq!(parsed(line), printed(&PROGRAM.help(), None), "{line}");
+        }
+        assert!(PROGRAM.help().contains("\nThe metadata command prints the options.\n"));
+        for line in ["--bogus", "file", "metadata more", "--output-as=html metadata", "-l /x"] {
             assert!(parsed(line).is_err(), "{line}");
         }
+    }
+
+    #[test]
+    fn only_some_daemons_accept_a_repeated_word() {
+        let lenient = Program { single_word: false, ..PROGRAM };
+        assert!(parse_with(&PROGRAM, "metadata metadata").is_err());
+        assert_eq!(parse_with(&lenient, "metadata metadata"), printed("<x/>", None));
+        assert!(parse_with(&lenient, "file --help").is_err());
     }
 }
