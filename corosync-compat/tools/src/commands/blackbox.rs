@@ -51,7 +51,7 @@ pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
             print_recording(Path::new(std::ffi::OsStr::from_bytes(name)))
         }
         _ => {
-            say("corosync-blackbox: one recording at a time\n");
+            say("corosync-blackbox: only one directory or file can be given\n");
             Exit::Failure
         }
     }
@@ -64,7 +64,7 @@ fn ask_for_dump() {
     let asked = Cmap::open()
         .and_then(|mut cmap| DUMP.iter().try_for_each(|key| cmap.set(key.as_bytes(), &seconds)));
     if let Err(e) = asked {
-        say(format!("corosync-blackbox: the daemon was not asked for its latest records: {e}\n"));
+        say(format!("corosync-blackbox: cannot ask corosync to flush its latest records: {e}\n"));
     }
 }
 
@@ -78,7 +78,11 @@ fn print_recording(place: &Path) -> Exit {
         }
     };
     if files.is_empty() {
-        say(format!("corosync-blackbox: there is no recording in {}\n", place.display()));
+        say(format!(
+            "corosync-blackbox: there is no recording in {}; corosync records only if \
+             SYSTOLE_RECORDING is set in /etc/default/corosync\n",
+            place.display()
+        ));
         return Exit::Failure;
     }
     let mut is_whole = true;

@@ -130,7 +130,7 @@ fn read_random(wish: &Wish) -> Result<Vec<u8>, Failed> {
         match source.read(&mut key[len..]) {
             // The reference would ask for keys for ever.
             Ok(0) => {
-                let why = io::Error::other(format!("only {len} bytes in it"));
+                let why = io::Error::other(format!("it contains only {len} bytes"));
                 return Err(Failed::at(1, "Could not read the random source")(why));
             }
             Ok(more) => len += more,

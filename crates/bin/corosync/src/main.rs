@@ -154,7 +154,7 @@ fn run(
     let datagram_overhead = protected.as_ref().map_or(0, Protected::overhead);
     // Keeps the working folder, gives standard input and output away.
     if !foreground && let Err(why) = nix::unistd::daemon(true, false) {
-        return fail(&process, exit::FORK, &format!("cannot go to the background: {why}"));
+        return fail(&process, exit::FORK, &format!("cannot fork into the background: {why}"));
     }
     process.pid_file = Some(pid_file);
     process.network = Some(sockets::network(config));
@@ -197,7 +197,7 @@ fn recording() -> Option<host::recorder::Config> {
 fn blackbox_warning(config: &Config) -> Option<String> {
     config.keys.value("logging.blackbox")?;
     (config.logging.blackbox != recording().is_some()).then(|| {
-        format!("ignoring logging.blackbox: {RECORDING_VARIABLE} switches the flight recording")
+        format!("ignoring logging.blackbox: only {RECORDING_VARIABLE} controls the flight recorder")
     })
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn key(config: &Config) -> Result<Option<Loaded>, String> {
     let protection = &config.totem.protection;
     let loaded = match &protection.key {
         None if protection.hash == Hash::None => return Ok(None),
-        None => return Err("no key is named".into()),
+        None => return Err("crypto_hash requires a key: set totem.keyfile or totem.key".into()),
         Some(KeySource::Inline(bytes)) => {
             Authkey::from_bytes(bytes).map(|key| Loaded { key, warning: None })
         }
@@ -60,8 +60,8 @@ pub(crate) fn begin(config: &Config, key: &Authkey, state: &Path) -> Result<Prot
     let clock = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos());
     let damaged = |why| {
         format!(
-            "{} is damaged ({why}): remove it when this host's clock is right, as peers drop what \
-             looks older than what they have heard",
+            "{} is damaged ({why}): check that this node's clock is correct, then remove the \
+             file. Peers drop packets from a node whose start time has gone backwards",
             path.display()
         )
     };
@@ -70,7 +70,7 @@ pub(crate) fn begin(config: &Config, key: &Authkey, state: &Path) -> Result<Prot
     let life = Life::begin(node, stored.as_deref(), clock).map_err(damaged)?;
     host::replace_durably(state, &name, STATE_MODE, &life.bytes())
         .map_err(|why| format!("cannot write {}: {why}", path.display()))?;
-    let envelope = envelope(config, key).ok_or("crypto_hash is none")?;
+    let envelope = envelope(config, key).ok_or("cannot use the key because crypto_hash is none")?;
     let overhead = u32::try_from(envelope.overhead_max()).unwrap_or(u32::MAX);
     let shield = Shield::new(envelope, life.is_stored(), config.local.address);
     Ok(Protected { shield, overhead, is_mute: false })
@@ -105,8 +105,8 @@ impl host::Protection for Protected {
     fn seal(&mut self, clear: &[u8]) -> Option<Vec<u8>> {
         let sealed = self.shield.seal(clear);
         if sealed.is_none() && !std::mem::replace(&mut self.is_mute, true) {
-            let text = "Datagrams cannot be sealed: the system gives no random numbers, or this \
-                        life has used up its own. Nothing is sent; restart corosync";
+            let text = "Cannot protect outgoing packets, so none are sent: the system provides no \
+                        random numbers, or the packet counter is exhausted. Restart corosync";
             host::log::say("TOTEM", Level::Error, text);
         }
         sealed

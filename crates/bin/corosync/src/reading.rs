@@ -44,7 +44,7 @@ fn whole(path: &Path) -> Result<Vec<u8>, String> {
     file.take(MAX_LEN + 1).read_to_end(&mut bytes).map_err(words)?;
     match u64::try_from(bytes.len()) {
         Ok(len) if len <= MAX_LEN => Ok(bytes),
-        _ => Err(format!("it has more than {MAX_LEN} bytes")),
+        _ => Err(format!("the file exceeds the limit of {MAX_LEN} bytes")),
     }
 }
 

@@ -28,7 +28,8 @@ pub(crate) fn network(config: &Config) -> host::Network {
 }
 
 fn is_there(address: IpAddr) -> Result<(), String> {
-    let all = nix::ifaddrs::getifaddrs().map_err(|why| format!("no interfaces: {why}"))?;
+    let all = nix::ifaddrs::getifaddrs()
+        .map_err(|why| format!("cannot list the network interfaces: {why}"))?;
     let here = all.filter(|found| address_of(found) == Some(address)).collect::<Vec<_>>();
     match here.iter().any(|found| found.flags.contains(InterfaceFlags::IFF_UP)) {
         true => check_not_tentative(address),
@@ -74,7 +75,7 @@ fn bind(config: &Config) -> Result<Vec<UdpSocket>, String> {
     let address = config.local.address;
     let token = scoped(address, link.port, address);
     match config.totem.transport {
-        Transport::Knet => Err("transport knet is not built yet".into()),
+        Transport::Knet => Err("transport knet is not supported: use udpu or udp".into()),
         Transport::Udpu => Ok(vec![bound(token, |_| Ok(()))?]),
         Transport::Udp => {
             let all = link.multicast.ok_or("transport udp needs a multicast address")?;
@@ -136,7 +137,7 @@ fn join(socket: &Socket, all: IpAddr, own: IpAddr, link: &Link) -> std::io::Resu
         (IpAddr::V4(all), IpAddr::V4(own)) => socket.join_multicast_v4(&all, &own),
         (IpAddr::V6(all), own) => socket.join_multicast_v6(&all, interface_of(own)?),
         (IpAddr::V4(_), IpAddr::V6(_)) => {
-            Err(std::io::Error::other("the multicast address is of another family"))
+            Err(std::io::Error::other("the multicast address is IPv4, but the node's is IPv6"))
         }
     }
 }
@@ -145,7 +146,8 @@ fn join(socket: &Socket, all: IpAddr, own: IpAddr, link: &Link) -> std::io::Resu
 fn interface_of(address: IpAddr) -> std::io::Result<u32> {
     let mut all = nix::ifaddrs::getifaddrs()?;
     let found = all.find(|found| address_of(found) == Some(address));
-    let found = found.ok_or_else(|| std::io::Error::other("no interface has the address"))?;
+    let found =
+        found.ok_or_else(|| std::io::Error::other("no interface has this node's address"))?;
     Ok(nix::net::if_::if_nametoindex(found.interface_name.as_str())?)
 }
 

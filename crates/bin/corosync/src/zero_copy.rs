@@ -224,9 +224,9 @@ impl fmt::Display for BufferError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BadPath => write!(f, "its buffer is not named {PATH_PREFIX}XXXXXX"),
-            Self::NotOwnFile => {
-                f.write_str("its buffer is not a regular file with one link that its user owns")
-            }
+            Self::NotOwnFile => f.write_str(
+                "its buffer is not a regular file with one link, owned by the client's user",
+            ),
             Self::UnknownBuffer => f.write_str("this connection has no such buffer"),
             Self::TooLong => write!(f, "the limit is {MESSAGE_BYTES_MAX} bytes per message"),
             Self::TooManyBuffers => {

@@ -14,12 +14,13 @@ pub(crate) fn check(folder: &Path) -> Result<(), String> {
     let user = ClusterUser::find()?;
     let metadata = std::fs::metadata(folder).map_err(|why| why.to_string())?;
     if !metadata.is_dir() {
-        return Err("it is no folder".into());
+        return Err("it is not a directory".into());
     }
     match is_writable(&metadata, user.uid, user.gid) {
         true => Ok(()),
         false => Err(format!(
-            "it must be the cluster user's or group's, who may read and write there (chown {}:{})",
+            "it must be owned by the cluster user or group, and readable and writable by that \
+             owner (chown {}:{})",
             user.uid, user.gid
         )),
     }

@@ -11,13 +11,13 @@ use schema::{VERSIONS, Version};
 /// There is none: nothing could be validated by anybody else's tools.
 pub(crate) fn newest(folder: &Path) -> Result<Version, String> {
     let entries = std::fs::read_dir(folder)
-        .map_err(|why| format!("the schema directory {}: {why}", folder.display()))?;
+        .map_err(|why| format!("cannot read the schema directory {}: {why}", folder.display()))?;
     let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
     let versions = names.filter_map(|name| Version::named(name.strip_suffix(".rng")?));
     let known = versions.filter(|version| VERSIONS.contains(version));
     known.max().ok_or_else(|| {
         format!(
-            "the schema directory {} holds no schema: install the packages, or set \
+            "the schema directory {} contains no supported schema: reinstall Systole, or set \
              PCMK_schema_directory",
             folder.display()
         )

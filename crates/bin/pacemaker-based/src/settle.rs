@@ -52,8 +52,8 @@ fn settled(folder: &Path) -> (Exit, Vec<(Level, String)>) {
         Ok(Settled::InUse) => failed(
             Exit::TEMPFAIL,
             format!(
-                "The files in {} are in use: the CIB manager runs and keeps them itself. Stop the \
-                 cluster on this node first, or ask the manager with cibadmin",
+                "The CIB files in {} are in use by a running CIB manager. Stop the cluster on this \
+                 node first, or read the CIB with cibadmin --query",
                 folder.display()
             ),
         ),
@@ -71,7 +71,7 @@ fn become_cluster_user() -> Result<(), (Exit, String)> {
             Role::Based.privileges().apply().map_err(refused)
         }
         _ => {
-            let why = format!("{DAEMON} --settle is for root and the cluster's user hacluster");
+            let why = format!("{DAEMON} --settle must be run as root or hacluster");
             Err((Exit::INSUFFICIENT_PRIV, why))
         }
     }

@@ -49,7 +49,7 @@ fn random() -> Result<[u8; 16], String> {
     let mut random = [0; 16];
     File::open("/dev/urandom")
         .and_then(|mut source| source.read_exact(&mut random))
-        .map_err(|why| format!("/dev/urandom gives nothing: {why}"))?;
+        .map_err(|why| format!("cannot read /dev/urandom: {why}"))?;
     Ok(random)
 }
 

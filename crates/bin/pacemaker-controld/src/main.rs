@@ -140,6 +140,6 @@ fn action_limit(environment: &Environment) -> Option<u32> {
 /// A UUID that nobody else has, from the kernel.
 fn uuid() -> Result<String, String> {
     let file = "/proc/sys/kernel/random/uuid";
-    let text = std::fs::read_to_string(file).map_err(|why| format!("{file}: {why}"))?;
+    let text = std::fs::read_to_string(file).map_err(|why| format!("cannot read {file}: {why}"))?;
     Ok(text.trim().to_owned())
 }

@@ -110,7 +110,7 @@ fn seed() -> Result<u64, String> {
     let mut random = [0; 8];
     File::open("/dev/urandom")
         .and_then(|mut source| source.read_exact(&mut random))
-        .map_err(|why| format!("/dev/urandom gives nothing: {why}"))?;
+        .map_err(|why| format!("cannot read /dev/urandom: {why}"))?;
     Ok(u64::from_le_bytes(random))
 }
 

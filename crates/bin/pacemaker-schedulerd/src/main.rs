@@ -86,9 +86,9 @@ fn can_write(folder: &Path, user: ClusterUser) -> Result<(), String> {
     let by_group = found.gid() == user.gid && found.mode() & 0o030 == 0o030;
     match (found.is_dir(), by_user || by_group) {
         (true, true) => Ok(()),
-        (false, _) => Err("it is no folder".into()),
+        (false, _) => Err("it is not a directory".into()),
         (true, false) => Err(format!(
-            "it must belong to user {} or group {}, who must be able to write it",
+            "it must be owned and writable by user {} or group {}",
             pcmk_ipc::CLUSTER_USER,
             pcmk_ipc::CLUSTER_GROUP
         )),

@@ -35,7 +35,7 @@ pub(crate) fn show(output: &Output) -> ExitCode {
     match std::fs::write(file, text) {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            eprintln!("pacemakerd: {file}: {why}");
+            eprintln!("pacemakerd: cannot write {file}: {why}");
             ExitCode::from(CANNOT_CREATE)
         }
     }

@@ -61,7 +61,8 @@ fn make(folder: &Path, user: &Account) -> Result<(), String> {
     let named = |what: &str, why: std::io::Error| format!("{what} {}: {why}", folder.display());
     let made = DirBuilder::new().recursive(true).mode(0o750).create(folder);
     made.map_err(|why| named("Could not create directory", why))?;
-    let found = folder.symlink_metadata().map_err(|why| named("Cannot look at", why))?;
+    let found =
+        folder.symlink_metadata().map_err(|why| named("Cannot check the ownership of", why))?;
     if (found.uid(), found.gid()) == (user.uid, user.gid) {
         return Ok(());
     }

@@ -40,13 +40,16 @@ pub(crate) fn shut_down() -> Status {
             Ok(reply) => {
                 let refusal = refusal(&reply.text);
                 if refusal != ExitCode::OK {
-                    eprintln!("pacemakerd does not shut down: {}", refusal.text());
+                    eprintln!("The shutdown request to pacemakerd failed: {}", refusal.text());
                     return status(refusal);
                 }
             }
             Err(_) if Instant::now() < end => return Status::SUCCESS,
             Err(_) => {
-                eprintln!("Pacemaker has not stopped within 30 minutes; it goes on trying");
+                eprintln!(
+                    "Pacemaker is still shutting down after 30 minutes: check crm_mon for resources \
+                     that have not stopped"
+                );
                 return status(ExitCode::TIMEOUT);
             }
         }

@@ -26,12 +26,12 @@ fn about(header: &Header) -> String {
     let start = match (segment, header.has_snapshot, header.after_loss) {
         (0, ..) => "from process start",
         (_, true, false) => "from a snapshot",
-        (_, true, true) => "from a snapshot, after a loss",
-        (_, false, true) => "after a loss, without a snapshot",
-        (_, false, false) => "goes on without a snapshot",
+        (_, true, true) => "from a snapshot, after lost records",
+        (_, false, true) => "after lost records, without a snapshot",
+        (_, false, false) => "continued without a snapshot",
     };
     format!(
-        "{daemon} {version} on {host} (node {node}, pid {pid}), segment {segment} of its life, {start}"
+        "{daemon} {version} on {host} (node {node}, pid {pid}), segment {segment} of this run, {start}"
     )
 }
 
@@ -83,7 +83,7 @@ fn for_each_segment(paths: &[PathBuf], mut use_it: impl FnMut(&Segment)) -> Verd
     for path in paths {
         let files = match segments(path) {
             Ok(files) if files.is_empty() => {
-                complain(path, &"there is no recording in it");
+                complain(path, &"the directory contains no recording");
                 continue;
             }
             Ok(files) => files,

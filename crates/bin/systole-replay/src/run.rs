@@ -43,7 +43,7 @@ pub(crate) fn run(
             let setup = Setup::decode(setup).map_err(|why| why.to_string())?;
             Membership::new(now, setup)
         })),
-        other => Err(format!("there is no core \"{other}\": corosync, mini-ring or mini-keeper")),
+        other => Err(format!("unknown core \"{other}\": use corosync, mini-ring or mini-keeper")),
     }
 }
 
