@@ -47,8 +47,8 @@ pub(crate) fn shut_down() -> Status {
             Err(_) if Instant::now() < end => return Status::SUCCESS,
             Err(_) => {
                 eprintln!(
-                    "Pacemaker is still shutting down after 30 minutes: check crm_mon for resources \
-                     that have not stopped"
+                    "Pacemaker is still shutting down after 30 minutes: check crm_mon for \
+                     resources that have not stopped"
                 );
                 return status(ExitCode::TIMEOUT);
             }

@@ -30,9 +30,7 @@ fn about(header: &Header) -> String {
         (_, false, true) => "after lost records, without a snapshot",
         (_, false, false) => "continued without a snapshot",
     };
-    format!(
-        "{daemon} {version} on {host} (node {node}, pid {pid}), segment {segment} of this run, {start}"
-    )
+    format!("{daemon} {version} on {host} (node {node}, pid {pid}), segment {segment}, {start}")
 }
 
 /// Prints the records of all recordings in the order of their wall clocks.
