@@ -181,21 +181,6 @@ pub(crate) fn section(title: &str, options: &[Opt]) -> String {
     cli_help::section(title, &options.iter().map(convert).collect::<Vec<_>>())
 }
 
-/// The options as lines of a help.
-pub(crate) fn described(options: &[Opt]) -> String {
-    let shown = options.iter().filter(|opt| !opt.help.is_empty());
-    let line = |opt: &Opt| {
-        let short = opt.short.map_or(String::new(), |letter| format!("-{letter}, "));
-        let value = match opt.value {
-            Value::No => String::new(),
-            Value::Needed(value) => format!("={value}"),
-            Value::Perhaps(value) => format!("[={value}]"),
-        };
-        format!("  {:<28} {}\n", format!("{short}--{}{value}", opt.long), opt.help)
-    };
-    shown.map(line).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
