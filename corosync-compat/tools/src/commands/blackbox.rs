@@ -7,20 +7,21 @@
 use std::path::Path;
 use std::time::SystemTime;
 
+use cli_help::{Opt, section};
 use corosync_client::{Cmap, Value};
 use host::replay::{describe, read, segments, show_time};
 
-use crate::getopt::{Found, Options, Spec};
+use crate::getopt::{Found, Options};
 use crate::output::{Exit, flush, print, say};
 
-const SPEC: Spec = Spec { letters: "h", long: &[] };
+const USAGE: &str = "\
+Usage: corosync-blackbox [DIRECTORY|FILE]
 
-const HELP: &str = "\
-Usage: corosync-blackbox [FOLDER|FILE]
-
-Prints what the daemon of this node recorded: its inputs with their times, and
-what they caused. Without a name, that is /var/lib/corosync/recording.
+Print a flight recording of corosync: the daemon's inputs and their times.
+The default directory is /var/lib/corosync/recording.
 ";
+
+const OPTIONS: &[Opt] = &[Opt::letter_only('h', "Print this help and exit")];
 
 /// Where the daemon records.
 const FOLDER: &str = "/var/lib/corosync/recording";
@@ -30,10 +31,11 @@ const DUMP: [&str; 2] = ["runtime.blackbox.dump_state", "runtime.blackbox.dump_f
 
 /// Runs the command.
 pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
-    let mut options = Options::new(&SPEC, arguments);
+    let mut options = Options::new(&[OPTIONS], arguments);
     match options.next() {
         Some(Found::Option(..)) => {
-            print(HELP);
+            print(USAGE);
+            print(section("Options", OPTIONS));
             return Exit::Success;
         }
         Some(Found::Wrong) => return Exit::Failure,
@@ -49,7 +51,7 @@ pub fn main(arguments: Vec<Vec<u8>>) -> Exit {
             print_recording(Path::new(std::ffi::OsStr::from_bytes(name)))
         }
         _ => {
-            say("corosync-blackbox: one recording at a time\n");
+            say("corosync-blackbox: only one directory or file can be given\n");
             Exit::Failure
         }
     }
@@ -62,7 +64,7 @@ fn ask_for_dump() {
     let asked = Cmap::open()
         .and_then(|mut cmap| DUMP.iter().try_for_each(|key| cmap.set(key.as_bytes(), &seconds)));
     if let Err(e) = asked {
-        say(format!("corosync-blackbox: the daemon was not asked for its latest records: {e}\n"));
+        say(format!("corosync-blackbox: cannot ask corosync to flush its latest records: {e}\n"));
     }
 }
 
@@ -76,7 +78,11 @@ fn print_recording(place: &Path) -> Exit {
         }
     };
     if files.is_empty() {
-        say(format!("corosync-blackbox: there is no recording in {}\n", place.display()));
+        say(format!(
+            "corosync-blackbox: there is no recording in {}; corosync records only if \
+             SYSTOLE_RECORDING is set in /etc/default/corosync\n",
+            place.display()
+        ));
         return Exit::Failure;
     }
     let mut is_whole = true;

@@ -63,7 +63,7 @@ const MEMORY_NOT_LOCKED: &str = "Could not increase RLIMIT_MEMLOCK, not locking 
 fn main() -> ExitCode {
     let (file, pid_file, foreground, test) = match arguments::parse(std::env::args_os()) {
         Ok(Command::Help) => {
-            print!("{}", arguments::USAGE);
+            print!("{}", arguments::help());
             return ExitCode::SUCCESS;
         }
         Ok(Command::Version) => {
@@ -72,7 +72,7 @@ fn main() -> ExitCode {
         }
         Ok(Command::Run { file, pid_file, foreground, test }) => (file, pid_file, foreground, test),
         Err(why) => {
-            eprintln!("corosync: {why}\n{}", arguments::USAGE);
+            eprint!("corosync: {why}\n{}", arguments::help());
             return ExitCode::FAILURE;
         }
     };
@@ -154,7 +154,7 @@ fn run(
     let datagram_overhead = protected.as_ref().map_or(0, Protected::overhead);
     // Keeps the working folder, gives standard input and output away.
     if !foreground && let Err(why) = nix::unistd::daemon(true, false) {
-        return fail(&process, exit::FORK, &format!("cannot go to the background: {why}"));
+        return fail(&process, exit::FORK, &format!("cannot fork into the background: {why}"));
     }
     process.pid_file = Some(pid_file);
     process.network = Some(sockets::network(config));
@@ -197,7 +197,7 @@ fn recording() -> Option<host::recorder::Config> {
 fn blackbox_warning(config: &Config) -> Option<String> {
     config.keys.value("logging.blackbox")?;
     (config.logging.blackbox != recording().is_some()).then(|| {
-        format!("ignoring logging.blackbox: {RECORDING_VARIABLE} switches the flight recording")
+        format!("ignoring logging.blackbox: only {RECORDING_VARIABLE} controls the flight recorder")
     })
 }
 
