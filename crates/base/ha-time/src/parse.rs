@@ -84,7 +84,7 @@ fn date(text: &str) -> Result<Time, String> {
     if let [year, week, day] = numbers(text, [ANY; 3], &["-W", "-"]).0[..] {
         return week_date(year, week, day);
     }
-    Err("it has none of the known forms".to_owned())
+    Err("it is not in a supported format".to_owned())
 }
 
 /// The day may be 0 or less, as in 2.1.5: so many before the first.
@@ -112,7 +112,7 @@ fn week_date(year: i32, week: i32, day: i32) -> Result<Time, String> {
         return Err(format!("year {year} has no week {week}"));
     }
     if !(1..=7).contains(&day) {
-        return Err(format!("a week has no day {day}"));
+        return Err(format!("'{day}' is not a valid day of the week"));
     }
     let first = i64::from(january_first(year));
     let monday = if first <= 4 { 1 - first } else { 8 - first };

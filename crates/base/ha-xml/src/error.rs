@@ -47,18 +47,16 @@ pub enum EditError {
 impl fmt::Display for EditError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::InvalidName(name) => write!(f, "{name:?} is no name of XML"),
+            Self::InvalidName(name) => write!(f, "{name:?} is not a valid XML name"),
             Self::InvalidCharacter(c) => {
-                write!(f, "character U+{:04X} cannot stand in XML", u32::from(*c))
+                write!(f, "character U+{:04X} is not allowed in XML", u32::from(*c))
             }
-            Self::TooManyNames => {
-                f.write_str("too many different names of elements and attributes")
-            }
+            Self::TooManyNames => f.write_str("too many different element and attribute names"),
             Self::TooManyAttributes => f.write_str("too many attributes for one element"),
             Self::TooLarge => f.write_str("the document would become too large"),
-            Self::TooDeep => f.write_str("elements would be nested too deep"),
-            Self::NotAnElement => f.write_str("only an element has attributes and children"),
-            Self::Misplaced => f.write_str("the root cannot be moved, nor a node into itself"),
+            Self::TooDeep => f.write_str("elements would be nested too deeply"),
+            Self::NotAnElement => f.write_str("only an element can have attributes or children"),
+            Self::Misplaced => f.write_str("cannot move the root, or move a node into itself"),
         }
     }
 }

@@ -55,7 +55,7 @@ fn as_declared<'a>(bytes: &'a [u8], repairs: &mut Vec<Repair>) -> Result<Cow<'a,
         Some(encoding) => decode_as(encoding, bytes),
         None if bytes.is_ascii() => decode_as(UTF_8, bytes),
         None => {
-            let what = format!("encoding {name:?} is not known; convert the file to UTF-8");
+            let what = format!("encoding {name:?} is not supported; convert the file to UTF-8");
             Err(error_after("", what))
         }
     }

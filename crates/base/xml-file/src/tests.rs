@@ -72,8 +72,8 @@ fn a_mistake_that_could_lose_an_element_is_refused_with_its_line() {
         ("<a x='1' x='2'/>", "line 1, column 10: attribute x"),
         ("<a <b/>", "line 1, column 4: the tag <a> is not closed"),
         ("<!DOCTYPE a\n<a/>", "line 1, column 1: the DOCTYPE is not closed"),
-        ("<!DOCTYPE a [<!ENTITY e '<b/>'>]>\n<a>&e;</a>", "line 2, column 4: entity &e; is not"),
-        ("", "line 1, column 1: there is no element"),
+        ("<!DOCTYPE a [<!ENTITY e '<b/>'>]>\n<a>&e;</a>", "line 2, column 4: unknown entity &e;"),
+        ("", "line 1, column 1: the document has no root element"),
     ];
     for (source, start) in cases {
         let error = refusal(source.as_bytes());
@@ -115,7 +115,7 @@ fn the_bytes_decide_the_encoding_before_the_declaration_does() {
     assert_eq!(text_of(&with("ISO-8859-15", b"<a b='caf\xe9 \xa4'/>")), CAFE);
     assert_eq!(text_of(&with("UTF-16", CAFE.as_bytes())), CAFE);
     assert_eq!(text_of(&with("no-such", b"<a/>")), "<a/>");
-    assert!(refusal(&with("no-such", CAFE.as_bytes())).contains("\"NO-SUCH\" is not known"));
+    assert!(refusal(&with("no-such", CAFE.as_bytes())).contains("\"NO-SUCH\" is not supported"));
     let wrong = declared("ISO-8859-1") + CAFE;
     for text in [format!("\u{feff}{wrong}"), wrong.clone()] {
         for unit in [u16::to_le_bytes, u16::to_be_bytes] {

@@ -55,7 +55,7 @@ impl fmt::Display for Denied {
         }
         match rule {
             Some(rule) => write!(f, ": {rule}"),
-            None => f.write_str(": no permission of his allows it"),
+            None => f.write_str(": no ACL permission allows it"),
         }
     }
 }

@@ -239,7 +239,7 @@ fn costly(acl: &Acl) -> Denied {
         user: acl.user.clone(),
         act: Act::Anything,
         path: "/".to_owned(),
-        rule: Some("his permissions are too many or too costly".to_owned()),
+        rule: Some("the user's ACL permissions are too many or too costly to evaluate".to_owned()),
     }
 }
 

@@ -138,7 +138,8 @@ impl Acl {
             }
         };
         let Some(text) = expression(node) else {
-            self.complaints.push(format!("{label} says not what it is about and is ignored"));
+            self.complaints
+                .push(format!("{label} has no xpath, object-type or reference and is ignored"));
             return;
         };
         self.has_any = true;
@@ -146,7 +147,8 @@ impl Acl {
             Ok(xpath) => xpath.pattern().map_or(Selection::Search(xpath), Selection::Pattern),
             Err(error) if error.is_limit() => return self.exceed(&format!("{label}: {error}")),
             Err(error) => {
-                self.complaints.push(format!("{label} is ignored, {text:?} is wrong: {error}"));
+                self.complaints
+                    .push(format!("{label} is ignored: invalid XPath {text:?}: {error}"));
                 return;
             }
         };
@@ -208,6 +210,6 @@ fn expression(node: NodeRef<'_>) -> Option<String> {
 fn called(node: NodeRef<'_>) -> String {
     match node.xml_id() {
         Some(id) => format!("{} {id:?}", node.name()),
-        None => format!("a {} without id", node.name()),
+        None => format!("{} without an ID", node.name()),
     }
 }

@@ -102,8 +102,8 @@ impl Judge<'_> {
         self.steps = self.steps.saturating_sub(1);
         if self.steps == 0 || depth > MAX_DEPTH {
             self.findings.error(format!(
-                "Treating rule {rule} as not passing because it contains too many conditions, or \
-                 itself"
+                "Treating rule {rule} as not passing because it has too many conditions or \
+                 refers to itself"
             ));
             return ReturnCode::UNPACK_ERROR;
         }

@@ -63,14 +63,14 @@ impl Datatype {
     /// What it is, for a message.
     pub(crate) fn described(self) -> &'static str {
         match self {
-            Self::Id => "a name of its own",
-            Self::IdRef => "the name of an element",
+            Self::Id => "a valid XML ID (starting with a letter or _, without spaces or colons)",
+            Self::IdRef => "the ID of another element",
             Self::Boolean => "true or false",
             Self::Integer => "an integer",
-            Self::Count => "an integer from 0",
-            Self::Positive => "an integer from 1",
-            Self::SchemaName => "the name of a schema",
-            Self::DeviceList => "names of devices, with commas between",
+            Self::Count => "a non-negative integer",
+            Self::Positive => "a positive integer",
+            Self::SchemaName => "a known schema name",
+            Self::DeviceList => "a comma-separated list of device names",
             Self::DigitsAndDashes => "a port, or a range of ports",
         }
     }

@@ -80,11 +80,11 @@ impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unreachable(why) => write!(f, "cannot connect to the CIB manager: {why}"),
-            Self::Registration(why) => write!(f, "the CIB manager did not register us: {why}"),
-            Self::Communication(why) => write!(f, "the CIB manager cannot be asked: {why}"),
-            Self::TimedOut => f.write_str("the CIB manager did not answer in time"),
-            Self::NoAnswer(why) => write!(f, "the CIB manager gave no proper answer: {why}"),
-            Self::Call(why) => write!(f, "the call cannot be sent: {why}"),
+            Self::Registration(why) => write!(f, "cannot register with the CIB manager: {why}"),
+            Self::Communication(why) => write!(f, "cannot communicate with the CIB manager: {why}"),
+            Self::TimedOut => f.write_str("the request to the CIB manager timed out"),
+            Self::NoAnswer(why) => write!(f, "invalid reply from the CIB manager: {why}"),
+            Self::Call(why) => write!(f, "cannot encode the CIB request: {why}"),
         }
     }
 }
@@ -118,8 +118,8 @@ impl Client {
                 Ok(Self { ipc, token, number: 0, timeout: TIMEOUT, notifications })
             }
             (operation, _) => {
-                let operation = operation.unwrap_or("nothing");
-                Err(Error::Registration(format!("it answered '{operation}' without a token")))
+                let operation = operation.unwrap_or("unnamed");
+                Err(Error::Registration(format!("unexpected '{operation}' reply, or no client ID")))
             }
         }
     }
@@ -156,9 +156,9 @@ impl Client {
             Some(number) if number == self.number => Ok(()),
             Some(number) => {
                 let wanted = self.number;
-                Err(Error::NoAnswer(format!("it answers call {number}, not {wanted}")))
+                Err(Error::NoAnswer(format!("it has call ID {number}, expected {wanted}")))
             }
-            None => Err(Error::NoAnswer("it has no call's number".into())),
+            None => Err(Error::NoAnswer("it has no call ID".into())),
         }
     }
 

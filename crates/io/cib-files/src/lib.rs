@@ -111,16 +111,16 @@ fn listing(found: Vec<FileFound>) -> Vec<Listing> {
 fn said(folder: &Path, failed: FilesFailed) -> String {
     let error = match failed.error {
         FileError::System(errno) => std::io::Error::from_raw_os_error(errno).to_string(),
-        FileError::Changed => "it changes".to_string(),
+        FileError::Changed => "a file changed while it was being read".to_string(),
     };
-    format!("{} cannot be read: {error}", folder.display())
+    format!("cannot read {}: {error}", folder.display())
 }
 
 fn config(folder: &Path, writes: bool) -> Result<Config, String> {
     let mut random = [0; 16];
     File::open("/dev/urandom")
         .and_then(|mut source| source.read_exact(&mut random))
-        .map_err(|error| format!("/dev/urandom gives nothing: {error}"))?;
+        .map_err(|error| format!("cannot read /dev/urandom: {error}"))?;
     let (folder, nothing) = (folder.display().to_string(), "<cib/>".into());
     Ok(Config { folder, writes, keep_status: false, nothing, random })
 }
@@ -145,7 +145,7 @@ impl Desk {
         self.work();
         match self.started.take() {
             Some(started) => Ok(*started),
-            None => Err(self.refused.take().unwrap_or_else(|| "the files are not read".into())),
+            None => Err(self.refused.take().unwrap_or_else(|| "cannot load the CIB files".into())),
         }
     }
 

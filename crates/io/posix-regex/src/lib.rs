@@ -41,7 +41,7 @@ impl Regex {
     /// What is wrong with it, in the C library's words.
     pub fn new(pattern: &str, ignore_case: bool) -> Result<Self, String> {
         limits::check(pattern)?;
-        let text = CString::new(pattern).map_err(|_| "a zero byte in it".to_owned())?;
+        let text = CString::new(pattern).map_err(|_| "contains a NUL byte".to_owned())?;
         let flags = REG_EXTENDED | if ignore_case { REG_ICASE } else { 0 };
         let mut compiled: Box<MaybeUninit<regex_t>> = Box::new(MaybeUninit::zeroed());
         // SAFETY: regcomp() writes the structure and reads the text up to its end.

@@ -98,7 +98,7 @@ pub(super) fn read(
         i = value_start(bytes, i).ok_or_else(|| no_value(name_end))?;
         if builder.seen.note(name) {
             let text = &tag[name_at..name_end];
-            return Err(Fault::new(at + name_at, format!("attribute {text} stands twice")));
+            return Err(Fault::new(at + name_at, format!("attribute {text} is repeated")));
         }
         let len = value(builder, name, &tag[i..], bytes[i - 1], at + i)?;
         i += len + 1;
@@ -139,7 +139,7 @@ fn value(
         len += 1;
     }
     if len == tag.len() {
-        return Err(Fault::new(at, "a value is not closed"));
+        return Err(Fault::new(at, "an attribute value is not closed"));
     }
     let raw = &tag[..len];
     if class & FORBIDDEN != 0 {

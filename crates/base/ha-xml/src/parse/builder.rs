@@ -79,7 +79,7 @@ impl<'s> Builder<'s> {
     ) -> Result<(), Fault> {
         self.flush_text()?;
         if self.open.is_empty() && self.nodes.len() > 1 {
-            return Err(Fault::new(at, "a second element beside the root"));
+            return Err(Fault::new(at, "more than one root element"));
         }
         if self.open.len() >= self.options.max_depth as usize {
             let what = format!("elements nested deeper than {} levels", self.options.max_depth);
@@ -90,7 +90,7 @@ impl<'s> Builder<'s> {
         attrs::read(self, name, &tag[name_len..], at + 1 + name_len)?;
         let len = self.attrs.open_len();
         if len > self.options.max_attributes.min(ATTRIBUTES_PAGE) {
-            return Err(Fault::new(at, format!("an element with {len} attributes")));
+            return Err(Fault::new(at, format!("too many attributes ({len}) in one element")));
         }
         let start = self.attrs.close();
         let record = &mut self.nodes[node.index()];
@@ -121,7 +121,7 @@ impl<'s> Builder<'s> {
                     Refused::Invalid if name.is_empty() => "a name is missing".to_owned(),
                     Refused::Invalid => {
                         let shown: String = name.chars().take(40).collect();
-                        format!("{shown:?} is no name of XML")
+                        format!("{shown:?} is not a valid XML name")
                     }
                     Refused::TooMany => "too many different names".to_owned(),
                 },
@@ -326,10 +326,10 @@ impl<'s> Builder<'s> {
     pub(super) fn finish(mut self, source: &Arc<str>, at: usize) -> Result<Document, Fault> {
         if let Some((open, _)) = self.open.last() {
             let name = self.names.text(self.nodes[open.index()].name);
-            return Err(Fault::new(at, format!("the document ends within <{name}>")));
+            return Err(Fault::new(at, format!("the document ends before <{name}> is closed")));
         }
         if self.nodes.len() == 1 {
-            return Err(Fault::new(at, "there is no element"));
+            return Err(Fault::new(at, "the document has no root element"));
         }
         self.decoded.shrink_to_fit();
         Ok(Document::assemble(Parts {

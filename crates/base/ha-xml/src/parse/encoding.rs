@@ -25,7 +25,7 @@ pub(super) fn decode(source: &[u8]) -> Result<Cow<'_, str>, ParseError> {
         }
         Some(other) => {
             let shown: String = other.chars().take(40).collect();
-            Err(fault(source, 0, format!("encoding {shown:?} is not supported; write UTF-8")))
+            Err(fault(source, 0, format!("encoding {shown:?} is not supported; use UTF-8")))
         }
     }
 }
@@ -53,7 +53,7 @@ fn utf16(source: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Cow<'_, str>, ParseE
         char::decode_utf16(pairs.iter().map(|pair| unit(*pair))).collect();
     match text {
         Ok(text) if rest.is_empty() => Ok(text.into()),
-        _ => Err(fault(b"", 0, "the bytes are not UTF-16, though they start as if".to_owned())),
+        _ => Err(fault(b"", 0, "invalid UTF-16 after a UTF-16 byte order mark".to_owned())),
     }
 }
 

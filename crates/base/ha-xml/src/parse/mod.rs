@@ -106,7 +106,7 @@ impl Document {
         }
         let text = encoding::decode(source)?;
         if let Some((at, c)) = first_bad_char(&text) {
-            let what = format!("character U+{:04X} cannot stand in XML", u32::from(c));
+            let what = format!("character U+{:04X} is not allowed in XML", u32::from(c));
             return Err(located(&text, Fault::new(at, what)));
         }
         let source: Arc<str> = text.into();
@@ -157,7 +157,7 @@ fn read(source: &Arc<str>, options: ParseOptions) -> Result<Document, Fault> {
             Event::Comment(text) => builder.comment(&text)?,
             Event::Decl(_) if first => {}
             Event::Decl(_) => {
-                return Err(Fault::new(at, "the XML declaration stands only at the very start"));
+                return Err(Fault::new(at, "the XML declaration must be at the very start"));
             }
             Event::PI(_) => builder.flush_text()?,
             Event::DocType(_) => {
@@ -190,7 +190,7 @@ fn unreadable(error: &quick_xml::Error, reader: &Reader<&[u8]>, source: &str) ->
     let at = position(reader.error_position());
     let what = match error {
         quick_xml::Error::IllFormed(quick_xml::errors::IllFormedError::UnclosedReference) => {
-            "an & that starts no reference; write &amp;".to_owned()
+            "unescaped &; write &amp;".to_owned()
         }
         error => {
             let text = error.to_string();

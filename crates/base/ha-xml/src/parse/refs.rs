@@ -15,7 +15,7 @@ pub(super) fn resolve(name: &str) -> Result<char, String> {
             None => {
                 let shown: String = name.chars().take(40).collect();
                 return Err(format!(
-                    "entity &{shown}; is not known; only lt, gt, amp, quot, apos and numbers are"
+                    "unknown entity &{shown}; (use lt, gt, amp, quot, apos or a numeric reference)"
                 ));
             }
         },
@@ -29,9 +29,9 @@ pub(super) fn resolve(name: &str) -> Result<char, String> {
         None => digits(number, 10),
     };
     let shown: String = number.chars().take(20).collect();
-    let value = value.ok_or_else(|| format!("&#{shown}; is no number of a character"))?;
+    let value = value.ok_or_else(|| format!("&#{shown}; is not a valid character reference"))?;
     let c = value.and_then(char::from_u32).filter(|c| is_xml_char(*c));
-    c.ok_or_else(|| format!("&#{shown}; stands for a character that XML does not have"))
+    c.ok_or_else(|| format!("&#{shown}; refers to a character that is not allowed in XML"))
 }
 
 /// Adds character data with `\r\n` and `\r` as `\n`.
@@ -62,7 +62,7 @@ pub(super) fn push_value(into: &mut String, raw: &str) -> Result<(), (usize, Str
             Some(reference) => {
                 let len = reference
                     .find(';')
-                    .ok_or_else(|| (at, "an & that starts no reference; write &amp;".to_owned()))?;
+                    .ok_or_else(|| (at, "unescaped &; write &amp;".to_owned()))?;
                 into.push(resolve(&reference[..len]).map_err(|what| (at, what))?);
                 len + 2
             }

@@ -51,38 +51,43 @@ fn character_data_is_dropped_or_kept_by_libxml2s_rule_for_blanks() {
 #[test]
 fn what_is_wrong_is_told_with_its_place() {
     let cases = [
-        ("<a>\n  <b x='1' x='2'/></a>", "line 2, column 12: attribute x stands twice"),
+        ("<a>\n  <b x='1' x='2'/></a>", "line 2, column 12: attribute x is repeated"),
         ("<a x=1/>", "line 1, column 5: attribute x has no value in quotes"),
         ("<a x='1'y='2'/>", "line 1, column 9: white space is missing before an attribute"),
         ("<a x='<'/>", "line 1, column 7: < in an attribute's value; write &lt;"),
         (
             "<a x='\u{e9}&e;'/>",
-            "line 1, column 8: entity &e; is not known; only lt, gt, amp, quot, apos and numbers are",
+            "line 1, column 8: unknown entity &e; (use lt, gt, amp, quot, apos or a numeric \
+             reference)",
         ),
         (
             "<a>&e;</a>",
-            "line 1, column 4: entity &e; is not known; only lt, gt, amp, quot, apos and numbers are",
+            "line 1, column 4: unknown entity &e; (use lt, gt, amp, quot, apos or a numeric \
+             reference)",
         ),
-        ("<a x='&#0;'/>", "line 1, column 7: &#0; stands for a character that XML does not have"),
-        ("<a x='&#xZ;'/>", "line 1, column 7: &#xZ; is no number of a character"),
-        ("<a x='& y'/>", "line 1, column 7: an & that starts no reference; write &amp;"),
-        ("<a>& y</a>", "line 1, column 4: an & that starts no reference; write &amp;"),
+        (
+            "<a x='&#0;'/>",
+            "line 1, column 7: &#0; refers to a character that is not allowed in XML",
+        ),
+        ("<a x='&#xZ;'/>", "line 1, column 7: &#xZ; is not a valid character reference"),
+        ("<a x='& y'/>", "line 1, column 7: unescaped &; write &amp;"),
+        ("<a>& y</a>", "line 1, column 4: unescaped &; write &amp;"),
         ("<a>]]></a>", "line 1, column 4: ]]> in character data; write ]]&gt;"),
-        ("<a>\u{1}</a>", "line 1, column 4: character U+0001 cannot stand in XML"),
+        ("<a>\u{1}</a>", "line 1, column 4: character U+0001 is not allowed in XML"),
         (
             "<!DOCTYPE a [<!ENTITY e 'x'>]><a/>",
             "line 1, column 1: a document type is not accepted; remove the <!DOCTYPE ...>",
         ),
-        ("<a/><b/>", "line 1, column 5: a second element beside the root"),
+        ("<a/><b/>", "line 1, column 5: more than one root element"),
         ("<a/>x", "line 1, column 5: text outside of the root element"),
         ("x<a/>", "line 1, column 1: text outside of the root element"),
-        ("", "line 1, column 1: there is no element"),
-        ("<a><b></b>", "line 1, column 11: the document ends within <a>"),
-        ("<1a/>", "line 1, column 2: \"1a\" is no name of XML"),
-        ("<a 1='x'/>", "line 1, column 4: \"1\" is no name of XML"),
+        ("", "line 1, column 1: the document has no root element"),
+        ("<a><b></b>", "line 1, column 11: the document ends before <a> is closed"),
+        ("<1a/>", "line 1, column 2: \"1a\" is not a valid XML name"),
+        ("<a 1='x'/>", "line 1, column 4: \"1\" is not a valid XML name"),
         (
             "<a/><?xml version='1.0'?>",
-            "line 1, column 5: the XML declaration stands only at the very start",
+            "line 1, column 5: the XML declaration must be at the very start",
         ),
         ("<a><!-- -- --></a>", "line 1, column 9: forbidden string `--` was found in a comment"),
     ];
@@ -104,7 +109,7 @@ fn encodings_are_taken_as_declared() {
     assert_eq!(Document::parse(&utf16).unwrap().root().attr("x"), Some("\u{20ac}"));
     assert_eq!(Document::parse(b"\xef\xbb\xbf<a/>").unwrap().root().name(), "a");
     let error = Document::parse(b"<?xml version='1.0' encoding='koi8-r'?><a/>").unwrap_err();
-    assert_eq!(error.what, "encoding \"KOI8-R\" is not supported; write UTF-8");
+    assert_eq!(error.what, "encoding \"KOI8-R\" is not supported; use UTF-8");
     let error = Document::parse(b"<a>\n\xff</a>").unwrap_err();
     assert_eq!((error.line, error.column), (2, 1));
 }
@@ -119,7 +124,7 @@ fn limits_hold() {
         format!("<r><x{attrs}/><y b='1'/></r>")
     };
     assert_eq!(round(&wide(1024)).len(), wide(1024).len());
-    assert!(refusal(&wide(1025)).ends_with("an element with 1025 attributes"));
+    assert!(refusal(&wide(1025)).ends_with("too many attributes (1025) in one element"));
     let options = ParseOptions { max_bytes: 3, ..ParseOptions::default() };
     assert!(Document::parse_with(b"<a/>", options).is_err());
 }

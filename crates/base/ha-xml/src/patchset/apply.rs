@@ -68,7 +68,7 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
     for change in patch.elements().filter(|change| change.name() != "version") {
         let Some(operation) = change.attr("operation") else { continue };
         let Some(at) = change.attr("path") else {
-            return Err(malformed(format!("a change to {operation} has no path")));
+            return Err(malformed(format!("a {operation} change has no path")));
         };
         let position = change.attr("position").and_then(|text| text.trim().parse().ok());
         let found = path::find(doc, at, position.filter(|_| operation == "delete"));
@@ -84,7 +84,7 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
             "modify" => modify(doc, node, change)?,
             "create" => {
                 let new = change.children().find(super::marks::counts);
-                let new = new.ok_or_else(|| malformed("a change to create has nothing in it"))?;
+                let new = new.ok_or_else(|| malformed("a create change has no content"))?;
                 placements.push(Placement {
                     node,
                     create: Some(new),
@@ -98,7 +98,7 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
             }
             other => {
                 let shown: String = other.chars().take(40).collect();
-                return Err(malformed(format!("operation {shown:?} is not known")));
+                return Err(malformed(format!("unknown operation {shown:?}")));
             }
         }
     }
@@ -108,7 +108,7 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
 
 fn modify(doc: &mut Document, node: NodeId, change: NodeRef<'_>) -> Result<(), PatchError> {
     let result = change.child("change-result").and_then(|result| result.elements().next());
-    let result = result.ok_or_else(|| malformed("a change to modify has no result"))?;
+    let result = result.ok_or_else(|| malformed("a modify change has no result"))?;
     let attrs = result.attrs().map(|attr| (attr.name, attr.value));
     doc.replace_attrs(node, attrs).map_err(refused)?;
     Ok(())
@@ -121,14 +121,14 @@ fn place(doc: &mut Document, placement: &Placement<'_>) -> Result<(), PatchError
         doc.insert_copy(node, before, new).map_err(refused)?;
         return Ok(());
     }
-    let parent = doc.node(node).parent().ok_or_else(|| malformed("the root is moved"))?;
+    let parent = doc.node(node).parent().ok_or_else(|| malformed("it moves the root element"))?;
     let before = nth(parent, position, Some(node));
     doc.reorder(node, before).map_err(refused)?;
     let now = doc.node(node).position();
     if now == position {
         return Ok(());
     }
-    Err(malformed(format!("position {position} of a move is behind the last, {now}")))
+    Err(malformed(format!("move to position {position}, but the last position is {now}")))
 }
 
 /// The child that counts and has so many before it, one of them left out.
@@ -143,7 +143,7 @@ fn malformed(what: impl Into<String>) -> PatchError {
 
 pub(super) fn refused(error: EditError) -> PatchError {
     let what = match error {
-        EditError::Misplaced => "the root is moved or removed".to_owned(),
+        EditError::Misplaced => "it moves or removes the root element".to_owned(),
         error => error.to_string(),
     };
     malformed(what)

@@ -97,20 +97,23 @@ impl fmt::Display for PatchError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TooNew { have, need } => {
-                write!(f, "the patch starts from version {need}, the CIB is at {have} only")
+                write!(f, "the patch applies to version {need}, but the CIB is only at {have}")
             }
             Self::TooOld { have, need } => {
-                write!(f, "the patch starts from version {need}, the CIB is at {have} already")
+                write!(f, "the patch applies to version {need}, but the CIB is already at {have}")
             }
             Self::NotFound { operation, path } => {
-                write!(f, "the patch wants to {operation} {path}, which is not there")
+                write!(f, "cannot apply a {operation} change: {path} does not exist")
             }
             Self::Malformed(what) => write!(f, "the patch is malformed: {what}"),
             Self::UnknownFormat(format) => {
-                write!(f, "the patch has format {format:?}; known are 1 and 2")
+                write!(f, "the patch has format {format:?}; only 1 and 2 are supported")
             }
             Self::WrongDigest { expected, calculated } => {
-                write!(f, "the patched CIB has digest {calculated}, the patch says {expected}")
+                write!(
+                    f,
+                    "the patched CIB has digest {calculated}, but the patch expects {expected}"
+                )
             }
         }
     }

@@ -124,32 +124,32 @@ fn a_patchset_that_does_not_fit_changes_nothing() {
     let cases = [
         (
             "<change operation='modify' path='/cib/zz'/>",
-            "the patch wants to modify /cib/zz, which is not there",
+            "cannot apply a modify change: /cib/zz does not exist",
         ),
         (
             "<change operation='modify' path='/cib'/>",
-            "the patch is malformed: a change to modify has no result",
+            "the patch is malformed: a modify change has no result",
         ),
         (
             "<change operation='create' path='/cib'/>",
-            "the patch is malformed: a change to create has nothing in it",
+            "the patch is malformed: a create change has no content",
         ),
         (
             "<change operation='frob' path='/cib'/>",
-            "the patch is malformed: operation \"frob\" is not known",
+            "the patch is malformed: unknown operation \"frob\"",
         ),
-        ("<change operation='move'/>", "the patch is malformed: a change to move has no path"),
+        ("<change operation='move'/>", "the patch is malformed: a move change has no path"),
         (
             "<change operation='move' path='/cib' position='0'/>",
-            "the patch is malformed: the root is moved or removed",
+            "the patch is malformed: it moves or removes the root element",
         ),
         (
             "<change operation='delete' path='/cib'/>",
-            "the patch is malformed: the root is moved or removed",
+            "the patch is malformed: it moves or removes the root element",
         ),
         (
             "<change operation='move' path='/cib/b' position='9'/>",
-            "the patch is malformed: position 9 of a move is behind the last, 0",
+            "the patch is malformed: move to position 9, but the last position is 0",
         ),
     ];
     for (bad, error) in cases {

@@ -134,7 +134,7 @@ impl<'a> Evaluation<'a> {
                 }
                 let Val::Nodes(mut set) = base else {
                     return Err(XPathError::Type(
-                        "only nodes can be narrowed or walked from".into(),
+                        "a predicate or path step requires a node set".into(),
                     ));
                 };
                 set.items = self.narrowed(set.items, predicates)?;
@@ -300,7 +300,7 @@ fn only_nodes(val: Val) -> Result<NodeSet, XPathError> {
     match val {
         Val::Nodes(set) => Ok(set),
         Val::Bool(_) | Val::Number(_) | Val::Text(_) => {
-            Err(XPathError::Type("nodes are wanted where there is another value".into()))
+            Err(XPathError::Type("expected a node set, found another type of value".into()))
         }
     }
 }

@@ -43,7 +43,9 @@ pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
         let Some(c) = rest.chars().next() else { return Ok(tokens) };
         let may_operate = tokens.last().is_some_and(|(_, token)| ends_operand(token));
         let (token, len) = match c {
-            '"' | '\'' => literal(rest, c).ok_or_else(|| syntax(column, "a text is not closed"))?,
+            '"' | '\'' => {
+                literal(rest, c).ok_or_else(|| syntax(column, "a string literal is not closed"))?
+            }
             '$' => return Err(syntax(column, "variables are not supported")),
             c if c.is_ascii_digit() => number(rest),
             '.' if rest[1..].starts_with(|c: char| c.is_ascii_digit()) => number(rest),
@@ -51,7 +53,7 @@ pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
             _ => match SIGNS.iter().find(|sign| rest.starts_with(**sign)) {
                 Some(&"*") if may_operate => (Token::Times, 1),
                 Some(sign) => (Token::Sign(sign), sign.len()),
-                None => return Err(syntax(column, format!("{c:?} has no meaning here"))),
+                None => return Err(syntax(column, format!("unexpected character {c:?}"))),
             },
         };
         tokens.push((column, token));

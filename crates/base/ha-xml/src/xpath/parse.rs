@@ -27,7 +27,7 @@ pub(super) fn parse(text: &str) -> Result<Expr, XPathError> {
     let expr = parser.expr()?;
     match parser.peek() {
         None => Ok(expr),
-        Some(_) => Err(parser.fault("the expression should end here")),
+        Some(_) => Err(parser.fault("unexpected text after the end of the expression")),
     }
 }
 
@@ -195,7 +195,7 @@ impl Parser {
 
     fn call(&mut self, name: &str) -> Result<Expr, XPathError> {
         let (function, fewest, most) = Function::named(name)
-            .ok_or_else(|| self.fault(format!("function {name}() is not known")))?;
+            .ok_or_else(|| self.fault(format!("unknown function {name}()")))?;
         let start = self.at;
         self.at += 1;
         self.need("(")?;
@@ -257,7 +257,7 @@ impl Parser {
             return Ok(Test::Name(name));
         }
         let test = node_type(&name)
-            .ok_or_else(|| self.fault(format!("{name}() cannot stand as a step")))?;
+            .ok_or_else(|| self.fault(format!("{name}() cannot be used as a path step")))?;
         if test == Test::Instruction && matches!(self.peek(), Some(Token::Literal(_))) {
             self.at += 1;
         }

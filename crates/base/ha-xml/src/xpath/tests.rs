@@ -116,17 +116,17 @@ fn what_is_not_known_is_refused_with_its_place() {
     let cases = [
         ("", "character 1: the name of an element or attribute is missing"),
         ("//a[", "character 5: the name of an element or attribute is missing"),
-        ("//a[@b='c]", "character 8: a text is not closed"),
-        ("foo()", "character 1: function foo() is not known"),
+        ("//a[@b='c]", "character 8: a string literal is not closed"),
+        ("foo()", "character 1: unknown function foo()"),
         ("count()", "character 1: count() does not take 0 arguments"),
         ("$x", "character 1: variables are not supported"),
         ("x:y", "character 1: namespace prefix x is not supported"),
         ("namespace::x", "character 1: axis namespace:: is not supported"),
         ("a b", "character 3: an operator is missing before b"),
-        ("a]", "character 2: the expression should end here"),
-        ("a#", "character 2: '#' has no meaning here"),
-        ("'a'/b", "only nodes can be narrowed or walked from"),
-        ("1 | a", "nodes are wanted where there is another value"),
+        ("a]", "character 2: unexpected text after the end of the expression"),
+        ("a#", "character 2: unexpected character '#'"),
+        ("'a'/b", "a predicate or path step requires a node set"),
+        ("1 | a", "expected a node set, found another type of value"),
     ];
     for (text, error) in cases {
         assert_eq!(eval(&doc, text), format!("error: {error}"), "{text}");

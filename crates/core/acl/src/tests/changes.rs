@@ -20,7 +20,7 @@ pub(super) fn attributes_need_permission_to_write() {
     assert_eq!(
         refusal(&doc, |doc| set(doc, "1", "uname", "x")),
         "user \"alice\" may not change uname of /cib/configuration/nodes/node[@id='1']: \
-         no permission of his allows it"
+         no ACL permission allows it"
     );
     refusal(&doc, |doc| set(doc, "1", "description", "new"));
     let gone = |doc: &mut Document| {
@@ -69,7 +69,7 @@ pub(super) fn deleting_needs_permission_to_write() {
     let said = refusal(&doc, delete("a-secret"));
     assert!(said.contains("delete /cib") && said.contains("denies it"), "{said}");
     let said = refusal(&doc, delete("1"));
-    assert!(said.contains("no permission of his"), "{said}");
+    assert!(said.contains("no ACL permission"), "{said}");
     refusal(&alices("read /cib"), delete("b"));
     // With what is around it, also what is denied can go.
     assert_eq!(judged(&doc, delete("a")), Ok(()));
@@ -89,7 +89,7 @@ pub(super) fn creating_needs_permission_in_the_document_after() {
     let role = |doc: &mut Document| pair(doc, "a-meta", &[("id", "x"), ("name", "target-role")]);
     assert_eq!(judged(&doc, role), Ok(()));
     let said = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "other")]));
-    assert!(said.contains("create /cib") && said.contains("no permission of his"), "{said}");
+    assert!(said.contains("create /cib") && said.contains("no ACL permission"), "{said}");
     let said = refusal(&doc, |doc| pair(doc, "a-meta", &[("id", "x"), ("name", "password")]));
     assert!(said.contains("denies it"), "{said}");
     // What has but an id is free, what is in it is not.

@@ -118,10 +118,10 @@ fn what_cannot_be_used_is_told() {
     let acl = Acl::of(&doc, "alice", &[]);
     let complaints = acl.complaints().join("\n");
     for (number, part) in [
-        "acl_permission \"p1\" of acl_role \"r\" is ignored, \"//a[\" is wrong: ",
-        "acl_permission \"p2\" of acl_role \"r\" says not what it is about",
+        "acl_permission \"p1\" of acl_role \"r\" is ignored: invalid XPath \"//a[\": ",
+        "acl_permission \"p2\" of acl_role \"r\" has no xpath, object-type or reference",
         "acl_permission \"p3\" of acl_role \"r\" has the unknown kind \"execute\"",
-        "a acl_permission without id of acl_role \"r\" has the unknown kind \"\"",
+        "acl_permission without an ID of acl_role \"r\" has the unknown kind \"\"",
         "acl_permission \"p4\" of acl_role \"r\" is ignored",
     ]
     .iter()

@@ -101,7 +101,7 @@ impl Grammar {
 fn described(values: &Values) -> String {
     match values {
         Values::Text => "any text".into(),
-        Values::Not(words) => format!("any text but {}", words.join(", ")),
+        Values::Not(words) => format!("any text except {}", words.join(", ")),
         Values::OneOf(words, datatypes) => {
             let datatypes = datatypes.iter().map(|datatype| datatype.described());
             let all: Vec<_> = datatypes.chain(words.iter().map(String::as_str)).collect();

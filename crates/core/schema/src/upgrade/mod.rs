@@ -41,7 +41,7 @@ impl fmt::Display for UpgradeError {
         match self {
             Self::Invalid(found) => {
                 let first = found.first().map(ToString::to_string).unwrap_or_default();
-                write!(f, "the configuration is not valid in any version: {first}")
+                write!(f, "the configuration is not valid in any schema version: {first}")
             }
             Self::Impossible(why) => write!(f, "the configuration cannot be upgraded: {why}"),
         }
@@ -127,7 +127,7 @@ fn step(
     let _ = work.set_attr(root, "validate-with", &next.name());
     if let Err(found) = validator.validate(&work) {
         let first = found.first().map(ToString::to_string).unwrap_or_default();
-        let why = format!("the step from {version} to {next} gives an invalid result: {first}");
+        let why = format!("converting {version} to {next} gives an invalid result: {first}");
         return Err(UpgradeError::Impossible(why));
     }
     notes.append(&mut said);

@@ -28,7 +28,7 @@ pub(super) fn unfold(document: &mut Document) -> Result<(), String> {
         let Some(id) = set.attr("id-ref") else { continue };
         let [original] = originals(&old, set.name(), id)[..] else {
             return Err(format!(
-                "{} refers to {id}, which is not one other {}",
+                "{} refers to {id}, which is not the ID of exactly one {}",
                 set.path(),
                 set.name()
             ));
@@ -72,7 +72,7 @@ pub(super) fn fold(document: &mut Document) -> Result<(), String> {
                 collapse(document, set.id(), id).map_err(|error| error.to_string())?;
             }
             [_] => {}
-            _ => return Err(format!("{id} is the id of several sets")),
+            _ => return Err(format!("several sets have the ID {id}")),
         }
     }
     Ok(())

@@ -68,7 +68,7 @@ impl<'c> Check<'c> {
         let Some(state) = self.children(node, element, state) else { return };
         if !self.grammar.may_end(state) {
             let missing = listed(&self.grammar.missing_children(state), "");
-            self.tell(node, None, format!("{} lacks {missing} in it", named(node)));
+            self.tell(node, None, format!("{} lacks child element {missing}", named(node)));
         }
     }
 
@@ -104,7 +104,7 @@ impl<'c> Check<'c> {
             Refused::Unknown => {
                 let known: Vec<_> = self.grammar.attributes_of(element).collect();
                 let known = if known.is_empty() { "none".into() } else { known.join(", ") };
-                format!("Invalid attribute {name} for element {owner}: it may have {known}")
+                format!("Invalid attribute {name} for element {owner} (allowed: {known})")
             }
             Refused::Value => {
                 let right = self.grammar.values_of(element, name);
@@ -134,7 +134,7 @@ impl<'c> Check<'c> {
                 Kind::Comment => continue,
                 Kind::Text | Kind::CData => {
                     if !child.content().trim_matches([' ', '\t', '\r', '\n']).is_empty() {
-                        self.tell(node, None, format!("{} may not have text in it", named(node)));
+                        self.tell(node, None, format!("{} must not contain text", named(node)));
                         return None;
                     }
                     continue;
@@ -164,14 +164,14 @@ impl<'c> Check<'c> {
         let (owner, child_named) = (named(node), named(child));
         if self.grammar.child(element, child.name()).is_some() {
             return format!(
-                "{child_named} may not stand there in {owner}: there are too many of its kind, or it \
-                 comes too late, or the attributes of {} exclude it",
+                "{child_named} is not allowed at this position in {owner}: it occurs too often, \
+                 is out of order, or conflicts with the attributes of {}",
                 node.name()
             );
         }
         let known: Vec<_> = self.grammar.children_of(element).collect();
-        let known = if known.is_empty() { "nothing".into() } else { known.join(", ") };
-        format!("Did not expect element {child_named} there: {owner} may hold {known}")
+        let known = if known.is_empty() { "no elements".into() } else { known.join(", ") };
+        format!("Did not expect element {child_named} there: {owner} may contain {known}")
     }
 }
 

@@ -115,7 +115,7 @@ impl Validator {
         let root = document.root();
         let element = self.grammar.root();
         if !root.is(self.grammar.name(element)) {
-            let what = format!("The document is a {}, not a cib", root.name());
+            let what = format!("The root element is {}, not cib", root.name());
             return Err(vec![Violation::new(root, Rule::Language, None, what)]);
         }
         let mut check = Check { grammar: &mut self.grammar, found: Vec::new() };

@@ -67,7 +67,7 @@ impl Names {
             let Some(id) = own_id(grammar, node, element) else { continue };
             let Some(id) = ids.iter().find(|twice| **twice == id) else { continue };
             if let Some(other) = first.get(id) {
-                let what = format!("ID {id} already defined: {} has it", other.path());
+                let what = format!("ID {id} already defined by {}", other.path());
                 found.push(Violation::new(node, Rule::UniqueId, Some("id"), what));
             } else {
                 first.insert(id, node);

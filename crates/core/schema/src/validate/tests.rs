@@ -42,12 +42,13 @@ fn messages_say_where_what_and_what_would_be_right() {
         ),
         [
             "Entity: line 2: element group: Relax-NG validity error : Invalid attribute colour for element \
-          group g: it may have description, id"
+          group g (allowed: description, id)"
         ]
     );
     assert_eq!(
         told("<group id=\"g\"/>"),
-        ["Entity: line 2: element group: Relax-NG validity error : group g lacks primitive in it"]
+        ["Entity: line 2: element group: Relax-NG validity error : group g lacks child element \
+          primitive"]
     );
     assert_eq!(
         told("<primitive id=\"a\" class=\"upstairs\" type=\"t\"/>"),
@@ -60,7 +61,7 @@ fn messages_say_where_what_and_what_would_be_right() {
         told("<clone id=\"c\"><bundle id=\"b\"/></clone>"),
         [
             "Entity: line 2: element bundle: Relax-NG validity error : Did not expect element bundle b there: \
-          clone c may hold group, instance_attributes, meta_attributes, primitive"
+          clone c may contain group, instance_attributes, meta_attributes, primitive"
         ]
     );
     // Where text is kept at all: the daemons and tools drop it, as Pacemaker does.
@@ -69,9 +70,8 @@ fn messages_say_where_what_and_what_would_be_right() {
     assert!(!kept.contains("stray"));
     assert_eq!(
         told_with_text("stray<primitive id=\"a\" class=\"lsb\" type=\"t\"/>"),
-        [
-            "Entity: line 2: element resources: Relax-NG validity error : resources may not have text in it"
-        ]
+        ["Entity: line 2: element resources: Relax-NG validity error : resources must not \
+             contain text"]
     );
 }
 
@@ -89,8 +89,8 @@ fn an_id_is_given_once_and_a_reference_leads_somewhere() {
     );
     assert_eq!(
         twice,
-        ["Entity: line 2: element primitive: Relax-NG validity error : ID a already defined: \
-          /cib/configuration/resources/primitive[@id='a'] has it"]
+        ["Entity: line 2: element primitive: Relax-NG validity error : ID a already defined by \
+          /cib/configuration/resources/primitive[@id='a']"]
     );
     assert_eq!(
         told("<primitive id=\"a\" template=\"nowhere\"/>"),
@@ -139,5 +139,5 @@ fn complaints_have_an_end() {
     assert_eq!(told(&many).len(), MOST_VIOLATIONS);
     let other = Document::parse(b"<html/>").unwrap();
     let found = Validator::new(VERSION).validate(&other).unwrap_err();
-    assert_eq!(found[0].what, "The document is a html, not a cib");
+    assert_eq!(found[0].what, "The root element is html, not cib");
 }

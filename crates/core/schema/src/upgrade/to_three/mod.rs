@@ -64,7 +64,7 @@ fn of_node(work: &mut Work<'_>, node: NodeRef<'_>) -> Result<(), EditError> {
     if node.attr("type") == Some("normal") {
         work.document.set_attr(node.id(), "type", "member")?;
         let name = node.attr("uname").unwrap_or_default();
-        work.note(format!("node {name}: its type is called member now, not normal"));
+        work.note(format!("node {name}: changing type from normal to member"));
     }
     Ok(())
 }

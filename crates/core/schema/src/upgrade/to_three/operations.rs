@@ -27,7 +27,7 @@ fn of_op(work: &mut Work<'_>, resource: NodeRef<'_>, op: NodeRef<'_>) -> Result<
     let id = op.xml_id().unwrap_or_default();
     if work.document.remove_attr(op.id(), REQUIRES) {
         work.note(format!(
-            "operation {id}: dropping {REQUIRES}; of start and promote the resource takes it"
+            "operation {id}: dropping {REQUIRES}; for start and promote it moves to the resource"
         ));
     }
     let parameters: Vec<_> = sets(op, "instance_attributes").collect();
@@ -183,6 +183,6 @@ fn by_attribute(
     work.document.set_attr(pair, "name", REQUIRES)?;
     let value = op.attr(REQUIRES).unwrap_or_default();
     work.document.set_attr(pair, "value", value)?;
-    work.note(format!("{owner}: {REQUIRES}={value} of operation {id} is the resource's now"));
+    work.note(format!("{owner}: moving {REQUIRES}={value} from operation {id} to the resource"));
     Ok(())
 }

@@ -19,7 +19,7 @@ pub(super) fn of_set(work: &mut Work<'_>, set: NodeRef<'_>) -> Result<(), EditEr
             Some((rule, Target::Here(new))) => {
                 is_empty = false;
                 work.rename(pair.id(), rule, new)?;
-                work.note(format!("cluster options: {name} is called {new} now"));
+                work.note(format!("cluster options: renaming {name} to {new}"));
             }
             Some((_, Target::Defaults(defaults, new))) => {
                 work.document.remove(pair.id())?;
@@ -60,7 +60,9 @@ pub(super) fn of_defaults(
         let set = match (element, sets.first()) {
             (_, Some(set)) => set.id(),
             (Some(_), None) => {
-                work.note(format!("{defaults} has no set that could take what moves to it"));
+                work.note(format!(
+                    "{defaults} has no set without a rule; dropping the options meant for it"
+                ));
                 continue;
             }
             (None, None) => {

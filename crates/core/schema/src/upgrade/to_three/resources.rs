@@ -39,10 +39,10 @@ fn of_parameters(
             };
             work.document.set_attr(pair.id(), "name", "pcmk_host_argument")?;
             work.document.set_attr(pair.id(), "value", port)?;
-            work.note(format!("{owner}: {name} is called pcmk_host_argument now"));
+            work.note(format!("{owner}: renaming {name} to pcmk_host_argument"));
         } else if let Some(Rule { target: Target::Here(new), .. }) = rule(PARAMETERS, name, value) {
             work.document.set_attr(pair.id(), "name", new)?;
-            work.note(format!("{owner}: {name} is called {new} now"));
+            work.note(format!("{owner}: renaming {name} to {new}"));
         }
         is_empty = false;
     }
