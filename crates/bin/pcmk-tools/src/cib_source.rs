@@ -49,7 +49,8 @@ impl Place {
     /// `CIB_port` is set; that has been said.
     pub(crate) fn check(&self, tool: &str) -> Result<(), LegacyCode> {
         if matches!(self, Self::Live) && variable("CIB_port").is_some() {
-            let why = "CIB_port is set, but other machines' CIBs cannot be reached yet";
+            let why = "CIB_port is set, but remote CIB access is not supported; run this command \
+                       on a cluster node without CIB_port";
             print_error(&format!("{tool}: {why}\n"));
             return Err(ENOTCONN);
         }

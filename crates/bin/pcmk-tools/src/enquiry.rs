@@ -140,7 +140,8 @@ pub(crate) fn tell(
     let mut client = connect(whom)?;
     let cannot = |why: &Error| {
         let code = code(why);
-        Silence { code, text: format!("error: Could not tell {}: {}", whom.label(), code.text()) }
+        let text = format!("error: Could not send request to {}: {}", whom.label(), code.text());
+        Silence { code, text }
     };
     client.request(hello(tool).as_bytes(), Some(TAKEN)).map_err(|why| cannot(&why))?;
     let text = question(tool, whom, task, attributes);

@@ -29,10 +29,9 @@ impl Origin {
     /// Why not, with file and line.
     pub(crate) fn read(&self) -> Result<Document, String> {
         match self {
-            Self::Text(text) => accept(
-                xml_file::read_argument(text, ParseOptions::keeping_text()),
-                "the text given",
-            ),
+            Self::Text(text) => {
+                accept(xml_file::read_argument(text, ParseOptions::keeping_text()), "XML argument")
+            }
             Self::Standard => stream(std::io::stdin().lock(), "standard input"),
             Self::File(name) => file(Path::new(name)),
         }

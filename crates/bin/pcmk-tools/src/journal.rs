@@ -75,8 +75,8 @@ pub(crate) fn may_write(path: &Path, is_live: bool) -> Result<(), String> {
         return Ok(());
     }
     match settle(&folder, owner(&folder), Duration::ZERO) {
-        Ok(Settled::InUse) => Err("the CIB manager runs and keeps this file itself: ask it, \
-                                   without CIB_file, or stop the cluster on this node first"
+        Ok(Settled::InUse) => Err("the file is in use by the running CIB manager; unset \
+                                   CIB_file, or stop the cluster on this node first"
             .into()),
         Ok(_) => Ok(()),
         Err(why) => Err(why),

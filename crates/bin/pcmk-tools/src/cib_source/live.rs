@@ -52,11 +52,11 @@ pub(super) fn write(path: &Path, document: &Document) -> Result<(), Refusal> {
 fn owner() -> Result<Option<(Uid, Gid)>, Refusal> {
     let error = |what: &str| (ReturnCode::ERROR.legacy(), what.to_string());
     let user = User::from_name("hacluster").ok().flatten();
-    let user = user.ok_or_else(|| error("there is no user hacluster"))?;
+    let user = user.ok_or_else(|| error("user hacluster does not exist"))?;
     match geteuid() {
         me if me.is_root() => Ok(Some((user.uid, user.gid))),
         me if me == user.uid => Ok(None),
-        _ => Err(error("only root and hacluster may change the cluster's own CIB")),
+        _ => Err(error("only root and hacluster may write the cluster's CIB file")),
     }
 }
 
@@ -76,7 +76,7 @@ fn check(path: &Path) -> Result<(), Refusal> {
     let expected = match fs::read(sum_of(path)) {
         Ok(expected) => expected,
         Err(why) if why.kind() == io::ErrorKind::NotFound => return Ok(()),
-        Err(why) => return Err(modified(format!("its digest cannot be read: {why}"))),
+        Err(why) => return Err(modified(format!("cannot read its .sig file: {why}"))),
     };
     let found = crate::input::file(path).map_err(modified)?;
     let level = found.root().attr("crm_feature_set").map_or(Level::HIGHEST, Level::parse);
@@ -84,7 +84,9 @@ fn check(path: &Path) -> Result<(), Refusal> {
     if expected.get(..DIGEST_LEN).is_some_and(|it| it.eq_ignore_ascii_case(digest.as_bytes())) {
         return Ok(());
     }
-    Err(modified("it was changed by hand: its digest is not the one beside it".into()))
+    let why = "the file does not match its .sig digest; if you edited it on purpose, delete the \
+               .sig file";
+    Err(modified(why.into()))
 }
 
 /// As it lies on disk: without status, and with the time.

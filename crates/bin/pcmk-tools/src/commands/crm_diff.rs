@@ -111,8 +111,7 @@ fn make(
     let (was, is) = (old.root(), new.root());
     if !was.name().eq_ignore_ascii_case(is.name()) || was.xml_id() != is.xml_id() {
         let (was, is) = (was.path(), is.path());
-        let what = format!("crm_diff: {was} and {is} are different things; nothing to compare\n");
-        print_error(&what);
+        print_error(&format!("crm_diff: cannot compare different root elements: {was} and {is}\n"));
         return Err(ExitCode::DATAERR);
     }
     if no_version {

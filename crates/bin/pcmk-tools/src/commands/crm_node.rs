@@ -69,7 +69,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let is_command = |name: &str| COMMANDS.options.iter().any(|option| option.long == name);
     let last = given.options.iter().rev().find(|(name, _)| is_command(name));
     let Some((command, value)) = last else {
-        output.error("Usage:\n  crm_node [OPTION...]; crm_node --help lists the options");
+        output.error("Usage:\n  crm_node [OPTION...]; crm_node --help-all lists the options");
         return output.finish(ExitCode::USAGE);
     };
     let done = match *command {
@@ -208,8 +208,8 @@ fn refuse_member(node: &str) -> Result<(), End> {
     while known()?.iter().any(is_member) {
         if Instant::now() > patience {
             let text = format!(
-                "{NAME}: Node {node} is a member of the cluster: what it runs would be started \
-                 elsewhere as well. Stop its cluster software first"
+                "{NAME}: Node {node} is a member of the cluster, and removing it would start its \
+                 resources a second time elsewhere. Stop Pacemaker and Corosync on it first"
             );
             return Err((ExitCode::UNSAFE, text));
         }

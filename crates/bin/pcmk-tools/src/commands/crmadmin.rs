@@ -100,7 +100,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         if command.is_none() {
             output.error("error: Must specify a command option");
         }
-        output.error("Usage:\n  crmadmin [OPTION...]; crmadmin --help lists the options");
+        output.error("Usage:\n  crmadmin [OPTION...]; crmadmin --help-all lists the options");
         return output.finish(ExitCode::USAGE);
     };
     let done = match *command {
@@ -168,7 +168,9 @@ impl Asker {
         let answer = ask(NAME, Whom::Dc, "raise_feature_set", &[], self.timeout);
         let answer = answer.map_err(|silence| {
             let code = said(&silence, output);
-            output.error("A DC of Pacemaker itself cannot do it: crmadmin -D names the DC");
+            output.error(
+                "The DC must run Systole to raise the feature set; find it with crmadmin -D",
+            );
             code
         })?;
         let level = answer.attr("level").unwrap_or_default();
@@ -177,8 +179,8 @@ impl Asker {
             return Err(REFUSED);
         }
         let text = format!(
-            "The cluster speaks feature set {level}. Nodes of older releases cannot join any more, \
-             and there is no way back"
+            "The cluster now uses feature set {level}. Nodes that run an older release cannot \
+             join, and this cannot be undone"
         );
         self.say(&text, Some(level), output);
         output.element(Element::new("feature-set").with("level", level));

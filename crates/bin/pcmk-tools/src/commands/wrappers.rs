@@ -422,7 +422,7 @@ impl Failures {
         match command.status() {
             Ok(status) => ExitCode(status.code().unwrap_or(ExitCode::ERROR.0)),
             Err(why) => {
-                print_error(&format!("crm_failcount: crm_resource cannot be run: {why}\n"));
+                print_error(&format!("crm_failcount: cannot run crm_resource: {why}\n"));
                 ExitCode(105)
             }
         }

@@ -113,7 +113,7 @@ fn while_the_daemon_runs_its_file_is_read_and_not_written() {
     assert!(text_of(&shown).contains("red"), "{}", text_of(&shown));
     let refused = tool(&scratch.xml(), "crm_attribute", &["-n", "size", "-v", "large"]);
     let said = text_of(&refused);
-    assert!(!refused.status.success() && said.contains("the CIB manager runs"), "{said}");
+    assert!(!refused.status.success() && said.contains("in use by the running CIB"), "{said}");
     assert_eq!(fs::read(scratch.xml()).expect("it"), before);
     assert!(scratch.has_journal());
 }

@@ -300,7 +300,7 @@ impl Secret<'_> {
     fn check_names(&self) -> Result<(), End> {
         for name in [self.rsc, self.parameter] {
             if name.is_empty() || name == "." || name == ".." || name.contains(['/', '\0']) {
-                let why = format!("'{name}' cannot be the name of a resource or parameter");
+                let why = format!("'{name}' is not a valid resource or parameter name");
                 return Err(End::new(ExitCode::USAGE, why));
             }
         }
