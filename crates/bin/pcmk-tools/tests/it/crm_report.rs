@@ -1,5 +1,6 @@
 //! `crm_report` where a cluster has been: what is in the archive, and what is masked.
 
+use std::collections::BTreeSet;
 use std::process::{Command, Output};
 
 use lone_based::Folder;
@@ -112,4 +113,35 @@ fn without_nodes_there_is_none() {
     assert!(done.status.success() && folder.path().join("archive.tar.bz2").is_file(), "{done:?}");
     assert!(!report(&folder, &["archive"]).status.success());
     assert!(!report(&folder, &["-f", "no time"]).status.success());
+}
+
+/// The options that the script passes to getopt(1), each with whether it takes a value.
+fn accepted_options() -> BTreeSet<(String, bool)> {
+    let script = std::fs::read_to_string(REPORT).expect("the script");
+    let mut options = BTreeSet::new();
+    let lists = script.lines().filter_map(|line| line.strip_prefix("long="));
+    for name in lists.flat_map(|list| list.split(',')).filter(|name| *name != "$long") {
+        options.insert((format!("--{}", name.trim_end_matches(':')), name.ends_with(':')));
+    }
+    let (_, call) = script.split_once("getopt -n crm_report -o ").expect("the call of getopt");
+    let (letters, _) = call.split_once(' ').expect("the short options");
+    for (at, letter) in letters.char_indices().filter(|(_, letter)| *letter != ':') {
+        options.insert((format!("-{letter}"), letters[at + 1..].starts_with(':')));
+    }
+    options
+}
+
+#[test]
+fn the_help_lists_exactly_the_accepted_options() {
+    let done = Command::new("sh").args([REPORT, "--help"]).output().expect("sh runs");
+    assert!(done.status.success(), "{done:?}");
+    let help = String::from_utf8_lossy(&done.stdout);
+    let mut listed = BTreeSet::new();
+    for line in help.lines().filter(|line| line.starts_with("  -")) {
+        let (forms, _) = line.trim_start().split_once("  ").expect("a description");
+        let forms = forms.replace(", ", ",");
+        let names = forms.split(['=', ' ']).next().unwrap_or_default();
+        listed.extend(names.split(',').map(|name| (name.to_owned(), names != forms)));
+    }
+    assert_eq!(listed, accepted_options());
 }
