@@ -23,10 +23,15 @@ const fn with(long: &'static str, short: char, value: &'static str, help: &'stat
 
 const REQUIRED: Group = Group {
     help: "help-required",
-    title: "Required Arguments",
+    title: "Attribute Selection",
     options: &[
-        with("name", 'n', "NAME", "The attribute"),
-        with("pattern", 'P', "PATTERN", "All that match this regular expression (-U, -B, -Y, -D)"),
+        with("name", 'n', "NAME", "Name of the attribute"),
+        with(
+            "pattern",
+            'P',
+            "PATTERN",
+            "Update or delete all attributes whose names match this regular expression",
+        ),
     ],
 };
 
@@ -34,27 +39,57 @@ const COMMANDS: Group = Group {
     help: "help-command",
     title: "Commands",
     options: &[
-        with("update", 'U', "VALUE", "Set its value; value++ and value+=N add to a number"),
-        with("update-both", 'B', "VALUE", "Set its value and how long changes wait (-d)"),
-        flag("update-delay", Some('Y'), "Set how long changes wait (-d)"),
-        flag("query", Some('Q'), "Print its value (default)"),
-        flag("delete", Some('D'), "Delete its value"),
-        flag("refresh", Some('R'), "Write all values to the CIB again"),
+        with(
+            "update",
+            'U',
+            "VALUE",
+            "Set the attribute; the values \"value++\" and \"value+=N\" increment it",
+        ),
+        with("update-both", 'B', "VALUE", "Set the attribute and change its dampening to --delay"),
+        flag("update-delay", Some('Y'), "Change the attribute's dampening to --delay"),
+        flag("query", Some('Q'), "Print the attribute's value (the default command)"),
+        flag("delete", Some('D'), "Delete the attribute from the node"),
+        flag("refresh", Some('R'), "Write all attributes to the CIB again, without dampening"),
     ],
 };
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
-    title: "Additional Options",
+    title: "Command Modifiers",
     options: &[
-        with("delay", 'd', "SECONDS", "How long a change waits for others before it is written"),
-        with("set", 's', "SET", "The id of the set that a new attribute comes into"),
-        with("node", 'N', "NODE", "Of this node, not of the local one"),
-        flag("all", Some('A'), "Print the values of all nodes"),
-        with("lifetime", 'l', "SECTION", "Accepted; attributes last until their node leaves"),
-        flag("private", Some('p'), "A new attribute never goes to the CIB"),
-        with("wait", 'W', "UNTIL", "Return when it is done: no (at once), local, cluster"),
-        flag("utilization", Some('z'), "A new attribute says what a node offers to resources"),
+        with(
+            "delay",
+            'd',
+            "DURATION",
+            "Dampening: how long to wait for further changes before writing to the CIB (default: \
+             0)",
+        ),
+        with("set", 's', "SET", "ID of the attribute set in the CIB that receives a new attribute"),
+        with(
+            "node",
+            'N',
+            "NODE",
+            "Node to act on (default: the local node for changes, all nodes for queries)",
+        ),
+        flag(
+            "all",
+            Some('A'),
+            "With --query, print the values of all nodes, even inside a resource agent",
+        ),
+        with(
+            "lifetime",
+            'l',
+            "LIFETIME",
+            "Accepted for compatibility; attributes always last until the node leaves the cluster",
+        ),
+        flag("private", Some('p'), "Make a new attribute private: it is never written to the CIB"),
+        with(
+            "wait",
+            'W',
+            "UNTIL",
+            "Wait until this node (local) or all nodes (cluster) have the value (default: no)",
+        ),
+        flag("utilization", Some('z'), "Make a new attribute a utilization attribute"),
     ],
 };
 
@@ -103,7 +138,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "attrd_updater",
         arguments: "",
-        summary: "attributes of nodes, as their manager has them",
+        summary: "query and change transient node attributes",
         groups: &[OUTPUT_GROUP, REQUIRED, COMMANDS, ADDITIONAL, DEPRECATED],
         options: &[],
     };

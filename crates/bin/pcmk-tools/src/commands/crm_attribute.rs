@@ -32,13 +32,28 @@ const fn with(
 
 const SELECTIONS: Group = Group {
     help: "help-selections",
-    title: "Selecting attributes",
+    title: "Attribute Selection",
     options: &[
-        with("id", Some('i'), "XML_ID", "The one with this id"),
-        with("name", Some('n'), "NAME", "The ones of this name; without it, a query shows all"),
-        with("pattern", Some('P'), "PATTERN", "All whose names match this regular expression"),
-        with("promotion", Some('p'), "[RESOURCE]", "The promotion score of this resource"),
-        with("set-name", Some('s'), "NAME", "Those in the set with this id"),
+        with("id", Some('i'), "XML_ID", "Select the attribute (nvpair) with this XML ID"),
+        with(
+            "name",
+            Some('n'),
+            "NAME",
+            "Name of the attribute or cluster option; a query without a name prints all",
+        ),
+        with(
+            "pattern",
+            Some('P'),
+            "PATTERN",
+            "Select all attributes whose names match this extended regular expression",
+        ),
+        with(
+            "promotion",
+            Some('p'),
+            "[RESOURCE]",
+            "Select a resource's promotion score (default: the calling agent's resource)",
+        ),
+        with("set-name", Some('s'), "XML_ID", "Use only the attribute set with this XML ID"),
     ],
 };
 
@@ -46,30 +61,70 @@ const COMMANDS: Group = Group {
     help: "help-command",
     title: "Commands",
     options: &[
-        with("list-options", Some('L'), "TYPE", "Print all options of this type: cluster"),
-        flag("delete", Some('D'), "Delete it"),
-        flag("query", Some('G'), "Print its value (default)"),
-        with("update", Some('v'), "VALUE", "Set it to this value"),
+        with(
+            "list-options",
+            Some('L'),
+            "TYPE",
+            "List and describe the available options; TYPE must be cluster",
+        ),
+        flag("delete", Some('D'), "Delete the attribute or option"),
+        flag(
+            "query",
+            Some('G'),
+            "Print the value of the attribute or option (the default command)",
+        ),
+        with(
+            "update",
+            Some('v'),
+            "VALUE",
+            "Set the attribute or option; the values \"value++\" and \"value+=N\" increment it",
+        ),
     ],
 };
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
-    title: "Additional options",
+    title: "Command Modifiers",
     options: &[
-        with("default", Some('d'), "VALUE", "What to print when there is no value"),
-        with("lifetime", Some('l'), "LIFETIME", "Of a node's attribute: reboot, forever"),
-        with("node", Some('N'), "NODE", "Of this node, not of the cluster"),
+        with(
+            "default",
+            Some('d'),
+            "VALUE",
+            "With --query, print this value if the attribute is not set",
+        ),
+        with(
+            "lifetime",
+            Some('l'),
+            "LIFETIME",
+            "Use a permanent (forever) or transient (reboot) node attribute",
+        ),
+        with(
+            "node",
+            Some('N'),
+            "NODE",
+            "Use an attribute of this node instead of a cluster option",
+        ),
         with(
             "type",
             Some('t'),
             "SECTION",
-            "In this section: crm_config, rsc_defaults, op_defaults, tickets",
+            "CIB section: crm_config (default), nodes, status, rsc_defaults, op_defaults or \
+             tickets",
         ),
-        flag("utilization", Some('z'), "What the node offers to resources"),
-        with("wait", Some('W'), "UNTIL", "Return when it is done: no (at once), local, cluster"),
-        flag("score", None, "value++ and value+=N count up (they always do)"),
-        flag("all", Some('a'), "With --list-options: advanced and deprecated ones, too"),
+        flag("utilization", Some('z'), "Use the node's utilization attributes"),
+        with(
+            "wait",
+            Some('W'),
+            "UNTIL",
+            "Wait until this node (local) or all nodes (cluster) have a new transient value \
+             (default: no)",
+        ),
+        flag(
+            "score",
+            None,
+            "Accepted for compatibility; \"value++\" and \"value+=N\" always increment",
+        ),
+        flag("all", Some('a'), "With --list-options, include advanced and deprecated options"),
         flag("inhibit-policy-engine", Some('!'), ""),
     ],
 };
@@ -88,7 +143,7 @@ const DEPRECATED: Group = Group {
 };
 
 const OPTIONS: &[Opt] = &[
-    flag("quiet", Some('q'), "Print the value alone"),
+    flag("quiet", Some('q'), "Print only the value"),
     Opt { long: "quiet", short: Some('Q'), value: None, help: "" },
 ];
 
@@ -130,7 +185,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "crm_attribute",
         arguments: "",
-        summary: "options of the cluster and attributes of nodes",
+        summary: "query and change cluster options and node attributes",
         groups: &[OUTPUT_GROUP, SELECTIONS, COMMANDS, ADDITIONAL, DEPRECATED],
         options: OPTIONS,
     };

@@ -15,26 +15,41 @@ use crate::level;
 use crate::print::{print, print_error};
 
 const XML: &[Opt] = &[
-    with("original", 'o', "FILE", "The file with what was before"),
-    with("original-string", 'O', "STRING", "What was before"),
+    with("original", 'o', "FILE", "Read the original XML from this file (- for standard input)"),
+    with("original-string", 'O', "XML", "Use this string as the original XML"),
 ];
 
 const OPERATION: &[Opt] = &[
-    with("new", 'n', "FILE", "Compare it with this file"),
-    with("new-string", 'N', "STRING", "Compare it with this"),
-    with("patch", 'p', "FILE", "Apply the patchset in this file to it"),
+    with(
+        "new",
+        'n',
+        "FILE",
+        "Compare the original with the XML in this file (- for standard input)",
+    ),
+    with("new-string", 'N', "XML", "Compare the original with this XML string"),
+    with(
+        "patch",
+        'p',
+        "FILE",
+        "Apply the patchset in this file to the original and print the result",
+    ),
 ];
 
 const ADDITIONAL: &[Opt] = &[
-    flag("cib", 'c', "They are CIBs: versions and digests count"),
-    flag("stdin", 's', "They come on standard input"),
-    flag("no-version", 'u', "Leave the versions out of the patchset"),
+    flag(
+        "cib",
+        'c',
+        "Treat the inputs as CIBs: add a digest to a new patchset, or check the version before \
+         patching",
+    ),
+    flag("stdin", 's', "Read each input that is not given as a string from standard input"),
+    flag("no-version", 'u', "Ignore the CIB versions and omit them from the patchset"),
 ];
 
 const GROUPS: &[Group] = &[
     Group { help: "help-xml", title: "Original XML", options: XML },
-    Group { help: "help-operation", title: "Operation", options: OPERATION },
-    Group { help: "help-additional", title: "Additional Options", options: ADDITIONAL },
+    Group { help: "help-operation", title: "Commands", options: OPERATION },
+    Group { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
 ];
 
 const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
@@ -50,7 +65,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "crm_diff",
         arguments: "",
-        summary: "what differs between two configurations, as a patchset; or to apply one",
+        summary: "compare two XML configurations, or apply a patchset to one",
         groups: GROUPS,
         options: &[],
     };

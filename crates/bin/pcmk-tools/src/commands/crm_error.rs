@@ -7,10 +7,30 @@ use crate::common::{OUTPUT_GROUP, Started, Tool};
 use crate::xml::Element;
 
 const OPTIONS: &[Opt] = &[
-    Opt { long: "name", short: Some('n'), value: None, help: "Print the name in C, too" },
-    Opt { long: "list", short: Some('l'), value: None, help: "Print all that have a name" },
-    Opt { long: "exit", short: Some('X'), value: None, help: "The numbers are exit statuses" },
-    Opt { long: "rc", short: Some('r'), value: None, help: "The numbers are return codes" },
+    Opt {
+        long: "name",
+        short: Some('n'),
+        value: None,
+        help: "Also print each code's symbolic name, such as CRM_EX_NOSUCH",
+    },
+    Opt {
+        long: "list",
+        short: Some('l'),
+        value: None,
+        help: "List all known codes (the default if no code is given)",
+    },
+    Opt {
+        long: "exit",
+        short: Some('X'),
+        value: None,
+        help: "Interpret the codes as exit statuses of Pacemaker programs",
+    },
+    Opt {
+        long: "rc",
+        short: Some('r'),
+        value: None,
+        help: "Interpret the codes as standard return codes instead of legacy ones",
+    },
 ];
 
 /// Return codes that Pacemaker added after 2.1.5. None of our programs returns one, but they
@@ -28,8 +48,8 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
         called,
         name: "crm_error",
-        arguments: "[-- <rc> [<rc>...]]",
-        summary: "what an error number of Pacemaker means",
+        arguments: "[--] [CODE...]",
+        summary: "describe Pacemaker return codes and exit statuses",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };

@@ -32,23 +32,33 @@ const COMMANDS: Group = Group {
     help: "help-commands",
     title: "Commands",
     options: &[
-        flag("cluster-id", 'i', "Print the id of this node"),
-        flag("list", 'l', "Print all nodes that were ever seen, with their state"),
-        flag("name", 'n', "Print the name of this node"),
-        flag("partition", 'p', "Print the members of this partition"),
-        flag("quorum", 'q', "Print 1 if this partition has quorum, else 0"),
-        with("name-for-id", 'N', "ID", "Print the name of the node with this id"),
-        with("remove", 'R', "NAME", "Forget a stopped node that corosync.conf has no more"),
+        flag("cluster-id", 'i', "Print the local node's ID"),
+        flag(
+            "list",
+            'l',
+            "List the ID, name and state of every cluster node that the controller knows",
+        ),
+        flag("name", 'n', "Print the local node's name as the cluster knows it"),
+        flag("partition", 'p', "Print the names of the members of the local partition"),
+        flag("quorum", 'q', "Print 1 if the local partition has quorum, otherwise 0"),
+        with("name-for-id", 'N', "ID", "Print the name of the node with this ID"),
+        with(
+            "remove",
+            'R',
+            "NODE",
+            "Remove a stopped node, by name or ID, from the CIB and the daemons' caches (requires \
+             --force)",
+        ),
     ],
 };
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
-    title: "Additional Options",
-    options: &[flag("force", 'f', "Do it although it is dangerous"), flag("corosync", 'C', "")],
+    title: "Command Modifiers",
+    options: &[flag("force", 'f', "Confirm --remove"), flag("corosync", 'C', "")],
 };
 
-const OPTIONS: &[Opt] = &[flag("quiet", 'Q', "Accepted")];
+const OPTIONS: &[Opt] = &[flag("quiet", 'Q', "Accepted for compatibility; has no effect")];
 
 /// Why it ends: the status and the message.
 type End = (ExitCode, String);
@@ -58,7 +68,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: NAME,
         arguments: "",
-        summary: "nodes as the controller knows them",
+        summary: "show node names, membership and quorum, or remove a node",
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };

@@ -26,42 +26,78 @@ const fn named(long: &'static str, short: char, help: &'static str) -> Opt {
     Opt { long, short: Some(short), value: Value::Needed("NAME"), help }
 }
 
-const OPTIONS: &[Opt] = &[
+const GENERAL: &[Opt] = &[
     flag("help", '?', "Print this help"),
     flag("version", '$', "Print the version"),
-    flag("verbose", 'V', "Say more; also several times"),
-    flag("which", 'w', "Print which copy is in use"),
-    flag("display", 'p', "Print the copy in use"),
-    flag("edit", 'E', "Open the copy in use in $EDITOR"),
-    flag("diff", 'd', "Print how the copy in use differs from the cluster"),
-    flag("file", 'F', "Print where the copy in use lies"),
-    named("create", 'c', "Make a copy of the cluster's configuration"),
-    named("create-empty", 'e', "Make a copy in which nothing is configured"),
-    named("commit", 'C', "Make a copy the cluster's configuration"),
-    named("delete", 'D', "Delete a copy"),
-    named("reset", 'r', "Make an existing copy anew from the cluster"),
-    named("switch", 's', "Use another copy"),
-    flag("force", 'f', "Do it although it is dangerous"),
-    flag("batch", 'b', "Start no shell"),
-    flag("all", 'a', "With --commit: the status, too"),
+    flag("verbose", 'V', "Accepted for compatibility; has no effect"),
+];
+
+const ACTIVE_COMMANDS: &[Opt] = &[
+    flag("which", 'w', "Print the name of the active shadow CIB"),
+    flag("display", 'p', "Print the contents of the active shadow CIB"),
+    flag("edit", 'E', "Open the active shadow CIB in $EDITOR"),
+    flag("diff", 'd', "Show how the active shadow CIB differs from the cluster's CIB"),
+    flag("file", 'F', "Print the path of the active shadow CIB's file"),
+];
+
+const NAMED_COMMANDS: &[Opt] = &[
+    named(
+        "create",
+        'c',
+        "Copy the cluster's CIB to a new shadow CIB and start a shell that uses it",
+    ),
+    named("create-empty", 'e', "Create an empty shadow CIB and start a shell that uses it"),
+    named(
+        "commit",
+        'C',
+        "Replace the cluster's configuration with that of a shadow CIB (requires --force)",
+    ),
+    named("delete", 'D', "Delete a shadow CIB (requires --force)"),
+    named(
+        "reset",
+        'r',
+        "Overwrite a shadow CIB with the cluster's CIB and start a shell that uses it",
+    ),
+    named("switch", 's', "Start a shell that uses an existing shadow CIB"),
+];
+
+const MODIFIERS: &[Opt] = &[
+    flag("force", 'f', "Confirm --commit or --delete, or allow overwriting a shadow CIB"),
+    flag(
+        "batch",
+        'b',
+        "Print the command that activates the shadow CIB instead of starting a shell",
+    ),
+    flag("all", 'a', "With --commit, replace the whole CIB, including the status section"),
     Opt {
         long: "validate-with",
         short: Some('v'),
         value: Value::Needed("SCHEMA"),
-        help: "With --create-empty: the schema of the copy",
+        help: "With --create-empty, the schema to use (default: the newest installed)",
     },
+];
+
+const OUTPUT: &[Opt] = &[
     Opt {
         long: "output-as",
         short: None,
         value: Value::Needed("FORMAT"),
-        help: "Format of the output: text (default), xml",
+        help: "Output format: text (default), xml or none",
     },
     Opt {
         long: "output-to",
         short: None,
-        value: Value::Needed("DEST"),
-        help: "File for the output, or \"-\" for standard output",
+        value: Value::Needed("FILE"),
+        help: "Write the output to this file (default: - for standard output)",
     },
+];
+
+const GROUPS: [(&str, &[Opt]); 5] = [
+    ("General Options", GENERAL),
+    ("Commands for the Active Shadow CIB", ACTIVE_COMMANDS),
+    ("Commands for a Named Shadow CIB", NAMED_COMMANDS),
+    ("Command Modifiers", MODIFIERS),
+    ("Output Options", OUTPUT),
 ];
 
 const LEAVE_SHELL: &str = "Press Ctrl+D to exit the crm_shadow shell";
@@ -148,7 +184,7 @@ fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
     if args.is_empty() {
         return Err(usage());
     }
-    let line = getopt::parse(called, args, OPTIONS);
+    let line = getopt::parse(called, args, &GROUPS.map(|(_, options)| options).concat());
     let mut asked = Asked { options: CallOptions::SYNC_CALL, ..Asked::default() };
     for said in line.said {
         let (name, value, as_letter) = match said {
@@ -206,10 +242,10 @@ fn usage() -> ExitCode {
 }
 
 fn help() -> String {
+    let options = GROUPS.map(|(title, options)| getopt::section(title, options)).concat();
     format!(
-        "crm_shadow - try changes of the configuration on a copy of it\n\
-         Usage: crm_shadow COMMAND [OPTION...]\n\nOptions:\n{}",
-        getopt::described(OPTIONS)
+        "crm_shadow - test configuration changes on a copy of the CIB\n\
+         Usage: crm_shadow COMMAND [OPTION...]\n{options}"
     )
 }
 

@@ -24,7 +24,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Ours alone. Where it was never called, nodes of an older release can join and take over.
 const RAISE: &str = "raise-feature-set";
-const RAISE_HELP: &str = "Have all nodes speak this release's feature set; there is no way back";
+const RAISE_HELP: &str =
+    "Raise the cluster's feature set to that of this release; this cannot be undone";
 
 const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
     Opt { long, short: Some(short), value: None, help }
@@ -38,10 +39,16 @@ const COMMANDS: Group = Group {
     help: "help-command",
     title: "Commands",
     options: &[
-        with("status", 'S', "NODE", "Print the state of this node's controller"),
-        flag("pacemakerd", 'P', "Print the state of pacemakerd on this node"),
-        flag("dc_lookup", 'D', "Print which node coordinates the cluster"),
-        with("nodes", 'N', "[TYPE]", "Print all nodes, or those of types: cluster,guest,remote"),
+        with("status", 'S', "NODE", "Print the state of the controller on the given node"),
+        flag("pacemakerd", 'P', "Print the state of the local pacemakerd"),
+        flag("dc_lookup", 'D', "Print the name of the DC (Designated Controller)"),
+        with(
+            "nodes",
+            'N',
+            "[TYPES]",
+            "List the configured nodes of these comma-separated types: cluster, guest, remote or \
+             all (default)",
+        ),
         flag("health", 'H', ""),
         Opt { long: RAISE, short: None, value: None, help: RAISE_HELP },
     ],
@@ -49,15 +56,29 @@ const COMMANDS: Group = Group {
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
-    title: "Additional Options",
+    title: "Command Modifiers",
     options: &[
-        with("timeout", 't', "DURATION", "How long to wait for an answer (30s; 0: for ever)"),
-        flag("bash-export", 'B', "Print nodes as commands of a shell (with -N)"),
-        with("ipc-name", 'i', "NAME", "As whom to ask (with -P)"),
+        with(
+            "timeout",
+            't',
+            "DURATION",
+            "How long to wait for a reply; 0 waits indefinitely (default: 30s)",
+        ),
+        flag(
+            "bash-export",
+            'B',
+            "With --nodes, print each node as a shell command: export NAME=ID",
+        ),
+        with(
+            "ipc-name",
+            'i',
+            "NAME",
+            "With --pacemakerd, the client name to send (default: crmadmin)",
+        ),
     ],
 };
 
-const OPTIONS: &[Opt] = &[flag("quiet", 'q', "Print the answer alone")];
+const OPTIONS: &[Opt] = &[flag("quiet", 'q', "Print only the state, name or feature set")];
 
 /// States of pacemakerd: as it says them, and for people.
 const STATES: [(&str, &str); 7] = [
@@ -75,7 +96,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: NAME,
         arguments: "",
-        summary: "states of controllers and of pacemakerd, the DC, and nodes",
+        summary: "show the DC, the nodes and the state of the daemons",
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };

@@ -14,31 +14,51 @@ use crate::times::here;
 use crate::xml::Element;
 
 const OPTIONS: &[Opt] = &[
-    Opt { long: "now", short: Some('n'), value: None, help: "Print the time" },
-    Opt { long: "date", short: Some('d'), value: Some("DATE"), help: "Read a date or time" },
+    Opt { long: "now", short: Some('n'), value: None, help: "Print the current date and time" },
+    Opt {
+        long: "date",
+        short: Some('d'),
+        value: Some("DATE"),
+        help: "Parse and print a date and time, such as \"2026-03-01 12:00:00Z\"",
+    },
     Opt {
         long: "period",
         short: Some('p'),
         value: Some("PERIOD"),
-        help: "Read a span, such as 2005-040/2005-043",
+        help: "Parse and print a period, such as 2026-03-01/P2W",
     },
     Opt {
         long: "duration",
         short: Some('D'),
         value: Some("DURATION"),
-        help: "Read a duration, such as P1M; with a date, print when it ends",
+        help: "Parse and print a duration, such as P1M; with --date or --now, also print its end",
     },
     Opt {
         long: "expected",
         short: Some('E'),
         value: Some("TEXT"),
-        help: "Fail if the date (or the end of the duration) is not printed so",
+        help: "Exit with 1 unless the date, or the end of the duration, equals this text",
     },
-    Opt { long: "seconds", short: Some('s'), value: None, help: "Print seconds since year 1" },
-    Opt { long: "epoch", short: Some('S'), value: None, help: "Print seconds since 1970" },
-    Opt { long: "local", short: Some('L'), value: None, help: "Print with the offset given" },
-    Opt { long: "ordinal", short: Some('O'), value: None, help: "Print the day of the year" },
-    Opt { long: "week", short: Some('W'), value: None, help: "Print week and day of the week" },
+    Opt {
+        long: "seconds",
+        short: Some('s'),
+        value: None,
+        help: "Print times as seconds since the start of year 1",
+    },
+    Opt {
+        long: "epoch",
+        short: Some('S'),
+        value: None,
+        help: "Print times as seconds since 1970-01-01 00:00:00 UTC",
+    },
+    Opt {
+        long: "local",
+        short: Some('L'),
+        value: None,
+        help: "Print times with their own UTC offset instead of in UTC",
+    },
+    Opt { long: "ordinal", short: Some('O'), value: None, help: "Print ordinal dates (YYYY-DDD)" },
+    Opt { long: "week", short: Some('W'), value: None, help: "Print week dates (YYYY-Www-D)" },
 ];
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
@@ -46,7 +66,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "iso8601",
         arguments: "",
-        summary: "dates, times and durations by ISO 8601",
+        summary: "parse and print ISO 8601 dates, durations and periods",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };

@@ -21,27 +21,28 @@ const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Op
     Opt { long, short, value: Value::No, help }
 }
 
-const fn with(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
-    Opt { long, short, value: Value::Needed("VALUE"), help }
+const fn with(
+    long: &'static str,
+    short: Option<char>,
+    value: &'static str,
+    help: &'static str,
+) -> Opt {
+    Opt { long, short, value: Value::Needed(value), help }
 }
 
 /// What the scripts have in common.
 const HELP: Opt = flag("help", None, "Print this help");
 const VERSION: Opt = flag("version", None, "Print the version");
-const VERBOSE: Opt = flag("verbose", Some('V'), "Say more; also several times");
-const QUIET: Opt = flag("quiet", Some('q'), "Print the value alone");
+const VERBOSE: Opt = flag("verbose", Some('V'), "Accepted for compatibility; has no effect");
+const QUIET: Opt = flag("quiet", Some('q'), "Print only the value");
 const OLD_QUIET: Opt = flag("quiet", Some('Q'), "");
-const QUERY: Opt = flag("query", Some('G'), "Print the value");
-const UPDATE: Opt = with("update", Some('v'), "Set the value");
-const DELETE: Opt = flag("delete", Some('D'), "Delete the value");
-const NODE: Opt = with("node", Some('N'), "Of this node, not of the local one");
-const LIFETIME: Opt = with("lifetime", Some('l'), "Until when: reboot, forever");
-const ID: Opt = with("id", Some('i'), "The attribute with this id");
-const UNAME: Opt = with("uname", Some('U'), "");
+const NODE: Opt = with("node", Some('N'), "NODE", "Node to act on (default: the local node)");
+const ID: Opt = with("id", Some('i'), "XML_ID", "Use the attribute (nvpair) with this XML ID");
+const UNAME: Opt = with("uname", Some('U'), "NODE", "");
 const GET_VALUE: Opt = flag("get-value", None, "");
 const DELETE_ATTR: Opt = flag("delete-attr", None, "");
-const ATTR_VALUE: Opt = with("attr-value", None, "");
-const ATTR_ID: Opt = with("attr-id", None, "");
+const ATTR_VALUE: Opt = with("attr-value", None, "VALUE", "");
+const ATTR_ID: Opt = with("attr-id", None, "XML_ID", "");
 
 const STANDBY: &[Opt] = &[
     HELP,
@@ -49,11 +50,17 @@ const STANDBY: &[Opt] = &[
     VERBOSE,
     QUIET,
     OLD_QUIET,
-    QUERY,
-    UPDATE,
-    DELETE,
+    flag("query", Some('G'), "Print the node's standby setting (the default command)"),
+    with("update", Some('v'), "VALUE", "Put the node in standby (on) or take it out (off)"),
+    flag("delete", Some('D'), "Delete the node's standby setting, which ends standby"),
     NODE,
-    LIFETIME,
+    with(
+        "lifetime",
+        Some('l'),
+        "LIFETIME",
+        "Use only the permanent (forever) or transient (reboot) setting; --update defaults to \
+         forever",
+    ),
     ID,
     UNAME,
     GET_VALUE,
@@ -68,13 +75,23 @@ const MASTER: &[Opt] = &[
     VERBOSE,
     QUIET,
     OLD_QUIET,
-    QUERY,
-    UPDATE,
-    DELETE,
+    flag("query", Some('G'), "Print the promotion score (the default command)"),
+    with("update", Some('v'), "SCORE", "Set the promotion score"),
+    flag("delete", Some('D'), "Delete the promotion score"),
     NODE,
-    LIFETIME,
+    with(
+        "lifetime",
+        Some('l'),
+        "LIFETIME",
+        "Use the permanent (forever) or transient (reboot) score (default: forever)",
+    ),
     ID,
-    with("resource", Some('r'), "Of this resource; in an agent, of its own"),
+    with(
+        "resource",
+        Some('r'),
+        "RESOURCE",
+        "Resource to act on (default: the calling agent's resource)",
+    ),
     UNAME,
     GET_VALUE,
     DELETE_ATTR,
@@ -88,19 +105,29 @@ const FAILCOUNT: &[Opt] = &[
     VERBOSE,
     QUIET,
     OLD_QUIET,
-    flag("query", Some('G'), "Print how often the resource has failed"),
-    flag("delete", Some('D'), "Forget its failures"),
-    with("resource", Some('r'), "The resource"),
-    with("operation", Some('n'), "Failures of this operation alone"),
-    with("interval", Some('I'), "The operation's interval"),
+    flag("query", Some('G'), "Print the resource's fail count on the node"),
+    flag("delete", Some('D'), "Clear the resource's failures on the node"),
+    with("resource", Some('r'), "RESOURCE", "Resource to act on (required)"),
+    with(
+        "operation",
+        Some('n'),
+        "OPERATION",
+        "Use only the failures of this operation, such as monitor (default: all)",
+    ),
+    with(
+        "interval",
+        Some('I'),
+        "DURATION",
+        "With --operation, the operation's interval, such as 10s (default: 0)",
+    ),
     NODE,
     UNAME,
     GET_VALUE,
     DELETE_ATTR,
-    with("resource-id", None, ""),
-    with("lifetime", Some('l'), ""),
-    with("attr-value", Some('v'), ""),
-    with("attr-id", Some('i'), ""),
+    with("resource-id", None, "RESOURCE", ""),
+    with("lifetime", Some('l'), "LIFETIME", ""),
+    with("attr-value", Some('v'), "VALUE", ""),
+    with("attr-id", Some('i'), "XML_ID", ""),
 ];
 
 /// One of the scripts.
@@ -114,8 +141,8 @@ struct Script {
 
 impl Script {
     fn help(&self) -> String {
-        let (name, options) = (self.name, getopt::described(self.options));
-        format!("Usage: {name} [OPTION...]\n\nOptions:\n{options}")
+        let (name, options) = (self.name, getopt::section("Options", self.options));
+        format!("Usage: {name} [OPTION...]\n{options}")
     }
 
     fn wrong(&self, why: &str) -> ExitCode {
@@ -184,7 +211,7 @@ fn long(name: &str, value: &str) -> String {
 pub(crate) fn crm_master(_called: &str, args: &[String]) -> ExitCode {
     let script = Script {
         name: "crm_master",
-        summary: "promotion scores (deprecated: crm_attribute --promotion)",
+        summary: "query or set a promotion score (deprecated; use crm_attribute --promotion)",
         options: MASTER,
         usage: ExitCode::ERROR,
     };
@@ -213,7 +240,7 @@ pub(crate) fn crm_master(_called: &str, args: &[String]) -> ExitCode {
 pub(crate) fn crm_standby(_called: &str, args: &[String]) -> ExitCode {
     let script = Script {
         name: "crm_standby",
-        summary: "take a node out of service and back",
+        summary: "query or change a node's standby mode",
         options: STANDBY,
         usage: ExitCode::ERROR,
     };
@@ -268,7 +295,7 @@ fn local_node() -> String {
 pub(crate) fn crm_failcount(_called: &str, args: &[String]) -> ExitCode {
     let script = Script {
         name: "crm_failcount",
-        summary: "failures of resources",
+        summary: "query or clear a resource's fail count",
         options: FAILCOUNT,
         usage: ExitCode::USAGE,
     };

@@ -17,66 +17,109 @@ const fn with(long: &'static str, short: char, value: &'static str, help: &'stat
     Opt { long, short: Some(short), value: Value::Needed(value), help }
 }
 
-const OPTIONS: &[Opt] = &[
+const GENERAL: &[Opt] = &[
     flag("help", '?', "Print this help"),
     flag("version", '$', "Print the version"),
-    flag("verbose", 'V', "Say more; also several times"),
-    flag("upgrade", 'u', "Bring the configuration to the newest schema"),
-    flag("query", 'Q', "Print the CIB, or the part that is asked for"),
-    flag("erase", 'E', "Empty the whole CIB"),
-    flag("bump", 'B', "Raise the epoch by one"),
-    flag("create", 'C', "Add an element; it must not be there"),
-    flag("modify", 'M', "Change the attributes of an element; it must be there, but with -c"),
-    flag("patch", 'P', "Apply a patchset, such as crm_diff makes"),
-    flag("replace", 'R', "Put an element in the place of the one of that name"),
-    flag("delete", 'D', "Delete the first element with this name and these attributes"),
-    flag("delete-all", 'd', "With --xpath: delete all that it finds"),
-    flag("empty", 'a', "Print a CIB in which nothing is configured"),
-    flag("md5-sum", '5', "Print the digest that stands beside a CIB's file"),
-    flag("md5-sum-versioned", '6', "Print the digest that nodes compare"),
+    flag("verbose", 'V', "Accepted for compatibility; has no effect"),
+];
+
+const COMMANDS: &[Opt] = &[
+    flag(
+        "upgrade",
+        'u',
+        "Upgrade the configuration to the newest usable schema (requires --force)",
+    ),
+    flag("query", 'Q', "Print the CIB, or the part that --scope or --xpath selects"),
+    flag("erase", 'E', "Erase the whole CIB (requires --force)"),
+    flag("bump", 'B', "Increase the CIB's epoch by 1"),
+    flag("create", 'C', "Add the input element to the CIB; fail if it already exists"),
+    flag(
+        "modify",
+        'M',
+        "Merge the input's attributes and children into the element with the same name and ID",
+    ),
+    flag("patch", 'P', "Apply the input as a patchset, such as one from crm_diff"),
+    flag("replace", 'R', "Replace an element, a section or the whole CIB with the input"),
+    flag(
+        "delete",
+        'D',
+        "Delete the first element that matches --xpath, or the input's name and attributes",
+    ),
+    flag("delete-all", 'd', "Delete all elements that match --xpath (requires --force)"),
+    flag("empty", 'a', "Print an empty CIB; a schema name may follow as the next argument"),
+    flag("md5-sum", '5', "Print the input's on-disk digest, as stored in cib.xml.sig"),
+    flag("md5-sum-versioned", '6', "Print the input's digest that nodes use to compare their CIBs"),
+];
+
+const MODIFIERS: &[Opt] = &[
     Opt {
         long: "show-access",
         short: Some('S'),
-        value: Value::Perhaps("HOW"),
-        help: "With -Q and -U: mark what the user may see and change; HOW is text, color, \
-               namespace, or auto",
+        value: Value::Perhaps("STYLE"),
+        help: "With --query and --user, mark the user's ACL access; STYLE is text, color, \
+               namespace or auto (default)",
     },
-    flag("force", 'f', "Do it although it is dangerous"),
-    with("timeout", 't', "SECONDS", "How long to wait for the answer (30)"),
-    with("user", 'U', "NAME", "With the rights of this user; for root and hacluster alone"),
-    flag("sync-call", 's', "Wait for the answer in one step"),
-    flag("local", 'l', "Ask this node alone; for queries"),
-    flag("allow-create", 'c', "With -M: create what is not there"),
-    flag("no-children", 'n', "With -Q: leave out what is inside of the element"),
+    flag("force", 'f', "Confirm --erase, --delete-all or --upgrade"),
+    with("timeout", 't', "SECONDS", "How long to wait for the result (default: 30)"),
+    with(
+        "user",
+        'U',
+        "USER",
+        "Act with this user's ACLs; on a live cluster this requires root or hacluster",
+    ),
+    flag(
+        "sync-call",
+        's',
+        "Send a synchronous request; cibadmin waits for the result in either case",
+    ),
+    flag("local", 'l', "Query the local node's copy of the CIB; changes still go to all nodes"),
+    flag("allow-create", 'c', "With --modify, create the element if it does not exist"),
+    flag("no-children", 'n', "With --query, print the element without its children"),
     flag("no-bcast", 'b', ""),
-    with("xml-text", 'X', "XML", "The XML to work with"),
-    with("xml-file", 'x', "FILE", "The file with the XML"),
-    flag("xml-pipe", 'p', "The XML comes on standard input"),
-    with("scope", 'o', "SECTION", "Work on this section alone, such as resources or constraints"),
-    with("xpath", 'A', "XPATH", "Work on what this expression finds"),
-    flag("node-path", 'e', "With -A: print the paths of what it finds"),
-    with("node", 'N', "NAME", "Send it to this node"),
-    with("host", 'h', "NAME", ""),
     Opt {
         long: "score",
         short: None,
         value: Value::No,
-        help: "With -M: values such as \"name++\" and \"name+=5\" count; they do without it, too",
+        help: "Accepted for compatibility; --modify always expands \"NAME++\" and \"NAME+=N\"",
     },
+];
+
+const INPUT: &[Opt] = &[
+    with("xml-text", 'X', "XML", "Use this string as the input"),
+    with("xml-file", 'x', "FILE", "Read the input from this file, which may be compressed"),
+    flag("xml-pipe", 'p', "Read the input from standard input"),
+];
+
+const SELECTION: &[Opt] = &[
+    with(
+        "scope",
+        'o',
+        "SECTION",
+        "Limit the command to a section, such as crm_config, resources or constraints",
+    ),
+    with("xpath", 'A', "XPATH", "Apply the command to what this XPath expression selects"),
+    flag(
+        "node-path",
+        'e',
+        "With --query and --xpath, print the paths of the matches instead of their XML",
+    ),
+    with("node", 'N', "NODE", "Send the request to the CIB manager on this node"),
+    with("host", 'h', "NODE", ""),
     flag("-spacer-", '!', ""),
 ];
 
+/// The order is the one in which an ambiguous abbreviation lists its candidates.
+const GROUPS: [(&str, &[Opt]); 5] = [
+    ("General Options", GENERAL),
+    ("Commands", COMMANDS),
+    ("Command Modifiers", MODIFIERS),
+    ("XML Input", INPUT),
+    ("Target Selection", SELECTION),
+];
+
 const NOTES: &str = "
-Examples:
-
-  cibadmin -Q -o crm_config                 what is set for the cluster
-  cibadmin -Q -A \"//nvpair[@name='target-role']\"
-  cibadmin -M -X '<cib admin_epoch=\"admin_epoch++\"/>'
-  cibadmin -R -o resources -x resources.xml
-  cibadmin -D -X '<primitive id=\"old\"/>'
-
-CIB_file, CIB_shadow and CIB_user in the environment choose another CIB and
-another user.
+Set CIB_file or CIB_shadow to work on a file or a shadow CIB instead of the
+cluster. See cibadmin(8) for examples.
 ";
 
 /// What is wanted of the tool.
@@ -128,7 +171,7 @@ pub(super) fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
     if args.is_empty() {
         return Err(usage());
     }
-    let line = getopt::parse(called, args, OPTIONS);
+    let line = getopt::parse(called, args, &GROUPS.map(|(_, options)| options).concat());
     let mut request = Request { timeout_s: 30, ..Request::default() };
     for said in line.said {
         let Said::Option { name, value, next, as_letter } = said else {
@@ -239,9 +282,9 @@ fn usage() -> ExitCode {
 }
 
 fn help() -> String {
-    let options = getopt::described(OPTIONS);
+    let options = GROUPS.map(|(title, options)| getopt::section(title, options)).concat();
     format!(
-        "cibadmin - look at the cluster's configuration and change it\n\
-         Usage: cibadmin COMMAND [OPTION...]\n\nOptions:\n{options}{NOTES}"
+        "cibadmin - query and edit the Cluster Information Base (CIB)\n\
+         Usage: cibadmin COMMAND [OPTION...]\n{options}{NOTES}"
     )
 }

@@ -22,6 +22,7 @@ use ha_types::codes::ExitCode;
 use ha_xml::digest::md5_hex;
 
 use crate::common;
+use crate::getopt::{self, Opt, Value};
 use crate::print::{print, print_error};
 
 use peers::Remote;
@@ -30,28 +31,35 @@ const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
 /// What stands in the CIB instead of a secret.
 const MAGIC: &str = "lrm://";
 
+const NO_CIB: Opt = Opt {
+    long: "no-cib",
+    short: Some('C'),
+    value: Value::No,
+    help: "Do not read or change the resource in the CIB; must be the first argument",
+};
+const HELP: Opt = Opt { long: "help", short: None, value: Value::No, help: "Print this help" };
+const VERSION: Opt =
+    Opt { long: "version", short: None, value: Value::No, help: "Print the version" };
+
 const USAGE: &str = "\
-cibsecret - values of resource parameters that are kept out of the CIB
+cibsecret - keep sensitive resource parameters out of the CIB
 
-Usage:
-  cibsecret [-C] COMMAND [ARGUMENT...]
-  cibsecret --help | --version
+Usage: cibsecret [-C] COMMAND [ARGUMENT...]
 
-Commands:
-  set RESOURCE PARAMETER [VALUE]   Keep a value as a secret; without one it is asked for
-  get RESOURCE PARAMETER           Print the secret that is kept on this node
-  check RESOURCE PARAMETER         Compare the secret kept on this node with its digest
-  stash RESOURCE PARAMETER         Make a secret of a value that stands in the CIB
-  unstash RESOURCE PARAMETER       Put a secret back into the CIB, for everybody to see
-  delete RESOURCE PARAMETER        Delete a secret and its parameter
-  sync                             Send all secrets of this node to the others
+COMMAND is one of
+  set RESOURCE PARAMETER [VALUE]  Store a secret (default: read it from stdin)
+  get RESOURCE PARAMETER          Print this node's copy of a secret
+  check RESOURCE PARAMETER        Verify this node's copy against its digest
+  stash RESOURCE PARAMETER        Move a value from the CIB to a secret
+  unstash RESOURCE PARAMETER      Move a secret back into the CIB as plain text
+  delete RESOURCE PARAMETER       Delete a secret and its parameter
+  sync                            Copy this node's secrets to the other nodes
+";
 
-Options:
-  -C                               Leave the CIB alone (not with stash and unstash)
-
-Secrets are files below /var/lib/pacemaker/lrm/secrets that root alone can read.
-They are sent to those other nodes that answer a ping; nodes that are down must be
-brought up to date by sync before the cluster starts there.
+const NOTES: &str = "
+Secrets are files in /var/lib/pacemaker/lrm/secrets that only root can read.
+Changes are copied to the other nodes that answer a ping. If a node was down,
+run 'cibsecret sync' on an up-to-date node before you start the cluster on it.
 ";
 
 /// The tool has ended: its status, and why.
@@ -84,7 +92,7 @@ type Done = Result<(), Failed>;
 
 pub(crate) fn run(_called: &str, args: &[String]) -> ExitCode {
     let (alone, args) = match args.split_first() {
-        Some((first, rest)) if first == "-C" => (true, rest),
+        Some((first, rest)) if is_option(first, NO_CIB) => (true, rest),
         _ => (false, args),
     };
     if let Some(code) = answered(args) {
@@ -128,20 +136,31 @@ fn answered(args: &[String]) -> Option<ExitCode> {
         "set" => matches!(args.len(), 3 | 4),
         "get" | "check" | "stash" | "unstash" | "delete" => args.len() == 3,
         "sync" => args.len() == 1,
-        "--version" => {
+        _ if is_option(command, VERSION) => {
             print(&common::version_text());
             return Some(ExitCode::OK);
         }
         _ => {
-            print(USAGE);
-            return Some(if command == "--help" { ExitCode::OK } else { ExitCode::USAGE });
+            print(&help());
+            return Some(if is_option(command, HELP) { ExitCode::OK } else { ExitCode::USAGE });
         }
     };
     if fits {
         return None;
     }
-    print(USAGE);
+    print(&help());
     Some(ExitCode::ERROR)
+}
+
+/// Options are matched whole and by position, because a secret may begin with a dash.
+fn is_option(arg: &str, option: Opt) -> bool {
+    arg.strip_prefix("--") == Some(option.long)
+        || option.short.is_some_and(|letter| arg == format!("-{letter}"))
+}
+
+fn help() -> String {
+    let options = getopt::section("Options", &[NO_CIB, HELP, VERSION]);
+    format!("{USAGE}{options}{NOTES}")
 }
 
 fn check_environment() -> Result<Remote, End> {
