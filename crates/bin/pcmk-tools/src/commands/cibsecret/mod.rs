@@ -32,7 +32,7 @@ const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
 const MAGIC: &str = "lrm://";
 
 const NO_CIB: Opt = Opt {
-    long: "no-cib",
+    long: "",
     short: Some('C'),
     value: Value::No,
     help: "Do not read or change the resource in the CIB; must be the first argument",
@@ -154,7 +154,7 @@ fn answered(args: &[String]) -> Option<ExitCode> {
 
 /// Options are matched whole and by position, because a secret may begin with a dash.
 fn is_option(arg: &str, option: Opt) -> bool {
-    arg.strip_prefix("--") == Some(option.long)
+    arg.strip_prefix("--").is_some_and(|name| !name.is_empty() && name == option.long)
         || option.short.is_some_and(|letter| arg == format!("-{letter}"))
 }
 
