@@ -32,23 +32,33 @@ const COMMANDS: Group = Group {
     help: "help-commands",
     title: "Commands",
     options: &[
-        flag("cluster-id", 'i', "Print the id of this node"),
-        flag("list", 'l', "Print all nodes that were ever seen, with their state"),
-        flag("name", 'n', "Print the name of this node"),
-        flag("partition", 'p', "Print the members of this partition"),
-        flag("quorum", 'q', "Print 1 if this partition has quorum, else 0"),
-        with("name-for-id", 'N', "ID", "Print the name of the node with this id"),
-        with("remove", 'R', "NAME", "Forget a stopped node that corosync.conf has no more"),
+        flag("cluster-id", 'i', "Print the local node's ID"),
+        flag(
+            "list",
+            'l',
+            "List the ID, name and state of every cluster node that the controller knows",
+        ),
+        flag("name", 'n', "Print the local node's name as the cluster knows it"),
+        flag("partition", 'p', "Print the names of the members of the local partition"),
+        flag("quorum", 'q', "Print 1 if the local partition has quorum, otherwise 0"),
+        with("name-for-id", 'N', "ID", "Print the name of the node with this ID"),
+        with(
+            "remove",
+            'R',
+            "NODE",
+            "Remove a stopped node, by name or ID, from the CIB and the daemons' caches (requires \
+             --force)",
+        ),
     ],
 };
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
-    title: "Additional Options",
-    options: &[flag("force", 'f', "Do it although it is dangerous"), flag("corosync", 'C', "")],
+    title: "Command Modifiers",
+    options: &[flag("force", 'f', "Confirm --remove"), flag("corosync", 'C', "")],
 };
 
-const OPTIONS: &[Opt] = &[flag("quiet", 'Q', "Accepted")];
+const OPTIONS: &[Opt] = &[flag("quiet", 'Q', "Accepted for compatibility; has no effect")];
 
 /// Why it ends: the status and the message.
 type End = (ExitCode, String);
@@ -58,7 +68,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: NAME,
         arguments: "",
-        summary: "nodes as the controller knows them",
+        summary: "show node names, membership and quorum, or remove a node",
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };
@@ -69,7 +79,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let is_command = |name: &str| COMMANDS.options.iter().any(|option| option.long == name);
     let last = given.options.iter().rev().find(|(name, _)| is_command(name));
     let Some((command, value)) = last else {
-        output.error("Usage:\n  crm_node [OPTION...]; crm_node --help lists the options");
+        output.error("Usage:\n  crm_node [OPTION...]; crm_node --help-all lists the options");
         return output.finish(ExitCode::USAGE);
     };
     let done = match *command {
@@ -208,8 +218,8 @@ fn refuse_member(node: &str) -> Result<(), End> {
     while known()?.iter().any(is_member) {
         if Instant::now() > patience {
             let text = format!(
-                "{NAME}: Node {node} is a member of the cluster: what it runs would be started \
-                 elsewhere as well. Stop its cluster software first"
+                "{NAME}: Node {node} is a member of the cluster, and removing it would start its \
+                 resources a second time elsewhere. Stop Pacemaker and Corosync on it first"
             );
             return Err((ExitCode::UNSAFE, text));
         }
