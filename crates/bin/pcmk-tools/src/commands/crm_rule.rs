@@ -17,19 +17,30 @@ use crate::times::here;
 use crate::xml::Element;
 
 const OPTIONS: &[Opt] = &[
-    Opt { long: "check", short: Some('c'), value: None, help: "Say whether rules are in effect" },
+    Opt {
+        long: "check",
+        short: Some('c'),
+        value: None,
+        help: "Check whether each --rule is in effect (required)",
+    },
     Opt {
         long: "xml-text",
         short: Some('X'),
         value: Some("XML"),
-        help: "The CIB to look at instead of the cluster's, \"-\" for standard input",
+        help: "Read the CIB from the string XML, or from standard input if XML is \"-\" (default: \
+               the cluster's CIB)",
     },
-    Opt { long: "date", short: Some('d'), value: Some("DATE"), help: "Then instead of now" },
+    Opt {
+        long: "date",
+        short: Some('d'),
+        value: Some("DATE"),
+        help: "Evaluate the rules at this ISO 8601 time (default: now)",
+    },
     Opt {
         long: "rule",
         short: Some('r'),
         value: Some("RULE"),
-        help: "The id of a rule; may be given several times",
+        help: "ID of a rule to check; required, and may be repeated",
     },
 ];
 
@@ -37,8 +48,8 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
         called,
         name: "crm_rule",
-        arguments: "[options]",
-        summary: "whether rules of the configuration are in effect",
+        arguments: "",
+        summary: "check whether date-based rules are in effect",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };

@@ -29,23 +29,43 @@ use crate::reports::tell_one;
 use crate::schemas::{self, Verdict};
 
 const DATA: &[Opt] = &[
-    Opt { long: "live-check", short: Some('L'), value: None, help: "Check the cluster's" },
-    Opt { long: "xml-file", short: Some('x'), value: Some("FILE"), help: "Check this file" },
-    Opt { long: "xml-pipe", short: Some('p'), value: None, help: "Check standard input" },
-    Opt { long: "xml-text", short: Some('X'), value: Some("XML"), help: "Check this text" },
+    Opt {
+        long: "live-check",
+        short: Some('L'),
+        value: None,
+        help: "Check the running cluster's CIB, or CIB_shadow or CIB_file if one is set",
+    },
+    Opt {
+        long: "xml-file",
+        short: Some('x'),
+        value: Some("FILE"),
+        help: "Check the CIB in FILE, which may be compressed with bzip2",
+    },
+    Opt {
+        long: "xml-pipe",
+        short: Some('p'),
+        value: None,
+        help: "Check the CIB on standard input",
+    },
+    Opt {
+        long: "xml-text",
+        short: Some('X'),
+        value: Some("XML"),
+        help: "Check the CIB in the string XML",
+    },
 ];
 
 const ADDITIONAL: &[Opt] = &[Opt {
     long: "save-xml",
     short: Some('S'),
     value: Some("FILE"),
-    help: "Write what is checked to this file",
+    help: "Also write the CIB that is checked to FILE",
 }];
 
 const GROUPS: &[Group] = &[
     OUTPUT_GROUP,
-    Group { help: "help-data", title: "Data sources", options: DATA },
-    Group { help: "help-additional", title: "Additional options", options: ADDITIONAL },
+    Group { help: "help-data", title: "CIB Source", options: DATA },
+    Group { help: "help-additional", title: "Output Files", options: ADDITIONAL },
 ];
 
 /// The language that everything is upgraded to at least.
@@ -58,9 +78,14 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "crm_verify",
         arguments: "",
-        summary: "whether the cluster can use a configuration",
+        summary: "check a cluster configuration for errors",
         groups: GROUPS,
-        options: &[Opt { long: "quiet", short: Some('q'), value: None, help: "The status alone" }],
+        options: &[Opt {
+            long: "quiet",
+            short: Some('q'),
+            value: None,
+            help: "Omit warnings and the final summary; the exit status gives the result",
+        }],
     };
     let mut started = match tool.start(args) {
         Ok(started) => started,

@@ -181,27 +181,28 @@ impl Console {
         let has = |sections| settings.sections.any(sections);
         let show = settings.show;
         let lines = [
-            ('c', has(Sections::TICKETS), "tickets"),
-            ('f', has(Sections::FAIL_COUNTS), "how often resources failed"),
-            ('n', show.by_node, "resources below their nodes"),
-            ('o', has(Sections::OPERATIONS), "what was done with resources"),
-            ('r', show.inactive, "resources that are not active"),
-            ('t', settings.timing, "what was done, with times"),
-            ('A', has(Sections::ATTRIBUTES), "attributes of nodes"),
-            ('L', has(Sections::BANS), "constraints against nodes"),
-            ('D', !has(Sections::SUMMARY), "no summary"),
-            ('R', show.node_ids, "more details: ids of nodes, each instance of a clone"),
-            ('b', show.brief, "numbers instead of names"),
-            ('j', show.pending, "operations under way"),
+            ('c', has(Sections::TICKETS), "Tickets"),
+            ('f', has(Sections::FAIL_COUNTS), "Fail counts"),
+            ('n', show.by_node, "Resources grouped by node"),
+            ('o', has(Sections::OPERATIONS), "Operation history"),
+            ('r', show.inactive, "Inactive resources"),
+            ('t', settings.timing, "Timestamps and durations in the operation history"),
+            ('A', has(Sections::ATTRIBUTES), "Node attributes"),
+            ('L', has(Sections::BANS), "Location constraints with negative scores"),
+            ('D', !has(Sections::SUMMARY), "Hide the cluster summary"),
+            ('R', show.node_ids, "Details such as node IDs and clone instances"),
+            ('b', show.brief, "Resource counts instead of a full list"),
+            ('j', show.pending, "Pending operations"),
         ];
-        let mut text = "These keys change what is shown (* is shown now):\n\n".to_owned();
+        let mut text = "Press a key to toggle its display option (* means on):\n\n".to_owned();
         for (key, is_on, what) in lines {
             let star = if is_on { '*' } else { ' ' };
             text.push_str(&format!("{star} {key}: \t{what}\n"));
         }
         text.push_str(&format!(
-            "{} m: \tfencing: 0 nothing, 1 failed and pending, 2 and 3 also what succeeded\n\n\
-             Any other key goes back. There, arrows and pages scroll, and q ends.\n",
+            "{} m: \tFencing history level: 0 none, 1 failed and pending, 2 or 3 all\n\n\
+             Press any other key to return to the status display.\n\
+             There, the arrow and page keys scroll, and q quits.\n",
             self.fencing
         ));
         text

@@ -40,7 +40,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "crm_mon",
         arguments: "",
-        summary: "a cluster's nodes and resources, and how they are",
+        summary: "show the status of the cluster's nodes and resources",
         groups: GROUPS,
         options: MAIN,
     };

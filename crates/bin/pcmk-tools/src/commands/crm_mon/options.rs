@@ -20,68 +20,133 @@ const fn with(
 }
 
 const OUTPUT: &[Opt] = &[
-    with("output-as", None, "FORMAT", "console (default on a terminal), html, text, xml, none"),
-    with("output-to", None, "DEST", "File for the output, or \"-\" for standard output"),
-    flag("html-cgi", None, "Begin a page with the headers of CGI"),
-    with("html-stylesheet", None, "URI", "Link a page to this style sheet"),
-    with("html-title", None, "TITLE", "The title of a page"),
+    with(
+        "output-as",
+        None,
+        "FORMAT",
+        "Output format: console (default on a terminal), text, html, xml or none",
+    ),
+    with(
+        "output-to",
+        None,
+        "DEST",
+        "Write the output to the file DEST, or to standard output if DEST is \"-\" (the default)",
+    ),
+    flag(
+        "html-cgi",
+        None,
+        "Print a Content-Type header before HTML output, for use as a CGI program",
+    ),
+    with("html-stylesheet", None, "URI", "Link HTML output to the style sheet at URI"),
+    with("html-title", None, "TITLE", "Title of the HTML page (default: Cluster Status)"),
     flag("text-fancy", None, ""),
 ];
 
 const DISPLAY: &[Opt] = &[
-    with("include", Some('I'), "SECTIONS", "Show these sections, too (see above)"),
-    with("exclude", Some('U'), "SECTIONS", "Do not show these sections"),
-    with("node", None, "NODE", "Of nodes this one alone, or those with this tag"),
-    with("resource", None, "RSC", "Of resources this one alone, or those with this tag"),
-    flag("group-by-node", Some('n'), "Show resources below the nodes that they run on"),
-    flag("inactive", Some('r'), "Show also resources that are not active"),
-    flag("failcounts", Some('f'), "Show how often resources failed"),
-    flag("operations", Some('o'), "Show what was done with resources"),
-    flag("timing-details", Some('t'), "Show what was done, when, and how long it took"),
+    with(
+        "include",
+        Some('I'),
+        "SECTIONS",
+        "Add comma-separated sections, such as attributes,bans or all; crm_mon(8) lists them",
+    ),
+    with(
+        "exclude",
+        Some('U'),
+        "SECTIONS",
+        "Omit comma-separated sections, such as summary,failures; crm_mon(8) lists them",
+    ),
+    with("node", None, "NODE", "Show only this node, or the nodes that have this tag"),
+    with("resource", None, "RSC", "Show only this resource, or the resources that have this tag"),
+    flag("group-by-node", Some('n'), "List resources under the nodes on which they run"),
+    flag("inactive", Some('r'), "Include inactive resources"),
+    flag("failcounts", Some('f'), "Show fail counts"),
+    flag("operations", Some('o'), "Show the operation history and fail counts"),
+    flag("timing-details", Some('t'), "Show the operation history with timestamps and durations"),
     flag("tickets", Some('c'), "Show tickets"),
     with(
         "fence-history",
         Some('m'),
         "[LEVEL]",
-        "Fencing: 0 nothing, 1 failed and pending (default), 2 also what succeeded, 3 all of it",
+        "Fencing history to show: 0 none, 1 failed and pending (default), 2 or 3 all (if LEVEL is \
+         omitted)",
     ),
-    with("neg-locations", Some('L'), "[PREFIX]", "Show constraints against nodes"),
-    flag("show-node-attributes", Some('A'), "Show the attributes of nodes"),
-    flag("explain", None, "Say why resources are not active, and nodes are fenced"),
-    flag("hide-headers", Some('D'), "Leave out the summary"),
-    flag("show-detail", Some('R'), "Show ids of nodes, and each instance of a clone"),
-    flag("show-description", None, "Show the descriptions of resources"),
-    flag("brief", Some('b'), "Show numbers instead of names"),
+    with(
+        "neg-locations",
+        Some('L'),
+        "[PREFIX]",
+        "Show location constraints with negative scores, optionally only those whose ID starts \
+         with PREFIX",
+    ),
+    flag("show-node-attributes", Some('A'), "Show node attributes"),
+    flag("explain", None, "Explain why resources are inactive and why nodes are being fenced"),
+    flag("hide-headers", Some('D'), "Omit the cluster summary"),
+    flag(
+        "show-detail",
+        Some('R'),
+        "Show node IDs, feature sets, clone instances and resource descriptions",
+    ),
+    flag("show-description", None, "Show resource descriptions"),
+    flag("brief", Some('b'), "Count resources by agent instead of listing each one"),
     flag("pending", Some('j'), ""),
 ];
 
 const ADDITIONAL: &[Opt] = &[
-    with("interval", Some('i'), "TIMESPEC", "Follow the cluster; look again this often (5s)"),
-    flag("one-shot", Some('1'), "Show the cluster once"),
-    flag("daemonize", Some('d'), "Follow the cluster in the background"),
-    with("pid-file", Some('p'), "FILE", "The background's process is written there"),
-    with("external-agent", Some('E'), "FILE", "Run this program for each operation"),
-    with("external-recipient", Some('e'), "RCPT", "What that program is told about whom to tell"),
-    flag("watch-fencing", Some('W'), "Run that program for fencing alone"),
+    with(
+        "interval",
+        Some('i'),
+        "TIME",
+        "Time between reconnection attempts and HTML reloads (default: 5s); keeps an --output-to \
+         file updated",
+    ),
+    flag("one-shot", Some('1'), "Print the status once and exit"),
+    flag("daemonize", Some('d'), "Run in the background; requires --output-to or --external-agent"),
+    with(
+        "pid-file",
+        Some('p'),
+        "FILE",
+        "With --daemonize, write the process ID to FILE (default: /tmp/ClusterMon.pid)",
+    ),
+    with(
+        "external-agent",
+        Some('E'),
+        "FILE",
+        "Run the program FILE for each resource operation result",
+    ),
+    with(
+        "external-recipient",
+        Some('e'),
+        "RCPT",
+        "Pass RCPT to the external agent as CRM_notify_recipient",
+    ),
+    flag(
+        "watch-fencing",
+        Some('W'),
+        "Run the external agent for fencing events too, and omit the fencing history",
+    ),
     with("xml-file", Some('x'), "FILE", ""),
 ];
 
 const DEPRECATED: &[Opt] = &[
-    with("as-html", Some('h'), "FILE", "As --output-as=html --output-to=FILE"),
-    flag("as-xml", Some('X'), "XML in the form of old versions"),
-    flag("simple-status", Some('s'), "One line for monitoring software"),
-    flag("disable-ncurses", Some('N'), "As --output-as=text"),
-    flag("web-cgi", Some('w'), "As --output-as=html --html-cgi"),
+    with("as-html", Some('h'), "FILE", "Same as --output-as=html --output-to=FILE"),
+    flag("as-xml", Some('X'), "Print XML in the legacy format, whose root element is crm_mon"),
+    flag(
+        "simple-status",
+        Some('s'),
+        "Print a one-line status for Nagios-style monitoring and exit",
+    ),
+    flag("disable-ncurses", Some('N'), "Same as --output-as=text"),
+    flag("web-cgi", Some('w'), "Same as --output-as=html --html-cgi --one-shot"),
 ];
 
 pub(super) const GROUPS: &[Group] = &[
     Group { help: "help-output", title: "Output Options", options: OUTPUT },
     Group { help: "help-display", title: "Display Options", options: DISPLAY },
-    Group { help: "help-additional", title: "Additional Options", options: ADDITIONAL },
+    Group { help: "help-additional", title: "Monitoring Options", options: ADDITIONAL },
     Group { help: "help-deprecated", title: "Deprecated Options", options: DEPRECATED },
 ];
 
-pub(super) const MAIN: &[Opt] = &[flag("quiet", Some('Q'), "Leave out when all this was")];
+pub(super) const MAIN: &[Opt] =
+    &[flag("quiet", Some('Q'), "Omit the times of the last update and the last change")];
 
 /// How the cluster is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

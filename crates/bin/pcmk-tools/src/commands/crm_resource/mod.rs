@@ -68,7 +68,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "crm_resource",
         arguments: "",
-        summary: "resources of the cluster, and agents of this machine",
+        summary: "query, configure, move and clean up cluster resources",
         groups: options::GROUPS,
         options: options::MAIN,
     };

@@ -18,93 +18,268 @@ const fn with(
 }
 
 const QUERIES: &[Opt] = &[
-    flag("list", Some('L'), "Print all resources and their state"),
-    flag("list-raw", Some('l'), "Print the names of all resources"),
+    flag("list", Some('L'), "List all resources with their status (the default command)"),
+    flag(
+        "list-raw",
+        Some('l'),
+        "List the IDs of all primitive resources and clone instances, one per line",
+    ),
     flag("list-cts", Some('c'), ""),
-    flag("list-operations", Some('O'), "Print the operations of active resources"),
-    flag("list-all-operations", Some('o'), "Print all operations"),
-    with("list-options", None, "TYPE", "Print all options of this type: primitive, fencing"),
-    flag("list-standards", None, "Print the standards that agents may follow"),
-    flag("list-ocf-providers", None, "Print who provides OCF agents"),
-    with("list-agents", None, "STD[:PROV]", "Print the agents of a standard and provider"),
-    with("list-ocf-alternatives", None, "AGENT", "Print who provides this OCF agent"),
-    with("show-metadata", None, "SPEC", "Print what the agent STD[:PROV]:AGENT says of itself"),
-    flag("query-xml", Some('q'), "Print the configuration of a resource, with its template"),
-    flag("query-xml-raw", Some('w'), "Print the configuration of a resource as it is written"),
-    with("get-parameter", Some('g'), "PARAM", "Print a parameter of a resource"),
+    flag(
+        "list-operations",
+        Some('O'),
+        "List the operations of active resources since their last start; filter with --resource \
+         and --node",
+    ),
+    flag(
+        "list-all-operations",
+        Some('o'),
+        "List all recorded operations; filter with --resource and --node",
+    ),
+    with(
+        "list-options",
+        None,
+        "TYPE",
+        "Describe resource meta-attributes (TYPE is primitive) or special fence device parameters \
+         (fencing)",
+    ),
+    flag("list-standards", None, "List the agent standards that this node supports"),
+    flag("list-ocf-providers", None, "List the OCF providers that are installed on this node"),
+    with(
+        "list-agents",
+        None,
+        "STD[:PROV]",
+        "List the installed agents of a standard, such as systemd or ocf:heartbeat",
+    ),
+    with(
+        "list-ocf-alternatives",
+        None,
+        "AGENT",
+        "List the OCF providers that have an agent named AGENT",
+    ),
+    with(
+        "show-metadata",
+        None,
+        "SPEC",
+        "Print the metadata of the agent STANDARD[:PROVIDER]:AGENT",
+    ),
+    flag(
+        "query-xml",
+        Some('q'),
+        "Print the XML configuration of --resource, merged with its template",
+    ),
+    flag(
+        "query-xml-raw",
+        Some('w'),
+        "Print the XML configuration of --resource without expanding its template",
+    ),
+    with("get-parameter", Some('g'), "PARAM", "Print the value of a parameter of --resource"),
     with("get-property", Some('G'), "PROPERTY", ""),
-    flag("locate", Some('W'), "Print where a resource runs"),
-    flag("stack", Some('A'), "As --constraints --recursive"),
-    flag("constraints", Some('a'), "Print the constraints on a resource"),
-    flag("why", Some('Y'), "Print why resources do not run"),
+    flag("locate", Some('W'), "Print the nodes on which --resource is running"),
+    flag("stack", Some('A'), "Same as --constraints --recursive"),
+    flag(
+        "constraints",
+        Some('a'),
+        "Show the location and colocation constraints that affect --resource",
+    ),
+    flag(
+        "why",
+        Some('Y'),
+        "Show whether resources are running, and which settings keep them stopped; see also \
+         --explain",
+    ),
 ];
 
 const COMMANDS: &[Opt] = &[
-    with("validate", None, "[LEVEL]", "Let the agent judge the parameters of a resource"),
-    flag("cleanup", Some('C'), "Forget the failures of resources"),
-    flag("refresh", Some('R'), "Forget the history of resources, and look anew"),
-    with("set-parameter", Some('p'), "PARAM", "Set a parameter of a resource"),
-    with("delete-parameter", Some('d'), "PARAM", "Delete a parameter of a resource"),
+    with(
+        "validate",
+        None,
+        "[LEVEL]",
+        "Run the agent's validate-all action on this node, with LEVEL as OCF_CHECK_LEVEL",
+    ),
+    flag(
+        "cleanup",
+        Some('C'),
+        "Clear the fail counts and history of failed resources; filter with --resource, --node \
+         and --operation",
+    ),
+    flag(
+        "refresh",
+        Some('R'),
+        "Clear all resource history and probe again; filter with --resource and --node",
+    ),
+    with("set-parameter", Some('p'), "PARAM", "Set a parameter of --resource to --parameter-value"),
+    with("delete-parameter", Some('d'), "PARAM", "Delete a parameter of --resource"),
     with("set-property", Some('S'), "PROPERTY", ""),
 ];
 
 const LOCATIONS: &[Opt] = &[
-    flag("move", Some('M'), "Make a constraint that moves a resource"),
-    flag("ban", Some('B'), "Make a constraint that keeps a resource from a node"),
-    flag("clear", Some('U'), "Remove constraints of --move and --ban"),
-    flag("expired", Some('e'), "With --clear: those that have expired alone"),
-    with("lifetime", Some('u'), "TIMESPEC", "How long a new constraint counts"),
-    flag("promoted", None, "For the promoted role alone"),
+    flag(
+        "move",
+        Some('M'),
+        "Add a constraint that moves --resource to --node, or off its current node if --node is \
+         omitted",
+    ),
+    flag(
+        "ban",
+        Some('B'),
+        "Add a constraint that keeps --resource off --node (default: its current node)",
+    ),
+    flag(
+        "clear",
+        Some('U'),
+        "Remove the --move and --ban constraints of --resource, for --node only if it is given",
+    ),
+    flag(
+        "expired",
+        Some('e'),
+        "With --clear, remove only expired constraints; --resource is then optional",
+    ),
+    with(
+        "lifetime",
+        Some('u'),
+        "DURATION",
+        "Make a --move or --ban constraint expire after an ISO 8601 duration, such as PT1H \
+         (default: never)",
+    ),
+    flag("promoted", None, "Apply --move, --ban or --clear --expired to the promoted role only"),
     flag("master", None, ""),
 ];
 
 const ADVANCED: &[Opt] = &[
-    flag("delete", Some('D'), "Delete a resource from the configuration"),
-    flag("fail", Some('F'), "Tell the cluster that a resource has failed"),
-    flag("restart", None, "Let the cluster restart a resource and what depends on it"),
-    flag("wait", None, "Wait until the cluster has nothing more to do"),
-    flag("digests", None, "Print the digests of parameters"),
-    flag("force-demote", None, "Demote a resource on this node, around the cluster"),
-    flag("force-stop", None, "Stop a resource on this node, around the cluster"),
-    flag("force-start", None, "Start a resource on this node, around the cluster"),
-    flag("force-promote", None, "Promote a resource on this node, around the cluster"),
-    with("force-check", None, "[LEVEL]", "Check a resource on this node, around the cluster"),
+    flag("delete", Some('D'), "Delete --resource from the CIB; requires --resource-type"),
+    flag(
+        "fail",
+        Some('F'),
+        "Report a failure of --resource on --node, so that the cluster recovers it",
+    ),
+    flag(
+        "restart",
+        None,
+        "Have the cluster restart --resource and its dependents, and wait for the result",
+    ),
+    flag("wait", None, "Wait until the cluster has no pending actions"),
+    flag("digests", None, "Print the parameter digests of --resource on --node"),
+    flag("force-demote", None, "Run the agent's demote action on this node, bypassing the cluster"),
+    flag("force-stop", None, "Run the agent's stop action on this node, bypassing the cluster"),
+    flag("force-start", None, "Run the agent's start action on this node, bypassing the cluster"),
+    flag(
+        "force-promote",
+        None,
+        "Run the agent's promote action on this node, bypassing the cluster",
+    ),
+    with(
+        "force-check",
+        None,
+        "[LEVEL]",
+        "Run the agent's monitor action on this node, bypassing the cluster, with LEVEL as \
+         OCF_CHECK_LEVEL",
+    ),
 ];
 
 const ADDITIONAL: &[Opt] = &[
-    flag("all", None, "With --list-options: advanced and deprecated ones, too"),
-    with("node", Some('N'), "NAME", "The node"),
-    flag("explain", None, "With --why: also what led the scheduler to it"),
-    flag("recursive", None, "Follow colocations"),
-    with("resource-type", Some('t'), "ELEMENT", "What is deleted: primitive, group, ..."),
-    with("parameter-value", Some('v'), "VALUE", "The value of --set-parameter"),
-    flag("meta", Some('m'), "The parameter is a meta-attribute"),
-    flag("utilization", Some('z'), "The parameter is a utilization attribute"),
-    flag("element", None, "The parameter is an attribute of the resource's element"),
-    with("operation", Some('n'), "OPERATION", "Of this operation alone"),
-    with("interval", Some('I'), "N", "The operation's interval"),
-    with("class", None, "CLASS", "The agent's standard"),
-    with("agent", None, "AGENT", "The agent's name"),
-    with("provider", None, "PROVIDER", "The agent's provider"),
-    with("option", None, "NAME=VALUE", "A parameter; also several times"),
-    with("set-name", Some('s'), "ID", "The set of attributes with this id"),
-    with("nvpair", Some('i'), "ID", "The attribute with this id"),
-    with("timeout", Some('T'), "N", "End with an error after this time"),
-    flag("force", Some('f'), "Do it all the same"),
+    flag("all", None, "With --list-options, include advanced and deprecated options"),
+    with("node", Some('N'), "NAME", "Name of the node that the command applies to"),
+    flag(
+        "explain",
+        None,
+        "With --why, also show the scheduler's reasons for its placement decisions",
+    ),
+    flag(
+        "recursive",
+        None,
+        "Follow colocation chains with --constraints, or with --set-parameter --meta",
+    ),
+    with(
+        "resource-type",
+        Some('t'),
+        "ELEMENT",
+        "XML element of the resource to --delete: primitive, group, clone or bundle",
+    ),
+    with("parameter-value", Some('v'), "VALUE", "New value for --set-parameter"),
+    flag("meta", Some('m'), "Get, set or delete a meta-attribute instead of an agent parameter"),
+    flag(
+        "utilization",
+        Some('z'),
+        "Get, set or delete a utilization attribute instead of an agent parameter",
+    ),
+    flag(
+        "element",
+        None,
+        "Get, set or delete an XML attribute of the resource instead of an agent parameter",
+    ),
+    with(
+        "operation",
+        Some('n'),
+        "OPERATION",
+        "With --cleanup, clear only failures of this operation, such as start or monitor",
+    ),
+    with(
+        "interval",
+        Some('I'),
+        "TIME",
+        "Interval of --operation, such as 10s (default: 0, a non-recurring operation)",
+    ),
+    with(
+        "class",
+        None,
+        "CLASS",
+        "Standard of an agent to run with --validate or --force-* instead of --resource: ocf, lsb \
+         or service",
+    ),
+    with("agent", None, "AGENT", "With --class, the name of the agent, such as IPaddr2"),
+    with(
+        "provider",
+        None,
+        "PROVIDER",
+        "With --class=ocf, the provider of the agent, such as heartbeat",
+    ),
+    with(
+        "option",
+        None,
+        "NAME=VALUE",
+        "With --class, a parameter to pass to the agent; may be repeated",
+    ),
+    with(
+        "set-name",
+        Some('s'),
+        "ID",
+        "ID of the attribute set that --set-parameter or --delete-parameter changes",
+    ),
+    with(
+        "nvpair",
+        Some('i'),
+        "ID",
+        "ID of the nvpair element that --set-parameter or --delete-parameter changes",
+    ),
+    with(
+        "timeout",
+        Some('T'),
+        "TIME",
+        "Time limit, such as 90s, for --wait (default: 1h), --restart, --validate or --force-*",
+    ),
+    flag(
+        "force",
+        Some('f'),
+        "Skip safety checks, and act on --resource itself instead of its parent; see \
+         crm_resource(8)",
+    ),
     with("xml-file", Some('x'), "FILE", ""),
     with("host-uname", Some('H'), "HOST", ""),
 ];
 
-pub(super) const MAIN: &[Opt] =
-    &[flag("quiet", Some('Q'), "Print less"), with("resource", Some('r'), "ID", "The resource")];
+pub(super) const MAIN: &[Opt] = &[
+    flag("quiet", Some('Q'), "Print results only, without progress messages"),
+    with("resource", Some('r'), "ID", "ID of the resource that the command applies to"),
+];
 
 pub(super) const GROUPS: &[Group] = &[
     OUTPUT_GROUP,
     Group { help: "help-queries", title: "Queries", options: QUERIES },
-    Group { help: "help-commands", title: "Commands", options: COMMANDS },
-    Group { help: "help-locations", title: "Locations", options: LOCATIONS },
-    Group { help: "help-advanced", title: "Advanced", options: ADVANCED },
-    Group { help: "help-additional", title: "Additional Options", options: ADDITIONAL },
+    Group { help: "help-commands", title: "Resource Commands", options: COMMANDS },
+    Group { help: "help-locations", title: "Placement Commands", options: LOCATIONS },
+    Group { help: "help-advanced", title: "Advanced Commands", options: ADVANCED },
+    Group { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
 ];
 
 /// What is asked for.

@@ -36,7 +36,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "crm_simulate",
         arguments: "",
-        summary: "what a cluster would do, and what would come of it",
+        summary: "predict the cluster's actions without executing them",
         groups: GROUPS,
         options: OPTIONS,
     };

@@ -16,71 +16,131 @@ const fn with(long: &'static str, short: char, value: &'static str, help: &'stat
 }
 
 const OPERATIONS: &[Opt] = &[
-    flag("run", 'R', "Work out what the cluster would do"),
-    flag("simulate", 'S', "And let it be done in thought, and show what comes of it"),
-    flag("in-place", 'X', "Simulate and write the result to the input file or shadow copy"),
-    flag("show-attrs", 'A', "Print the attributes of nodes"),
-    flag("show-failcounts", 'c', "Print how often resources failed, and what failed"),
-    flag("show-scores", 's', "Print the scores of resources on nodes"),
-    flag("show-utilization", 'U', "Print the capacities of nodes and what is taken of them"),
+    flag("run", 'R', "Run the scheduler and show the actions that the cluster would take"),
+    flag("simulate", 'S', "Simulate the transition and show the resulting status; implies --run"),
+    flag(
+        "in-place",
+        'X',
+        "Simulate the transition and write the resulting CIB back to the input file or shadow copy",
+    ),
+    flag("show-attrs", 'A', "Include node attributes in the cluster status"),
+    flag("show-failcounts", 'c', "Include fail counts and failed actions in the cluster status"),
+    flag("show-scores", 's', "Show each resource's score on each node; implies --run"),
+    flag(
+        "show-utilization",
+        'U',
+        "Show node capacities and how much of them resources use; implies --run",
+    ),
     Opt {
         long: "explain",
         short: None,
         value: Some("RESOURCE"),
-        help: "Say why a resource is placed as it is; also several times",
+        help: "Explain the placement of RESOURCE; implies --run and may be repeated",
     },
     Opt {
         long: "explain-all",
         short: None,
         value: None,
-        help: "Say why all resources are placed as they are, and nodes fenced",
+        help: "Explain the placement of all resources and any fencing; implies --run",
     },
-    with("profile", 'P', "DIR", "Work out all *.xml of a folder and print how long each takes"),
-    with("repeat", 'N', "N", "With --profile: each as many times"),
+    with(
+        "profile",
+        'P',
+        "DIR",
+        "Run the scheduler on every .xml file in DIR and print the CPU time for each",
+    ),
+    with("repeat", 'N', "N", "With --profile, schedule each file N times (default: 1)"),
     // From when it had to be asked for.
     Opt { long: "pending", short: Some('j'), value: None, help: "" },
 ];
 
 const SYNTHETIC: &[Opt] = &[
-    with("node-up", 'u', "NODE", "A node comes online"),
-    with("node-down", 'd', "NODE", "A node leaves"),
-    with("node-fail", 'f', "NODE", "A node fails"),
-    with("op-inject", 'i', "OPSPEC", "This operation has had this result"),
-    with("op-fail", 'F', "OPSPEC", "If this operation is run, it has this result"),
-    with("set-datetime", 't', "DATETIME", "The time that it is, by ISO 8601"),
-    with("quorum", 'q', "QUORUM", "true or false: there is quorum (beside another change)"),
-    with("watchdog", 'w', "DEVICE", "true or false: there is a watchdog"),
-    with("ticket-grant", 'g', "TICKET", "A ticket is granted"),
-    with("ticket-revoke", 'r', "TICKET", "A ticket is revoked"),
-    with("ticket-standby", 'b', "TICKET", "A ticket is on standby"),
-    with("ticket-activate", 'e', "TICKET", "A ticket is on standby no longer"),
+    with("node-up", 'u', "NODE", "Simulate that NODE joins the cluster; an unknown node is added"),
+    with("node-down", 'd', "NODE", "Simulate that NODE leaves the cluster cleanly"),
+    with("node-fail", 'f', "NODE", "Simulate that NODE fails"),
+    with(
+        "op-inject",
+        'i',
+        "OPSPEC",
+        "Record the result RESOURCE_ACTION_INTERVAL@NODE=RC, such as web_monitor_10000@n1=7, \
+         before scheduling",
+    ),
+    with(
+        "op-fail",
+        'F',
+        "OPSPEC",
+        "Make the action RESOURCE_ACTION_INTERVAL@NODE=RC fail if the transition runs it; implies \
+         --simulate",
+    ),
+    with(
+        "set-datetime",
+        't',
+        "DATETIME",
+        "Evaluate rules at this ISO 8601 time (default: the CIB's execution-date, or now)",
+    ),
+    with(
+        "quorum",
+        'q',
+        "BOOLEAN",
+        "Set quorum to true or false; ignored without a --node-*, --ticket-*, --op-inject or \
+         --watchdog option",
+    ),
+    with("watchdog", 'w', "BOOLEAN", "Set the cluster option have-watchdog to true or false"),
+    with("ticket-grant", 'g', "TICKET", "Simulate that TICKET is granted"),
+    with("ticket-revoke", 'r', "TICKET", "Simulate that TICKET is revoked"),
+    with("ticket-standby", 'b', "TICKET", "Simulate that TICKET is put in standby"),
+    with("ticket-activate", 'e', "TICKET", "Simulate that TICKET leaves standby"),
 ];
 
 const ARTIFACTS: &[Opt] = &[
-    with("save-input", 'I', "FILE", "Write the CIB that is worked on, changes included"),
-    with("save-output", 'O', "FILE", "Write the CIB that comes of it"),
-    with("save-graph", 'G', "FILE", "Write the transition's graph"),
-    with("save-dotfile", 'D', "FILE", "Write a drawing of the graph for graphviz"),
-    flag("all-actions", 'a', "With --save-dotfile: also actions that are not needed"),
+    with(
+        "save-input",
+        'I',
+        "FILE",
+        "Write the scheduler's input CIB, including the simulated events, to FILE",
+    ),
+    with(
+        "save-output",
+        'O',
+        "FILE",
+        "Write the resulting CIB to FILE; use --simulate to include the transition's results",
+    ),
+    with("save-graph", 'G', "FILE", "Write the transition graph to FILE as XML; implies --run"),
+    with(
+        "save-dotfile",
+        'D',
+        "FILE",
+        "Write the transition graph to FILE in Graphviz DOT format; implies --run",
+    ),
+    flag(
+        "all-actions",
+        'a',
+        "With --save-dotfile, include actions that the transition does not need",
+    ),
 ];
 
 const SOURCES: &[Opt] = &[
-    flag("live-check", 'L', "The running cluster's CIB, or that of CIB_file or CIB_shadow"),
-    with("xml-file", 'x', "FILE", "The CIB of a file"),
-    flag("xml-pipe", 'p', "The CIB of standard input, as without any source"),
+    flag(
+        "live-check",
+        'L',
+        "Read the CIB from the running cluster, or from CIB_shadow or CIB_file if one is set",
+    ),
+    with("xml-file", 'x', "FILE", "Read the CIB from FILE, which may be compressed with bzip2"),
+    flag("xml-pipe", 'p', "Read the CIB from standard input (the default)"),
 ];
 
 /// Options by what they are about.
 pub(super) const GROUPS: &[Group] = &[
     OUTPUT_GROUP,
-    Group { help: "help-operations", title: "Operations", options: OPERATIONS },
-    Group { help: "help-synthetic", title: "What is pretended", options: SYNTHETIC },
-    Group { help: "help-artifact", title: "What is written", options: ARTIFACTS },
-    Group { help: "help-source", title: "Where the CIB comes from", options: SOURCES },
+    Group { help: "help-operations", title: "Scheduling and Display Options", options: OPERATIONS },
+    Group { help: "help-synthetic", title: "Simulated Events", options: SYNTHETIC },
+    Group { help: "help-artifact", title: "Output Files", options: ARTIFACTS },
+    Group { help: "help-source", title: "CIB Source", options: SOURCES },
 ];
 
 /// What belongs to all of them.
-pub(super) const OPTIONS: &[Opt] = &[flag("quiet", 'Q', "Print only what is asked for")];
+pub(super) const OPTIONS: &[Opt] =
+    &[flag("quiet", 'Q', "Omit the cluster status and the lists of actions")];
 
 /// Where the CIB comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]

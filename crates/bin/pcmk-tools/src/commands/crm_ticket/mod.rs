@@ -34,44 +34,57 @@ const QUERIES: Group = Group {
     help: "help-queries",
     title: "Queries",
     options: &[
-        flag("info", 'l', "Print whether tickets are granted"),
-        flag("details", 'L', "Print all that is known of tickets"),
-        flag("raw", 'w', "Print the names of tickets"),
-        flag("query-xml", 'q', "Print the state of tickets as XML"),
-        flag("constraints", 'c', "Print the constraints on tickets as XML"),
+        flag("info", 'l', "Show whether each ticket is granted and whether it is in standby"),
+        flag("details", 'L', "Like --info, and also show all ticket attributes"),
+        flag("raw", 'w', "List the ticket IDs, one per line"),
+        flag("query-xml", 'q', "Print the ticket state from the CIB as XML"),
+        flag("constraints", 'c', "Print the rsc_ticket constraints as XML"),
     ],
 };
 
 const COMMANDS: Group = Group {
     help: "help-commands",
-    title: "Commands",
+    title: "Ticket Commands",
     options: &[
-        flag("grant", 'g', "Grant a ticket to this site"),
-        flag("revoke", 'r', "Take a ticket from this site"),
-        flag("standby", 's', "Stop what depends on a ticket, without what its loss leads to"),
-        flag("activate", 'a', "End standby"),
+        flag("grant", 'g', "Grant --ticket to this site; requires --force"),
+        flag(
+            "revoke",
+            'r',
+            "Revoke --ticket from this site, which triggers its loss-policy; requires --force",
+        ),
+        flag(
+            "standby",
+            's',
+            "Stop or demote the resources that depend on --ticket, without triggering its \
+             loss-policy",
+        ),
+        flag("activate", 'a', "Take --ticket out of standby"),
     ],
 };
 
 const ADVANCED: Group = Group {
     help: "help-advanced",
-    title: "Advanced Options",
+    title: "Advanced Commands",
     options: &[
-        with("get-attr", 'G', "ATTRIBUTE", "Print an attribute of a ticket"),
-        with("set-attr", 'S', "ATTRIBUTE", "Set an attribute of a ticket, with -v"),
-        with("delete-attr", 'D', "ATTRIBUTE", "Delete an attribute of a ticket"),
-        flag("cleanup", 'C', "Forget the state of a ticket at this site"),
+        with("get-attr", 'G', "ATTRIBUTE", "Print the value of an attribute of --ticket"),
+        with("set-attr", 'S', "ATTRIBUTE", "Set an attribute of --ticket to --attr-value"),
+        with("delete-attr", 'D', "ATTRIBUTE", "Delete an attribute of --ticket; may be repeated"),
+        flag(
+            "cleanup",
+            'C',
+            "Delete the state of --ticket at this site; requires --force if it is granted",
+        ),
     ],
 };
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
-    title: "Additional Options",
+    title: "Command Modifiers",
     options: &[
-        with("attr-value", 'v', "VALUE", "The value for -S"),
-        with("default", 'd', "VALUE", "What to print for -G when there is no value"),
-        flag("force", 'f', "Do it although it is dangerous"),
-        with("ticket", 't', "ID", "The ticket"),
+        with("attr-value", 'v', "VALUE", "New value for --set-attr"),
+        with("default", 'd', "VALUE", "Value that --get-attr prints if the attribute is not set"),
+        flag("force", 'f', "Confirm a change that grants or revokes a ticket"),
+        with("ticket", 't', "ID", "ID of the ticket; without it, queries cover all tickets"),
         with("xml-file", 'x', "FILE", ""),
     ],
 };
@@ -80,9 +93,9 @@ const DEPRECATED: Group = Group {
     help: "help-deprecated",
     title: "Deprecated Options",
     options: &[
-        with("set-name", 'n', "ID", "Ignored"),
-        with("nvpair", 'i', "ID", "Ignored"),
-        flag("quiet", 'Q', "Ignored"),
+        with("set-name", 'n', "ID", "Accepted for compatibility and ignored"),
+        with("nvpair", 'i', "ID", "Accepted for compatibility and ignored"),
+        flag("quiet", 'Q', "Accepted for compatibility and ignored"),
     ],
 };
 
@@ -143,7 +156,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         called,
         name: "crm_ticket",
         arguments: "",
-        summary: "tickets of a cluster of several sites",
+        summary: "show and change the tickets of a multi-site cluster",
         groups: &[OUTPUT_GROUP, QUERIES, COMMANDS, ADVANCED, ADDITIONAL, DEPRECATED],
         options: &[],
     };

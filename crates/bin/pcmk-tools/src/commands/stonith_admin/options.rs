@@ -1,7 +1,7 @@
 //! The command line of `stonith_admin`.
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, OUTPUT_GROUP, Tool};
+use crate::common::{Group, Tool};
 
 const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
     Opt { long, short: Some(short), value: None, help }
@@ -11,24 +11,52 @@ const fn with(long: &'static str, short: char, value: &'static str, help: &'stat
     Opt { long, short: Some(short), value: Some(value), help }
 }
 
+/// Differs from the other tools' group in offering HTML.
+const OUTPUT: Group = Group {
+    help: "help-output",
+    title: "Output Options",
+    options: &[
+        Opt {
+            long: "output-as",
+            short: None,
+            value: Some("FORMAT"),
+            help: "Output format: text (default), html, xml or none",
+        },
+        Opt {
+            long: "output-to",
+            short: None,
+            value: Some("DEST"),
+            help: "Write the output to the file DEST, or to standard output if DEST is \"-\" \
+                   (the default)",
+        },
+        Opt {
+            long: "text-fancy",
+            short: None,
+            value: None,
+            help: "Add titles and bullets to lists in text output",
+        },
+    ],
+};
+
 const DEFINITION: Group = Group {
     help: "help-definition",
-    title: "Device Definition Commands",
+    title: "Device and Topology Commands",
     options: &[
         with(
             "register",
             'R',
             "DEVICE",
-            "Register a fence device; with --agent, --option, --env-option",
+            "Register a fence device with this node's fencer; requires --agent",
         ),
-        with("deregister", 'D', "DEVICE", "Remove a fence device"),
+        with("deregister", 'D', "DEVICE", "Remove a fence device from this node's fencer"),
         with(
             "register-level",
             'r',
             "TARGET",
-            "Register a level for NAME, @PATTERN or ATTR=VALUE; with --index and --device",
+            "Add a fencing level for TARGET (NODE, @PATTERN or ATTR=VALUE); requires --index and \
+             --device",
         ),
-        with("deregister-level", 'd', "TARGET", "Remove a level; with --index"),
+        with("deregister-level", 'd', "TARGET", "Remove the fencing level --index of TARGET"),
     ],
 };
 
@@ -36,23 +64,28 @@ const QUERIES: Group = Group {
     help: "help-queries",
     title: "Queries",
     options: &[
-        with("list", 'l', "HOST", "Print the devices that can fence a node"),
-        flag("list-registered", 'L', "Print all registered devices"),
-        flag("list-installed", 'I', "Print all installed agents"),
-        with("list-targets", 's', "DEVICE", "Print what a device can fence"),
-        flag("metadata", 'M', "Print what an agent says of itself; with --agent"),
-        with("query", 'Q', "DEVICE", "End with 0 if a device answers"),
+        with("list", 'l', "HOST", "List the registered devices that can fence HOST"),
+        flag(
+            "list-registered",
+            'L',
+            "List the devices that are registered with this node's fencer",
+        ),
+        flag("list-installed", 'I', "List the fence agents that are installed on this node"),
+        with("list-targets", 's', "DEVICE", "List the targets that DEVICE reports it can fence"),
+        flag("metadata", 'M', "Print the metadata of --agent"),
+        with("query", 'Q', "DEVICE", "Check DEVICE, and exit with 0 if it responds"),
         with(
             "history",
             'H',
             "NODE",
-            "Print the last fencing of a node, or '*'; with --cleanup, --broadcast, --verbose, --quiet",
+            "Show the last successful fencing of NODE ('*' for any node), or all events with \
+             --verbose",
         ),
-        with("last", 'h', "NODE", "Print when a node was last fenced; with --as-node-id"),
+        with("last", 'h', "NODE", "Print when NODE was last fenced successfully"),
         flag(
             "validate",
             'K',
-            "Let an agent judge parameters; with --agent, --option, --env-option",
+            "Have --agent validate the parameters from --option and --env-option",
         ),
     ],
 };
@@ -61,38 +94,86 @@ const FENCING: Group = Group {
     help: "help-fence",
     title: "Fencing Commands",
     options: &[
-        with("fence", 'F', "HOST", "Turn a node off"),
-        with("unfence", 'U', "HOST", "Turn a node on"),
-        with("reboot", 'B', "HOST", "Turn a node off and on"),
-        with("confirm", 'C', "HOST", "Tell the cluster that you have seen that a node is off"),
+        with("fence", 'F', "HOST", "Fence HOST with the off action, and wait for the result"),
+        with("unfence", 'U', "HOST", "Unfence HOST with the on action, and wait for the result"),
+        with("reboot", 'B', "HOST", "Fence HOST with the reboot action, and wait for the result"),
+        with(
+            "confirm",
+            'C',
+            "HOST",
+            "Declare HOST fenced without fencing it; this can corrupt data unless HOST is really \
+             off",
+        ),
     ],
 };
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
-    title: "Additional Options",
+    title: "Command Modifiers",
     options: &[
-        flag("cleanup", 'c', "Forget the history"),
-        flag("broadcast", 'b', "Have all nodes share their histories"),
-        with("agent", 'a', "AGENT", "The agent, such as fence_xvm"),
-        with("option", 'o', "PARAM", "A parameter of a device, NAME=VALUE; may be repeated"),
-        with("env-option", 'e', "PARAM", "A parameter whose value is in OCF_RESKEY_PARAM"),
-        with("tag", 'T', "TAG", "A word by which logs tell who it was"),
-        with("device", 'v', "DEVICE", "A device of a level, or whose secrets --validate uses"),
-        with("index", 'i', "LEVEL", "The level, 1 to 9"),
-        with("timeout", 't', "SECONDS", "Timeout of each device (default 120)"),
-        with("delay", 'y', "SECONDS", "Put fencing off; -1 takes the devices' own delays away"),
-        flag("as-node-id", 'n', "The node is given by its number"),
+        flag("cleanup", 'c', "With --history, clear the fencing history instead of showing it"),
+        flag(
+            "broadcast",
+            'b',
+            "With --history, have all nodes synchronize their fencing histories",
+        ),
+        with(
+            "agent",
+            'a',
+            "AGENT",
+            "Fence agent for --register, --metadata or --validate, such as fence_xvm",
+        ),
+        with(
+            "option",
+            'o',
+            "PARAM",
+            "Device parameter NAME=VALUE for --register or --validate; may be repeated",
+        ),
+        with(
+            "env-option",
+            'e',
+            "PARAM",
+            "Like --option, but read the value of PARAM from the environment variable \
+             OCF_RESKEY_PARAM",
+        ),
+        with(
+            "tag",
+            'T',
+            "TAG",
+            "Identify this client as stonith_admin.TAG in logs and the fencing history",
+        ),
+        with(
+            "device",
+            'v',
+            "DEVICE",
+            "Device for --register-level (may be repeated), or the one whose secrets --validate \
+             uses",
+        ),
+        with("index", 'i', "LEVEL", "Number of the fencing level, from 1 to 9"),
+        with(
+            "timeout",
+            't',
+            "SECONDS",
+            "Timeout for fencing, queries and validation (default: 120)",
+        ),
+        with(
+            "delay",
+            'y',
+            "SECONDS",
+            "Wait this long before fencing (default: 0); -1 also disables the devices' own delays",
+        ),
+        flag("as-node-id", 'n', "With --last, treat NODE as a node ID instead of a name"),
         Opt {
             long: "tolerance",
             short: None,
             value: Some("SECONDS"),
-            help: "Do nothing if the same was done so short a time ago",
+            help: "Skip fencing if the same action on HOST succeeded within this time (default: 0)",
         },
     ],
 };
 
-const OWN: &[Opt] = &[flag("quiet", 'q', "Say less")];
+const OWN: &[Opt] =
+    &[flag("quiet", 'q', "Omit progress messages, and print --history as seconds since 1970")];
 
 /// What the tool is.
 pub(super) fn tool(called: &str) -> Tool<'_> {
@@ -100,8 +181,8 @@ pub(super) fn tool(called: &str) -> Tool<'_> {
         called,
         name: "stonith_admin",
         arguments: "",
-        summary: "fence devices and fencing, by hand",
-        groups: &[OUTPUT_GROUP, DEFINITION, QUERIES, FENCING, ADDITIONAL],
+        summary: "fence nodes, manage fence devices and show the fencing history",
+        groups: &[OUTPUT, DEFINITION, QUERIES, FENCING, ADDITIONAL],
         options: OWN,
     }
 }
