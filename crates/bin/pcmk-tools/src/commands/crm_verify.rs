@@ -266,7 +266,8 @@ fn judge(cib: &Document, file: Option<&str>, findings: &mut Findings<'_>) -> boo
         Verdict::UnknownSchema(name) => {
             let newest = schemas::newest().name();
             findings.say(&format!(
-                "crm_verify: the schema '{name}' is not installed; the newest here is {newest}"
+                "crm_verify: the schema '{name}' is not installed; the newest installed schema is \
+                 {newest}"
             ));
         }
         Verdict::Invalid(violations) => {

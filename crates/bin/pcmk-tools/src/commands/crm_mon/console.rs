@@ -52,7 +52,7 @@ impl Console {
         terminal::kind().map_err(|kind| {
             format!(
                 "Error opening terminal: {kind}.\n\
-                 Set TERM to what it is, or call crm_mon with --output-as=text."
+                 Set TERM to your terminal's type, or run crm_mon with --output-as=text."
             )
         })?;
         let keys = terminal::Keys::take().ok();

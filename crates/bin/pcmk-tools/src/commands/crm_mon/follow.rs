@@ -28,7 +28,10 @@ pub(super) fn follow(settings: &mut Settings, screen: &mut Screen, called: &str)
     }
     let signals = match signals() {
         Ok(signals) => signals,
-        Err(why) => return screen.fail(ExitCode::OSERR, &[format!("crm_mon: signals: {why}")]),
+        Err(why) => {
+            let why = format!("crm_mon: cannot set up signal handling: {why}");
+            return screen.fail(ExitCode::OSERR, &[why]);
+        }
     };
     let console = (settings.format == Format::Console).then(|| Console::open(settings));
     let console = match console.transpose() {

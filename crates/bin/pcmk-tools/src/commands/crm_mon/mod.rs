@@ -66,10 +66,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let head = head(&given, called, refresh_s);
     let mut screen = match Screen::open(&settings, head, request(called, args)) {
         Ok(screen) => screen,
-        Err(why) => {
-            let why = format!("Error creating output format: {why}");
-            return tool.fail(ExitCode::ERROR, &why);
-        }
+        Err(why) => return tool.fail(ExitCode::ERROR, &why),
     };
     match settings.mode {
         Mode::Once => once(&settings, &place, &mut screen),
@@ -190,7 +187,8 @@ impl Screen {
     fn open(settings: &Settings, head: Head, request: String) -> Result<Self, String> {
         if let Some(file) = &settings.file {
             // It is there and can be written before the cluster is asked.
-            file::check(file).map_err(|why| output::of_system(&why))?;
+            file::check(file)
+                .map_err(|why| format!("cannot write to {file}: {}", output::of_system(&why)))?;
         }
         let (format, file) = (settings.format, settings.file.clone());
         Ok(Self { format, head, request, file })

@@ -99,7 +99,10 @@ fn act(wanted: &Wanted<'_>, format: Format, standard: Standard, name: &str) -> D
         // Secrets of a resource that does not exist cannot be had: what is given counts.
         let value = wanted.rsc.map_or(Ok(SECRET.into()), |_| host::secret::read(&secret.file));
         let value = value.unwrap_or_else(|why| {
-            print_error(&format!("crm_resource: the agent gets '{SECRET}' itself: {why}\n"));
+            print_error(&format!(
+                "crm_resource: cannot read a secret, so the agent receives the placeholder \
+                 '{SECRET}': {why}\n"
+            ));
             SECRET.into()
         });
         (secret.variable, String::from_utf8_lossy(&value).into_owned())

@@ -282,7 +282,7 @@ fn of_cluster(
         "refresh" => clean::refresh(on, asked, output),
         "fail" => clean::fail(on, asked, output),
         "restart" => repeat::restart(on, asked, output),
-        other => Err(End::usage(format!("--{other} is not known here"))),
+        other => Err(End::usage(format!("--{other} is not implemented"))),
     };
     // What was changed of a file is in it, whatever became of the rest.
     let written = scene.cib.finish().map_err(|code| End::code(code.modern().exit()));

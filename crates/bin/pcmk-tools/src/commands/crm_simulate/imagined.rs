@@ -169,7 +169,9 @@ impl Imagined {
             .filter(|state| state.is("node_state") && state.attr(name) == Some(value))
             .map(NodeRef::id);
         match (states.next(), states.next()) {
-            (_, Some(_)) => Err(cannot(&format!("several node_state have {name} '{value}'"))),
+            (_, Some(_)) => {
+                Err(cannot(&format!("multiple node_state entries have {name} '{value}'")))
+            }
             (first, None) => Ok(first),
         }
     }
@@ -189,7 +191,7 @@ impl Imagined {
         }
         let uuid = uuid.map(str::to_owned).or_else(|| self.known_uuid(node));
         let uuid = uuid.ok_or_else(|| {
-            let what = format!("{ORIGIN}: the CIB does not say which node '{node}' is");
+            let what = format!("{ORIGIN}: node '{node}' is not in the CIB");
             (ExitCode(105), what)
         })?;
         if let Some(state) = self.state_with("id", &uuid)? {

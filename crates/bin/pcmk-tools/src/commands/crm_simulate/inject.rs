@@ -10,7 +10,7 @@ use super::Failure;
 use super::imagined::{Agent, Imagined, Outcome};
 use super::options::Settings;
 use super::show::{Lines, Said};
-use crate::attributes::{self, Wanted};
+use crate::attributes::{self, Trouble, Wanted};
 use crate::cib_source::CibSource;
 use crate::xml::Element;
 
@@ -99,7 +99,11 @@ fn options(
         match attributes::update(&mut cib, wanted, watchdog, options) {
             Ok(()) => (cib.into_document(), Ok(())),
             Err(why) => {
-                let why = format!("crm_simulate: have-watchdog cannot be set: {why:?}");
+                let cause = match why {
+                    Trouble::Code(code) | Trouble::Refused(code, ..) => code.text(),
+                    Trouble::Several(_) => "the CIB sets it more than once".to_owned(),
+                };
+                let why = format!("crm_simulate: cannot set have-watchdog: {cause}");
                 (None, Err((ExitCode::ERROR, why)))
             }
         }
@@ -180,7 +184,8 @@ fn operation(
         }
     };
     let Some((rsc, task, interval_ms)) = parse_op_key(key) else {
-        let why = format!("Invalid operation spec: {text}: '{key}' is no RESOURCE_TASK_INTERVAL");
+        let why =
+            format!("Invalid operation spec: {text}: '{key}' is not RESOURCE_ACTION_INTERVAL");
         said.say(Said::Error(why));
         return Ok(());
     };

@@ -244,7 +244,9 @@ impl Moment {
             let time = Time::parse(text, here).map(Time::epoch_s);
             if let Err(why) = &time {
                 // As in the reference, it is the present then.
-                print_error(&format!("crm_simulate: it is now, not then: {why}\n"));
+                print_error(&format!(
+                    "crm_simulate: invalid --set-datetime, using the current time: {why}\n"
+                ));
             }
             let said = Some(format!("Setting effective cluster time: {text}"));
             return Self { now: time.unwrap_or(clock), clock, utc_offset_s, said };

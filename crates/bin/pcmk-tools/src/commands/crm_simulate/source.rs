@@ -85,13 +85,13 @@ pub(crate) fn usable(
         Verdict::UnknownSchema(name) => {
             let newest = newest().name();
             Err(unfit(format!(
-                "{tool}: the schema '{name}' is not known; the newest that is: {newest}"
+                "{tool}: unknown schema '{name}'; the newest supported schema is {newest}"
             )))
         }
         Verdict::Invalid(violations) => {
             let file = file.unwrap_or("the input");
             let lines = violations.iter().map(ToString::to_string);
-            let why = format!("{tool}: {file} is not valid by its schema");
+            let why = format!("{tool}: {file} failed schema validation");
             Err(unfit(lines.chain([why]).collect::<Vec<_>>().join("\n")))
         }
     }

@@ -74,7 +74,10 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
             for secret in secrets {
                 // As the reference does: an agent judges what there is.
                 let value = host::secret::read(&secret.file).unwrap_or_else(|why| {
-                    eprintln!("stonith_admin: the agent judges '{SECRET}' itself: {why}");
+                    eprintln!(
+                        "stonith_admin: cannot read a secret, so the agent receives the \
+                         placeholder '{SECRET}': {why}"
+                    );
                     SECRET.into()
                 });
                 input += &format!("{}={}\n", secret.variable, String::from_utf8_lossy(&value));

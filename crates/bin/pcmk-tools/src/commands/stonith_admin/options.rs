@@ -234,7 +234,7 @@ pub(super) struct Asked {
 /// What is wrong with it.
 pub(super) fn read(given: &Parsed, verbosity: usize) -> Result<Asked, String> {
     let text = |name: &str| given.value(name).map(str::to_owned);
-    let action = action(given).ok_or("Nothing is asked for: see --help-all")?;
+    let action = action(given).ok_or("No command given; --help-all lists the commands")?;
     let agent = text("agent");
     let needs_agent = matches!(action, Action::Validate | Action::Metadata | Action::Register(_));
     if needs_agent && agent.is_none() {
