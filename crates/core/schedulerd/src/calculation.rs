@@ -83,7 +83,10 @@ impl Job for Calculation {
         self.outcome().unwrap_or_else(|why| Outcome {
             seen: self.before.clone(),
             said: self.said,
-            log: vec![(Level::Error, format!("The request cannot be answered: {why}"))],
+            log: vec![(
+                Level::Error,
+                format!("Could not build the reply to a scheduler request: {why}"),
+            )],
             ..Outcome::default()
         })
     }
@@ -107,7 +110,10 @@ impl Calculation {
             return Ok(Outcome {
                 seen: self.before.clone(),
                 said: self.said,
-                log: vec![(Level::Warning, "A request without a CIB is not answered".into())],
+                log: vec![(
+                    Level::Warning,
+                    "Ignoring a scheduler request that contains no CIB".into(),
+                )],
                 ..Outcome::default()
             });
         };

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use crm_ipc::{Clients, Codec, Flags, Text, Users, acknowledgement};
-use ha_types::codes::ExitCode;
+use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
 use sansio::edge::{
     Conn, Credentials, Daemon, FileError, FileFound, FilesId, FilesOutcome, Frame, Input, Lane,
@@ -132,7 +132,7 @@ impl Schedulerd {
             Ok(text) => text,
             Err(why) => {
                 let label = self.label(conn);
-                let text = format!("A message of client {label} cannot be read: {why}");
+                let text = format!("Ignoring an unreadable message from client {label}: {why}");
                 return self.log(Level::Warning, text);
             }
         };
@@ -140,7 +140,8 @@ impl Schedulerd {
             Ok(request) => self.request(conn, request),
             Err(why) => {
                 let label = self.label(conn);
-                self.log(Level::Warning, format!("A message of client {label} is no XML: {why}"));
+                let text = format!("Rejecting invalid XML from client {label}: {why}");
+                self.log(Level::Warning, text);
                 ExitCode::PROTOCOL
             }
         };
@@ -210,12 +211,14 @@ impl Schedulerd {
             return ExitCode::INSUFFICIENT_PRIV;
         }
         if calculation::input(request.root()).is_none() {
-            self.log(Level::Warning, format!("A request of client {label} has no CIB in it"));
+            let text = format!("Rejecting a request from client {label}: it contains no CIB");
+            self.log(Level::Warning, text);
             return ExitCode::INVALID_PARAM;
         }
         if self.waiting.len() >= MOST_WAITING {
-            let text =
-                format!("A request of client {label} is not taken: {MOST_WAITING} wait already");
+            let text = format!(
+                "Rejecting a request from client {label}: {MOST_WAITING} requests are queued"
+            );
             self.log(Level::Warning, text);
             return ExitCode::UNAVAILABLE;
         }
@@ -278,7 +281,10 @@ impl Schedulerd {
         let Some(Waiting { conn, request }) = self.current.take() else { return };
         self.log(
             Level::Error,
-            format!("A calculation {why}: nothing will be done; please report this"),
+            format!(
+                "Could not calculate a transition ({why}), so no actions are scheduled; please \
+                 report this as a bug"
+            ),
         );
         let keep = calculation::input(request.root())
             .map(|cib| Document::from_node(cib).to_text(Form::FORMATTED));
@@ -303,7 +309,7 @@ impl Schedulerd {
 
     fn tell(&mut self, conn: Conn, reply: &[u8]) {
         if self.clients.get(conn).is_none() {
-            return self.log(Level::Info, "Who asked for a calculation is gone");
+            return self.log(Level::Info, "Discarding a reply because its client disconnected");
         }
         match self.clients.event(Flags::NONE, reply) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
@@ -311,7 +317,7 @@ impl Schedulerd {
                 let label = self.label(conn);
                 self.log(
                     Level::Error,
-                    format!("The reply to client {label} cannot be sent: {why}"),
+                    format!("Could not send the reply to client {label}: {why}"),
                 );
             }
         }
@@ -330,8 +336,11 @@ impl Schedulerd {
         }
         self.writing.remove(&id);
         if let Err(why) = outcome {
-            let text =
-                format!("An input could not be saved in {}: {}", crate::FOLDER, reason(why.error));
+            let text = format!(
+                "Could not save the scheduler input in {}: {}",
+                crate::FOLDER,
+                reason(why.error)
+            );
             self.log(Level::Error, text);
         }
         self.end_if_written();
@@ -355,9 +364,9 @@ impl Schedulerd {
                 let busy = why.error == FileError::System(EAGAIN);
                 let folder = crate::FOLDER;
                 let text = if busy {
-                    format!("Another scheduler has {folder}: this one ends")
+                    format!("Exiting because another pacemaker-schedulerd has locked {folder}")
                 } else {
-                    format!("{folder} cannot be read: {}", reason(why.error))
+                    format!("Exiting because {folder} cannot be read: {}", reason(why.error))
                 };
                 self.log(Level::Error, text);
                 self.out.push(Output::Exit { code: if busy { exit::ERROR } else { exit::FATAL } });
@@ -366,7 +375,7 @@ impl Schedulerd {
     }
 
     fn stop(&mut self, now: Now) {
-        self.log(Level::Notice, "Caught 'Terminated' signal: the scheduler ends");
+        self.log(Level::Notice, "Caught 'Terminated' signal, shutting down");
         self.ends_at = Some(now.mono + PATIENCE);
         self.end_if_written();
     }
@@ -380,8 +389,8 @@ impl Schedulerd {
 
 fn reason(error: FileError) -> String {
     match error {
-        FileError::System(errno) => format!("error {errno}"),
-        FileError::Changed => "somebody has changed it".into(),
+        FileError::System(errno) => ReturnCode(errno).text(),
+        FileError::Changed => "another process changed the file".into(),
     }
 }
 
@@ -420,7 +429,8 @@ impl Core for Schedulerd {
     fn handle_timeout(&mut self, now: Now) {
         if self.ends_at.is_some_and(|at| at <= now.mono) {
             self.ends_at = None;
-            self.log(Level::Warning, "The disk does not answer: the last inputs may be lost");
+            let text = "Timed out saving scheduler inputs at shutdown; the newest ones may be lost";
+            self.log(Level::Warning, text);
             self.out.push(Output::Exit { code: 0 });
         }
     }

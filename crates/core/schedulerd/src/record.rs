@@ -68,7 +68,7 @@ fn write(outcome: &Outcome) -> Vec<u8> {
 fn read(bytes: &[u8]) -> Result<Outcome, Malformed> {
     let mut r = Reader::new(bytes);
     let reply = optional(&mut r)?;
-    let (counted, said) = (r.u8("a flag")? != 0, r.u32("what was said")?);
+    let (counted, said) = (r.u8("a flag")? != 0, r.u32("the set of logged warnings")?);
     let (digest, file) = (optional_text(&mut r)?, optional_text(&mut r)?);
     let keep = match r.u8("a series")? {
         0 => None,

@@ -15,7 +15,7 @@ pub struct ReadError(String);
 
 impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "this is no transition graph: {}", self.0)
+        write!(f, "invalid transition graph: {}", self.0)
     }
 }
 
@@ -92,7 +92,7 @@ impl Texts {
 
     fn synapse(&mut self, element: NodeRef<'_>) -> Result<Synapse, ReadError> {
         let id = element.attr("id").and_then(whole).and_then(|id| u32::try_from(id).ok());
-        let id = id.ok_or_else(|| ReadError("a synapse has no number".to_string()))?;
+        let id = id.ok_or_else(|| ReadError("a synapse has no valid id".to_string()))?;
         let sets = within(element, "action_set");
         let actions = sets.flat_map(NodeRef::elements);
         let actions = actions.filter_map(|action| self.action(action)).collect();

@@ -97,7 +97,7 @@ fn what_is_no_graph() {
     ] {
         let document = Document::parse(text.as_bytes()).expect("well-formed");
         let why = Graph::read(document.root()).expect_err(text).to_string();
-        assert!(why.starts_with("this is no transition graph"), "{why}");
+        assert!(why.starts_with("invalid transition graph"), "{why}");
     }
     let odd = r#"<transition_graph transition_id="1" cluster-delay="x" batch-limit="-9"><synapse id="0">
         <action_set><rsc_op/><rsc_op id="x"/><strange id="1"/></action_set></synapse></transition_graph>"#;
