@@ -30,7 +30,9 @@ pub(crate) fn run(paths: &[PathBuf], records: &[PathBuf]) -> Result<Verdict, Str
     }
     let mut out = Out::new();
     let Some(story) = failover::last(said) else {
-        out.line("no failover: no node was lost, no resource failed, nobody left");
+        out.line(
+            "The logs show no failover: no node was lost or shut down, and no monitor failed.",
+        );
         return Ok(out.end(Verdict::Same));
     };
     story.to_string().lines().for_each(|line| out.line(line));
@@ -56,7 +58,7 @@ fn logs(paths: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
         }
     }
     match found.is_empty() {
-        true => Err("there is no pacemaker.log or corosync.log; name the logs of all nodes".into()),
+        true => Err("found no pacemaker.log or corosync.log; specify the log files to read".into()),
         false => Ok(found),
     }
 }

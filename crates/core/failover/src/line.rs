@@ -15,8 +15,8 @@ pub enum Fact {
     Leaves(String),
     /// A node is back.
     Back(String),
-    /// A resource is not as it should be: node, what was found.
-    Failed(String, String),
+    /// A resource is not as it should be: node, resource, the monitor's result.
+    Failed(String, String, String),
     /// Why something is to be done.
     Reason(String),
     /// What is to be done with a resource.
@@ -139,7 +139,7 @@ fn result(text: &str) -> Option<Fact> {
     if is_check {
         // A probe may find any state, and a monitor is cancelled before every stop.
         let is_bad = task != "probe" && !matches!(end, "ok" | "promoted" | "Cancelled");
-        return is_bad.then(|| Fact::Failed(node.to_owned(), format!("{resource} is {end}")));
+        return is_bad.then(|| Fact::Failed(node.to_owned(), resource.to_owned(), end.to_owned()));
     }
     Some(Fact::Done(action(task, resource), node.to_owned(), end.to_owned()))
 }

@@ -106,19 +106,19 @@ fn took(told: &[Said], result: &Said) -> Option<u64> {
 impl fmt::Display for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Silent(why) => write!(f, "a node is silent: {why}"),
-            Self::Left(nodes) => write!(f, "a membership is formed without node {nodes}"),
-            Self::Lost(node) => write!(f, "{node} is lost"),
-            Self::Leaves(node) => write!(f, "{node} wants to leave"),
-            Self::Back(node) => write!(f, "{node} is back"),
-            Self::Failed(node, what) => write!(f, "FAILURE on {node}: {what}"),
-            Self::Reason(why) => write!(f, "because: {why}"),
-            Self::Planned(what) => write!(f, "planned: {what}"),
-            Self::FencingAsked(node) => write!(f, "fencing of {node} is asked for"),
-            Self::Fenced(node, end) => write!(f, "fencing of {node} has ended: {end}"),
-            Self::Ordered(action, node) => write!(f, "ordered: {action} on {node}"),
-            Self::Done(action, node, end) => write!(f, "done: {action} on {node}: {end}"),
-            Self::Idle => write!(f, "the cluster is idle"),
+            Self::Silent(why) => write!(f, "Corosync suspects a node failure: {why}"),
+            Self::Left(nodes) => write!(f, "New membership without node ID {nodes}"),
+            Self::Lost(node) => write!(f, "Node {node} is lost"),
+            Self::Leaves(node) => write!(f, "Node {node} is shutting down"),
+            Self::Back(node) => write!(f, "Node {node} rejoined"),
+            Self::Failed(node, rsc, end) => write!(f, "Monitor of {rsc} on {node} failed: {end}"),
+            Self::Reason(why) => f.write_str(why),
+            Self::Planned(what) => write!(f, "Scheduled: {what}"),
+            Self::FencingAsked(node) => write!(f, "Requested fencing of {node}"),
+            Self::Fenced(node, end) => write!(f, "Result of fencing {node}: {end}"),
+            Self::Ordered(action, node) => write!(f, "Initiated {action} on {node}"),
+            Self::Done(action, node, end) => write!(f, "Result of {action} on {node}: {end}"),
+            Self::Idle => write!(f, "The cluster is idle"),
         }
     }
 }
@@ -126,11 +126,12 @@ impl fmt::Display for Fact {
 /// One line a step, the time since the cause first; then what it came to.
 impl fmt::Display for Story {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}", self.began)?;
+        writeln!(f, "The last failover began at {}.", self.began)?;
+        writeln!(f, "   Elapsed  Log of    Event")?;
         for step in &self.steps {
             write!(f, "{:>10}  {:<8}  {}", seconds(step.after_ms), step.by, step.fact)?;
             match step.took_ms {
-                Some(took) => writeln!(f, " ({})", seconds(took))?,
+                Some(took) => writeln!(f, ", took {}", seconds(took))?,
                 None => writeln!(f)?,
             }
         }
@@ -141,8 +142,8 @@ impl fmt::Display for Story {
             found.map(|step| seconds(step.after_ms))
         };
         for (what, time) in [
-            ("the last node was fenced after", after(&is_fenced)),
-            ("the last resource was started after", after(&is_start)),
+            ("Time until the last node was fenced:", after(&is_fenced)),
+            ("Time until the last resource started:", after(&is_start)),
         ] {
             if let Some(time) = time {
                 writeln!(f, "{what} {time}")?;

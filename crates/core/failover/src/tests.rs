@@ -27,18 +27,19 @@ fn a_lost_node_is_told_from_its_silence_to_the_last_start() {
     assert_eq!(
         story.to_string(),
         "\
-Dec 18 16:21:04.300
-   0.000 s  n1        a node is silent: token timed out (1000ms), waiting 1200ms for consensus.
-   1.210 s  n1        a membership is formed without node 2
-   1.217 s  n3        n2 is lost
-   1.244 s  n1        because: Cluster node n2 will be fenced: peer is no longer part of the cluster
-   1.244 s  n1        planned: Move vip ( n2 -> n3 )
-   1.245 s  n1        fencing of n2 is asked for
-   1.255 s  n3        fencing of n2 has ended: OK (complete) (0.010 s)
-   1.257 s  n1        ordered: start of vip on n3
-   1.546 s  n3        done: start of vip on n3: ok (0.289 s)
-the last node was fenced after 1.255 s
-the last resource was started after 1.546 s
+The last failover began at Dec 18 16:21:04.300.
+   Elapsed  Log of    Event
+   0.000 s  n1        Corosync suspects a node failure: token timed out (1000ms), waiting 1200ms for consensus.
+   1.210 s  n1        New membership without node ID 2
+   1.217 s  n3        Node n2 is lost
+   1.244 s  n1        Cluster node n2 will be fenced: peer is no longer part of the cluster
+   1.244 s  n1        Scheduled: Move vip ( n2 -> n3 )
+   1.245 s  n1        Requested fencing of n2
+   1.255 s  n3        Result of fencing n2: OK (complete), took 0.010 s
+   1.257 s  n1        Initiated start of vip on n3
+   1.546 s  n3        Result of start of vip on n3: ok, took 0.289 s
+Time until the last node was fenced: 1.255 s
+Time until the last resource started: 1.546 s
 "
     );
 }
@@ -57,7 +58,10 @@ fn a_failed_resource_begins_a_story_of_its_own() {
     ];
     let story = last(read(&text.concat())).expect("a resource failed");
     let facts: Vec<String> = story.steps.iter().map(|step| step.fact.to_string()).collect();
-    assert_eq!(facts, ["FAILURE on n1: web is not running", "done: stop of web on n1: ok"]);
+    assert_eq!(
+        facts,
+        ["Monitor of web on n1 failed: not running", "Result of stop of web on n1: ok"]
+    );
     assert_eq!(story.began.to_string(), "Dec 08 09:03:01.000");
 }
 
