@@ -20,7 +20,7 @@ use crate::spec::Kind;
 use crate::{NET, journal, layout::RunDir, requirements};
 
 const SCENARIO: &str = "\
-title     a service moves because its node is killed and fenced
+title     a service fails over after its node is killed and fenced
 nodes     3
 resource  app ocf:heartbeat:Dummy
 resource  vip ocf:heartbeat:IPaddr2 ip=10.{net}.0.100 cidr_netmask=24
@@ -42,10 +42,12 @@ hold 1s active service on rest($victim)
 /// Runs it on these stacks; false when it did not go as it should.
 pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, String> {
     requirements::check_for(Kind::Light, &mix)?;
+    println!("This demo starts three nodes on this machine, each with its own processes, network");
     println!(
-        "Three nodes on this machine, each with its own processes, network and disk; a service"
+        "and disk, and a simulated power switch as the fence device. The cluster runs a group"
     );
-    println!("(a program and the floating address {}); a power switch to fence with.", address());
+    println!("of a Dummy resource (app) and the floating IP address {} (vip).", address());
+    println!("The demo kills the node that runs the group, and pings the address throughout.");
     println!("{}\n", whose(&mix));
     let scenario = scenario::parse(SCENARIO).map_err(|e| e.to_string())?;
     let story = Arc::new(Story::new());
@@ -71,8 +73,10 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
     let outcome = outcome?;
     conclude(&outcome, &story);
     match dir {
-        Some(dir) if dir.path().exists() => println!("Left behind: {}", dir.path().display()),
-        _ => println!("Nothing of it is left on this machine."),
+        Some(dir) if dir.path().exists() => {
+            println!("The demo's files remain in {}", dir.path().display())
+        }
+        _ => println!("The demo's nodes and files have been removed."),
     }
     Ok(outcome.passed())
 }
@@ -81,9 +85,9 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
 fn whose(mix: &Mix) -> &'static str {
     let ours = (1..=3).map(|node| mix.ours(node).len()).sum::<usize>();
     match ours {
-        0 => "The nodes run the reference stack, Debian's corosync and pacemaker.",
-        ours if ours == 3 * DAEMONS.len() => "Each daemon on the nodes is Systole's.",
-        _ => "Some daemons on the nodes are Systole's, the others Debian's.",
+        0 => "The nodes run Debian's Corosync and Pacemaker.",
+        ours if ours == 3 * DAEMONS.len() => "The nodes run Systole.",
+        _ => "The nodes run a mix of Systole's and Debian's daemons.",
     }
 }
 
@@ -135,8 +139,8 @@ impl Story {
         let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
         if answers.last().is_none_or(|(_, last)| *last != reachable) {
             if reachable || !answers.is_empty() {
-                let word = if reachable { "answers" } else { "does NOT answer" };
-                self.say(at, &format!("switch  the address {} {word}", address()));
+                let word = if reachable { "reachable" } else { "UNREACHABLE" };
+                self.say(at, &format!("ping    {} is {word}", address()));
             }
             answers.push((at, reachable));
         }
@@ -165,7 +169,7 @@ impl Narrator {
             Event::View { ring, members } => {
                 let known = self.views.insert(node, *ring) == Some(*ring);
                 let list: Vec<String> = members.iter().map(Node::to_string).collect();
-                (!known).then(|| format!("{node}      is in a membership with {}", list.join(" ")))
+                (!known).then(|| format!("{node}      has a new membership: {}", list.join(" ")))
             }
             Event::Quorum { quorate, .. } => {
                 let known = self.quorate.insert(node, *quorate) == Some(*quorate);
@@ -180,18 +184,18 @@ impl Narrator {
             Event::Power { target, on: false, cause: PowerCause::Fault } => {
                 self.quorate.remove(target);
                 Some(format!(
-                    "power   {target} is KILLED by this demo: no process, no interface of it is left"
+                    "power   {target} is KILLED by the demo, with all its processes and interfaces"
                 ))
             }
             Event::Power { target, on: false, .. } => {
-                Some(format!("power   {target} is switched off"))
+                Some(format!("power   {target} is powered off"))
             }
             Event::Power { target, on: true, cause: PowerCause::Fence } => {
-                Some(format!("power   {target} is switched on again and boots"))
+                Some(format!("power   {target} is powered on again and is booting"))
             }
             Event::Fenced { target, ok } => {
                 let word = if *ok {
-                    "is fenced: it cannot touch the service any more"
+                    "is fenced, so its resources can safely start elsewhere"
                 } else {
                     "could NOT be fenced"
                 };
@@ -304,10 +308,10 @@ fn reason(line: &str) -> Option<String> {
 fn conclude(outcome: &Outcome, story: &Story) {
     println!();
     if let Some(failure) = &outcome.failure {
-        println!("It did NOT go as it should: {failure}");
+        println!("The demo FAILED: {failure}");
     }
     for violation in &outcome.violations {
-        println!("A checker complains: {violation}");
+        println!("A safety check failed: {violation}");
     }
     let killed = outcome.trace.iter().find(|seen| {
         matches!(seen.event, Event::Power { on: false, cause: PowerCause::Fault, .. })
@@ -321,31 +325,28 @@ fn conclude(outcome: &Outcome, story: &Story) {
     };
     let said = std::mem::take(&mut *story.said.lock().unwrap_or_else(PoisonError::into_inner));
     if let Some(last) = failover::last(said) {
-        println!("The failover as the nodes' own logs tell it (systole-replay failover):\n{last}");
+        println!("Timeline from the nodes' logs, as systole-replay failover prints it:\n{last}");
     }
-    println!("From the kill on:");
+    println!("Time from the kill until:");
+    println!("  a new membership formed           {}", after(&|e| matches!(e, Event::View { .. })));
     println!(
-        "  noticed by the others (membership)   {}",
-        after(&|e| matches!(e, Event::View { .. }))
-    );
-    println!(
-        "  fenced                               {}",
+        "  the node was fenced               {}",
         after(&|e| matches!(e, Event::Fenced { ok: true, .. }))
     );
     println!(
-        "  started elsewhere                    {}",
+        "  the group started elsewhere       {}",
         after(&|e| matches!(e, Event::Start { rsc, step: Step::Ok } if rsc == "vip"))
     );
     let back = answers.iter().find(|(at, reachable)| *at > killed.at && *reachable);
     match back {
         Some((at, _)) => println!(
-            "  the address answers again            {}  <- what a user noticed",
+            "  the address was reachable again   {}  <- the outage that clients saw",
             seconds(at - killed.at)
         ),
-        None => println!("  the address never answered again"),
+        None => println!("  the address was reachable again   never"),
     }
-    let word = if outcome.passed() { "all kept" } else { "NOT all kept" };
-    println!("Rules (one holder at a time, fencing before start, quorum, order, state): {word}.");
+    let word = if outcome.passed() { "passed" } else { "FAILED" };
+    println!("Checks (one active instance, fencing before start, quorum, order, state): {word}.");
 }
 
 #[cfg(test)]
