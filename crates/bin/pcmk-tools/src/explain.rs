@@ -6,7 +6,7 @@ use sched_model::reasons::{Cause, Change, Origin, Step};
 use sched_model::text::readable_score;
 use sched_model::{Cluster, View};
 use scheduler::{
-    ActionReport, Explanation, FenceReport, NodeReport, Plan, ResourceReport, Telling,
+    ActionReport, Explanation, FenceReport, NodeReport, Plan, ResourceReport, Summary, Telling,
 };
 use status::Entry;
 
@@ -62,8 +62,15 @@ pub(crate) fn explained(
             return Err(unknown.clone());
         }
     }
-    let mut entries: Vec<Entry> = explanation.fencing.iter().map(fencing).collect();
-    entries.extend(chosen.iter().map(|report| resource(report)));
+    let fencing = explanation.fencing.iter().map(FenceReport::summary);
+    // A group, clone or bundle is explained by its members and instances.
+    let resources = chosen.iter().filter(|report| plan.cluster()[report.rsc].children.is_empty());
+    let resources = resources.map(|report| plan.summary(report));
+    let entries: Vec<Entry> = match asked {
+        // The answer to a question about a resource comes first.
+        Asked::Only(_) => resources.chain(fencing).map(entry).collect(),
+        Asked::All | Asked::Idle => fencing.chain(resources).map(entry).collect(),
+    };
     let elements = explanation.fencing.iter().map(fencing_xml);
     let elements = elements.chain(chosen.iter().map(|report| resource_xml(report)));
     Ok((entries, Element::new("explanation").containing(elements)))
@@ -90,97 +97,10 @@ fn item(text: String) -> Entry {
     Entry::Item { text, class: None }
 }
 
-fn list(title: String, entries: Vec<Entry>) -> Entry {
-    if entries.is_empty() { item(title) } else { Entry::list(title, entries) }
-}
-
-fn fencing(report: &FenceReport) -> Entry {
-    let reason = report.reason.as_ref().map_or(String::new(), |reason| format!(": {reason}"));
-    let title = format!("Node {} is fenced ({}){reason}", report.node, report.task);
-    list(title, report.causes.iter().map(|cause| item(cause_text(cause))).collect())
-}
-
-fn resource(report: &ResourceReport) -> Entry {
-    let mut entries = Vec::new();
-    entries.extend(report.refusals.iter().map(|cause| item(cause_text(cause))));
-    entries.extend(report.nodes.iter().map(node));
-    entries.extend(report.actions.iter().map(action));
-    list(title(report), entries)
-}
-
-fn title(report: &ResourceReport) -> String {
-    let from = report.from.iter().map(|node| &**node).collect::<Vec<_>>().join(", ");
-    let is = if from.is_empty() {
-        "not active".to_owned()
-    } else {
-        format!("{} on {from}", report.role.text())
-    };
-    if let Some(to) = report.to.as_ref().filter(|_| report.cannot_start) {
-        let stops = if from.is_empty() { "" } else { "is stopped, " };
-        return format!("{}: {is}, {stops}cannot be started on {to}", report.id);
-    }
-    let will = match &report.to {
-        Some(to) => format!("{} on {to}", report.next_role.text()),
-        None if report.phase.is_none() => return format!("{}: {is}", report.id),
-        None => "placed nowhere".to_owned(),
-    };
-    format!("{}: {is}, then {will}", report.id)
-}
-
-fn node(report: &NodeReport) -> Entry {
-    let verdict = if report.chosen {
-        ", chosen"
-    } else if report.ruled_out.is_empty() {
-        ""
-    } else {
-        ", ruled out"
-    };
-    let title = format!("{}: {}{verdict}", report.node, readable_score(report.score));
-    let mut entries: Vec<Entry> = report.steps.iter().map(|step| item(step_text(step))).collect();
-    let later = report.later.iter();
-    entries.extend(later.map(|step| item(format!("later {}", step_text(step)))));
-    let is_step =
-        |cause: &Cause| report.steps.iter().chain(&report.later).any(|step| *step.cause == *cause);
-    let others = report.ruled_out.iter().filter(|cause| !is_step(cause));
-    entries.extend(others.map(|cause| item(format!("ruled out: {}", cause_text(cause)))));
-    list(title, entries)
-}
-
-fn action(report: &ActionReport) -> Entry {
-    let reason = report.reason.as_ref().map_or(String::new(), |reason| format!(" due to {reason}"));
-    let title = format!("{}{reason}", report.name);
-    let waits = report.waits_for.iter().map(|name| item(format!("after {name}")));
-    let blocked = report.blocked.iter();
-    let blocked = blocked.map(|cause| item(format!("blocked: {}", cause_text(cause))));
-    list(title, waits.chain(blocked).collect())
-}
-
-fn amount(change: Change) -> String {
-    match change {
-        Change::Add(amount) if amount >= 0 => format!("+{}", readable_score(amount)),
-        Change::Add(amount) => readable_score(amount),
-        Change::Set(score) => format!("={}", readable_score(score)),
-    }
-}
-
-fn step_text(step: &Step) -> String {
-    format!("{} {}", amount(step.change), cause_text(&step.cause))
-}
-
-fn cause_text(cause: &Cause) -> String {
-    let origins: Vec<String> = cause
-        .origins
-        .iter()
-        .map(|origin| match origin {
-            Origin::Configuration(id) => id.to_string(),
-            Origin::History(node, entry) => format!("history of {node}: {entry}"),
-        })
-        .collect();
-    if origins.is_empty() {
-        cause.text.clone()
-    } else {
-        format!("{} [{}]", cause.text, origins.join("; "))
-    }
+/// The answer, with the details and the next step below it.
+fn entry(summary: Summary) -> Entry {
+    let lines = summary.details.into_iter().chain([summary.next_step]);
+    Entry::Part { title: Some(summary.answer), entries: lines.map(item).collect() }
 }
 
 fn cause_xml(name: &'static str, cause: &Cause) -> Element {

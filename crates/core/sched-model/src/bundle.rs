@@ -372,8 +372,9 @@ const MOST_REPLICAS: i32 = 200;
 
 fn bounded_replicas(name: &str, replicas: i32, reports: &Reports) -> i32 {
     if replicas > MOST_REPLICAS {
-        let text =
-            format!("Using {MOST_REPLICAS} as replicas of {name} because {replicas} are too many");
+        let text = format!(
+            "Limiting replicas of {name} from {replicas} to the maximum of {MOST_REPLICAS}"
+        );
         reports.tolerated_error("pe__unpack_bundle", text);
     }
     replicas.min(MOST_REPLICAS)

@@ -24,6 +24,8 @@ impl Status {
     pub const DONE: Self = Self(0);
     /// It was cancelled.
     pub const CANCELLED: Self = Self(1);
+    /// It timed out.
+    pub const TIMEOUT: Self = Self(2);
     /// It is not supported.
     pub const NOT_SUPPORTED: Self = Self(3);
     /// It failed and may be tried again.

@@ -10,9 +10,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ha_types::codes::agent_status_text;
+
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::EntryId;
+use crate::history::{Entry, EntryId, Status, ocf};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::text::{INFINITY, add_scores};
 
@@ -30,10 +32,18 @@ pub enum Origin {
 pub struct Cause {
     /// What kind of cause it is, in one word for programs.
     pub kind: &'static str,
-    /// In words.
+    /// The cause in words. "It" is the resource that is being explained.
     pub text: String,
     /// Where it was said.
     pub origins: Vec<Origin>,
+    /// What the administrator can do about it, as a full sentence.
+    pub remedy: Option<String>,
+    /// The colocation that it stands for, as an index into the scheduler's table.
+    pub colocation: Option<usize>,
+    /// The text is the same for all nodes, and "on NODES" completes it.
+    pub takes_nodes: bool,
+    /// It only follows from another cause, which an explanation states instead.
+    pub is_derived: bool,
 }
 
 /// The kind of a change that nobody accounted for: a mistake of ours.
@@ -41,14 +51,29 @@ pub const UNKNOWN: &str = "unknown";
 
 impl Default for Cause {
     fn default() -> Self {
-        Self { kind: UNKNOWN, text: "not known why".to_owned(), origins: Vec::new() }
+        Self::new(UNKNOWN, "the scheduler recorded no cause")
     }
 }
 
 impl Cause {
     /// A cause.
     pub fn new(kind: &'static str, text: impl Into<String>) -> Self {
-        Self { kind, text: text.into(), origins: Vec::new() }
+        Self {
+            kind,
+            text: text.into(),
+            origins: Vec::new(),
+            remedy: None,
+            colocation: None,
+            takes_nodes: false,
+            is_derived: false,
+        }
+    }
+
+    /// Adds the next step for the administrator.
+    #[must_use]
+    pub fn with_remedy(mut self, remedy: impl Into<String>) -> Self {
+        self.remedy = Some(remedy.into());
+        self
     }
 
     /// With an element of the configuration that says so.
@@ -114,10 +139,11 @@ impl Cause {
         self
     }
 
-    /// With what another cause comes from.
+    /// Adds the origins of another cause, and its remedy if this one has none.
     #[must_use]
     pub fn after(mut self, other: Option<&Self>) -> Self {
         self.origins.extend(other.into_iter().flat_map(|other| other.origins.iter().cloned()));
+        self.remedy = self.remedy.take().or_else(|| other?.remedy.clone());
         self
     }
 }
@@ -207,6 +233,12 @@ impl Ledger {
     pub fn failure(&self, rsc: RscIdx, node: NodeIdx) -> Option<&Cause> {
         self.failures.get(&(rsc, node)).map(|cause| &**cause)
     }
+
+    /// The resources that failed on a node, each with its last failure there.
+    pub fn failures_on(&self, node: NodeIdx) -> impl Iterator<Item = (RscIdx, &Cause)> {
+        let on_node = self.failures.iter().filter(move |(key, _)| key.1 == node);
+        on_node.map(|(key, cause)| (key.0, &**cause))
+    }
 }
 
 impl Cluster {
@@ -264,7 +296,7 @@ impl Cluster {
         }
         let base = self[node].score;
         let own = known.is_none().then(|| {
-            let text = format!("what {} itself is worth", self[node].name);
+            let text = format!("the base score of node {}", self[node].name);
             Arc::new(Cause::new("node", text).at(self, node))
         });
         let Some(ledger) = &mut self.reasons else { return };
@@ -355,8 +387,14 @@ impl Cluster {
             let of = self[*rsc].history_name.as_deref().unwrap_or(&self[*rsc].id);
             self.last_entry(&name, of)
         });
+        // A lost node is fenced for being lost, whatever failed on it earlier.
+        let failed = about.filter(|_| self[node].online);
+        let text = match failed.and_then(|rsc| self.last_failure_cause(rsc, node)) {
+            Some(failure) => format!("{reason} ({})", failure.text),
+            None => reason.to_owned(),
+        };
         let Some(ledger) = &mut self.reasons else { return };
-        let mut cause = Cause::new("fencing", reason);
+        let mut cause = Cause::new("fencing", text);
         for ((rsc, on), failure) in &ledger.failures {
             if *on == node && about.is_none_or(|about| about == *rsc) {
                 cause = cause.after(Some(&**failure));
@@ -366,6 +404,8 @@ impl Cluster {
             cause = cause.done(&name, &entry);
         }
         cause = cause.after(Some(&place));
+        // The remedies of unrelated failures on the node do not apply to the fencing.
+        cause.remedy = cause.remedy.take().filter(|_| failed.is_some());
         ledger.fencing.entry(node).or_default().push(Arc::new(cause));
     }
 
@@ -383,19 +423,71 @@ impl Cluster {
         self.histories[last].id().map(Into::into)
     }
 
+    /// The last failure of a resource on a node. The instances of an anonymous clone share
+    /// their failures.
+    pub fn last_failure_cause(&self, rsc: RscIdx, node: NodeIdx) -> Option<&Cause> {
+        let ledger = self.reasons.as_deref()?;
+        let own = ledger.failure(rsc, node);
+        if own.is_some() || self[rsc].is(RscFlags::UNIQUE) {
+            return own;
+        }
+        let mut failures = ledger.failures_on(node);
+        failures.find(|(other, _)| self[*other].def.id == self[rsc].def.id).map(|(_, cause)| cause)
+    }
+
+    /// "its start", or "the start of web" for a member of a cloned group, because the failure
+    /// of such a member also appears in the explanations of the other members.
+    pub fn possessive(&self, rsc: RscIdx, noun: &str) -> String {
+        let resource = &self[rsc];
+        let in_group = resource.parent.is_some_and(|parent| self[parent].as_group().is_some());
+        if in_group && !resource.is(RscFlags::UNIQUE) {
+            format!("the {noun} of {}", resource.def.id)
+        } else {
+            format!("its {noun}")
+        }
+    }
+
+    /// The command that clears the failures of a resource, quoted for an explanation.
+    pub fn cleanup_command(&self, rsc: RscIdx) -> String {
+        format!("`crm_resource --cleanup -r {}`", self[rsc].def.id)
+    }
+
     /// The cause that an entry of the history is.
     pub fn cause_of_entry(&self, entry: EntryId, rsc: RscIdx, node: NodeIdx) -> Cause {
         let entry = &self.histories[entry];
-        let task = entry.task.as_deref().unwrap_or("an operation");
-        let (rsc, node) = (&self[rsc], &self[node]);
-        let mut text = format!("{task} of {} on {}", rsc.id, node.name);
-        if let Some(rc) = entry.rc {
-            text.push_str(&format!(" ended with {rc}"));
-        }
+        let task = if entry.is_probe() { Some("probe") } else { entry.task.as_deref() };
+        let operation = self.possessive(rsc, task.unwrap_or("operation"));
+        let node = &self[node].name;
+        let mut text = format!("{operation} on {node} {}", result_text(entry));
         if let Some(why) = entry.exit_reason().filter(|why| !why.is_empty()) {
             text.push_str(&format!(" ({why})"));
         }
-        let id = entry.id().unwrap_or_default();
-        Cause::new("history", text).done(&node.name, id)
+        let remedy = format!("{}, then run {}.", repair(entry), self.cleanup_command(rsc));
+        Cause::new("history", text).done(node, entry.id().unwrap_or_default()).with_remedy(remedy)
+    }
+}
+
+/// The result of an operation, as the predicate of a sentence.
+fn result_text(entry: &Entry) -> String {
+    match (entry.status, entry.rc) {
+        (Some(Status::TIMEOUT), _) => "timed out".to_owned(),
+        (Some(Status::NOT_INSTALLED), _) => "failed because the agent is not installed".to_owned(),
+        (_, None) => "failed".to_owned(),
+        (_, Some(rc)) => match agent_status_text(rc) {
+            "unknown" => format!("returned the unknown exit status {rc}"),
+            name => format!("returned \"{name}\""),
+        },
+    }
+}
+
+/// What to do about a failed operation before cleaning it up.
+fn repair(entry: &Entry) -> &'static str {
+    match (entry.status, entry.rc) {
+        (Some(Status::TIMEOUT), _) => "Fix the delay or raise the operation's timeout",
+        (Some(Status::NOT_INSTALLED), _) | (_, Some(ocf::NOT_INSTALLED)) => {
+            "Install the agent and the software that it needs"
+        }
+        (_, Some(ocf::NOT_CONFIGURED | ocf::INVALID_PARAM)) => "Fix the configuration",
+        _ => "Find the cause in the node's pacemaker.log and fix it",
     }
 }

@@ -304,7 +304,7 @@ impl Plan {
 
     /// The phases; each uses what those before it have decided.
     fn run(&mut self) {
-        self.because(|_| Cause::new("default", "nothing speaks for or against it"));
+        self.because(|_| Cause::new("default", "the default score"));
         for rsc in self.top.clone() {
             self.settle_tree(rsc);
         }

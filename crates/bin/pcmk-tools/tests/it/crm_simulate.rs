@@ -383,13 +383,41 @@ fn contributions_add_up_to_the_scores_that_are_printed() {
     let did = place.run("crm_simulate", &words("-x in.xml -Q --explain nothing"), "");
     assert_eq!((did.code, did.err.contains("there is no resource 'nothing'")), (Some(105), true));
     let did = place.run("crm_simulate", &words("-x in.xml -q false -d n2 --explain p1"), "");
-    assert!(
-        did.out.contains("  * p1: Started on n1, is stopped, cannot be started on n1:\n"),
-        "{}",
-        did.out
-    );
-    assert!(did.out.contains("+100 location l1 [l1]"), "{}", did.out);
-    assert!(!did.out.contains("* p3: "), "{}", did.out);
+    let expected = "Explanation:
+  * p1 is running on n1 and will be stopped: this partition has no quorum.
+    * Scores: n1=100, n3=0
+    * +100 on n1: location constraint l1
+    * Not considered: n2 is offline
+    * Start or reconnect the missing nodes; `corosync-quorumtool` shows the votes.
+";
+    assert!(did.out.contains(expected), "{}", did.out);
+    assert!(!did.out.contains("* p3 "), "{}", did.out);
+}
+
+#[test]
+fn why_points_to_explain_only_on_a_terminal_and_without_a_reason() {
+    const HINT: &str = "Add --explain to see the scheduler's reasons and the next step.";
+    let mut place = Place::new(crate::beside::Side::Ours);
+    let disabled = "name=\"target-role\" value=\"Stopped\"";
+    place.put("in.xml", &CIB.replace("name=\"migration-threshold\" value=\"2\"", disabled));
+    let file = place.path().join("in.xml");
+    let on_terminal = |args: &str| {
+        let mut script = std::process::Command::new("script");
+        script.args(["-qec", &format!("\"$TOOLS\" crm_resource {args}"), "/dev/null"]);
+        script.env("SHELL", "/bin/sh").env("TOOLS", crate::OURS).env("CIB_file", &file);
+        let output = script.output().expect("script(1) runs");
+        assert!(output.status.success(), "{args}: {output:?}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    for args in ["--why", "--why -r g"] {
+        assert!(on_terminal(args).contains(HINT), "{args}");
+    }
+    for args in ["--why -r p2", "--why -r g --explain", "--why -r g --output-as=xml"] {
+        assert!(!on_terminal(args).contains(HINT), "{args}");
+    }
+    place.set("CIB_file", file.to_str().expect("a UTF-8 path"));
+    let did = place.run("crm_resource", &words("--why -r g"), "");
+    assert_eq!((&*did.out, &*did.err), ("Resource g is not running\n", ""));
 }
 
 #[test]

@@ -157,7 +157,7 @@ impl Cluster {
         };
         self[node].discovery = Discovery::Never;
         self.because(|cluster| {
-            let text = format!("{name} is for what is in the bundle {} only", cluster[rsc].id);
+            let text = format!("{name} is reserved for bundle {}", cluster[rsc].id);
             Cause::new("bundle", text).of(cluster, rsc)
         });
         for other in self.top.clone() {
@@ -181,7 +181,7 @@ impl Cluster {
             }
         }
         self.because(|cluster| {
-            let text = "a connection does not run on remote nodes";
+            let text = "a bundle's connection cannot run on Pacemaker Remote nodes";
             Cause::new("remote", text).of(cluster, rsc)
         });
         self.settle(remote);

@@ -42,7 +42,7 @@ pub struct TooNew {
 impl std::fmt::Display for TooNew {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let theirs = &self.feature_set;
-        write!(f, "the CIB has feature set {theirs}, and {FEATURE_SET} is the highest known here")
+        write!(f, "the CIB has feature set {theirs}, but Systole supports at most {FEATURE_SET}")
     }
 }
 

@@ -129,7 +129,7 @@ impl Cluster {
             Kind::Clone => self.unpack_clone(rsc)?,
             Kind::Bundle => self.unpack_bundle(rsc)?,
         }
-        self.because(|_| Cause::new("default", "nothing speaks for or against it"));
+        self.because(|_| Cause::new("default", "the default score"));
         if self.options.symmetric {
             self.allow_by_default(rsc);
             self.settle_tree(rsc);
@@ -376,7 +376,7 @@ impl Cluster {
         }
         if clone.max > MOST_INSTANCES {
             let text = format!(
-                "Using {MOST_INSTANCES} as clone-max of {} because {} are too many",
+                "Limiting clone-max of {} from {} to the maximum of {MOST_INSTANCES}",
                 resource.id, clone.max
             );
             self.reports.tolerated_error("clone_unpack", text);

@@ -166,7 +166,7 @@ impl Cluster {
         self[rsc].flags.set(RscFlags::REMOVED);
         self.top.push(rsc);
         self.because(|cluster| {
-            let cause = Cause::new("removed", "it is not configured any more");
+            let cause = Cause::new("removed", "it is not in the configuration");
             let state = cluster.histories.states.iter().find(|state| {
                 state.resources.iter().any(|known| known.id.as_deref() == Some(name))
             });
@@ -319,7 +319,7 @@ impl Cluster {
             OnFail::Ban => {
                 self.because(|cluster| {
                     let failure = cluster.reasons.as_ref().and_then(|l| l.failure(rsc, node));
-                    let text = format!("it failed on {}", cluster[node].name);
+                    let text = format!("it failed on {} (on-fail=migrate)", cluster[node].name);
                     Cause::new("failure", text).of(cluster, rsc).after(failure)
                 });
                 self.add_score(rsc, node, -INFINITY);
@@ -404,7 +404,7 @@ impl Cluster {
         }
         if !self[rsc].is(RscFlags::MANAGED) {
             self.because(|cluster| {
-                let text = "it is active there and not managed";
+                let text = "it is active there and unmanaged";
                 Cause::new("unmanaged", text).of(cluster, rsc)
             });
             self.add_score(rsc, node, INFINITY);
@@ -447,8 +447,9 @@ impl Cluster {
                 let banned = self.banned_everywhere();
                 self[rsc].allowed = banned;
                 self.because(|cluster| {
-                    let text = "it is active on several nodes (multiple-active=stop_only)";
-                    Cause::new("multiple-active", text).of(cluster, rsc)
+                    let text = "it is active on more than one node (multiple-active=stop_only)";
+                    let remedy = "Make sure that nothing starts it outside the cluster.";
+                    Cause::new("multiple-active", text).of(cluster, rsc).with_remedy(remedy)
                 });
                 self.settle(rsc);
             }

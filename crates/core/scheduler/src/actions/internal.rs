@@ -68,7 +68,7 @@ impl Plan {
             }
         }
         self.because(|cluster| {
-            let text = "it does not run on remote nodes";
+            let text = "it cannot run on Pacemaker Remote nodes";
             Cause::new("remote", text).of(cluster, rsc)
         });
         self.settle(rsc);
@@ -95,7 +95,7 @@ impl Plan {
                 }
             }
             self.because(|cluster| {
-                let text = format!("it runs only in {}", cluster[container].id);
+                let text = format!("it can run only in container {}", cluster[container].id);
                 Cause::new("container", text).of(cluster, container)
             });
             self.settle(rsc);

@@ -157,6 +157,13 @@ impl Plan {
 /// What it means that a ticket is missing.
 fn ticket_cause(cluster: &Cluster, need: &TicketNeed) -> Cause {
     let id = cluster.document.node(need.source).attr("id").unwrap_or_default();
-    Cause::new("ticket", format!("the ticket {} is not granted, or on standby", need.ticket))
-        .from(id)
+    let ticket = &need.ticket;
+    let is_granted = cluster.tickets.get(ticket).is_some_and(|ticket| ticket.granted);
+    let (state, remedy) = if is_granted {
+        ("in standby", format!("To use the ticket, run `crm_ticket --activate -t {ticket}`."))
+    } else {
+        ("not granted", format!("Grant ticket {ticket} to this site if no other site holds it."))
+    };
+    let text = format!("it needs ticket {ticket}, which is {state}");
+    Cause::new("ticket", text).from(id).with_remedy(remedy)
 }

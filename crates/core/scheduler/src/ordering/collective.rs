@@ -200,7 +200,7 @@ impl Plan {
                     self.because(|cluster| {
                         let (first, then) = (&cluster[first_rsc].id, &cluster[then_rsc].id);
                         let text = format!(
-                            "no instance of {first} is there to go before it ({then} interleaves)"
+                            "{then} is interleaved after {first}, which has no instance on its node"
                         );
                         Cause::new("order", text).of(cluster, first_rsc).of(cluster, then_rsc)
                     });

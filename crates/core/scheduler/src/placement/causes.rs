@@ -1,26 +1,43 @@
-//! Why scores are changed, in words and with what says so.
+//! The causes of score changes and refusals: their wording, origins and remedies.
 
+use sched_model::node::Capacity;
 use sched_model::reasons::Cause;
-use sched_model::role::Discovery;
-use sched_model::{Cluster, NodeIdx, RscIdx};
+use sched_model::role::{Discovery, MultiplyActive};
+use sched_model::text::{INFINITY, is_true};
+use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::plan::{ColocationIdx, Plan};
 
+/// A resource and those that contain it, from the inside out.
+pub(crate) fn lineage(cluster: &Cluster, rsc: RscIdx) -> impl Iterator<Item = RscIdx> {
+    std::iter::successors(Some(rsc), move |rsc| cluster[*rsc].parent)
+}
+
 /// Where a resource runs.
 pub(super) fn stickiness(cluster: &Cluster, rsc: RscIdx, stickiness: i32) -> Cause {
-    let text = format!("it runs there (resource-stickiness={stickiness})");
-    Cause::new("stickiness", text).of(cluster, rsc)
+    Cause::new("stickiness", format!("resource-stickiness={stickiness}")).of(cluster, rsc)
 }
 
 /// What failed too often.
 pub(super) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     let threshold = cluster[rsc].migration_threshold;
     let name = &cluster[node].name;
-    let text = format!("{} failed there (migration-threshold={threshold})", cluster[rsc].id);
-    let known = cluster.reasons.as_ref().and_then(|ledger| ledger.failure(rsc, node));
+    let known = cluster.last_failure_cause(rsc, node);
+    let count = cluster.possessive(rsc, "fail count");
+    let text = match known {
+        // Without a threshold, one failed start or stop has banned it: that is the cause.
+        Some(failure) if threshold >= INFINITY => failure.text.clone(),
+        None if threshold >= INFINITY => format!("{count} on {name} is INFINITY"),
+        _ => format!("{count} on {name} reached migration-threshold={threshold}"),
+    };
     let cause = Cause::new("failures", text).of(cluster, rsc).after(known);
+    if known.is_some() {
+        return cause;
+    }
+    let cleanup = cluster.cleanup_command(rsc);
+    let cause = cause.with_remedy(format!("To clear the fail count, run {cleanup}."));
     let of = cluster[rsc].history_name.as_deref().unwrap_or(&cluster[rsc].id);
-    match cluster.last_entry(name, of).filter(|_| known.is_none()) {
+    match cluster.last_entry(name, of) {
         Some(entry) => cause.done(name, &entry),
         None => cause,
     }
@@ -28,63 +45,181 @@ pub(super) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
 
 /// The node that a resource waits for.
 pub(super) fn lock(cluster: &Cluster, rsc: RscIdx, lock: NodeIdx) -> Cause {
-    let text = format!("it waits for {} to come back (shutdown-lock)", cluster[lock].name);
-    Cause::new("shutdown-lock", text).of(cluster, rsc).at(cluster, lock)
+    let (id, name) = (&cluster[rsc].def.id, &cluster[lock].name);
+    let text = format!("it is locked to {name} until that node rejoins (shutdown-lock)");
+    let remedy = format!("To release the lock, run `crm_resource --refresh -r {id} -N {name}`.");
+    Cause::new("shutdown-lock", text).of(cluster, rsc).at(cluster, lock).with_remedy(remedy)
 }
 
 /// Each replica of a bundle has its own node.
 pub(super) fn bundle(cluster: &Cluster, bundle: RscIdx) -> Cause {
-    let text = format!("the replicas of {} are the nodes for what is in it", cluster[bundle].id);
+    let text = format!("each replica of bundle {} runs its own instance", cluster[bundle].id);
     Cause::new("bundle", text).of(cluster, bundle)
 }
 
 /// There are enough instances.
 pub(super) fn enough(cluster: &Cluster, collective: RscIdx) -> Cause {
-    let id = &cluster[collective].id;
-    let text = format!("{id} has as many instances as it may have");
+    let text = format!("{} already has all its instances", cluster[collective].id);
     Cause::new("instances", text).of(cluster, collective)
 }
 
-/// A node has too little of something.
-pub(super) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
-    let (name, id) = (&cluster[node].name, &cluster[rsc].id);
-    let text = format!("{name} has too little left for {id} and what goes with it");
-    Cause::new("capacity", text).of(cluster, rsc).at(cluster, node)
+/// A node has less free capacity than `needed`.
+pub(super) fn capacity(cluster: &Cluster, rsc: RscIdx, node: NodeIdx, needed: &Capacity) -> Cause {
+    let amounts: Vec<String> = needed.iter().map(|(name, n)| format!("{name}={n}")).collect();
+    let is_alone = *needed == cluster[rsc].utilization;
+    let subject = if is_alone { "it needs" } else { "it and its colocated resources need" };
+    let text = format!("{subject} more capacity ({}) than is left", amounts.join(", "));
+    let remedy = "Raise the capacity of a node, or lower the utilization of its resources.";
+    let cause = Cause::new("capacity", text).of(cluster, rsc).at(cluster, node);
+    Cause { takes_nodes: true, ..cause.with_remedy(remedy) }
 }
 
 /// An instance's promotion score.
-pub(super) fn promotion(cluster: &Cluster, instance: RscIdx, node: NodeIdx) -> Cause {
-    let text = format!("promotion score of {} on {}", cluster[instance].id, cluster[node].name);
+pub(super) fn promotion(cluster: &Cluster, instance: RscIdx) -> Cause {
+    let text = format!("the promotion score of {}", cluster[instance].id);
     Cause::new("promotion", text).of(cluster, instance)
 }
 
 /// A resource is to be stopped.
 pub(super) fn stopped(cluster: &Cluster, rsc: RscIdx) -> Cause {
-    let disabled = cluster.is_disabled(rsc);
-    let text = if disabled { "it is to be stopped (target-role)" } else { "it is to be stopped" };
-    let mut cause = Cause::new("role", text).of(cluster, rsc);
-    for node in cluster.node_order.iter().filter(|_| !disabled) {
-        let failure = cluster.reasons.as_ref().and_then(|ledger| ledger.failure(rsc, *node));
-        cause = cause.after(failure);
+    if let Some(cause) = target_role(cluster, rsc, Role::Stopped) {
+        return cause;
     }
-    cause
+    let mut cause = Cause::new("role", "it must be stopped").of(cluster, rsc);
+    for node in &cluster.node_order {
+        if let Some(failure) = cluster.last_failure_cause(rsc, *node) {
+            cause.text = "it must stay stopped after a failure".to_owned();
+            cause = cause.after(Some(failure));
+        }
+    }
+    Cause { is_derived: true, ..cause }
 }
 
-/// A resource is left alone.
-pub(super) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
-    let option_of = |text: &str, name: &str| {
-        let option = option(cluster, name);
-        Cause::new("unmanaged", format!("{text} ({})", option.text))
-            .of(cluster, rsc)
-            .after(Some(&option))
+/// The cause for a resource whose `target-role` is `role`, if it is.
+pub(crate) fn target_role(cluster: &Cluster, rsc: RscIdx, role: Role) -> Option<Cause> {
+    let holder = holder(cluster, rsc, "target-role", |word| Role::parse(Some(word)) == role)?;
+    let (id, word) = (&cluster[holder].def.id, role.text());
+    let text = if holder == rsc {
+        format!("its target-role is {word}")
+    } else {
+        format!("the target-role of {id} is {word}")
     };
+    let goal = if role == Role::Stopped { "start it" } else { "allow promotion" };
+    let remedy = set_meta(goal, id, "target-role", "Started");
+    Some(Cause::new("role", text).of(cluster, rsc).with_remedy(remedy))
+}
+
+/// The outermost resource from which `rsc` inherits a matching meta-attribute, or `rsc` itself.
+/// That is the resource to change.
+fn holder(
+    cluster: &Cluster,
+    rsc: RscIdx,
+    name: &str,
+    matches: impl Fn(&str) -> bool,
+) -> Option<RscIdx> {
+    lineage(cluster, rsc).take_while(|rsc| cluster[*rsc].meta(name).is_some_and(&matches)).last()
+}
+
+fn set_meta(goal: &str, id: &str, name: &str, value: &str) -> String {
+    format!("To {goal}, run `crm_resource -r {id} --meta -p {name} -v {value}`.")
+}
+
+/// All resources are to be stopped.
+pub(super) fn stop_all(cluster: &Cluster) -> Cause {
+    let remedy = "To start resources, run `crm_attribute --name stop-all-resources --delete`.";
+    option(cluster, "stop-all-resources").with_remedy(remedy)
+}
+
+/// The partition has no quorum.
+pub(crate) fn no_quorum() -> Cause {
+    Cause::new("option", "this partition has no quorum")
+        .with_remedy("Start or reconnect the missing nodes; `corosync-quorumtool` shows the votes.")
+}
+
+/// Why the cluster does not manage a resource.
+pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
+    let cause = |text: &str| Cause::new("unmanaged", text).of(cluster, rsc);
+    let resource = &cluster[rsc];
     if cluster.options.fencing && !cluster.options.have_fencing {
-        return option_of("nothing is managed without a fence device", "stonith-enabled");
+        return cause("fencing is enabled (stonith-enabled), but no fence device is configured")
+            .after(Some(&option(cluster, "stonith-enabled")))
+            .with_remedy("Configure a fence device.");
     }
     if cluster.options.maintenance {
-        return option_of("nothing is managed", "maintenance-mode");
+        return cause("the cluster is in maintenance mode")
+            .after(Some(&option(cluster, "maintenance-mode")))
+            .with_remedy("To end it, run `crm_attribute --name maintenance-mode --delete`.");
     }
-    Cause::new("unmanaged", "it is not managed").of(cluster, rsc)
+    if resource.is(RscFlags::BLOCKED) {
+        return blocked(cluster, rsc);
+    }
+    if let Some(node) = resource.running_on.iter().find(|node| cluster[**node].maintenance) {
+        return unavailable(cluster, *node);
+    }
+    if resource.is(RscFlags::REMOVED) && !cluster.options.stop_removed {
+        return cause("it is not in the configuration, and stop-orphan-resources is false");
+    }
+    for (name, value) in [("maintenance", true), ("is-managed", false)] {
+        if let Some(holder) = holder(cluster, rsc, name, |word| is_true(Some(word)) == value) {
+            let id: &str = &cluster[holder].def.id;
+            let subject = if holder == rsc { "it" } else { id };
+            let remedy = set_meta("manage it again", id, name, &(!value).to_string());
+            return cause(&format!("{subject} is unmanaged ({name}={value})")).with_remedy(remedy);
+        }
+    }
+    cause("it is unmanaged")
+}
+
+/// Why a resource waits for the administrator.
+fn blocked(cluster: &Cluster, rsc: RscIdx) -> Cause {
+    let resource = &cluster[rsc];
+    let mut nodes = resource.running_on.iter().chain(&cluster.node_order);
+    let failure = nodes.find_map(|node| cluster.last_failure_cause(rsc, *node));
+    let is_multiple =
+        resource.running_on.len() > 1 && resource.multiply_active == MultiplyActive::Block;
+    let (id, cleanup) = (&resource.def.id, cluster.cleanup_command(rsc));
+    let (text, remedy) = match failure {
+        _ if is_multiple => (
+            "it is active on more than one node (multiple-active=block)",
+            format!("Stop it on all nodes but one, then run `crm_resource --refresh -r {id}`."),
+        ),
+        Some(failure) => {
+            (failure.text.as_str(), format!("Make sure that it is stopped, then run {cleanup}."))
+        }
+        None => (
+            "it lost a ticket (loss-policy=freeze), or a related resource is multiply active",
+            "Check the tickets and resources with `crm_mon -1 --tickets`.".to_owned(),
+        ),
+    };
+    Cause::new("unmanaged", text).of(cluster, rsc).after(failure).with_remedy(remedy)
+}
+
+/// Why nothing can run on a node.
+pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
+    let of = &cluster[node];
+    let name = &of.name;
+    let run = |command: String| Some(format!("To use {name} again, run `{command}`."));
+    let (state, remedy) = if of.unclean && cluster.can_fence(node) {
+        ("unclean and will be fenced", None)
+    } else if of.unclean {
+        let fix = if cluster.quorate { "Configure fencing" } else { "Restore quorum" };
+        let confirm = format!("power {name} off and then run `stonith_admin --confirm {name}`");
+        ("unclean and cannot be fenced", Some(format!("{fix}, or {confirm}.")))
+    } else if of.pending {
+        ("still joining the cluster", Some(format!("Make sure that Pacemaker runs on {name}.")))
+    } else if of.maintenance {
+        ("in maintenance", run(format!("crm_attribute -N {name} --name maintenance --delete")))
+    } else if of.standby_onfail {
+        ("in standby after a failure", run(format!("crm_resource --cleanup -N {name}")))
+    } else if of.standby {
+        ("in standby", run(format!("crm_standby -N {name} --delete")))
+    } else if of.online {
+        ("shutting down", None)
+    } else {
+        ("offline", Some(format!("To use {name}, bring it online.")))
+    };
+    let cause = Cause::new("node", format!("{name} is {state}")).at(cluster, node);
+    Cause { remedy, is_derived: true, ..cause }
 }
 
 /// What an option of the cluster says.
@@ -92,7 +227,7 @@ pub(crate) fn option(cluster: &Cluster, name: &str) -> Cause {
     let root = cluster.document.root();
     let mut all = root.descendants();
     let pair = all.find(|pair| pair.is("nvpair") && pair.attr("name") == Some(name));
-    let value = pair.and_then(|pair| pair.attr("value")).unwrap_or("as by default");
+    let value = pair.and_then(|pair| pair.attr("value")).unwrap_or("not set");
     let cause = Cause::new("option", format!("{name} is {value}"));
     match pair.and_then(|pair| pair.attr("id")) {
         Some(id) => cause.from(id),
@@ -113,22 +248,26 @@ impl Plan {
     fn colocation_cause(&self, index: ColocationIdx) -> Cause {
         let colocation = &self.colocations[index];
         let (dependent, primary) = (&self[colocation.dependent], &self[colocation.primary]);
-        let score = sched_model::text::readable_score(colocation.score);
-        let text = format!("{} with {} ({score})", dependent.id, primary.id);
+        let relation = if colocation.score < 0 { "away from" } else { "with" };
+        let pair = format!("{} {relation} {}", dependent.id, primary.id);
         let id = colocation.source.and_then(|source| self.document.node(source).attr("id"));
-        match id {
-            Some(id) => Cause::new("colocation", format!("colocation {id}: {text}")).from(id),
-            None => Cause::new("together", text)
+        let cause = match id {
+            Some(id) => {
+                Cause::new("colocation", format!("colocation constraint {id} ({pair})")).from(id)
+            }
+            None => Cause::new("together", format!("the implicit colocation of {pair}"))
                 .of(self, colocation.dependent)
                 .of(self, colocation.primary),
-        }
+        };
+        Cause { colocation: Some(index), ..cause }
     }
 
     /// What a location says.
     pub(super) fn location_cause(&self, location: usize) -> Cause {
         let location = &self.locations[location];
         let Some(source) = location.source else {
-            let mut cause = Cause::new("health", "health of the node");
+            let mut cause = Cause::new("health", "node health")
+                .with_remedy("Check the #health attributes with `crm_mon -1 -A`.");
             for (node, _) in &location.nodes {
                 cause = cause.at(self, *node);
             }
@@ -136,25 +275,31 @@ impl Plan {
         };
         let source = self.document.node(source);
         let id = source.attr("id").unwrap_or_default();
+        let remedy = |constraint: &str| {
+            if constraint.starts_with("cli-ban-") || constraint.starts_with("cli-prefer-") {
+                let rsc = &self[location.rsc].def.id;
+                format!("To undo the move or ban, run `crm_resource --clear -r {rsc}`.")
+            } else {
+                format!("To lift the restriction, change or remove {constraint}.")
+            }
+        };
         if !source.is("rule") {
-            return Cause::new("location", format!("location {id}")).from(id);
+            let cause = Cause::new("location", format!("location constraint {id}"));
+            return cause.from(id).with_remedy(remedy(id));
         }
         let constraint = source.parent().filter(|parent| parent.is("rsc_location"));
-        let constraint = constraint.and_then(|constraint| constraint.attr("id"));
-        let text = match constraint {
-            Some(constraint) => format!("rule {id} of location {constraint}"),
-            None => format!("rule {id}"),
-        };
-        let cause = Cause::new("rule", text).from(id);
-        match constraint {
-            Some(constraint) => cause.from(constraint),
-            None => cause,
+        match constraint.and_then(|constraint| constraint.attr("id")) {
+            Some(constraint) => {
+                let text = format!("rule {id} of location constraint {constraint}");
+                Cause::new("rule", text).from(id).from(constraint).with_remedy(remedy(constraint))
+            }
+            None => Cause::new("rule", format!("rule {id}")).from(id).with_remedy(remedy(id)),
         }
     }
 
     /// A resource is to run only where a location says so.
     pub(super) fn exclusive_cause(&self, rsc: RscIdx) -> Cause {
-        let text = "it runs only where resource-discovery is exclusive";
+        let text = "it can run only on nodes with resource-discovery=exclusive";
         let top = self.uber_parent(rsc);
         let of = self.locations.iter().filter(|location| {
             location.discovery == Discovery::Exclusive
@@ -169,15 +314,13 @@ impl Plan {
         let top = self[instance].parent.unwrap_or(instance);
         let (id, name) = (&self[top].id, &self[node].name);
         if !self.is_available(node) {
-            let text = format!("{name} is not available");
-            return Cause::new("node", text).at(self, node);
+            return unavailable(self, node);
         }
-        let kept_off = self.top_entry(instance, node).is_none_or(|entry| entry.score < 0);
-        let text = if kept_off {
-            format!("{id} is kept from {name}")
+        let cause = |text: String| Cause::new("instances", text).of(self, top);
+        if self.top_entry(instance, node).is_none_or(|entry| entry.score < 0) {
+            Cause { is_derived: true, ..cause(format!("{id} cannot run on {name}")) }
         } else {
-            format!("{name} has as many instances of {id} as it may have")
-        };
-        Cause::new("instances", text).of(self, top)
+            Cause { takes_nodes: true, ..cause(format!("{id} has reached its instance limit")) }
+        }
     }
 }

@@ -42,7 +42,7 @@ impl Plan {
             }
             self.assign_to(rsc, node.map(|node| (node, score)), true, stop_if_fail);
         } else if self.options.stop_all {
-            self.because(|cluster| causes::option(cluster, "stop-all-resources"));
+            self.because(causes::stop_all);
             self.refuse(rsc);
             self.assign_to(rsc, None, true, stop_if_fail);
         } else {

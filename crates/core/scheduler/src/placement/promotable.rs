@@ -111,7 +111,7 @@ impl Plan {
                     && let Some(entry) = resource.allowed.get_mut(node)
                 {
                     entry.score = add_scores(entry.score, score);
-                    self.because(|cluster| causes::promotion(cluster, child, node));
+                    self.because(|cluster| causes::promotion(cluster, child));
                     self.entered(child, node, score);
                 }
                 let resource = &mut self[child];
@@ -208,7 +208,7 @@ impl Plan {
                 && let Some(entry) = self[clone].allowed.get_mut(chosen)
             {
                 entry.score = add_scores(index, entry.score);
-                self.because(|cluster| causes::promotion(cluster, child, chosen));
+                self.because(|cluster| causes::promotion(cluster, child));
                 self.entered(clone, chosen, index);
             }
         }

@@ -92,7 +92,7 @@ impl Plan {
         let needed = if any_capable { needed } else { self[rsc].utilization.clone() };
         for node in usable {
             if !self.has_room(node, &needed) {
-                self.because(|cluster| causes::capacity(cluster, rsc, node));
+                self.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
                 self.add_score(rsc, node, -INFINITY);
             }
         }

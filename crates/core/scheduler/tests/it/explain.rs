@@ -239,6 +239,9 @@ fn a_later_member_is_told_where_the_score_of_its_group_went() {
         let steps = report.nodes[0].steps.iter().filter(|step| step.cause.kind == "location");
         steps.map(|step| step.cause.text.clone()).collect()
     };
-    assert_eq!(texts("a"), ["location l"]);
-    assert_eq!(texts("b"), ["location l, whose score goes to the first member of the group"]);
+    assert_eq!(texts("a"), ["location constraint l"]);
+    assert_eq!(
+        texts("b"),
+        ["location constraint l, whose score goes to the first member of the group"]
+    );
 }

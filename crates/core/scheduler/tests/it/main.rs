@@ -10,3 +10,4 @@ mod names;
 mod nodes;
 mod paths;
 mod relations;
+mod summaries;

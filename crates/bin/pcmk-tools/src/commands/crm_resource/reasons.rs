@@ -1,6 +1,7 @@
 //! Constraints on a resource, and why resources do not run.
 
 use std::collections::BTreeSet;
+use std::io::IsTerminal;
 
 use ha_types::codes::ExitCode;
 use sched_model::options::Health;
@@ -13,7 +14,7 @@ use super::End;
 use super::options::Asked;
 use super::scene::Scene;
 use crate::explain::Asked as Wanted;
-use crate::output::Output;
+use crate::output::{Format, Output};
 use crate::xml::Element;
 
 /// `--constraints`, of what the resource is in unless `--force` is given.
@@ -219,7 +220,31 @@ pub(super) fn why(scene: &Scene, explains: bool, output: &mut Output) -> Result<
         }
     }
     output.element(reason);
-    if explains { explain(scene, output) } else { Ok(ExitCode::OK) }
+    if explains {
+        return explain(scene, output);
+    }
+    point_to_explain(scene, output);
+    Ok(ExitCode::OK)
+}
+
+/// Suggests `--explain` if `--why` gave no reason for the resource that was named, or for one
+/// that is stopped. The hint goes only to a terminal, so that scripts read the same stdout and
+/// stderr as from Pacemaker's tool.
+fn point_to_explain(scene: &Scene, output: &mut Output) {
+    if output.format() != Format::Text || output.is_quiet() || !std::io::stderr().is_terminal() {
+        return;
+    }
+    let cluster = &scene.cluster;
+    let has_no_reason = |rsc: RscIdx| findings(cluster, rsc, scene.node).0.is_empty();
+    let is_stopped = |rsc: RscIdx| cluster.locations(rsc, Whence::Current).is_empty();
+    let needs_hint = match (scene.rsc, scene.node) {
+        (Some(rsc), _) => has_no_reason(rsc),
+        (None, None) => cluster.top.iter().any(|rsc| is_stopped(*rsc) && has_no_reason(*rsc)),
+        (None, Some(_)) => false,
+    };
+    if needs_hint {
+        output.error("Add --explain to see the scheduler's reasons and the next step.");
+    }
 }
 
 /// What the scheduler makes of the resource, or of all, and from what.
@@ -247,40 +272,50 @@ pub(super) fn check(
     node: Option<NodeIdx>,
     output: &mut Output,
 ) -> Element {
+    let (lines, element) = findings(cluster, rsc, node);
+    for line in &lines {
+        output.line(line);
+    }
+    element
+}
+
+/// The results of [`check`], as lines of text and as XML.
+fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<String>, Element) {
+    let mut lines = Vec::new();
     let resource = &cluster[rsc];
     let top = cluster.uber_parent(rsc);
     let name = &cluster[top].id;
     let mut element = Element::new("check").with("id", &**name);
     match Role::parse(resource.meta("target-role")) {
         Role::Stopped => {
-            output.line(&format!("Configuration specifies '{name}' should remain stopped"));
+            lines.push(format!("Configuration specifies '{name}' should remain stopped"));
             element = element.flag("remain_stopped", true);
         }
         Role::Unpromoted if cluster[top].is(RscFlags::PROMOTABLE) => {
-            output.line(&format!("Configuration specifies '{name}' should not be promoted"));
+            lines.push(format!("Configuration specifies '{name}' should not be promoted"));
             element = element.flag("promotable", false);
         }
         _ => {}
     }
     if resource.meta("is-managed").is_some_and(|word| !sched_model::text::is_true(Some(word))) {
-        output.line(&format!(
+        lines.push(format!(
             "Configuration prevents cluster from stopping or starting unmanaged '{name}'"
         ));
         element = element.flag("unmanaged", true);
     }
     if let Some(lock) = resource.lock_node {
         let lock = &cluster[lock].name;
-        output.line(&format!("'{name}' is locked to node {lock} due to shutdown"));
+        lines.push(format!("'{name}' is locked to node {lock} due to shutdown"));
         element = element.with("locked-to", &**lock);
     }
     if is_unhealthy(cluster, rsc, node) {
         let strategy = &cluster.options.health_name;
-        output.line(&format!(
+        lines.push(format!(
             "'{name}' cannot run on unhealthy nodes due to node-health-strategy='{strategy}'"
         ));
         element = element.flag("unhealthy", true);
     }
-    element
+    (lines, element)
 }
 
 /// Whether the health of a node, or of all where the resource may run, keeps it away.

@@ -3,6 +3,10 @@
 //!
 //! All of it is taken from the ledger that was kept while the plan was made
 //! ([`sched_model::reasons`]) and from the plan itself; nothing is worked out again.
+//! `summary` words it for administrators.
+
+mod obstacles;
+mod summary;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,6 +14,8 @@ use std::sync::Arc;
 use sched_model::reasons::{Cause, Ledger, Step};
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
+pub use self::summary::Summary;
+use crate::placement::causes;
 use crate::plan::Plan;
 
 /// Why a plan is as it is.
@@ -53,6 +59,8 @@ pub struct ResourceReport {
 /// A resource on a node.
 #[derive(Debug, Clone)]
 pub struct NodeReport {
+    /// The node's index.
+    pub index: NodeIdx,
     /// The node.
     pub node: Arc<str>,
     /// The score that was told last.
@@ -148,11 +156,12 @@ impl Plan {
 
     /// Nothing lets a resource run on any node.
     fn nowhere_allowed(&self, rsc: RscIdx) -> Cause {
-        let text = "no constraint allows a node";
-        let option = crate::placement::causes::option(self, "symmetric-cluster");
-        Cause::new("option", format!("{text}, and {}", option.text))
+        let option = causes::option(self, "symmetric-cluster");
+        let text = format!("no location constraint allows a node, and {}", option.text);
+        Cause::new("option", text)
             .of(self, rsc)
             .after(Some(&option))
+            .with_remedy("Add a location constraint for each node that may run it.")
     }
 
     fn explain_node(&self, ledger: &Ledger, rsc: RscIdx, node: NodeIdx) -> Option<NodeReport> {
@@ -173,11 +182,12 @@ impl Plan {
             let negative = steps.iter().chain(&later).filter(|step| step.change.applied_to(0) < 0);
             ruled_out.extend(negative.map(|step| Arc::clone(&step.cause)));
             if !self.is_available(node) {
-                ruled_out.push(Arc::new(self.unavailable(node)));
+                ruled_out.push(Arc::new(causes::unavailable(self, node)));
             }
         }
         let score = score.unwrap_or(entry.score);
         Some(NodeReport {
+            index: node,
             node: Arc::clone(&self[node].name),
             score,
             steps,
@@ -185,22 +195,6 @@ impl Plan {
             ruled_out,
             chosen,
         })
-    }
-
-    /// Why nothing can run on a node.
-    fn unavailable(&self, node: NodeIdx) -> Cause {
-        let of = &self[node];
-        let states = [
-            (of.unclean, "unclean"),
-            (of.pending, "pending"),
-            (of.maintenance, "in maintenance"),
-            (of.standby_onfail, "in standby after a failure"),
-            (of.standby, "in standby"),
-            (of.shutdown, "shutting down"),
-            (!of.online, "offline"),
-        ];
-        let state = states.iter().find(|(is, _)| *is).map_or("not available", |(_, text)| *text);
-        Cause::new("node", format!("{} is {state}", of.name)).at(self, node)
     }
 
     fn explain_actions(&self, rsc: RscIdx) -> Vec<ActionReport> {
@@ -296,15 +290,15 @@ impl Plan {
         let why = action.reason.as_deref();
         let unusable = action.node.filter(|node| !self.is_available(*node));
         let text = match (why, unusable) {
-            (Some(why), _) => format!("{name} is impossible: {why}"),
+            (Some(why), _) => format!("{name} cannot run: {why}"),
             (None, Some(node)) => {
-                format!("{name} is impossible: {} is not available", self[node].name)
+                format!("{name} cannot run: {} is not available", self[node].name)
             }
-            (None, None) => format!("{name} is impossible"),
+            (None, None) => format!("{name} cannot run"),
         };
         let mut cause = Cause::new("action", text);
         if why == Some("no quorum") {
-            let policy = crate::placement::causes::option(self, "no-quorum-policy");
+            let policy = causes::option(self, "no-quorum-policy");
             cause = cause.after(Some(&policy));
         }
         if let Some(rsc) = action.rsc {
@@ -344,7 +338,7 @@ impl Plan {
     /// must unfence it, or a guest's container is restarted.
     fn fenced_itself(&self, node: NodeIdx, at: ActionIdx) -> Cause {
         let why = self.actions[at].reason.as_deref();
-        let text = why.map_or_else(|| self.unavailable(node).text, str::to_owned);
+        let text = why.map_or_else(|| causes::unavailable(self, node).text, str::to_owned);
         Cause::new("fencing", text).at(self, node)
     }
 

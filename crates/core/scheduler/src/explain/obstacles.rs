@@ -1,0 +1,251 @@
+//! Finds and words the causes that keep a resource off nodes, or keep an action from running.
+
+use std::collections::BTreeSet;
+
+use sched_model::reasons::Cause;
+use sched_model::text::INFINITY;
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
+
+use super::NodeReport;
+use crate::placement::causes;
+use crate::plan::{Colocation, Plan};
+
+/// Why a resource cannot use some nodes.
+#[derive(Default)]
+pub(super) struct Exclusions {
+    /// A small set of causes that rules out all of the nodes.
+    pub(super) main: Vec<Cause>,
+    /// Further causes, which would remain if the main ones were removed.
+    pub(super) others: Vec<Cause>,
+    /// The texts that all of these causes have in the ledger.
+    pub(super) recorded: Vec<String>,
+}
+
+/// One cause and the nodes that it rules out.
+struct Obstacle<'a> {
+    cause: &'a Cause,
+    nodes: Vec<NodeIdx>,
+    /// Its score is -INFINITY, and not just negative.
+    is_ban: bool,
+}
+
+impl Plan {
+    /// Why a resource cannot use those of `nodes` that are ruled out.
+    pub(super) fn exclusions(&self, rsc: RscIdx, nodes: &[&NodeReport]) -> Exclusions {
+        let mut found = self.obstacles(nodes);
+        let recorded = found.iter().map(|obstacle| obstacle.cause.text.clone()).collect();
+        let mut open: Vec<&NodeReport> = nodes.to_vec();
+        open.retain(|node| !node.ruled_out.is_empty());
+        let mut main: Vec<Cause> = Vec::new();
+        loop {
+            // Take the cause that rules out the most available nodes; of equals, the earliest.
+            let reach = |obstacle: &Obstacle<'_>| {
+                let open = open.iter().filter(|node| self.is_available(node.index));
+                open.filter(|node| obstacle.nodes.contains(&node.index)).count()
+            };
+            let best = (0..found.len()).rev().max_by_key(|at| reach(&found[*at]));
+            let Some(best) = best.filter(|at| reach(&found[*at]) > 0) else { break };
+            let obstacle = found.remove(best);
+            open.retain(|node| !obstacle.nodes.contains(&node.index));
+            main.push(self.worded(rsc, &obstacle));
+        }
+        for node in open {
+            let cause = if self.is_available(node.index) {
+                Cause::clone(&node.ruled_out[0])
+            } else {
+                causes::unavailable(self, node.index)
+            };
+            if main.iter().all(|known| known.text != cause.text) {
+                main.push(cause);
+            }
+        }
+        // That a dependent cannot use an unavailable node either is not worth a line.
+        found.retain(|obstacle| {
+            obstacle.cause.colocation.is_none()
+                || obstacle.nodes.iter().any(|node| self.is_available(*node))
+        });
+        let others = found.iter().map(|obstacle| self.worded(rsc, obstacle)).collect();
+        Exclusions { main, others, recorded }
+    }
+
+    /// The negative scores on nodes that are ruled out, grouped by cause.
+    fn obstacles<'a>(&self, nodes: &[&'a NodeReport]) -> Vec<Obstacle<'a>> {
+        let mut found: Vec<Obstacle<'a>> = Vec::new();
+        for node in nodes.iter().copied().filter(|node| !node.ruled_out.is_empty()) {
+            let is_available = self.is_available(node.index);
+            let steps = node.steps.iter().chain(&node.later);
+            // Finite scores matter only where nothing else rules the node out.
+            let is_closed =
+                !is_available || steps.clone().any(|step| step.change.applied_to(0) <= -INFINITY);
+            for step in steps {
+                let amount = step.change.applied_to(0);
+                let is_ban = amount <= -INFINITY;
+                let cause: &'a Cause = &step.cause;
+                let is_echo = cause.is_derived || (cause.kind == "node" && !is_available);
+                if amount >= 0 || (is_closed && !is_ban) || is_echo {
+                    continue;
+                }
+                match found.iter().position(|known| known.cause.text == cause.text) {
+                    Some(at) if found[at].nodes.contains(&node.index) => {}
+                    Some(at) => found[at].nodes.push(node.index),
+                    None => found.push(Obstacle { cause, nodes: vec![node.index], is_ban }),
+                }
+            }
+        }
+        found
+    }
+
+    /// The cause of an obstacle, with its text completed to a clause.
+    fn worded(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
+        let (cause, nodes) = (obstacle.cause, self.node_list(&obstacle.nodes));
+        if let Some(index) = cause.colocation {
+            return self.worded_colocation(rsc, &self.colocations[index], &nodes);
+        }
+        let text = &cause.text;
+        let text = match cause.kind {
+            "location" | "rule" | "health" | "node" if obstacle.is_ban => {
+                format!("{text} bans it from {nodes}")
+            }
+            "location" | "rule" | "health" | "node" => {
+                format!("{text} gives it a negative score on {nodes}")
+            }
+            _ if cause.takes_nodes => format!("{text} on {nodes}"),
+            _ => text.clone(),
+        };
+        Cause { text, ..cause.clone() }
+    }
+
+    fn worded_colocation(&self, rsc: RscIdx, colocation: &Colocation, nodes: &str) -> Cause {
+        let (dependent, primary) = (colocation.dependent, colocation.primary);
+        let id = colocation.source.and_then(|source| self.document.node(source).attr("id"));
+        let group = self[dependent].parent.filter(|parent| self[*parent].as_group().is_some());
+        let source = match (id, group) {
+            (Some(id), _) => format!("colocation constraint {id}"),
+            (None, Some(group)) => format!("group {}", self[group].def.id),
+            (None, None) => "implicit colocation".to_owned(),
+        };
+        let must = if colocation.score.abs() >= INFINITY { "must" } else { "should" };
+        let cause = |text: String| Cause::new("colocation", text);
+        if rsc != dependent && !self.is_inside(rsc, dependent) {
+            // The preferences of a dependent count for its primary too.
+            let other = &self[dependent].id;
+            return cause(if colocation.score < 0 {
+                format!("{other} {must} not run with it ({source}) and prefers {nodes}")
+            } else {
+                format!("{other} {must} run with it ({source}) and avoids {nodes}")
+            });
+        }
+        let needs_promoted = colocation.primary_role == Role::Promoted;
+        let role = if needs_promoted { "the promoted instance of " } else { "" };
+        let with = format!("run with {role}{} ({source})", self[primary].id);
+        if colocation.score < 0 {
+            return cause(format!("it {must} not {with}, which rules out {nodes}"));
+        }
+        let lack = if self.locations_after(primary).is_empty() {
+            "which cannot run"
+        } else if needs_promoted && self.state(primary, false) != Role::Promoted {
+            "but no instance will be promoted"
+        } else {
+            return cause(format!("it {must} {with}, which rules out {nodes}"));
+        };
+        cause(format!("it {must} {with}, {lack}")).with_remedy(ask_about(&self[primary].def.id))
+    }
+
+    /// The nodes on which all of a resource is placed. A group counts by its last member, as it
+    /// does for a mandatory colocation.
+    fn locations_after(&self, rsc: RscIdx) -> Vec<NodeIdx> {
+        let last = self[rsc].children.last().filter(|_| self[rsc].as_group().is_some());
+        self.cluster().locations(last.copied().unwrap_or(rsc), Whence::Assigned)
+    }
+
+    /// Why an action of a resource cannot run.
+    pub(super) fn blocker(&self, rsc: RscIdx, at: ActionIdx) -> Cause {
+        let reason = self.actions[at].reason.as_deref();
+        if matches!(reason, Some("no quorum" | "quorum freeze")) {
+            return causes::no_quorum();
+        }
+        if let Some(cause) = self.unrunnable_input(rsc, at) {
+            return cause;
+        }
+        if let Some(other) = reason.and_then(|reason| reason.strip_prefix("colocation with ")) {
+            let text = format!("it must run with {other}, which cannot be started or promoted");
+            return Cause::new("colocation", text).with_remedy(ask_about(other));
+        }
+        self.blocked_by(at).first().map_or_else(Cause::default, |cause| Cause::clone(cause))
+    }
+
+    /// The nearest action of another resource, or the fencing, that an action needs and that
+    /// cannot run. The search passes through the actions of the resource's group or clone.
+    fn unrunnable_input(&self, rsc: RscIdx, at: ActionIdx) -> Option<Cause> {
+        let mut seen = BTreeSet::from([at]);
+        let mut next = vec![at];
+        while let Some(then) = next.pop() {
+            for related in &self.actions[then].before {
+                let first = &self.actions[related.action];
+                let is_stuck = &*first.task == "stop"
+                    && first.rsc.is_some_and(|other| self[other].is(RscFlags::BLOCKED));
+                let is_implied = related.how.any(Relation::FIRST_IMPLIES_THEN)
+                    && !first.is(ActionFlags::OPTIONAL);
+                let blocks = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::MIN_RUNNABLE;
+                let is_needed = related.how.any(blocks) || is_implied || is_stuck;
+                if !is_needed || first.is(ActionFlags::RUNNABLE) || !seen.insert(related.action) {
+                    continue;
+                }
+                let Some(name) = self.foreign_action(rsc, related.action) else {
+                    next.push(related.action);
+                    continue;
+                };
+                let text = format!("it is ordered after {name}, which is not possible");
+                let remedy = first.rsc.map(|other| ask_about(&self[other].def.id));
+                return Some(Cause { remedy, ..Cause::new("order", text) });
+            }
+        }
+        None
+    }
+
+    /// Names a fencing, or an action that changes the state of a resource other than `rsc` and
+    /// those that contain it. Probes and internal events have no name.
+    pub(super) fn foreign_action(&self, rsc: RscIdx, at: ActionIdx) -> Option<String> {
+        let action = &self.actions[at];
+        let Some(other) = action.rsc else {
+            let node = action.node.filter(|_| &*action.task == "stonith")?;
+            let un = if action.meta("stonith_action") == Some("on") { "un" } else { "" };
+            return Some(format!("the {un}fencing of {}", self[node].name));
+        };
+        if other == rsc || self.is_inside(rsc, other) {
+            return None;
+        }
+        Some(format!("the {} of {}", task_noun(&action.task)?, self[other].id))
+    }
+
+    /// "n1, n2 and n3"
+    pub(super) fn node_list(&self, nodes: &[NodeIdx]) -> String {
+        let names: Vec<String> = nodes.iter().map(|node| self[*node].name.to_string()).collect();
+        list(&names)
+    }
+}
+
+/// The noun for a task that changes a role, or for the event that completes it.
+pub(super) fn task_noun(task: &str) -> Option<&'static str> {
+    match task {
+        "start" | "running" => Some("start"),
+        "stop" | "stopped" => Some("stop"),
+        "promote" | "promoted" => Some("promotion"),
+        "demote" | "demoted" => Some("demotion"),
+        "notified" => Some("notification"),
+        _ => None,
+    }
+}
+
+/// "a, b and c"
+pub(super) fn list(items: &[String]) -> String {
+    match items {
+        [] => String::new(),
+        [only] => only.clone(),
+        [first @ .., last] => format!("{} and {last}", first.join(", ")),
+    }
+}
+
+fn ask_about(id: &str) -> String {
+    format!("To see why, run `crm_resource --why --explain -r {id}`.")
+}

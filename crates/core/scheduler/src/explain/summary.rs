@@ -1,0 +1,442 @@
+//! Words an explanation for administrators: the answer, the details, and the next step.
+
+use sched_model::reasons::{Cause, Origin};
+use sched_model::role::NoQuorum;
+use sched_model::text::readable_score;
+use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx};
+
+use super::obstacles::{Exclusions, list, task_noun};
+use super::{FenceReport, NodeReport, ResourceReport};
+use crate::placement::causes;
+use crate::plan::Plan;
+
+/// The number of causes that fit into the first sentence. The rest become details.
+const MOST_CAUSES: usize = 3;
+const NO_ACTION: &str = "No action is needed.";
+
+/// The explanation of one resource or one fencing, in the order in which it is printed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Summary {
+    /// One sentence that says what happens and why.
+    pub answer: String,
+    /// Further causes, scores and dependencies. None repeats a cause of the answer.
+    pub details: Vec<String>,
+    /// What the administrator can do, in full sentences.
+    pub next_step: String,
+}
+
+/// What happens to a resource, and why.
+struct Verdict {
+    /// Completes "web is running on n1 and".
+    outcome: String,
+    why: Exclusions,
+    /// The resource has a node, so the scores that chose it are of interest.
+    is_placed: bool,
+}
+
+impl Verdict {
+    fn new(outcome: impl Into<String>, cause: Cause) -> Self {
+        let why = Exclusions { main: vec![cause], ..Exclusions::default() };
+        Self { outcome: outcome.into(), why, is_placed: false }
+    }
+}
+
+impl FenceReport {
+    /// Explains the fencing or unfencing.
+    pub fn summary(&self) -> Summary {
+        let (node, task) = (&self.node, &self.task);
+        let mut texts = distinct(self.causes.iter().map(|cause| cause.text.clone())).into_iter();
+        let why = texts.next().unwrap_or_default();
+        if task == "on" {
+            // The causes are those of fencing the node, which may be scheduled as well.
+            let why = self.reason.as_deref().unwrap_or("a resource requires unfencing");
+            let answer = format!("Node {node} will be unfenced: {why}.");
+            return Summary { answer, details: Vec::new(), next_step: NO_ACTION.to_owned() };
+        }
+        let remedy = self.causes.iter().find_map(|cause| cause.remedy.clone());
+        Summary {
+            answer: format!("Node {node} will be fenced ({task}): {why}."),
+            details: texts.map(|text| format!("In addition, {text}")).collect(),
+            next_step: remedy.unwrap_or_else(|| {
+                format!("To see the result, run `stonith_admin --history {node}`.")
+            }),
+        }
+    }
+}
+
+impl Plan {
+    /// Explains a resource that contains no others.
+    pub fn summary(&self, report: &ResourceReport) -> Summary {
+        let rsc = report.rsc;
+        // The nodes of bundles are closed to all other resources, which goes without saying.
+        let is_relevant = |node: NodeIdx| self.is_bundled(rsc) || !self.is_bundle_node(node);
+        let nodes: Vec<&NodeReport> =
+            report.nodes.iter().filter(|node| is_relevant(node.index)).collect();
+        let Verdict { outcome, why, is_placed } = self.verdict(report, &nodes);
+        let (stated, rest) = why.main.split_at(why.main.len().min(MOST_CAUSES));
+        let clauses: Vec<&str> = stated.iter().map(|cause| cause.text.as_str()).collect();
+        let more = if rest.is_empty() { "" } else { "; more causes follow" };
+        let (id, state, clauses) = (&report.id, self.present_state(rsc), clauses.join("; "));
+        let answer = format!("{id} {state} and {outcome}: {clauses}{more}.");
+
+        let further = rest.iter().chain(&why.others);
+        let mut details: Vec<String> =
+            further.map(|cause| format!("In addition, {}", cause.text)).collect();
+        if is_placed {
+            details.extend(self.score_lines(rsc, &nodes, &why));
+            let promotion = self
+                .promotion(rsc)
+                .filter(|(_, cause)| !report.cannot_start && !stated.contains(cause));
+            details.extend(promotion.map(|(will, cause)| format!("It {will}: {}", cause.text)));
+        }
+        details.extend(self.waiting_lines(rsc));
+        let mut remedies: Vec<String> =
+            stated.iter().filter_map(|cause| cause.remedy.clone()).collect();
+        for failure in self.node_order.iter().filter_map(|on| self.last_failure_cause(rsc, *on)) {
+            if answer.contains(&failure.text) {
+                continue;
+            }
+            if !details.iter().any(|line| line.contains(&failure.text)) {
+                details.push(format!("Last failure: {}", failure.text));
+            }
+            remedies.extend(failure.remedy.clone());
+        }
+        let next_step = if !remedies.is_empty() {
+            distinct(remedies.into_iter()).join(" ")
+        } else if (report.to.is_none() || report.cannot_start) && !self.is_removed(rsc) {
+            format!("To review its constraints, run `crm_resource -A -r {}`.", self[rsc].def.id)
+        } else {
+            NO_ACTION.to_owned()
+        };
+        Summary { answer, details, next_step }
+    }
+
+    /// "is running on n1"
+    fn present_state(&self, rsc: RscIdx) -> String {
+        let resource = &self[rsc];
+        let nodes = &resource.running_on;
+        let state = if nodes.is_empty() {
+            return "is stopped".to_owned();
+        } else if nodes.iter().all(|node| !self[*node].online) {
+            "was running"
+        } else if resource.is(RscFlags::BLOCKED) {
+            "is blocked"
+        } else if resource.is(RscFlags::FAILED) {
+            "has failed"
+        } else if resource.role == Role::Promoted {
+            "is promoted"
+        } else {
+            "is running"
+        };
+        format!("{state} on {}", self.node_list(nodes))
+    }
+
+    fn verdict(&self, report: &ResourceReport, nodes: &[&NodeReport]) -> Verdict {
+        let rsc = report.rsc;
+        let resource = &self[rsc];
+        let is_active = !resource.running_on.is_empty();
+        if !resource.is(RscFlags::MANAGED) {
+            let outcome = if is_active { "stopped or recovered" } else { "started" };
+            return Verdict::new(format!("will not be {outcome}"), causes::unmanaged(self, rsc));
+        }
+        let mut hosts = resource.running_on.iter().copied();
+        let unfenced = hosts.find(|node| self[*node].unclean && !self.can_fence(*node));
+        if let Some(node) = unfenced.filter(|_| resource.is(RscFlags::NEEDS_FENCING)) {
+            return Verdict::new("cannot be recovered", causes::unavailable(self, node));
+        }
+        if let Some(stop) = self.unrunnable(rsc, "stop") {
+            return Verdict::new("cannot be stopped", self.blocker(rsc, stop));
+        }
+        match resource.assigned_node() {
+            Some(to) => Verdict { is_placed: true, ..self.placed(rsc, to, nodes) },
+            None => self.unplaced(report, nodes),
+        }
+    }
+
+    /// The verdict for a resource that has no node.
+    fn unplaced(&self, report: &ResourceReport, nodes: &[&NodeReport]) -> Verdict {
+        let rsc = report.rsc;
+        let resource = &self[rsc];
+        let is_active = !resource.running_on.is_empty();
+        let stops = if is_active { "will be stopped" } else { "will stay stopped" };
+        if resource.is(RscFlags::REMOVED) {
+            let is_instance = resource.parent.is_some();
+            let text = if is_instance { "a surplus instance" } else { "not in the configuration" };
+            return Verdict::new(stops, Cause::new("removed", format!("it is {text}")));
+        }
+        if resource.kind() != Kind::Primitive {
+            return Verdict::new(stops, Cause::new("instances", "it has no members or instances"));
+        }
+        let mut why = self.exclusions(rsc, nodes);
+        // A setting that stops it everywhere is the answer, whatever else applies.
+        let disabled = causes::target_role(self, rsc, Role::Stopped);
+        let refusal = report.refusals.first().map(|cause| self.worded_refusal(cause));
+        let outcome = if disabled.is_some() || self.options.stop_all {
+            stops
+        } else if is_active {
+            "will be stopped because it cannot run on any node"
+        } else {
+            "cannot start on any node"
+        };
+        if let Some(cause) = disabled.or(refusal) {
+            why.main.append(&mut why.others);
+            why.main.retain(|other| other.text != cause.text);
+            why.others = std::mem::replace(&mut why.main, vec![cause]);
+        } else if !self.options.symmetric && nodes.len() < self.node_order.len() {
+            why.main.push(opt_in("any other node"));
+        }
+        if why.main.is_empty() {
+            why.main.push(Cause::default());
+        }
+        Verdict { outcome: outcome.to_owned(), why, is_placed: false }
+    }
+
+    /// A colocation refuses a resource only if it finds no instance to interleave it with.
+    fn worded_refusal(&self, cause: &Cause) -> Cause {
+        let Some(index) = cause.colocation else { return cause.clone() };
+        let primary = &self[self.colocations[index].primary].id;
+        let text = format!("{} leaves it no instance of {primary} to run with", cause.text);
+        Cause { text, ..cause.clone() }
+    }
+
+    /// The verdict for a resource that is assigned to `to`.
+    fn placed(&self, rsc: RscIdx, to: NodeIdx, nodes: &[&NodeReport]) -> Verdict {
+        let resource = &self[rsc];
+        let (from, name) = (&resource.running_on, &self[to].name);
+        if let Some(start) = self.impossible_start(rsc) {
+            let cause = self.blocker(rsc, start);
+            if from.is_empty() {
+                return Verdict::new(format!("cannot start on {name}"), cause);
+            }
+            return Verdict::new("will be stopped", cause);
+        }
+        if from.is_empty() && resource.next_role == Role::Stopped && !self.quorate {
+            return Verdict::new(format!("cannot start on {name}"), causes::no_quorum());
+        }
+        if from.is_empty() {
+            return Verdict::new(format!("will start on {name}"), self.choice(rsc, to, nodes));
+        }
+        if from.contains(&to) {
+            return self.staying(rsc, to, nodes);
+        }
+        let outcome = format!("will move to {name}");
+        let left: Vec<&NodeReport> =
+            nodes.iter().copied().filter(|node| from.contains(&node.index)).collect();
+        if left.is_empty() && !self.options.symmetric {
+            return Verdict::new(outcome, opt_in(&self.node_list(from)));
+        }
+        let why = self.exclusions(rsc, &left);
+        if why.main.is_empty() {
+            return Verdict::new(outcome, self.choice(rsc, to, nodes));
+        }
+        Verdict { outcome, why, is_placed: true }
+    }
+
+    /// The verdict for a resource that is active on the node that it is assigned to.
+    fn staying(&self, rsc: RscIdx, on: NodeIdx, nodes: &[&NodeReport]) -> Verdict {
+        let resource = &self[rsc];
+        if resource.running_on.len() > 1 {
+            let outcome = format!("will be recovered on {}", self[on].name);
+            let cause = Cause::new("multiple-active", "it is active on more than one node")
+                .with_remedy("Make sure that nothing starts it outside the cluster.");
+            return Verdict::new(outcome, cause);
+        }
+        let failure = self.last_failure_cause(rsc, on).filter(|_| resource.is(RscFlags::FAILED));
+        if let Some(failure) = failure {
+            return Verdict::new("will be recovered there", failure.clone());
+        }
+        let changed = || Cause::new("action", "its configuration changed");
+        if let Some(start) = self.required(rsc, "stop").and(self.required(rsc, "start")) {
+            let cause = match self.actions[start].reason.as_deref() {
+                Some("resource definition change") => changed(),
+                Some(reason) => Cause::new("action", restart_reason(reason)),
+                None => Cause::new("action", "a resource or node that it depends on restarts"),
+            };
+            return Verdict::new("will be restarted", cause);
+        }
+        if resource.is(RscFlags::RELOAD) {
+            return Verdict::new("will be reloaded", changed());
+        }
+        match self.promotion(rsc) {
+            Some((outcome, cause)) => Verdict::new(outcome, cause),
+            None => Verdict::new("will stay there", self.choice(rsc, on, nodes)),
+        }
+    }
+
+    /// Why `to` won among the nodes that can run a resource.
+    fn choice(&self, rsc: RscIdx, to: NodeIdx, nodes: &[&NodeReport]) -> Cause {
+        let (resource, name) = (&self[rsc], &self[to].name);
+        let moves = !resource.running_on.is_empty() && !resource.running_on.contains(&to);
+        let rivals = nodes.iter().filter(|node| !node.chosen && node.ruled_out.is_empty());
+        let text = match rivals.map(|node| self.final_score(rsc, node.index)).max() {
+            None => "no other node can run it".to_owned(),
+            Some(best) if best < self.final_score(rsc, to) => {
+                format!("{name} has the highest score")
+            }
+            Some(_) if moves => "the best scores are tied, so the cluster balances the load".into(),
+            Some(_) => "no other node has a higher score".to_owned(),
+        };
+        let is_move_command = |origin: &Origin| match origin {
+            Origin::Configuration(id) => id.starts_with("cli-prefer-"),
+            Origin::History(..) => false,
+        };
+        let mut steps = nodes.iter().filter(|node| node.chosen).flat_map(|node| &node.steps);
+        let moved = steps.find(|step| step.cause.origins.iter().any(is_move_command));
+        let remedy = match moved {
+            Some(step) => step.cause.remedy.clone(),
+            None => moves.then(|| "To keep it in place, raise its resource-stickiness.".to_owned()),
+        };
+        Cause { remedy, ..Cause::new("node", text) }
+    }
+
+    /// Whether an instance of a promotable clone gets the promoted role, and why.
+    fn promotion(&self, rsc: RscIdx) -> Option<(&'static str, Cause)> {
+        let clone = self.uber_parent(rsc);
+        let limits = self[clone].as_clone().filter(|_| self[clone].is(RscFlags::PROMOTABLE))?;
+        let instance = causes::lineage(self, rsc).find(|at| self[*at].parent == Some(clone))?;
+        let (resource, score) = (&self[rsc], self[instance].sort_index);
+        let (is_promoted, shown) = (resource.role == Role::Promoted, readable_score(score));
+        let cause = |text: String| Cause::new("promotion", text);
+        if resource.next_role == Role::Promoted {
+            if let Some(promote) = self.unrunnable(rsc, "promote") {
+                return Some(("cannot be promoted", self.blocker(rsc, promote)));
+            }
+            let rank = if limits.promoted_max > 1 { "among the best" } else { "the best" };
+            let outcome = if is_promoted { "will stay promoted" } else { "will be promoted" };
+            return Some((outcome, cause(format!("its promotion score ({shown}) is {rank}"))));
+        }
+        let needs_quorum = matches!(self.options.no_quorum, NoQuorum::Freeze | NoQuorum::Demote);
+        let has_promoted = self.state(clone, false) == Role::Promoted;
+        let why = if let Some(limit) = causes::target_role(self, rsc, Role::Unpromoted) {
+            limit
+        } else if !self.quorate && needs_quorum {
+            causes::no_quorum()
+        } else if score >= 0 && has_promoted {
+            cause(format!("with a promotion score of {shown}, it ranks behind another instance"))
+        } else {
+            let text = match score {
+                // The scheduler uses -1 for a score that the agent has not set.
+                -1 => "its agent has set no promotion score".to_owned(),
+                ..0 => format!("its promotion score is negative ({shown})"),
+                _ => "promoted-max or promoted-node-max allows no promotion".to_owned(),
+            };
+            let remedy = "Check the promotion scores with `crm_mon -1 -A`, and the constraints \
+                          on the promoted role.";
+            Cause { remedy: (!has_promoted).then(|| remedy.to_owned()), ..cause(text) }
+        };
+        Some((if is_promoted { "will be demoted" } else { "will not be promoted" }, why))
+    }
+
+    /// The scores on the available nodes, and each cause that went into them.
+    fn score_lines(&self, rsc: RscIdx, nodes: &[&NodeReport], why: &Exclusions) -> Vec<String> {
+        let (mut scores, mut unavailable) = (Vec::new(), Vec::new());
+        let mut parts: Vec<(&str, i32, Vec<NodeIdx>)> = Vec::new();
+        for node in nodes.iter().copied() {
+            if !node.chosen && !self.is_available(node.index) {
+                let text = causes::unavailable(self, node.index).text;
+                if why.main.iter().all(|cause| cause.text != text) {
+                    unavailable.push(format!("Not considered: {text}"));
+                }
+                continue;
+            }
+            let score = readable_score(self.final_score(rsc, node.index));
+            scores.push(format!("{}={score}", node.node));
+            for (text, amount) in contributions(node) {
+                if amount < 0 && why.recorded.iter().any(|known| known == text) {
+                    continue;
+                }
+                match parts.iter().position(|part| part.0 == text && part.1 == amount) {
+                    Some(at) => parts[at].2.push(node.index),
+                    None => parts.push((text, amount, vec![node.index])),
+                }
+            }
+        }
+        let mut lines = vec![format!("Scores: {}", scores.join(", "))];
+        for (text, amount, on) in parts {
+            let sign = if amount > 0 { "+" } else { "" };
+            let (amount, on) = (readable_score(amount), self.node_list(&on));
+            lines.push(format!("{sign}{amount} on {on}: {text}"));
+        }
+        lines.extend(unavailable);
+        lines
+    }
+
+    /// What the scheduled actions of a resource wait for outside of the resource.
+    fn waiting_lines(&self, rsc: RscIdx) -> Vec<String> {
+        let mut lines = Vec::new();
+        for action in self[rsc].actions.iter().map(|at| &self.actions[*at]) {
+            let is_skipped = action.flags.any(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
+            let (Some(noun), Some(node)) = (task_noun(&action.task), action.node) else { continue };
+            if is_skipped || !action.is(ActionFlags::RUNNABLE) {
+                continue;
+            }
+            let inputs = action.before.iter().filter(|related| related.in_graph);
+            let names = distinct(inputs.filter_map(|input| self.foreign_action(rsc, input.action)));
+            if !names.is_empty() {
+                lines.push(format!("Its {noun} on {} waits for {}", self[node].name, list(&names)));
+            }
+        }
+        lines
+    }
+
+    fn final_score(&self, rsc: RscIdx, node: NodeIdx) -> i32 {
+        self[rsc].allowed.get(node).map_or(0, |entry| entry.score)
+    }
+
+    /// An action of a resource that the transition needs.
+    fn required(&self, rsc: RscIdx, task: &str) -> Option<ActionIdx> {
+        self[rsc].actions.iter().copied().find(|at| {
+            let action = &self.actions[*at];
+            &*action.task == task && action.node.is_some() && !action.is(ActionFlags::OPTIONAL)
+        })
+    }
+
+    /// A required action that cannot run although its node is online.
+    fn unrunnable(&self, rsc: RscIdx, task: &str) -> Option<ActionIdx> {
+        self.required(rsc, task).filter(|at| {
+            let action = &self.actions[*at];
+            !action.flags.any(ActionFlags::RUNNABLE | ActionFlags::PSEUDO)
+                && action.node.is_some_and(|node| self[node].online)
+        })
+    }
+}
+
+/// What each cause adds to the score on a node, without those that add nothing.
+fn contributions(node: &NodeReport) -> Vec<(&str, i32)> {
+    let mut sums: Vec<(&str, i32)> = Vec::new();
+    for step in node.steps.iter().chain(&node.later).filter(|step| !step.cause.is_derived) {
+        let text = step.cause.text.as_str();
+        match sums.iter().position(|sum| sum.0 == text) {
+            Some(at) => sums[at].1 = step.change.applied_to(sums[at].1),
+            None => sums.push((text, step.change.applied_to(0))),
+        }
+    }
+    sums.retain(|sum| sum.1 != 0);
+    sums
+}
+
+/// Words the reason of an action, such as "required db start".
+fn restart_reason(reason: &str) -> String {
+    let action = reason.strip_prefix("required ").and_then(|action| action.split_once(' '));
+    match action.and_then(|(id, task)| Some((id, task_noun(task)?))) {
+        Some((id, noun)) => format!("it is ordered after the {noun} of {id}"),
+        None => format!("the scheduler's reason is \"{reason}\""),
+    }
+}
+
+fn opt_in(nodes: &str) -> Cause {
+    let text = format!("no location constraint allows {nodes}, and symmetric-cluster is false");
+    Cause::new("option", text)
+        .with_remedy("Add a location constraint for each node that may run it.")
+}
+
+/// The texts in their order, without repetitions.
+fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
+    let mut kept = Vec::new();
+    for text in texts {
+        if !kept.contains(&text) {
+            kept.push(text);
+        }
+    }
+    kept
+}

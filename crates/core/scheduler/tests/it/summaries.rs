@@ -1,0 +1,374 @@
+//! The complete text of explanations for the common cases: answer, details and next step.
+
+use ha_xml::Document;
+use sched_model::Cluster;
+use scheduler::{Plan, Summary, Telling};
+
+use crate::cluster::{LOST, Small, primitive, view};
+
+const DEVICE: &str = r#"<primitive id="f" class="stonith" type="fence_x"/>"#;
+const DISABLED: &[(&str, &str)] = &[("target-role", "Stopped")];
+const NO_ACTION: &str = "No action is needed.";
+
+fn plan_of(document: &Document) -> Plan {
+    let cluster = Cluster::unpack_with_reasons(document, view(1_700_000_000, false)).unwrap();
+    Plan::make(cluster, Telling::default())
+}
+
+fn lines(summary: Summary) -> Vec<String> {
+    [summary.answer].into_iter().chain(summary.details).chain([summary.next_step]).collect()
+}
+
+fn text_in(document: &Document, id: &str) -> Vec<String> {
+    let plan = plan_of(document);
+    let explanation = plan.explanation().unwrap();
+    let report = explanation.resources.iter().find(|report| &*report.id == id).expect(id);
+    lines(plan.summary(report))
+}
+
+fn text(small: &Small, id: &str) -> Vec<String> {
+    text_in(&small.parsed(), id)
+}
+
+fn web(nodes: usize) -> Small {
+    Small::of(nodes).primitive("web", &[], "")
+}
+
+/// Two nodes, with web running on the first.
+fn running_web() -> Small {
+    web(2).ran(0, "web", "start", 0)
+}
+
+/// The history of web after a failed start and the stop that followed it.
+fn failed_start(status: i32, rc: i32) -> String {
+    let entry = |id: &str, task: &str, call: i32, status: i32, rc: i32| {
+        let key = format!("{call}:1:0:0f0f0f0f-0000-0000-0000-000000000000");
+        format!(
+            r#"<lrm_rsc_op id="{id}" operation_key="web_{task}_0" operation="{task}" interval="0"
+            call-id="{call}" rc-code="{rc}" op-status="{status}" crm_feature_set="3.19.6"
+            op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8" last-rc-change="1699999000"
+            transition-key="{key}" transition-magic="{status}:{rc};{key}"/>"#
+        )
+    };
+    let start = entry("web_last_failure_0", "start", 2, status, rc);
+    let stop = entry("web_last_0", "stop", 3, 0, 0);
+    let agent = r#"class="ocf" provider="systole" type="Nothing""#;
+    format!(r#"<lrm_resource id="web" {agent}>{start}{stop}</lrm_resource>"#)
+}
+
+#[test]
+fn stopped_by_target_role() {
+    let ban = r#"<rsc_location id="l" rsc="web" node="one" score="-INFINITY"/>"#;
+    assert_eq!(
+        text(&Small::of(2).primitive("web", DISABLED, "").constraint(ban), "web"),
+        [
+            "web is stopped and will stay stopped: its target-role is Stopped.",
+            "In addition, location constraint l bans it from one",
+            "To start it, run `crm_resource -r web --meta -p target-role -v Started`.",
+        ]
+    );
+}
+
+#[test]
+fn an_inherited_target_role_names_the_group() {
+    let group = format!(
+        r#"<group id="g"><meta_attributes id="m"><nvpair id="t" name="target-role"
+        value="Stopped"/></meta_attributes>{}</group>"#,
+        primitive("web", &[], "")
+    );
+    assert_eq!(
+        text(&Small::of(2).resource(&group).ran(0, "web", "start", 0), "web"),
+        [
+            "web is running on one and will be stopped: the target-role of g is Stopped.",
+            "To start it, run `crm_resource -r g --meta -p target-role -v Started`.",
+        ]
+    );
+}
+
+#[test]
+fn a_fatal_failure_is_stated_once() {
+    let small =
+        web(2).history(1, failed_start(0, 6)).attribute(1, "fail-count-web#start_0", "INFINITY");
+    assert_eq!(
+        text(&small, "web"),
+        [
+            "web is stopped and cannot start on any node: its start on two returned \
+             \"not configured\".",
+            "Fix the configuration, then run `crm_resource --cleanup -r web`.",
+        ]
+    );
+}
+
+#[test]
+fn a_start_that_timed_out() {
+    let small =
+        web(1).history(0, failed_start(2, 1)).attribute(0, "fail-count-web#start_0", "INFINITY");
+    assert_eq!(
+        text(&small, "web"),
+        [
+            "web is stopped and cannot start on any node: its start on one timed out.",
+            "Fix the delay or raise the operation's timeout, then run \
+             `crm_resource --cleanup -r web`.",
+        ]
+    );
+}
+
+#[test]
+fn the_fail_count_reached_the_threshold() {
+    let small = Small::of(1)
+        .primitive("web", &[("migration-threshold", "2")], "")
+        .history(0, failed_start(0, 1))
+        .attribute(0, "fail-count-web#start_0", "2");
+    assert_eq!(
+        text(&small, "web"),
+        [
+            "web is stopped and cannot start on any node: its fail count on one reached \
+             migration-threshold=2.",
+            "Last failure: its start on one returned \"error\"",
+            "Find the cause in the node's pacemaker.log and fix it, then run \
+             `crm_resource --cleanup -r web`.",
+        ]
+    );
+}
+
+#[test]
+fn a_failed_stop_without_fencing_blocks() {
+    assert_eq!(
+        text(&web(2).ran(0, "web", "stop", 1), "web"),
+        [
+            "web is blocked on one and will not be stopped or recovered: its stop on one \
+             returned \"error\".",
+            "Make sure that it is stopped, then run `crm_resource --cleanup -r web`.",
+        ]
+    );
+}
+
+#[test]
+fn banned_from_its_node() {
+    let ban = r#"<rsc_location id="cli-ban-web-on-one" rsc="web" node="one" score="-INFINITY"/>"#;
+    assert_eq!(
+        text(&running_web().constraint(ban), "web"),
+        [
+            "web is running on one and will move to two: location constraint cli-ban-web-on-one \
+             bans it from one.",
+            "Scores: one=-INFINITY, two=0",
+            "To undo the move or ban, run `crm_resource --clear -r web`.",
+        ]
+    );
+}
+
+#[test]
+fn moved_by_the_administrator() {
+    let wish = r#"<rsc_location id="cli-prefer-web" rsc="web" node="two" score="INFINITY"/>"#;
+    assert_eq!(
+        text(&running_web().constraint(wish), "web"),
+        [
+            "web is running on one and will move to two: two has the highest score.",
+            "Scores: one=0, two=INFINITY",
+            "+INFINITY on two: location constraint cli-prefer-web",
+            "To undo the move or ban, run `crm_resource --clear -r web`.",
+        ]
+    );
+}
+
+#[test]
+fn kept_in_place_by_stickiness() {
+    let small = Small::of(2)
+        .primitive("web", &[("resource-stickiness", "100")], "")
+        .ran(0, "web", "start", 0)
+        .constraint(r#"<rsc_location id="l" rsc="web" node="two" score="50"/>"#);
+    assert_eq!(
+        text(&small, "web"),
+        [
+            "web is running on one and will stay there: one has the highest score.",
+            "Scores: one=100, two=50",
+            "+100 on one: resource-stickiness=100",
+            "+50 on two: location constraint l",
+            NO_ACTION,
+        ]
+    );
+}
+
+#[test]
+fn colocated_with_a_stopped_resource() {
+    let together = r#"<rsc_colocation id="co" rsc="web" with-rsc="db" score="INFINITY"/>"#;
+    assert_eq!(
+        text(&web(2).primitive("db", DISABLED, "").constraint(together), "web"),
+        [
+            "web is stopped and cannot start on any node: it must run with db (colocation \
+             constraint co), which cannot run.",
+            "To see why, run `crm_resource --why --explain -r db`.",
+        ]
+    );
+}
+
+#[test]
+fn ordered_after_a_stopped_resource() {
+    let order = r#"<rsc_order id="or" first="db" then="web"/>"#;
+    assert_eq!(
+        text(&web(1).primitive("db", DISABLED, "").constraint(order), "web"),
+        [
+            "web is stopped and cannot start on one: it is ordered after the start of db, which \
+             is not possible.",
+            "Scores: one=0",
+            "To see why, run `crm_resource --why --explain -r db`.",
+        ]
+    );
+}
+
+#[test]
+fn without_quorum() {
+    let mut document = web(1).parsed();
+    let root = document.root().id();
+    document.set_attr(root, "have-quorum", "0").unwrap();
+    assert_eq!(
+        text_in(&document, "web"),
+        [
+            "web is stopped and cannot start on one: this partition has no quorum.",
+            "Scores: one=0",
+            "Start or reconnect the missing nodes; `corosync-quorumtool` shows the votes.",
+        ]
+    );
+}
+
+#[test]
+fn its_node_is_in_standby() {
+    assert_eq!(
+        text(&running_web().attribute(0, "standby", "on"), "web"),
+        [
+            "web is running on one and will move to two: one is in standby.",
+            "Scores: two=0",
+            "To use one again, run `crm_standby -N one --delete`.",
+        ]
+    );
+}
+
+#[test]
+fn no_node_has_the_capacity() {
+    let needs = r#"<utilization id="u"><nvpair id="m" name="memory" value="4"/></utilization>"#;
+    let small =
+        Small::of(2).option("placement-strategy", "utilization").primitive("web", &[], needs);
+    assert_eq!(
+        text(&small, "web"),
+        [
+            "web is stopped and cannot start on any node: it needs more capacity (memory=4) than \
+             is left on one and two.",
+            "Raise the capacity of a node, or lower the utilization of its resources.",
+        ]
+    );
+}
+
+#[test]
+fn unmanaged() {
+    let small = Small::of(2).primitive("web", &[("is-managed", "false")], "");
+    assert_eq!(
+        text(&small.ran(0, "web", "start", 0), "web"),
+        [
+            "web is running on one and will not be stopped or recovered: it is unmanaged \
+             (is-managed=false).",
+            "To manage it again, run `crm_resource -r web --meta -p is-managed -v true`.",
+        ]
+    );
+}
+
+#[test]
+fn without_a_fence_device() {
+    assert_eq!(
+        text(&web(2).fencing(), "web"),
+        [
+            "web is stopped and will not be started: fencing is enabled (stonith-enabled), but no \
+             fence device is configured.",
+            "Configure a fence device.",
+        ]
+    );
+}
+
+#[test]
+fn a_clone_instance_without_a_node() {
+    let clone = format!(r#"<clone id="c">{}</clone>"#, primitive("web", &[], ""));
+    assert_eq!(
+        text(&Small::of(2).resource(&clone).attribute(1, "standby", "on"), "web:1"),
+        [
+            "web:1 is stopped and cannot start on any node: c has reached its instance limit on \
+             one; two is in standby.",
+            "To use two again, run `crm_standby -N two --delete`.",
+        ]
+    );
+}
+
+/// A promotable clone with one running instance.
+fn promotable() -> Small {
+    let clone = format!(
+        r#"<clone id="c"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/>
+        <nvpair id="s" name="resource-stickiness" value="1"/></meta_attributes>{}</clone>"#,
+        primitive("db", &[], "")
+    );
+    Small::of(1).resource(&clone).ran(0, "db", "start", 0)
+}
+
+#[test]
+fn promoted() {
+    assert_eq!(
+        text(&promotable().attribute(0, "master-db", "10"), "db:0"),
+        [
+            "db:0 is running on one and will be promoted: its promotion score (10) is the best.",
+            "Scores: one=11",
+            "+1 on one: resource-stickiness=1",
+            "+10 on one: the promotion score of db:0",
+            NO_ACTION,
+        ]
+    );
+}
+
+#[test]
+fn not_promoted_without_a_promotion_score() {
+    assert_eq!(
+        text(&promotable(), "db:0"),
+        [
+            "db:0 is running on one and will not be promoted: its agent has set no promotion \
+             score.",
+            "Scores: one=1",
+            "+1 on one: resource-stickiness=1",
+            "Check the promotion scores with `crm_mon -1 -A`, and the constraints on the promoted \
+             role.",
+        ]
+    );
+}
+
+#[test]
+fn a_lost_node_is_fenced_before_its_resource_moves() {
+    let small = running_web().fencing().resource(DEVICE).state(0, LOST);
+    let explanation = plan_of(&small.parsed()).explanation().unwrap();
+    assert_eq!(
+        lines(explanation.fencing[0].summary()),
+        [
+            "Node one will be fenced (reboot): peer is no longer part of the cluster.",
+            "In addition, web is thought to be active there",
+            "To see the result, run `stonith_admin --history one`.",
+        ]
+    );
+    assert_eq!(
+        text(&small, "web"),
+        [
+            "web was running on one and will move to two: one is unclean and will be fenced.",
+            "Scores: two=0",
+            "Its start on two waits for the fencing of one",
+            NO_ACTION,
+        ]
+    );
+}
+
+#[test]
+fn a_failed_stop_is_the_cause_of_fencing() {
+    let small = web(2).fencing().resource(DEVICE).ran(0, "web", "stop", 1);
+    let explanation = plan_of(&small.parsed()).explanation().unwrap();
+    assert_eq!(
+        lines(explanation.fencing[0].summary()),
+        [
+            "Node one will be fenced (reboot): web failed there (its stop on one returned \
+             \"error\").",
+            "Find the cause in the node's pacemaker.log and fix it, then run \
+             `crm_resource --cleanup -r web`.",
+        ]
+    );
+}
