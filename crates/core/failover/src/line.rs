@@ -96,7 +96,8 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
                 .then(|| between("Node ", " ").map(Fact::Back))?;
         }
         if text.starts_with("Requesting fencing") {
-            return Some(Fact::FencingAsked(between("targeting node ", " ")?));
+            // Pacemaker 2.1.5 logs "of node", and 2.1.9 "targeting node".
+            return Some(Fact::FencingAsked(between(" node ", " ")?));
         }
         if text.starts_with("Initiating controller shutdown sequence") {
             return Some(Fact::Leaves(by.to_owned()));

@@ -104,3 +104,11 @@ fn a_clean_shutdown_is_a_cause() {
     let story = last(read(&log)).expect("a node left");
     assert_eq!(story.steps[0].fact, Fact::Leaves("n1".to_owned()));
 }
+
+#[test]
+fn a_fencing_request_is_read_in_both_wordings() {
+    for word in ["of", "targeting"] {
+        let text = format!("Requesting fencing (reboot) {word} node n2 | action=1 timeout=60");
+        assert_eq!(read(&controller_line(1, &text))[0].fact, Fact::FencingAsked("n2".to_owned()));
+    }
+}
