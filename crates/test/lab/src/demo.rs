@@ -74,7 +74,7 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
     conclude(&outcome, &story);
     match dir {
         Some(dir) if dir.path().exists() => {
-            println!("The demo's files remain in {}", dir.path().display())
+            println!("The demo's files remain in {}", dir.path().display());
         }
         _ => println!("The demo's nodes and files have been removed."),
     }
