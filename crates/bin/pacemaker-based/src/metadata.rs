@@ -5,17 +5,17 @@
 pub(crate) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="pacemaker-based" version="2.1.9">
   <version>1.1</version>
-  <longdesc lang="en">Options of the cluster that the CIB manager reads</longdesc>
-  <shortdesc lang="en">Options of the CIB manager</shortdesc>
+  <longdesc lang="en">Cluster options that the CIB manager uses</longdesc>
+  <shortdesc lang="en">CIB manager options</shortdesc>
   <parameters>
     <parameter name="enable-acl">
-      <longdesc lang="en">Whether users other than root and hacluster see and change only what access control lists let them</longdesc>
-      <shortdesc lang="en">Whether access control lists are in force</shortdesc>
+      <longdesc lang="en">If true, users other than root and hacluster can read and change only the parts of the CIB that their ACL roles allow. If false, every member of the haclient group has full access.</longdesc>
+      <shortdesc lang="en">Whether access control lists (ACLs) are enforced</shortdesc>
       <content type="boolean" default="false"/>
     </parameter>
     <parameter name="cluster-ipc-limit">
-      <longdesc lang="en">How many messages may wait for a cluster daemon before it is evicted. Systole always allows 1048576 messages or 256 MiB, so this option never needs to be raised.</longdesc>
-      <shortdesc lang="en">Messages that may wait for a daemon before it is evicted</shortdesc>
+      <longdesc lang="en">Systole always allows its daemons a backlog of 1048576 messages or 256 MiB, so this option does not have to be raised. It matters only on nodes that run upstream Pacemaker.</longdesc>
+      <shortdesc lang="en">Number of queued IPC messages at which a cluster daemon is disconnected</shortdesc>
       <content type="integer" default="500"/>
     </parameter>
   </parameters>

@@ -5,52 +5,77 @@ use std::fmt::Write as _;
 /// An option: name, type, default, what it is for, more about it.
 struct Described(&'static str, &'static str, &'static str, &'static str, &'static str);
 
-/// What is left alone unless somebody knows why.
-const ADVANCED: &str = "*** Advanced Use Only ***";
-
-/// Names, types and defaults are the reference's; the words are our own.
+/// Names, types and defaults are the reference's; the words are our own. pcs marks an
+/// option as advanced if its short description starts with `*** Advanced Use Only *** `.
 #[rustfmt::skip]
 const OPTIONS: &[Described] = &[
     Described("dc-version", "string", "",
-        "The version of the node that decides",
-        "Set by the cluster"),
+        "Pacemaker version of the DC",
+        "The cluster sets this option when a DC is elected. Do not change it."),
     Described("cluster-infrastructure", "string", "",
-        "What tells the cluster who is in it",
-        "Set by the cluster"),
+        "Membership and messaging layer in use",
+        "The cluster sets this option to corosync. Do not change it."),
     Described("cluster-name", "string", "",
-        "A name for the cluster",
-        "Rules may refer to it as #cluster-name"),
+        "Name of the cluster",
+        "Rules can test the name as the node attribute #cluster-name. If the option is not set, \
+         the cluster copies the name from corosync.conf."),
     Described("dc-deadtime", "time", "20s",
-        "How long a node that starts waits for one that decides",
-        "A busy network or slow switches need more"),
+        "How long to wait for a DC at startup",
+        "A node that finds no DC within this time starts an election. Increase it if nodes or \
+         switches are slow to connect after a boot. 0 is invalid and gives the default."),
     Described("cluster-recheck-interval", "time", "15min",
-        "After which time the cluster is looked at although nothing has happened",
-        "For rules with dates, and in case that something was overlooked; 0 is never"),
+        "Longest time between two runs of the scheduler",
+        "The scheduler runs after every relevant change, and also when the cluster has been idle \
+         for this long. That catches rules whose next change cannot be calculated, such as those \
+         with a date_spec. 0 disables the periodic run; failure timeouts and other date rules \
+         still take effect on time."),
     Described("fence-reaction", "select", "stop",
-        "What a node does that hears of its own fencing",
-        "stop ends the cluster software there and keeps it down, panic restarts the machine"),
-    Described("election-timeout", "time", "2min", ADVANCED,
-        "How long a vote waits for answers before it has won"),
-    Described("shutdown-escalation", "time", "20min", ADVANCED,
-        "After which time a node leaves that nobody lets go"),
-    Described("join-integration-timeout", "time", "3min", ADVANCED,
-        "How long nodes may take to answer that they want to join"),
-    Described("join-finalization-timeout", "time", "30min", ADVANCED,
-        "How long nodes may take to join"),
-    Described("transition-delay", "time", "0s", ADVANCED,
-        "How long the cluster waits for further changes before it plans anew"),
+        "What a node does when it is notified of its own fencing",
+        "A node can outlive its fencing, for example if the device only cuts off its storage. \
+         With stop, Pacemaker exits on that node and is not restarted. With panic, the node \
+         resets itself as PCMK_panic_action specifies."),
+    Described("election-timeout", "time", "2min",
+        "*** Advanced Use Only *** How long a DC election waits for votes",
+        "A candidate that has not lost the election within this time wins it, even if some nodes \
+         have not voted. 0 is invalid and gives the default."),
+    Described("shutdown-escalation", "time", "20min",
+        "*** Advanced Use Only *** How long a node waits for the DC to complete its shutdown",
+        "After this time the controller exits even if resources are still active, and the node \
+         can be fenced. Allow enough time to stop all resources of a node. 0 is invalid and \
+         gives the default."),
+    Described("join-integration-timeout", "time", "3min",
+        "*** Advanced Use Only *** How long the DC waits for nodes to answer a join offer",
+        "After this time the DC continues without the nodes that have not answered. 0 is invalid \
+         and gives the default."),
+    Described("join-finalization-timeout", "time", "30min",
+        "*** Advanced Use Only *** How long the DC waits for nodes to complete a join",
+        "This limits the last phase of a join, in which the CIB is synchronized and each node \
+         reports its resource history. 0 is invalid and gives the default."),
+    Described("transition-delay", "time", "0s",
+        "*** Advanced Use Only *** How long to wait for further changes before the scheduler \
+         runs",
+        "A delay lets one transition handle several related changes, but slows down every \
+         recovery by the same time. 0 runs the scheduler at once."),
     Described("stonith-watchdog-timeout", "time", "0",
-        "After which time a node without quorum has certainly reset itself by its watchdog",
-        "0 does not count on it; a negative value is twice SBD_WATCHDOG_TIMEOUT. It must be longer than that on all nodes"),
+        "How long to wait until a lost node is assumed to have been reset by its watchdog",
+        "This enables watchdog fencing, which needs sbd. 0 disables it. A positive value must be \
+         longer than SBD_WATCHDOG_TIMEOUT on every node that uses a watchdog. A negative value \
+         means twice the local SBD_WATCHDOG_TIMEOUT, and is safe only if that is the same on all \
+         nodes."),
     Described("stonith-max-attempts", "integer", "10",
-        "How often the fencing of a node may fail before it is given up for now",
-        ""),
+        "How many times fencing of a node may fail before the cluster stops retrying",
+        "After this many failures, the cluster retries only when something else causes a new \
+         transition. The value must be positive."),
     Described("load-threshold", "percentage", "80%",
-        "From which load on a node gets less to do at once",
-        ""),
+        "System load at which a node gets fewer actions at once",
+        "The percentage is relative to the node's number of CPUs. The further the load average \
+         exceeds it, the more the cluster throttles actions on that node. With 0%, the load \
+         average is ignored, but a busy CIB manager still causes throttling."),
     Described("node-action-limit", "integer", "0",
-        "How many actions a node takes at once",
-        "0 is twice the number of its processors"),
+        "Maximum number of concurrent actions on one node",
+        "0 means twice the node's number of CPUs. The limit is lower while the node is under \
+         load. PCMK_node_action_limit in /etc/default/pacemaker overrides this option for one \
+         node."),
 ];
 
 /// The values of `fence-reaction`, the only option of type `select`.
@@ -62,12 +87,11 @@ pub(crate) fn metadata() -> String {
         "<?xml version=\"1.0\"?>\n\
          <resource-agent name=\"pacemaker-controld\" version=\"2.1.9\">\n  \
          <version>1.1</version>\n  \
-         <longdesc lang=\"en\">Options of the cluster that the controller reads</longdesc>\n  \
-         <shortdesc lang=\"en\">Options of the controller</shortdesc>\n  \
+         <longdesc lang=\"en\">Cluster options that the controller uses</longdesc>\n  \
+         <shortdesc lang=\"en\">Controller options</shortdesc>\n  \
          <parameters>\n",
     );
-    for Described(name, kind, default, short, more) in OPTIONS {
-        let long = if more.is_empty() { short } else { more };
+    for Described(name, kind, default, short, long) in OPTIONS {
         let default =
             if default.is_empty() { String::new() } else { format!(" default=\"{default}\"") };
         let _ = write!(

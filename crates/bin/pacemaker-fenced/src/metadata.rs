@@ -16,56 +16,67 @@ const ROWS: [Row; 7] = [
         "string",
         "port",
         true,
-        "The agent's parameter that gets the target's name",
-        "Agents learn which machine is meant by 'port' or 'plug'. An agent that calls it otherwise needs its own word here; 'none' passes nothing.",
+        "Agent parameter that receives the target",
+        "By default the fencer passes the target as port, or as plug if the agent declares only \
+         that parameter. Set another name if the agent needs one, or none to pass the target \
+         only as nodename.",
     ),
     (
         "pcmk_host_map",
         "string",
         "",
         false,
-        "What the device calls the nodes",
-        "Pairs of a node's name and the device's for it, such as node1:1;node2:2,3 for ports 1, and 2 and 3.",
+        "Ports or names by which the device knows the nodes",
+        "Write NODE:PORT entries, separated by semicolons. For example, node1:1;node2:2,3 fences \
+         node1 through port 1, and node2 through ports 2 and 3.",
     ),
     (
         "pcmk_host_list",
         "string",
         "",
         false,
-        "The nodes that the device can fence",
-        "Names with blanks or commas between them; needed where pcmk_host_check is static-list.",
+        "Nodes that the device can fence",
+        "Separate the names with spaces, commas or semicolons. The list applies when \
+         pcmk_host_check is static-list, together with the nodes in pcmk_host_map.",
     ),
     (
         "pcmk_host_check",
         "select",
         "",
         false,
-        "How it is found out which nodes the device can fence",
-        "static-list: those of pcmk_host_list and pcmk_host_map; dynamic-list: the agent lists them; status: the agent is asked about one; none: it can fence all.",
+        "How to determine which nodes the device can fence",
+        "static-list uses pcmk_host_list and pcmk_host_map. dynamic-list runs the agent's list \
+         action, and status runs its status action for the target. none assumes that the device \
+         can fence every node. The default is static-list if a list or map is set, and otherwise \
+         the first of dynamic-list, status and none that the agent supports.",
     ),
     (
         "pcmk_delay_max",
         "time",
         "0s",
         false,
-        "The longest random delay before the device acts",
-        "Nodes that fence each other at the same moment both lose; a random delay lets one be first. The delay is between pcmk_delay_base and this.",
+        "Maximum random delay before off and reboot actions",
+        "The fencer waits for a random time between pcmk_delay_base and this value, so that two \
+         nodes are unlikely to fence each other at the same moment. 0 adds no random delay.",
     ),
     (
         "pcmk_delay_base",
         "string",
         "0s",
         false,
-        "The least delay before the device acts",
-        "A delay for all targets, or for some, such as node1:0s;node2:10s: the node that should live is fenced later.",
+        "Fixed delay before off and reboot actions",
+        "Give one duration for all targets, or one for each target, as in node1:0s;node2:10s. \
+         The node with the longer delay survives a fencing race. If pcmk_delay_max is set, it \
+         limits this value.",
     ),
     (
         "pcmk_action_limit",
         "integer",
         "1",
         false,
-        "How many actions the device can carry out at once",
-        "-1 is any number. The cluster option concurrent-fencing must be on for more than one to be of use.",
+        "Maximum number of concurrent actions on the device",
+        "The limit applies to each node that uses the device. -1 means no limit. The cluster \
+         fences several nodes at once only if concurrent-fencing is true.",
     ),
 ];
 
@@ -80,8 +91,8 @@ pub(crate) fn metadata() -> String {
         r#"<?xml version="1.0"?>
 <resource-agent name="pacemaker-fenced" version="2.1.9">
   <version>1.1</version>
-  <longdesc lang="en">Parameters that all fence devices have and the fencer itself uses</longdesc>
-  <shortdesc lang="en">Parameters of all fence devices</shortdesc>
+  <longdesc lang="en">The fencer interprets these parameters itself, so they work with every fence agent.</longdesc>
+  <shortdesc lang="en">Parameters common to all fence devices</shortdesc>
   <parameters>
 "#,
     );
@@ -90,16 +101,19 @@ pub(crate) fn metadata() -> String {
         parameter(&mut text, name, (kind, default), &format!("{prefix}{short}"), long);
     }
     for action in ACTIONS {
-        let instead = format!("{ADVANCED}The agent's word for '{action}'");
+        let instead = format!("{ADVANCED}Agent action to run instead of '{action}'");
         let long = format!(
-            "Some devices know '{action}' by another name, or are to do something else for it."
+            "Set this if the agent has another name for '{action}', or should do something else \
+             in its place."
         );
         parameter(&mut text, &format!("pcmk_{action}_action"), ("string", action), &instead, &long);
-        let timeout = format!("{ADVANCED}The timeout of '{action}' in place of stonith-timeout");
-        let long = format!("Some devices need much more or less time than others for '{action}'.");
-        parameter(&mut text, &format!("pcmk_{action}_timeout"), ("time", "60s"), &timeout, &long);
-        let retries = format!("{ADVANCED}How often '{action}' is tried within its timeout");
-        let long = "A device that is busy with something else may fail at first: it is tried again while there is time.";
+        let timeout = format!("{ADVANCED}Timeout of the '{action}' action on this device");
+        let long = "If this is not set, or is less than 1s, the timeout of the request applies. \
+                    For fencing by the cluster, that is stonith-timeout.";
+        parameter(&mut text, &format!("pcmk_{action}_timeout"), ("time", "60s"), &timeout, long);
+        let retries = format!("{ADVANCED}Maximum number of attempts at the '{action}' action");
+        let long = "The number includes the first attempt. A failed action is retried after 1s, \
+                    unless it has used 70% or more of its timeout.";
         parameter(&mut text, &format!("pcmk_{action}_retries"), ("integer", "2"), &retries, long);
     }
     text.push_str("  </parameters>\n</resource-agent>\n");

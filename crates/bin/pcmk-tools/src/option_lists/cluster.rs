@@ -5,163 +5,220 @@ use super::{Known, Use};
 #[rustfmt::skip]
 pub(super) const OPTIONS: &[Known] = &[
     Known::new("dc-version", "version", None,
-        "The version of the node that decides",
-        "Set by the cluster")
+        "Pacemaker version of the DC",
+        "The cluster sets this option when a DC is elected. Do not change it.")
         .used(Use::Generated),
     Known::new("cluster-infrastructure", "string", None,
-        "What tells the cluster who is in it",
-        "Set by the cluster")
+        "Membership and messaging layer in use",
+        "The cluster sets this option to corosync. Do not change it.")
         .used(Use::Generated),
     Known::new("cluster-name", "string", None,
-        "A name for the cluster",
-        "Rules may refer to it as #cluster-name"),
+        "Name of the cluster",
+        "Rules can test the name as the node attribute #cluster-name. If the option is not set, \
+         the cluster copies the name from corosync.conf."),
     Known::new("dc-deadtime", "duration", Some("20s"),
-        "How long a node that starts waits for one that decides",
-        "A busy network or slow switches need more"),
+        "How long to wait for a DC at startup",
+        "A node that finds no DC within this time starts an election. Increase it if nodes or \
+         switches are slow to connect after a boot. 0 is invalid and gives the default."),
     Known::new("cluster-recheck-interval", "duration", Some("15min"),
-        "After which time the cluster is looked at although nothing has happened",
-        "For rules with dates, and in case that something was overlooked; 0 is never"),
+        "Longest time between two runs of the scheduler",
+        "The scheduler runs after every relevant change, and also when the cluster has been idle \
+         for this long. That catches rules whose next change cannot be calculated, such as those \
+         with a date_spec. 0 disables the periodic run; failure timeouts and other date rules \
+         still take effect on time."),
     Known::new("fence-reaction", "select", Some("stop"),
-        "What a node does that hears of its own fencing",
-        "stop ends the cluster software there and keeps it down, panic restarts the machine")
+        "What a node does when it is notified of its own fencing",
+        "A node can outlive its fencing, for example if the device only cuts off its storage. \
+         With stop, Pacemaker exits on that node and is not restarted. With panic, the node \
+         resets itself as PCMK_panic_action specifies.")
         .one_of(&["stop", "panic"]),
     Known::new("election-timeout", "duration", Some("2min"),
-        "How long a vote waits for answers before it has won",
-        "")
+        "How long a DC election waits for votes",
+        "A candidate that has not lost the election within this time wins it, even if some nodes \
+         have not voted. 0 is invalid and gives the default.")
         .used(Use::Advanced),
     Known::new("shutdown-escalation", "duration", Some("20min"),
-        "After which time a node leaves that nobody lets go",
-        "")
+        "How long a node waits for the DC to complete its shutdown",
+        "After this time the controller exits even if resources are still active, and the node \
+         can be fenced. Allow enough time to stop all resources of a node. 0 is invalid and \
+         gives the default.")
         .used(Use::Advanced),
     Known::new("join-integration-timeout", "duration", Some("3min"),
-        "How long nodes may take to answer that they want to join",
-        "")
+        "How long the DC waits for nodes to answer a join offer",
+        "After this time the DC continues without the nodes that have not answered. 0 is invalid \
+         and gives the default.")
         .used(Use::Advanced),
     Known::new("join-finalization-timeout", "duration", Some("30min"),
-        "How long nodes may take to join",
-        "")
+        "How long the DC waits for nodes to complete a join",
+        "This limits the last phase of a join, in which the CIB is synchronized and each node \
+         reports its resource history. 0 is invalid and gives the default.")
         .used(Use::Advanced),
     Known::new("transition-delay", "duration", Some("0s"),
-        "How long the cluster waits for further changes before it plans anew",
-        "")
+        "How long to wait for further changes before the scheduler runs",
+        "A delay lets one transition handle several related changes, but slows down every \
+         recovery by the same time. 0 runs the scheduler at once.")
         .used(Use::Advanced),
     Known::new("no-quorum-policy", "select", Some("stop"),
-        "What happens to resources on nodes without quorum",
-        "Without quorum nobody knows what the other nodes do")
+        "What a partition without quorum does with its resources",
+        "stop stops them. freeze keeps them running, but recovers nothing from nodes outside the \
+         partition. ignore continues as if there were quorum. demote demotes promoted instances \
+         and stops resources that are not promotable. fence, or its old name suicide, fences \
+         every node in the partition.")
         .one_of(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]),
     Known::new("shutdown-lock", "boolean", Some("false"),
-        "Whether resources stay with a node that is shut down in good order",
-        "They wait for it until it is back, or for shutdown-lock-limit; fence devices, connections to remote nodes, clones and bundles never wait"),
+        "Whether resources stay locked to a node that shuts down cleanly",
+        "If true, the node's resources remain stopped until it rejoins or shutdown-lock-limit \
+         expires, instead of moving to other nodes. Fence devices, remote connections, clones \
+         and bundles are never locked."),
     Known::new("shutdown-lock-limit", "duration", Some("0"),
-        "How long resources wait for a node that was shut down",
-        "Counted from the request to shut down; 0 is without end"),
+        "How long a shutdown lock lasts at most",
+        "The time counts from the node's shutdown request. When it expires, the resources can \
+         start on other nodes. 0 means no limit."),
     Known::new("enable-acl", "boolean", Some("false"),
-        "Whether access control lists are in force",
-        "Users other than root and hacluster then see and change only what the lists let them"),
+        "Whether access control lists (ACLs) are enforced",
+        "If true, users other than root and hacluster can read and change only the parts of the \
+         CIB that their ACL roles allow. If false, every member of the haclient group has full \
+         access."),
     Known::new("symmetric-cluster", "boolean", Some("true"),
-        "Whether resources may run on nodes that no constraint names",
-        ""),
+        "Whether resources may run on any node by default",
+        "If false, a resource runs only on nodes that a location constraint allows."),
     Known::new("maintenance-mode", "boolean", Some("false"),
-        "Whether the cluster leaves all resources as they are",
-        "Nothing is started, stopped or monitored"),
+        "Whether all resources are in maintenance mode",
+        "If true, the cluster does not start, stop, monitor or recover any resource. Active \
+         resources keep running."),
     Known::new("start-failure-is-fatal", "boolean", Some("true"),
-        "Whether a failed start keeps a resource from the node for good",
-        "Otherwise migration-threshold decides"),
+        "Whether one failed start bans a resource from the node",
+        "If true, a failed start sets the fail count to INFINITY, and the resource stays off the \
+         node until the failure is cleaned up or expires. If false, the start is retried there \
+         until migration-threshold is reached."),
     Known::new("enable-startup-probes", "boolean", Some("true"),
-        "Whether resources are looked for on nodes that join",
-        ""),
+        "Whether resources are probed on nodes where their state is unknown",
+        "If false, the cluster does not detect a resource that is already active on a joining \
+         node, and can start it a second time."),
     Known::new("stonith-enabled", "boolean", Some("true"),
-        "Whether nodes may be fenced",
-        "Without fencing a node that does not answer counts as harmless: what ran there is started elsewhere, and data can be destroyed")
+        "Whether the cluster fences failed nodes",
+        "If false, an unresponsive node is assumed to run nothing, and its resources start \
+         elsewhere at once. They can then be active twice and corrupt data. If true, resources \
+         do not start until a fence device or watchdog fencing is configured.")
         .used(Use::Advanced),
     Known::new("stonith-action", "select", Some("reboot"),
-        "What fence devices do with a node",
-        "poweroff is an old name of off")
+        "Action that fences a node",
+        "reboot restarts the node, and off leaves it powered off. poweroff is a deprecated name \
+         for off.")
         .one_of(&["reboot", "off", "poweroff"]),
     Known::new("stonith-timeout", "duration", Some("60s"),
-        "How long fencing may take, for agents that ask",
-        "The cluster itself does not use it"),
+        "Default timeout of the fencing actions on, off and reboot",
+        "The timeout applies to each device that is tried. A device can override it with \
+         pcmk_on_timeout, pcmk_off_timeout or pcmk_reboot_timeout."),
     Known::new("have-watchdog", "boolean", Some("false"),
-        "Whether a watchdog is in use",
-        "Set by the cluster")
+        "Whether sbd was detected",
+        "The cluster sets this option. Do not change it. To use watchdog fencing, set \
+         stonith-watchdog-timeout.")
         .used(Use::Generated),
     Known::new("stonith-watchdog-timeout", "timeout", Some("0"),
-        "After which time a node without quorum has certainly reset itself by its watchdog",
-        "0 does not count on it; a negative value is twice SBD_WATCHDOG_TIMEOUT. It must be longer than that on all nodes"),
+        "How long to wait until a lost node is assumed to have been reset by its watchdog",
+        "This enables watchdog fencing, which needs sbd. 0 disables it. A positive value must be \
+         longer than SBD_WATCHDOG_TIMEOUT on every node that uses a watchdog. A negative value \
+         means twice the local SBD_WATCHDOG_TIMEOUT, and is safe only if that is the same on all \
+         nodes."),
     Known::new("stonith-max-attempts", "score", Some("10"),
-        "How often the fencing of a node may fail before it is given up for now",
-        ""),
+        "How many times fencing of a node may fail before the cluster stops retrying",
+        "After this many failures, the cluster retries only when something else causes a new \
+         transition. The value must be positive."),
     Known::new("concurrent-fencing", "boolean", Some("false"),
-        "Whether several nodes may be fenced at a time",
-        ""),
+        "Whether several nodes may be fenced at the same time",
+        "If false, the fencing actions of a transition run one after another."),
     Known::new("startup-fencing", "boolean", Some("true"),
-        "Whether nodes that were never seen are fenced when the cluster starts",
-        "Without it resources may run twice")
+        "Whether to fence nodes that have not been seen since the cluster started",
+        "If false, such nodes are assumed to run nothing. This is unsafe: if one of them is only \
+         unreachable, its resources can be active twice.")
         .used(Use::Advanced),
     Known::new("priority-fencing-delay", "duration", Some("0"),
-        "How long the fencing of the more valuable nodes is put off",
-        "In a cluster that is split in halves, the side with the higher sum of priorities wins; the value should be twice the longest delay of a device"),
+        "Delay before the node with the highest resource priority is fenced",
+        "When half or more of the nodes are lost, the delay lets the node whose resources have \
+         the highest total priority win a fencing race. It is added to the device's own delay, \
+         and should be about twice the longest pcmk_delay_max or pcmk_delay_base. 0 disables it."),
     Known::new("node-pending-timeout", "duration", Some("0"),
-        "How long a node may take to join before it is fenced",
-        "0 is without end"),
+        "How long a Corosync member may run without Pacemaker before it is fenced",
+        "The time counts from when the node became a member, and ends when its controller joins \
+         the process group. 0 never fences such a node."),
     Known::new("cluster-delay", "duration", Some("60s"),
-        "How long a message between nodes may take",
-        "Added to the timeout of each action on another node"),
+        "Extra time that the DC waits for the result of an action",
+        "This allows for network and processing delays. An action fails if its result has not \
+         reached the DC within its own timeout plus this time."),
     Known::new("load-threshold", "percentage", Some("80%"),
-        "From which load on a node gets less to do at once",
-        ""),
+        "System load at which a node gets fewer actions at once",
+        "The percentage is relative to the node's number of CPUs. The further the load average \
+         exceeds it, the more the cluster throttles actions on that node. With 0%, the load \
+         average is ignored, but a busy CIB manager still causes throttling."),
     Known::new("node-action-limit", "integer", Some("0"),
-        "How many actions a node takes at once",
-        "0 is twice the number of its processors"),
+        "Maximum number of concurrent actions on one node",
+        "0 means twice the node's number of CPUs. The limit is lower while the node is under \
+         load. PCMK_node_action_limit in /etc/default/pacemaker overrides this option for one \
+         node."),
     Known::new("batch-limit", "integer", Some("0"),
-        "How many actions may be under way in the whole cluster",
-        "0 leaves it to the load of the nodes"),
+        "Maximum number of concurrent actions in the whole cluster",
+        "0 sets no fixed limit. The cluster applies a lower limit of its own while a node is \
+         under high load."),
     Known::new("migration-limit", "integer", Some("-1"),
-        "How many live migrations a node may take part in at once",
-        "-1 is without limit"),
+        "Maximum number of concurrent live migrations on one node",
+        "Migrations to and from the node both count. A value below 1 means no limit."),
     Known::new("cluster-ipc-limit", "nonnegative_integer", Some("500"),
-        "How many messages may wait for a daemon of the cluster that does not read them",
-        "A client beyond it is evicted, and the log says so; where that happens, the number of resources times the number of nodes is a good value"),
+        "Number of queued IPC messages at which a cluster daemon is disconnected",
+        "Systole always allows its daemons a backlog of 1048576 messages or 256 MiB, so this \
+         option does not have to be raised. It matters only on nodes that run upstream \
+         Pacemaker."),
     Known::new("stop-all-resources", "boolean", Some("false"),
-        "Whether everything is stopped",
-        ""),
+        "Whether to stop all resources",
+        "If true, the cluster stops every managed resource and starts none."),
     Known::new("stop-orphan-resources", "boolean", Some("true"),
-        "Whether resources that left the configuration are stopped",
-        ""),
+        "Whether to stop resources that were removed from the configuration",
+        "If false, they keep running unmanaged."),
     Known::new("stop-orphan-actions", "boolean", Some("true"),
-        "Whether recurring actions that left the configuration are cancelled",
-        ""),
+        "Whether to cancel recurring operations that were removed from the configuration",
+        "If false, they keep running until their resource stops."),
     Known::new("remove-after-stop", "boolean", Some("false"),
-        "Whether stopped resources are forgotten by the executor",
-        "Deprecated, and dangerous when true")
+        "Whether to delete a resource from the executor after it stops",
+        "Deprecated. Leave it false: true discards the resource's history on the node after \
+         every stop.")
         .used(Use::Deprecated),
     Known::new("pe-error-series-max", "integer", Some("-1"),
-        "How many inputs with errors are kept",
-        "0 keeps none, -1 all"),
+        "Number of scheduler inputs with errors to keep",
+        "The DC saves them as /var/lib/pacemaker/pengine/pe-error-N.bz2. 0 saves none, and -1 \
+         keeps all."),
     Known::new("pe-warn-series-max", "integer", Some("5000"),
-        "How many inputs with warnings are kept",
-        "0 keeps none, -1 all"),
+        "Number of scheduler inputs with warnings to keep",
+        "The DC saves them as /var/lib/pacemaker/pengine/pe-warn-N.bz2. 0 saves none, and -1 \
+         keeps all."),
     Known::new("pe-input-series-max", "integer", Some("4000"),
-        "How many other inputs are kept",
-        "0 keeps none, -1 all"),
+        "Number of scheduler inputs without errors or warnings to keep",
+        "The DC saves them as /var/lib/pacemaker/pengine/pe-input-N.bz2. 0 saves none, and -1 \
+         keeps all."),
     Known::new("node-health-strategy", "select", Some("none"),
-        "How attributes of node health count",
-        "They begin with #health and have a colour or a score")
+        "How node health attributes affect placement",
+        "A health attribute has a name that starts with #health, and the value red, yellow, \
+         green or a score. none ignores these attributes. migrate-on-red moves resources off a \
+         node that has a red one, and only-green also off a node that has a yellow one. \
+         progressive adds node-health-base and the scores of all health attributes to the node's \
+         score. custom does the same without node-health-base.")
         .one_of(&["none", "migrate-on-red", "only-green", "progressive", "custom"]),
     Known::new("node-health-base", "score", Some("0"),
-        "The health that every node has",
-        "With the strategy progressive"),
+        "Initial health score of every node",
+        "It applies when node-health-strategy is progressive."),
     Known::new("node-health-green", "score", Some("0"),
-        "What green is worth",
-        "With the strategies custom and progressive"),
+        "Score of a health attribute whose value is green",
+        "It applies when node-health-strategy is progressive or custom."),
     Known::new("node-health-yellow", "score", Some("0"),
-        "What yellow is worth",
-        "With the strategies custom and progressive"),
+        "Score of a health attribute whose value is yellow",
+        "It applies when node-health-strategy is progressive or custom."),
     Known::new("node-health-red", "score", Some("-INFINITY"),
-        "What red is worth",
-        "With the strategies custom and progressive"),
+        "Score of a health attribute whose value is red",
+        "It applies when node-health-strategy is progressive or custom."),
     Known::new("placement-strategy", "select", Some("default"),
-        "How nodes are chosen with regard to their capacities",
-        "")
+        "How utilization attributes affect placement",
+        "default ignores them. The other strategies use only nodes that have enough free \
+         capacity. Among nodes with equal scores, utilization prefers the one with the fewest \
+         resources, balanced prefers the one with the most free capacity, and minimal fills as \
+         few nodes as possible.")
         .one_of(&["default", "utilization", "minimal", "balanced"]),
 ];

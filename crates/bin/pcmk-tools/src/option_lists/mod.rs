@@ -73,19 +73,20 @@ impl Topic {
         match self {
             Self::Cluster => [
                 "cluster-options",
-                "Options of the cluster",
-                "They hold for all nodes, and stand in a cluster_property_set in the section \
-                 crm_config of the CIB.",
+                "Cluster options",
+                "These options apply to the whole cluster. They are set in a \
+                 cluster_property_set in the crm_config section of the CIB.",
             ],
             Self::Fencing => [
                 "fence-attributes",
-                "Parameters of all fence devices",
-                "The fencer itself uses them, whatever the agent is.",
+                "Parameters common to all fence devices",
+                "The fencer interprets these parameters itself, so they work with every fence \
+                 agent.",
             ],
             Self::Primitive => [
                 "primitive-meta",
-                "Meta-attributes of primitives",
-                "They tell the cluster how to treat a resource.",
+                "Meta-attributes of primitive resources",
+                "Meta-attributes control how the cluster manages a resource.",
             ],
         }
     }
