@@ -198,11 +198,11 @@ impl Read {
         metadata.is_1_1 = !version.is_empty() && compare_versions(version, "1.1") != Ordering::Less;
         metadata.ocf_version = version.to_owned();
         if version.is_empty() {
-            self.complaints.push("The agent does not say which version of OCF it follows".into());
+            self.complaints.push("The metadata does not specify an OCF version".into());
         } else if compare_versions(version, "2") != Ordering::Less {
             self.complaints.push(format!(
-                "The agent follows OCF {version}; {OCF_VERSION} is known here, and it may not \
-                 work as it should"
+                "The agent uses OCF {version} and may not work: the supported version is \
+                 {OCF_VERSION}"
             ));
         }
     }
@@ -212,7 +212,7 @@ impl Read {
         for element in list.elements().filter(|child| child.is("parameter")).take(MAX_ITEMS) {
             match parameter(element) {
                 Some(parameter) => self.metadata.parameters.push(parameter),
-                None => self.complaints.push("A parameter has no name".into()),
+                None => self.complaints.push("Ignoring a parameter without a name".into()),
             }
         }
         let parameters = &mut self.metadata.parameters;
@@ -228,13 +228,13 @@ impl Read {
         for element in list.elements().filter(|child| child.is("action")).take(MAX_ITEMS) {
             match action(element) {
                 Some(action) => self.metadata.actions.push(action),
-                None => self.complaints.push("An action has no name".into()),
+                None => self.complaints.push("Ignoring an action without a name".into()),
             }
         }
         let metadata = &self.metadata;
         if metadata.action("reload-agent").is_some() && !metadata.is_1_1 {
             self.complaints.push(
-                "The agent has reload-agent, which is not used: it does not follow OCF 1.1".into(),
+                "Ignoring the reload-agent action: the agent does not declare OCF 1.1".into(),
             );
         }
     }
@@ -351,7 +351,10 @@ mod tests {
             (monitor.interval.as_deref(), monitor.start_delay.as_deref()),
             (Some("10"), Some("1s"))
         );
-        assert_eq!(read.complaints, ["A parameter has no name", "An action has no name"]);
+        assert_eq!(
+            read.complaints,
+            ["Ignoring a parameter without a name", "Ignoring an action without a name"]
+        );
     }
 
     #[test]

@@ -11,7 +11,7 @@ use sansio::Now;
 use crate::invoke::Held;
 use crate::resources::LocalResources;
 
-const WHY: &str = "This node's controller does not connect to remote nodes";
+const WHY: &str = "Systole does not support connections to Pacemaker Remote nodes";
 
 impl LocalResources {
     pub(crate) fn without_connection(&mut self, now: Now, held: &Held) {

@@ -181,11 +181,17 @@ fn read(form: Form, event: &ChildEvent) -> Result<agent_metadata::Read, String> 
             let text = String::from_utf8_lossy(&said.stdout);
             Metadata::read(form, &text).map_err(|why| why.to_string())
         }
-        ChildEvent::Exited { code, .. } => Err(format!("it exited with status {code}")),
-        ChildEvent::Signalled { signal, .. } => Err(format!("signal {signal} ended it")),
-        ChildEvent::TimedOut { .. } => Err(format!("it took longer than {TIMEOUT_MS}ms")),
-        ChildEvent::SpawnFailed { found: false, .. } => Err("there is no such agent".to_owned()),
-        ChildEvent::SpawnFailed { errno, .. } => Err(format!("it cannot be run (error {errno})")),
+        ChildEvent::Exited { code, .. } => Err(format!("the agent exited with status {code}")),
+        ChildEvent::Signalled { signal, .. } => {
+            Err(format!("the agent was killed by signal {signal}"))
+        }
+        ChildEvent::TimedOut { .. } => Err(format!("the agent timed out after {TIMEOUT_MS}ms")),
+        ChildEvent::SpawnFailed { found: false, .. } => {
+            Err("the agent is not installed".to_owned())
+        }
+        ChildEvent::SpawnFailed { errno, .. } => {
+            Err(format!("the agent could not be executed (errno {errno})"))
+        }
         ChildEvent::NoSecret { why } => Err(why.clone()),
     }
 }

@@ -206,7 +206,10 @@ impl LocalResources {
     pub(crate) fn cancel(&mut self, now: Now, held: &Held) {
         let given = Op::read(held.action.root(), &held.rsc, "cancel", None);
         let Some(task) = given.meta("operation").map(str::to_owned) else {
-            return self.log(Level::Error, format!("Ignoring a cancel for {}: of what?", held.rsc));
+            return self.log(
+                Level::Error,
+                format!("Ignoring cancel request for {}: it names no operation", held.rsc),
+            );
         };
         let call = given.meta("call_id").and_then(|text| text.parse::<i32>().ok()).unwrap_or(0);
         let name = op_key(&held.rsc, &task, given.interval_ms);

@@ -149,8 +149,10 @@ impl LocalResources {
     pub fn clear_failures(&mut self, _: Now, action: NodeRef<'_>) {
         let rsc = action.child("primitive").and_then(|rsc| rsc.attr("id"));
         let Some((rsc, node)) = rsc.zip(action.attr("on_node")) else {
-            return self
-                .log(Level::Warning, "Ignoring a request to clear failures of nothing".into());
+            return self.log(
+                Level::Warning,
+                "Ignoring request to clear failures: it lacks a resource or node".into(),
+            );
         };
         let parameters = action.child("attributes").map(Data::of);
         let of = |name: &str| parameters.and_then(|all| all.text(name));

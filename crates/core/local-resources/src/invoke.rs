@@ -94,7 +94,7 @@ impl LocalResources {
             return self.refuse(now, &held, NOT_CONNECTED);
         }
         if self.held.len() >= HELD_MOST {
-            return self.refuse(now, &held, "Too many requests wait for the executor");
+            return self.refuse(now, &held, "Too many requests are waiting for the executor");
         }
         self.held.push_back(held);
         self.proceed(now, rsc);

@@ -27,7 +27,7 @@ impl LocalResources {
     /// over; to be asked again after each event until [`Rest::is_over`].
     pub fn wind_down(&mut self, _: Now) -> Rest {
         if self.cancel_where(false, |_| true) {
-            self.log(Level::Info, "Stopping recurring operations before leaving".to_owned());
+            self.log(Level::Info, "Cancelling recurring operations before shutdown".to_owned());
         }
         let all = self.active.values().chain(self.link.ordered());
         let once = all.filter(|active| active.op.interval_ms == 0);

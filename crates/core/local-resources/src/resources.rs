@@ -248,12 +248,12 @@ impl LocalResources {
         let read = Document::parse(text).map_err(|why| why.to_string());
         let Some(asked) = self.link.answered(id) else {
             return self
-                .log(Level::Debug, format!("The executor answered {id}, which was not asked"));
+                .log(Level::Debug, format!("Ignoring executor reply to unknown request {id}"));
         };
         let doc = match read {
             Ok(doc) => doc,
             Err(why) => {
-                let text = format!("A response of the executor cannot be read: {why}");
+                let text = format!("Could not parse reply from the executor: {why}");
                 self.log(Level::Error, text);
                 Document::new("lrmd_reply").expect("a name of XML")
             }
@@ -280,8 +280,7 @@ impl LocalResources {
             self.link.state = State::Ready;
             return self.log(Level::Info, "Connection to the executor established".to_owned());
         }
-        let why =
-            format!("The executor does not accept this controller: {}", LegacyCode(rc).text());
+        let why = format!("The executor rejected the connection: {}", LegacyCode(rc).text());
         self.out.push_back(Output::Failed { why });
     }
 
@@ -290,7 +289,7 @@ impl LocalResources {
         let doc = match Document::parse(text) {
             Ok(doc) => doc,
             Err(why) => {
-                let text = format!("A notification of the executor cannot be read: {why}");
+                let text = format!("Could not parse notification from the executor: {why}");
                 return self.log(Level::Error, text);
             }
         };

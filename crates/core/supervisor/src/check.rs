@@ -53,7 +53,8 @@ impl Supervisor {
             Answer::By(peer) => {
                 let role = self.wards[ward].role;
                 let text = format!(
-                    "Process {} (uid: {}, gid: {}) serves the name {} of {} and must not",
+                    "Unauthorized process {} (uid: {}, gid: {}) holds IPC endpoint {} of {}; stop \
+                     that process",
                     peer.pid, peer.uid, peer.gid, role.service, role.name
                 );
                 self.log(Level::Error, text);
@@ -83,7 +84,7 @@ impl Supervisor {
     fn replaced(&mut self, ward: usize, pid: u32, by: Credentials) {
         let name = self.wards[ward].role.name;
         let text =
-            format!("Process {} has taken the place of {name}[{pid}], which is killed", by.pid);
+            format!("Killing {name}[{pid}] because process {} now serves its IPC endpoint", by.pid);
         self.log(Level::Warning, text);
         self.kill(ward);
         self.adopt(ward, by.pid);

@@ -263,7 +263,7 @@ impl Supervisor {
                 }
                 Routed::Event(Event::Refused { why }) => {
                     let text = format!(
-                        "Could not connect to Corosync: {why}: start corosync, then pacemaker"
+                        "Could not connect to Corosync: {why}. Start Corosync before Pacemaker"
                     );
                     self.log(Level::Critical, text);
                     self.out.push(Output::Exit { code: exit::UNAVAILABLE });
@@ -344,7 +344,7 @@ impl Core for Supervisor {
 
     fn handle_timeout(&mut self, now: Now) {
         if let Some(question) = self.probes.overdue(now, &mut self.out) {
-            self.answered(now, question, &Answer::None("no answer in time".into()));
+            self.answered(now, question, &Answer::None("the connection timed out".into()));
         } else if let Some(timer) = self.timers.pop_due(now.mono) {
             self.due(now, timer);
         } else {

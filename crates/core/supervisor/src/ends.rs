@@ -83,8 +83,8 @@ impl Supervisor {
         let Some(ward) = self.ward_of(process) else { return };
         let program = self.program(ward);
         let text = format!(
-            "Could not execute {program} (error {errno}): the cluster's daemons end; \
-             see whether the packages are whole"
+            "Could not execute {program} (errno {errno}), so Pacemaker is shutting down. Check the \
+             installation"
         );
         self.log(Level::Critical, text);
         self.wards[ward].state = State::Down;

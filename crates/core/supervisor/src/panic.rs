@@ -82,14 +82,14 @@ impl Supervisor {
     pub(crate) fn sbd_runs(&mut self, pid: u32) {
         if let Sbd::Coming(process) = self.sbd {
             self.sbd = Sbd::Up { process, pid };
-            self.log(Level::Info, format!("SBD runs as process {pid}"));
+            self.log(Level::Info, format!("Detected SBD running as process {pid}"));
         }
     }
 
     /// Nobody waits for who is not there any more.
     pub(crate) fn sbd_gone(&mut self, now: Now) {
         self.sbd = Sbd::Absent;
-        self.log(Level::Warning, "SBD has ended: a panic will end this machine directly");
+        self.log(Level::Warning, "SBD has exited, so a panic will not use the watchdog");
         match self.phase {
             Phase::Waiting => self.start(now),
             Phase::Stopped => self.finish(now),
@@ -118,7 +118,7 @@ impl Supervisor {
             self.out.push(Output::Flush);
         }
         self.out.push(Output::Reset(reset));
-        self.log(Level::Error, "The machine goes on: reset it by hand, or have it fenced");
+        self.log(Level::Error, "Panic failed: reset this node manually or fence it");
         self.out.push(Output::Exit { code: exit::FATAL });
     }
 }

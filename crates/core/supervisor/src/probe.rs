@@ -91,7 +91,7 @@ impl Probes {
         out: &mut Outbox<Output<NoJob>>,
     ) -> Option<Question> {
         let (_, question) = self.open.remove(&conn)?;
-        out.push(Output::Close { conn, why: "it answers".into() });
+        out.push(Output::Close { conn, why: "the liveness check succeeded".into() });
         Some(question)
     }
 
@@ -113,7 +113,7 @@ impl Probes {
     ) -> Option<Question> {
         let late = self.open.iter().find(|(_, (end, _))| *end <= now.mono);
         let conn = *late?.0;
-        out.push(Output::Close { conn, why: "it does not answer in time".into() });
+        out.push(Output::Close { conn, why: "the liveness check timed out".into() });
         self.closed(conn)
     }
 }

@@ -17,7 +17,7 @@ impl Supervisor {
             Ok(text) => text,
             Err(why) => {
                 let label = self.label(conn);
-                let text = format!("A message of client {label} cannot be read: {why}");
+                let text = format!("Could not read message from client {label}: {why}");
                 return self.log(Level::Warning, text);
             }
         };
@@ -25,7 +25,7 @@ impl Supervisor {
             Ok(request) => self.request(now, conn, &text, &request),
             Err(why) => {
                 let label = self.label(conn);
-                self.log(Level::Warning, format!("A message of client {label} is no XML: {why}"));
+                self.log(Level::Warning, format!("Invalid XML from client {label}: {why}"));
                 self.acknowledge(conn, &text, ExitCode::PROTOCOL);
             }
         }
@@ -138,7 +138,7 @@ impl Supervisor {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
             Err(why) => {
                 let label = self.label(conn);
-                self.log(Level::Warning, format!("Client {label} gets no reply: {why}"));
+                self.log(Level::Warning, format!("Could not send reply to client {label}: {why}"));
             }
         }
     }

@@ -44,8 +44,8 @@ impl Supervisor {
             Answer::By(peer) => {
                 let role = self.wards[ward].role;
                 let text = format!(
-                    "Daemon (IPC {}) effectively blocked with unauthorized process {} (uid: {}, gid: {}): \
-                     {} cannot start: end that process, then start pacemaker",
+                    "Daemon (IPC {}) effectively blocked with unauthorized process {} (uid: {}, \
+                     gid: {}), so {} cannot start. Stop that process, then start Pacemaker",
                     role.service, peer.pid, peer.uid, peer.gid, role.name
                 );
                 self.log(Level::Error, text);
@@ -76,7 +76,7 @@ impl Supervisor {
             None => self.wards[ward].state = State::Down,
             // Programs are also run to print what they know, and end soon.
             Some(pid) if tries + 1 < TRIES => {
-                let text = format!("{name} runs (process {pid}) and does not answer: waiting");
+                let text = format!("Waiting for existing {name} process {pid} to respond");
                 self.log(Level::Info, text);
                 self.wards[ward].state = State::Sought(tries + 1);
                 self.timers.arm_if_idle(Timer::Search, now.mono + PAUSE);
@@ -84,8 +84,8 @@ impl Supervisor {
             }
             Some(pid) => {
                 let text = format!(
-                    "Tracking existing {name} process (pid={pid}), which does not answer: \
-                     it will be replaced unless it does"
+                    "Tracking existing {name} process (pid={pid}), which is unresponsive and will \
+                     be replaced unless it recovers"
                 );
                 self.log(Level::Warning, text);
                 self.adopt(ward, *pid);

@@ -88,7 +88,7 @@ impl Supervisor {
         let Some(ward) = self.ward_of(process) else { return };
         let name = self.wards[ward].role.name;
         self.wards[ward].state = State::Up { process, pid };
-        self.log(Level::Info, format!("{name} runs as process {pid}"));
+        self.log(Level::Info, format!("{name} is running as process {pid}"));
         match self.phase {
             Phase::Starting => self.start_next(now),
             Phase::Stopping(_) => self.stop_next(now),

@@ -27,7 +27,7 @@ impl Supervisor {
     pub(crate) fn shut_down(&mut self, now: Now) {
         match self.phase {
             Phase::Connecting => {
-                self.log(Level::Notice, "Nothing was started yet: ending");
+                self.log(Level::Notice, "Exiting before any daemon was started");
                 self.out.push(Output::Exit { code: 0 });
             }
             Phase::Searching => self.stop_wanted = true,

@@ -30,7 +30,7 @@ impl ClusterUser {
         let user = User::from_name(CLUSTER_USER).ok().flatten();
         let group = Group::from_name(CLUSTER_GROUP).ok().flatten();
         let missing = |what: &str, name: &str| {
-            format!("the cluster's {what} '{name}' does not exist: install the packages, or add it")
+            format!("cluster {what} '{name}' does not exist; create it with systemd-sysusers")
         };
         let user = user.ok_or_else(|| missing("user", CLUSTER_USER))?;
         let group = group.ok_or_else(|| missing("group", CLUSTER_GROUP))?;

@@ -132,7 +132,7 @@ impl Connection {
             serial
         };
         let answer = Answer { serial, receiver, waiting: self.waiting.clone() };
-        let ended = |_| Failed::Lost("the connection has ended".into());
+        let ended = |_| Failed::Lost("the D-Bus connection was closed".into());
         self.queue.send((serial, call.bytes(serial))).await.map_err(ended)?;
         Ok(answer)
     }
@@ -146,7 +146,7 @@ impl Connection {
 impl Answer {
     /// The values of the answer.
     pub(crate) async fn get(mut self) -> Result<Vec<Value>, Failed> {
-        let ended = Failed::Lost("the connection has ended".into());
+        let ended = Failed::Lost("the D-Bus connection was closed".into());
         let message = (&mut self.receiver).await.unwrap_or(Err(ended))?;
         match message.error {
             None => Ok(message.body),
@@ -181,12 +181,12 @@ async fn authenticate(stream: &mut UnixStream) -> io::Result<()> {
     let mut line = Vec::new();
     while !line.ends_with(b"\r\n") {
         if line.len() > LINE_MAX {
-            return Err(io::Error::other("the bus greets too long"));
+            return Err(io::Error::other("the D-Bus authentication reply is too long"));
         }
         line.push(stream.read_u8().await?);
     }
     if !line.starts_with(b"OK ") {
-        return Err(io::Error::other("the bus does not let us in"));
+        return Err(io::Error::other("D-Bus authentication was rejected"));
     }
     stream.write_all(b"BEGIN\r\n").await
 }

@@ -13,7 +13,7 @@ pub struct Unavailable(String);
 
 impl fmt::Display for Unavailable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "systemd does not answer: {}", self.0)
+        write!(f, "could not query systemd: {}", self.0)
     }
 }
 
@@ -38,7 +38,7 @@ pub fn description(agent: &str, time: Duration) -> Result<String, Unavailable> {
     // A template is described by any of its instances.
     let unit = unit_name(agent).replace("@.", "@pacemaker.");
     if !is_unit_name(&unit) {
-        return Err(Unavailable(format!("\"{unit}\" cannot be the name of a unit")));
+        return Err(Unavailable(format!("\"{unit}\" is not a valid unit name")));
     }
     ask(time, async move |bus| describe(&bus, &unit).await)
 }
@@ -70,7 +70,7 @@ fn ask<T, F: Future<Output = Result<T, Failed>>>(
         Ok(Ok(answer)) => Ok(answer),
         Ok(Err(Failed::Lost(why))) => Err(Unavailable(why)),
         Ok(Err(Failed::Said { name, text })) => Err(Unavailable(format!("{text} ({name})"))),
-        Err(_) => Err(Unavailable(format!("nothing in {} s", time.as_secs()))),
+        Err(_) => Err(Unavailable(format!("no reply within {} s", time.as_secs()))),
     }
 }
 

@@ -34,7 +34,7 @@ pub(crate) struct Malformed(&'static str);
 
 impl fmt::Display for Malformed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "not a message of D-Bus: {}", self.0)
+        write!(f, "invalid D-Bus message: {}", self.0)
     }
 }
 
@@ -170,15 +170,15 @@ pub(crate) struct Message {
 pub(crate) fn whole_length(head: &[u8; HEAD]) -> Result<usize, Malformed> {
     let order = Order::of(head[0])?;
     if head[3] != 1 {
-        return Err(Malformed("another version of the protocol"));
+        return Err(Malformed("unsupported protocol version"));
     }
     let number = |at: usize| order.u32([head[at], head[at + 1], head[at + 2], head[at + 3]]);
     let (body, fields) = (number(4) as usize, number(12) as usize);
     if body > MESSAGE_MAX || fields > MESSAGE_MAX {
-        return Err(Malformed("longer than allowed"));
+        return Err(Malformed("size limit exceeded"));
     }
     let whole = (HEAD + fields).next_multiple_of(8) + body;
-    if whole > MESSAGE_MAX { Err(Malformed("longer than allowed")) } else { Ok(whole) }
+    if whole > MESSAGE_MAX { Err(Malformed("size limit exceeded")) } else { Ok(whole) }
 }
 
 impl Message {
@@ -186,7 +186,7 @@ impl Message {
     pub(crate) fn read(bytes: &[u8]) -> Result<Self, Malformed> {
         let head = bytes.first_chunk::<HEAD>().ok_or(Malformed("too short"))?;
         if whole_length(head)? != bytes.len() {
-            return Err(Malformed("of another length than it says"));
+            return Err(Malformed("length does not match the header"));
         }
         let is_error = head[1] == 3;
         let mut cursor = In { bytes, at: 12, order: Order::of(head[0])? };
@@ -223,7 +223,7 @@ impl Order {
         match byte {
             b'l' => Ok(Self::Little),
             b'B' => Ok(Self::Big),
-            _ => Err(Malformed("of no known byte order")),
+            _ => Err(Malformed("unknown byte order")),
         }
     }
 
@@ -243,8 +243,8 @@ struct In<'a> {
 
 impl In<'_> {
     fn take(&mut self, len: usize) -> Result<&[u8], Malformed> {
-        let end = self.at.checked_add(len).ok_or(Malformed("a length too large"))?;
-        let taken = self.bytes.get(self.at..end).ok_or(Malformed("cut short"))?;
+        let end = self.at.checked_add(len).ok_or(Malformed("length out of range"))?;
+        let taken = self.bytes.get(self.at..end).ok_or(Malformed("truncated"))?;
         self.at = end;
         Ok(taken)
     }
@@ -268,7 +268,7 @@ impl In<'_> {
 
     fn text(&mut self, len: usize) -> Result<String, Malformed> {
         let text = self.take(len)?;
-        let text = std::str::from_utf8(text).map_err(|_| Malformed("a text not in UTF-8"))?;
+        let text = std::str::from_utf8(text).map_err(|_| Malformed("string is not UTF-8"))?;
         let text = text.to_owned();
         self.take(1)?;
         Ok(text)
@@ -289,7 +289,7 @@ impl In<'_> {
     /// One value of a complete type.
     fn value(&mut self, kind: &str, depth: u32) -> Result<Value, Malformed> {
         if depth > DEPTH_MAX {
-            return Err(Malformed("containers too deep"));
+            return Err(Malformed("containers are nested too deeply"));
         }
         let inner = kind.get(1..kind.len().saturating_sub(1)).unwrap_or_default();
         Ok(match kind.as_bytes().first() {
@@ -310,7 +310,7 @@ impl In<'_> {
                 let signature = self.text(usize::try_from(len).unwrap_or(usize::MAX))?;
                 let (first, others) = split(&signature)?;
                 if !others.is_empty() {
-                    return Err(Malformed("a variant of several types"));
+                    return Err(Malformed("variant has more than one type"));
                 }
                 Value::Variant(Box::new(self.value(first, depth + 1)?))
             }
@@ -319,7 +319,7 @@ impl In<'_> {
                 Value::List(self.values(inner, depth + 1)?)
             }
             Some(b'a') => self.array(&kind[1..], depth + 1)?,
-            _ => return Err(Malformed("of no known type")),
+            _ => return Err(Malformed("unknown type")),
         })
     }
 
@@ -327,7 +327,7 @@ impl In<'_> {
         let len = usize::try_from(self.number(4)?).unwrap_or(usize::MAX);
         self.align(alignment(of))?;
         let end = self.at.checked_add(len).filter(|end| *end <= self.bytes.len());
-        let end = end.ok_or(Malformed("an array that is cut short"))?;
+        let end = end.ok_or(Malformed("truncated array"))?;
         let mut list = Vec::new();
         while self.at < end {
             list.push(self.value(of, depth)?);
@@ -335,7 +335,7 @@ impl In<'_> {
         if self.at == end {
             Ok(Value::List(list))
         } else {
-            Err(Malformed("an array that overruns"))
+            Err(Malformed("array exceeds its declared length"))
         }
     }
 }
@@ -351,7 +351,7 @@ fn alignment(kind: &str) -> usize {
 
 /// The first complete type of a signature, and what follows.
 fn split(signature: &str) -> Result<(&str, &str), Malformed> {
-    let broken = Malformed("a signature that is none");
+    let broken = Malformed("invalid signature");
     let bytes = signature.as_bytes();
     let arrays = bytes.iter().take_while(|byte| **byte == b'a').count();
     let mut open = 0_usize;

@@ -79,7 +79,7 @@ impl Systemd {
     pub async fn perform(&self, call: UnitCall) -> UnitAnswer {
         let UnitCall { unit, verb, .. } = call;
         if !is_unit_name(&unit) {
-            let why = format!("\"{unit}\" cannot be the name of a unit");
+            let why = format!("\"{unit}\" is not a valid unit name");
             return UnitAnswer::Refused(UnitRefusal::NoName(why));
         }
         let done = match verb {
@@ -176,7 +176,7 @@ pub(crate) async fn load(bus: &Connection, unit: &str) -> Result<String, Failed>
     let path = values.first().and_then(Value::text);
     path.map(str::to_owned).ok_or_else(|| Failed::Said {
         name: NO_NAME.into(),
-        text: "LoadUnit was answered without a path".into(),
+        text: "the LoadUnit reply has no object path".into(),
     })
 }
 
@@ -227,7 +227,7 @@ async fn needs_reload(bus: &Connection, path: &str) -> Result<bool, Failed> {
 async fn reload(bus: &Connection, unit: &str) -> Result<(), Failed> {
     match bus.call(&manager("Reload", &[])).await {
         Err(Failed::Said { name, text }) if !is_away(&name) => {
-            tracing::warn!("systemd has not read the drop-in of {unit}: {text}");
+            tracing::warn!("Could not reload systemd for the drop-in of {unit}: {text}");
             Ok(())
         }
         other => other.map(drop),

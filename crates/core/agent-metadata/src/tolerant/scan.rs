@@ -170,7 +170,7 @@ impl<'a> Scanner<'a> {
                     plain.push_str(rest);
                 }
                 None => {
-                    self.repaired("an '&' starts no known reference");
+                    self.repaired("an '&' does not start a known entity");
                     plain.push('&');
                     plain.push_str(part);
                 }

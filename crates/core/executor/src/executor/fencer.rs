@@ -164,7 +164,7 @@ impl Executor {
                 // Nobody will answer what was not asked.
                 let conn = self.fencer.conn;
                 let why = why.to_string();
-                self.log(Level::Error, format!("Cannot ask the fencer: {why}"));
+                self.log(Level::Error, format!("Could not send request to the fencer: {why}"));
                 self.out.push(Output::Close { conn, why });
             }
         }
@@ -251,7 +251,7 @@ impl Executor {
         let (number, doc) = match doc {
             Ok(read) => read,
             Err(why) => {
-                let text = format!("A message of the fencer cannot be read: {why}");
+                let text = format!("Could not read message from the fencer: {why}");
                 return self.log(Level::Error, text);
             }
         };
@@ -280,7 +280,8 @@ impl Executor {
                 }
             }
             Asked::SignOn => {
-                let (conn, why) = (self.fencer.conn, "it did not sign us on".to_owned());
+                let (conn, why) =
+                    (self.fencer.conn, "the fencer rejected the registration".to_owned());
                 self.out.push(Output::Close { conn, why: why.clone() });
                 self.fencer_lost(now, &why);
             }

@@ -207,14 +207,14 @@ impl Executor {
             Ok(text) => text,
             Err(why) => {
                 let label = self.label(conn);
-                let text = format!("A message of client {label} cannot be read: {why}");
+                let text = format!("Could not read message from client {label}: {why}");
                 return self.log(Level::Warning, text);
             }
         };
         // As the reference: who expects no answer is not served.
         if !text.flags.has(Flags::CLIENT_RESPONSE) {
             let label = self.label(conn);
-            let text = format!("A request of client {label} that wants no answer is ignored");
+            let text = format!("Ignoring request from client {label}: it does not ask for a reply");
             return self.log(Level::Warning, text);
         }
         self.calls = self.calls.checked_add(1).unwrap_or(1);
@@ -222,7 +222,7 @@ impl Executor {
             Ok(request) => self.request(now, conn, text.id, &request),
             Err(why) => {
                 let label = self.label(conn);
-                let log = format!("A request of client {label} is no XML: {why}");
+                let log = format!("Invalid XML in request from client {label}: {why}");
                 self.log(Level::Warning, log);
                 // It waits for an answer.
                 let answer = requests::reply(requests::NOT_UNDERSTOOD, self.calls);
@@ -248,7 +248,8 @@ impl Executor {
         match self.children.remove(&child) {
             Some(Runs::Op(op)) => self.agent_ended(now, op, event),
             Some(Runs::Alert(number)) => self.alert_ended(number, event),
-            None => self.log(Level::Error, format!("Child {} was not asked for", child.0)),
+            None => self
+                .log(Level::Error, format!("Ignoring result of unknown child process {}", child.0)),
         }
     }
 

@@ -61,7 +61,10 @@ impl Executor {
         text.set_some("lrmd_rsc_id", rsc.and_then(|data| data.text("lrmd_rsc_id")));
         let to = self.named_clients();
         if let Err(why) = self.tell(&to, &text) {
-            self.log(Level::Warning, format!("Nobody was told of {}: {why}", request.op()));
+            self.log(
+                Level::Warning,
+                format!("Could not notify clients of {}: {why}", request.op()),
+            );
         }
     }
 
@@ -92,10 +95,13 @@ impl Executor {
         op.outcome.output = full.as_deref().map(shortened);
         let text = notification(op, deleted, exec_ms, queue_ms);
         let said = match self.tell(&to, &text) {
-            Ok(()) => "its output was cut",
-            Err(_) => "no client was told",
+            Ok(()) => "its output was truncated",
+            Err(_) => "no client was notified",
         };
-        let text = format!("The result of {} of {} is too long: {said} ({why})", op.action, op.rsc);
+        let text = format!(
+            "The {} result for {} is too large to send, so {said} ({why})",
+            op.action, op.rsc
+        );
         self.log(Level::Warning, text);
         op.outcome.output = full;
     }

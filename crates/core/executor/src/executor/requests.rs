@@ -149,7 +149,10 @@ impl Executor {
             }
             self.forget(now, &id);
         } else if self.resources.len() >= RESOURCES {
-            self.log(Level::Error, format!("Cannot register '{id}': {RESOURCES} resources are"));
+            self.log(
+                Level::Error,
+                format!("Cannot register '{id}': the limit of {RESOURCES} resources is reached"),
+            );
             return errno::ENOMEM;
         }
         self.log(Level::Info, format!("Cached agent information for '{id}'"));
@@ -199,7 +202,7 @@ impl Executor {
         };
         if rsc.pending.len() + rsc.recurring.len() >= OPS_OF_RESOURCE {
             let text = format!(
-                "Cannot {} '{}': {OPS_OF_RESOURCE} actions on it wait already",
+                "Cannot {} '{}': the limit of {OPS_OF_RESOURCE} queued actions is reached",
                 op.action, op.rsc
             );
             self.log(Level::Error, text);

@@ -190,7 +190,7 @@ impl Executor {
             return self.arm(again, Wake::Unit(id));
         }
         let is_script = work.may_be_script;
-        self.log(Level::Error, format!("{}: systemd is out of reach: {why}", self.unit_label(id)));
+        self.log(Level::Error, format!("{}: could not reach systemd: {why}", self.unit_label(id)));
         if is_script {
             return self.no_such_script(now, id);
         }

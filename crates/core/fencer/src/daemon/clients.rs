@@ -39,7 +39,7 @@ impl Fencer {
     /// Who does not read what is sent would cost memory without end.
     pub(super) fn blocked(&mut self, conn: Conn) {
         if self.sessions.contains_key(&conn) {
-            let why = format!("client {} does not read what it is sent", self.label(conn));
+            let why = format!("client {} is not reading its messages", self.label(conn));
             self.log(Level::Warning, format!("Evicting: {why}"));
             self.out.push(Output::Close { conn, why });
         }
@@ -55,7 +55,7 @@ impl Fencer {
             Ok(text) => text,
             Err(why) => {
                 let text =
-                    format!("A message of client {} cannot be read: {why}", self.label(conn));
+                    format!("Could not read message from client {}: {why}", self.label(conn));
                 return self.log(Level::Warning, text);
             }
         };
@@ -63,7 +63,7 @@ impl Fencer {
             Ok(message) => self.request(now, conn, &text, &message),
             Err(why) => {
                 let label = self.label(conn);
-                self.log(Level::Warning, format!("A message of client {label} is no XML: {why}"));
+                self.log(Level::Warning, format!("Invalid XML from client {label}: {why}"));
                 self.acknowledge(conn, &text, "nack", ExitCode::PROTOCOL);
             }
         }
@@ -130,8 +130,7 @@ impl Fencer {
         match self.clients.response(conn, id, Flags::NONE, text.as_bytes()) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
             Err(why) => {
-                let text =
-                    format!("An answer to client {} cannot be sent: {why}", self.label(conn));
+                let text = format!("Could not send reply to client {}: {why}", self.label(conn));
                 self.log(Level::Error, text);
             }
         }
@@ -168,7 +167,7 @@ impl Fencer {
                     self.out.push(Output::Frame { conn: *conn, frame: frame.clone() });
                 }
             }
-            Err(why) => self.log(Level::Error, format!("A notification cannot be sent: {why}")),
+            Err(why) => self.log(Level::Error, format!("Could not notify clients: {why}")),
         }
     }
 }

@@ -94,7 +94,8 @@ impl Fencer {
             None => {
                 fencer.log(
                     Level::Warning,
-                    "Stand-alone mode is for tests: nobody else is told of anything",
+                    "Running in stand-alone mode without a cluster connection; use it only for \
+                     tests",
                 );
                 fencer.begin(now, "localhost");
             }
@@ -172,15 +173,17 @@ impl Fencer {
         };
         let Some(destination) = destination else {
             let name = to.unwrap_or_default();
-            return self
-                .log(Level::Warning, format!("A message for {name} is not sent: it is gone"));
+            return self.log(
+                Level::Warning,
+                format!("Could not send message to {name}: the node has left"),
+            );
         };
         let Some(cluster) = &mut self.cluster else { return };
         match cluster.send(now, destination, Kind::STONITH_NG, text.as_bytes()) {
             Ok(_) => {}
             Err(SendError::Over) if self.leaving => {}
             Err(why) => {
-                self.log(Level::Error, format!("A message to the cluster is not sent: {why}"));
+                self.log(Level::Error, format!("Could not send message to the cluster: {why}"));
             }
         }
     }
@@ -216,7 +219,7 @@ impl Fencer {
                 );
             }
             Event::Lost { .. } | Event::Left if self.leaving => {
-                self.end(0, Level::Info, "The cluster's group has been left".into());
+                self.end(0, Level::Info, "Left the fencer's process group".into());
             }
             Event::Lost { why } => {
                 // The reference ends with 0 here, and is started again.
@@ -257,12 +260,13 @@ impl Fencer {
         let listed =
             self.cluster.as_ref().and_then(|cluster| cluster.peers().listed_name(received.node));
         let Some(from) = received.name.clone().or_else(|| listed.map(str::to_owned)) else {
-            let text = format!("A message of node {} is dropped: it has no name", received.node.0);
+            let text =
+                format!("Dropping message from node {}: its name is unknown", received.node.0);
             return self.log(Level::Warning, text);
         };
         if let Some(listed) = listed.filter(|listed| !listed.eq_ignore_ascii_case(&from)) {
             let text = format!(
-                "A message of node {} ({listed}) is dropped: it says that it comes from {from}",
+                "Dropping message from node {} ({listed}): it claims to be from {from}",
                 received.node.0
             );
             return self.log(Level::Warning, text);
@@ -270,7 +274,7 @@ impl Fencer {
         let message = match Message::parse(&received.text) {
             Ok(message) => message,
             Err(why) => {
-                return self.log(Level::Error, format!("A message of {from} is dropped: {why}"));
+                return self.log(Level::Error, format!("Dropping message from {from}: {why}"));
             }
         };
         if message.attr("st_op") == Some("rm_node_cache") {
@@ -334,7 +338,7 @@ impl Fencer {
             }
             Err(why) => {
                 let text = format!(
-                    "The configuration cannot be read, fence devices stay as they are: {why}"
+                    "Keeping the current fence devices because the CIB could not be read: {why}"
                 );
                 self.log(Level::Error, text);
                 None

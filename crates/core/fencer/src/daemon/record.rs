@@ -124,7 +124,7 @@ fn write(outcome: &Outcome) -> Vec<u8> {
 
 fn read(bytes: &[u8]) -> Result<Outcome, Malformed> {
     let mut r = Reader::new(bytes);
-    match r.u8("whether it could be read")? {
+    match r.u8("a result flag")? {
         0 => Ok(Err(r.text(MOST, "a reason")?.to_owned())),
         _ => read_configured(&mut r).map(Ok),
     }

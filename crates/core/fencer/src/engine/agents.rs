@@ -161,12 +161,16 @@ impl Engine {
 fn described(event: &ChildEvent) -> Result<(Traits, Option<&'static str>), String> {
     let ChildEvent::Exited { code: 0, said } = event else {
         return Err(match event {
-            ChildEvent::Exited { code, .. } => format!("it ended with status {code}"),
-            ChildEvent::Signalled { signal, .. } => format!("signal {signal} ended it"),
-            ChildEvent::TimedOut { .. } => "it took too long".into(),
-            ChildEvent::SpawnFailed { found: false, .. } => "there is no such agent here".into(),
+            ChildEvent::Exited { code, .. } => format!("the agent exited with status {code}"),
+            ChildEvent::Signalled { signal, .. } => {
+                format!("the agent was killed by signal {signal}")
+            }
+            ChildEvent::TimedOut { .. } => "the agent timed out".into(),
+            ChildEvent::SpawnFailed { found: false, .. } => {
+                "the agent is not installed on this node".into()
+            }
             ChildEvent::SpawnFailed { errno, .. } => {
-                format!("it cannot be started: {}", ReturnCode(*errno).text())
+                format!("the agent could not be executed: {}", ReturnCode(*errno).text())
             }
             ChildEvent::NoSecret { why } => why.clone(),
         });

@@ -260,12 +260,16 @@ impl Engine {
             None => mutant::active("FENCE-4/weaken"),
         };
         if (is_us || mutant::active("FENCE-4/remove")) && self.watchdog.covers(self.own()) {
-            self.log(Level::Critical, "This node is to be fenced and ends itself: panicking");
+            self.log(
+                Level::Critical,
+                "Panicking because this node is the target of watchdog fencing",
+            );
             // If that hangs, the next order is to be carried out, too.
             self.commands.remove(&id);
             return self.out.push(Deed::Panic);
         }
-        let reason = format!("The device '{WATCHDOG}' fences nobody but its own node");
+        let reason =
+            format!("Device '{WATCHDOG}' can fence only the local node, if it has a watchdog");
         self.command_ended(now, id, &Verdict::failed(executor::ExecStatus::Error, reason));
     }
 

@@ -80,7 +80,8 @@ impl Engine {
         if !may {
             let peer = peer.unwrap_or_default();
             let text = format!(
-                "{peer} has begun {OPEN_MAX} operations and ended none: no more of them is kept"
+                "Not recording a fencing operation from {peer}: it has reached the limit of \
+                 {OPEN_MAX} pending operations"
             );
             self.log(Level::Info, text);
         }

@@ -240,7 +240,7 @@ impl Engine {
             // It only shows a name.
             Some("poke") => {}
             _ if !message.is_sensible() => {
-                let text = format!("A message of {from} is dropped: a name in it is too long");
+                let text = format!("Dropping message from {from}: a name or ID is too long");
                 self.log(LogLevel::Warning, text);
             }
             _ if message.element("st-reply").is_some() => self.replied(now, from, &message),
@@ -277,7 +277,10 @@ impl Engine {
         match self.children.remove(&child) {
             Some(Runs::Command(id)) => self.agent_ended(now, id, event),
             Some(Runs::Metadata(agent)) => self.described(now, &agent, event),
-            None => self.log(LogLevel::Error, format!("Child {} was not asked for", child.0)),
+            None => self.log(
+                LogLevel::Error,
+                format!("Ignoring result of unknown child process {}", child.0),
+            ),
         }
     }
 

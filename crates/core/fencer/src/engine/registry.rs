@@ -132,7 +132,7 @@ impl Engine {
         let id = def.id.clone();
         if !from_cib && self.devices.len() >= DEVICES_MAX && !self.devices.contains_key(&id) {
             return Err(format!(
-                "Device '{id}' is not registered: there are {DEVICES_MAX} already"
+                "Cannot register device '{id}': the limit of {DEVICES_MAX} devices is reached"
             ));
         }
         let is_same = |old: &Device| {

@@ -165,7 +165,7 @@ impl Engine {
         let target = attr("st_target")
             .map(|target| self.name_of(target, asker.options & options::NUMBER != 0));
         if self.searches.len() >= SEARCHES_MAX {
-            return Answer::Now(too_many("questions"));
+            return Answer::Now(too_many("device queries"));
         }
         let mut search =
             Search::new(target.as_deref(), attr("st_device_action"), Then::Tell(asker.clone()));
@@ -198,8 +198,11 @@ impl Engine {
         let target = node.attr("st_target").unwrap_or_default();
         let action = node.attr("st_device_action").unwrap_or_default();
         if !matches!(action, "on" | "off" | "reboot") || !is_name(target) {
-            let reason =
-                format!("'{}' cannot be done to '{}'", printable(action), printable(target));
+            let reason = format!(
+                "Invalid fencing action '{}' or target '{}'",
+                printable(action),
+                printable(target)
+            );
             return Answer::Now(Verdict::invalid(exit::INVALID_PARAM, reason));
         }
         let target = self.name_of(target, asker.options & options::NUMBER != 0);
@@ -222,10 +225,10 @@ impl Engine {
     fn begin_when_read(&mut self, now: Now, asker: Asker, message: &Message) -> Answer {
         if !self.knows_levels {
             if self.early.len() >= EARLY_MAX {
-                let reason = "The configuration has not been read yet";
+                let reason = "Too many requests are waiting for the fencer to read the CIB";
                 return Answer::Now(Verdict::failed(executor::ExecStatus::Error, reason));
             }
-            let text = "The configuration has not been read yet: fencing waits for it";
+            let text = "Delaying fencing request until the CIB has been read";
             self.log(LogLevel::Notice, text);
             self.early.push((asker, message.clone()));
             return Answer::Later;
@@ -323,8 +326,11 @@ impl Engine {
                 self.search(now, search);
             }
         }
-        let text =
-            format!("Asked to do '{action}'{} for {}", targeting(Some(&target)), asker.label());
+        let text = format!(
+            "Received request for '{action}' action{} from {}",
+            targeting(Some(&target)),
+            asker.label()
+        );
         self.log(LogLevel::Debug, text);
         Answer::Later
     }
@@ -361,7 +367,7 @@ impl Engine {
                         format!("Rejecting IPC request '{op}' from unprivileged client {name}")
                     }
                     None => {
-                        format!("Rejecting request '{op}' of a peer: it has devices of its own")
+                        format!("Rejecting '{op}' from a peer: only local clients may request it")
                     }
                 };
                 self.log(LogLevel::Warning, text);
@@ -431,7 +437,7 @@ fn definition(node: ha_xml::NodeRef<'_>) -> Option<Definition> {
 }
 
 fn too_many(what: &str) -> Verdict {
-    let reason = format!("Too many {what} are under way on this node");
+    let reason = format!("Too many {what} are pending on this node");
     Verdict::failed(executor::ExecStatus::Error, reason)
 }
 

@@ -142,7 +142,7 @@ impl Engine {
         } else {
             match device.check(&traits) {
                 Check::Status | Check::Dynamic if self.is_overloaded() => {
-                    (false, "Too many commands are under way".into())
+                    (false, "Too many commands are pending".into())
                 }
                 Check::None => (true, "none".into()),
                 Check::Static => (device.lists(target), "static-list".into()),

@@ -265,7 +265,7 @@ impl Engine {
         let handed: Vec<Arc<str>> =
             self.operations.values().filter(is_handed).map(|o| Arc::clone(&o.id)).collect();
         for id in handed {
-            let reason = format!("{name} was to see to it and is gone");
+            let reason = format!("{name} left the cluster while handling the forwarded request");
             self.fail(now, &id, Verdict::failed(executor::ExecStatus::Error, reason));
         }
         let is_asked = |operation: &&Operation| {

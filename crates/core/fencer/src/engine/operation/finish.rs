@@ -68,7 +68,8 @@ impl Engine {
         let id = message.with("st_remote_op").and_then(|node| node.attr("st_remote_op"));
         let node = message.with("rc-code").or_else(|| message.with("st_rc"));
         let Some((id, node)) = id.zip(node) else {
-            return self.log(Level::Error, format!("A fencing result of {from} is incomplete"));
+            return self
+                .log(Level::Error, format!("Ignoring incomplete fencing result from {from}"));
         };
         let verdict = Verdict::read(node);
         if message.attr("subt") == Some("broadcast") {
@@ -80,13 +81,15 @@ impl Engine {
             return self.log(Level::Info, text);
         };
         if !operation.ours || operation.state != State::Executing {
-            let text = format!("A result of {from} for operation {id} is too late, or not for us");
+            let text = format!(
+                "Ignoring result from {from} for operation {id}: this node is not executing it"
+            );
             return self.log(Level::Notice, text);
         }
         if !operation.may_tell(from, verdict.is_ok()) {
             let text = format!(
-                "A result of {from} for operation {id} ({}) counts for nothing: it was not asked, or \
-                 another node has been asked since",
+                "Ignoring result from {from} for operation {id} ({}): the action was not requested \
+                 from that node, or has since been requested from another",
                 verdict.status_text()
             );
             return self.log(Level::Warning, text);
@@ -205,8 +208,10 @@ impl Engine {
     fn succeed(&mut self, now: Now, id: &Arc<str>) {
         match self.operations.get(id).and_then(|operation| self.left_out(operation)) {
             Some(device) => {
-                let reason =
-                    format!("'{device}' has not done it, which only the target itself can");
+                let reason = format!(
+                    "Required device '{device}' was not executed, and only the target can \
+                     execute it"
+                );
                 self.fail(now, id, Verdict::failed(executor::ExecStatus::NoFenceDevice, reason));
             }
             None => self.conclude(now, id, State::Done, Verdict::ok()),
@@ -278,8 +283,8 @@ impl Engine {
         let known = self.operations.get(id).or(handed);
         if !self.is_own(from) && !may_end(from, known, &verdict, message) {
             let text = format!(
-                "{from} says how operation {id} has ended, and is neither its owner nor who has fenced \
-                 that one: ignored"
+                "Ignoring final result of operation {id} from {from}: that node neither owns the \
+                 operation nor has fenced its owner"
             );
             return self.log(Level::Warning, text);
         }
@@ -406,7 +411,7 @@ impl Engine {
     pub(super) fn helper_lost(&mut self, now: Now, id: &Arc<str>, name: &str) {
         self.alarms.disarm(&Wake::Peer(Arc::clone(id)));
         let Some(operation) = self.operations.get_mut(id) else { return };
-        let reason = format!("{name} was to do it and is gone");
+        let reason = format!("{name} left the cluster before it reported a result");
         let text = format!(
             "Action '{}' targeting {} for client {}: {reason} | id={}",
             operation.current(),
@@ -429,7 +434,7 @@ impl Engine {
         }
         if operation.state == State::Duplicate {
             let text = format!(
-                "Another node was to fence {} and does not say how that has ended",
+                "Taking over the fencing of {}: the node that was handling it reported no result",
                 operation.target()
             );
             self.log(Level::Warning, text);
@@ -467,11 +472,11 @@ impl Engine {
         }
         let shorter = self.settings.sbd_timeout_ms.is_none_or(|sbd| sbd < self.watchdog.timeout_ms);
         let why_not = if is_there {
-            Some("The target is in the cluster, so its watchdog has not ended it")
+            Some("The target is still a cluster member, so its watchdog has not reset it")
         } else if self.watchdog.majority_since().is_none() {
-            Some("This node is without quorum, so the target may have it and go on")
+            Some("This node has no quorum, so the target may be quorate and still running")
         } else if !shorter {
-            Some("stonith-watchdog-timeout is not longer than the watchdog's timeout")
+            Some("stonith-watchdog-timeout must be longer than SBD_WATCHDOG_TIMEOUT")
         } else {
             None
         };
@@ -506,7 +511,7 @@ impl Engine {
             || mutant::active("FENCE-6/remove")
             || (mutant::active("FENCE-6/weaken") && asker.client_name.is_some());
         if !may {
-            let reason = "Unprivileged users must not confirm that a node is off";
+            let reason = "Only root and hacluster may confirm that a node is fenced";
             return Err(Verdict::invalid(crate::verdict::exit::INSUFFICIENT_PRIV, reason));
         }
         let target = node.attr("st_target").unwrap_or_default();

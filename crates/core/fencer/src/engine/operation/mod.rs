@@ -197,7 +197,7 @@ impl Operation {
             origin: own.to_owned(),
             delegate: attr("st_delegate"),
             asker,
-            verdict: Verdict::failed(executor::ExecStatus::Error, "It has not ended"),
+            verdict: Verdict::failed(executor::ExecStatus::Error, "The operation is pending"),
             handed_to: None,
             relay: None,
             told: false,

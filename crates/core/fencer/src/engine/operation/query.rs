@@ -92,13 +92,13 @@ impl Engine {
     pub(in crate::engine) fn query_answered(&mut self, now: Now, from: &str, message: &Message) {
         let Some(id) = message.with("st_remote_op").and_then(|node| node.attr("st_remote_op"))
         else {
-            return self.log(Level::Error, format!("A device list of {from} is for no operation"));
+            return self.log(Level::Error, format!("Query reply from {from} has no operation ID"));
         };
         let Some(list) = message.with("st-available-devices") else {
-            return self.log(Level::Error, format!("An answer of {from} has no device list"));
+            return self.log(Level::Error, format!("Query reply from {from} has no device list"));
         };
         let Some(operation) = self.operations.get_mut(id).filter(|operation| operation.ours) else {
-            let text = format!("Query reply of {from} for unknown or expired operation {id}");
+            let text = format!("Query reply from {from} for unknown or expired operation {id}");
             return self.log(Level::Debug, text);
         };
         if operation.state.is_over() || operation.state == State::Duplicate {
@@ -108,7 +108,7 @@ impl Engine {
         if !operation.work.answered.insert(from.to_owned()) {
             // What it says now may be about devices that others have used meanwhile.
             return self
-                .log(Level::Debug, format!("{from} has answered the query of {id} already"));
+                .log(Level::Debug, format!("Ignoring duplicate query reply from {from} for {id}"));
         }
         let action = operation.action.clone();
         let helper = Helper::read(from, list, &action, &mut operation.work.automatic);
