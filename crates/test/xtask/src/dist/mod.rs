@@ -6,6 +6,7 @@
 //! nothing more, modes and owners right, and each program with a build id.
 
 mod elf;
+mod manual;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +22,16 @@ use table::{Entry, Source, TABLE};
 
 /// The package and program that write the schema files.
 const SCHEMA_WRITER: &str = "schema-files";
+
+/// The directories that the files of a tree come from.
+struct Inputs<'a> {
+    /// The repository.
+    root: &'a Path,
+    /// The programs as cargo built them.
+    built: &'a Path,
+    /// The stripped programs, the schema files and other intermediate files.
+    generated: &'a Path,
+}
 
 /// A cargo profile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +111,8 @@ pub(crate) fn build(
     if profile == Profile::Release && std::env::var_os("SOURCE_DATE_EPOCH").is_none() {
         cargo.env("SOURCE_DATE_EPOCH", "0");
     }
-    for package in packages(TABLE).iter().chain(&[SCHEMA_WRITER]).chain(extra_packages) {
+    let generators = [SCHEMA_WRITER, manual::METADATA_READER];
+    for package in packages(&TABLE).iter().chain(&generators).chain(extra_packages) {
         cargo.args(["--package", package]);
     }
     run_program(&mut cargo)
@@ -111,9 +123,25 @@ pub(crate) fn build(
 /// # Errors
 /// As [`lay_out`].
 pub(crate) fn lay_out_built(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Failure> {
-    let tree = workspace.target().join(profile.choose("dist-dev", "dist"));
+    let tree = shared_tree(workspace, profile);
     lay_out(workspace, profile, &tree)?;
     Ok(tree)
+}
+
+/// Checks the man pages and completions of the tree that [`lay_out_built`] has written.
+///
+/// # Errors
+/// When a page, an option or a section is missing, `man` warns, or a reference is dead.
+pub(crate) fn check_manual(workspace: &Workspace, profile: Profile) -> Result<(), Failure> {
+    let problems = manual::verify::problems(&TABLE, &shared_tree(workspace, profile))?;
+    if problems.is_empty() {
+        return Ok(());
+    }
+    Err(Failure(format!("the manual has errors:\n  {}", problems.join("\n  "))))
+}
+
+fn shared_tree(workspace: &Workspace, profile: Profile) -> PathBuf {
+    workspace.target().join(profile.choose("dist-dev", "dist"))
 }
 
 /// Lays out a tree of programs that are already built, and checks it. An existing tree is
@@ -123,8 +151,9 @@ pub(crate) fn lay_out_built(workspace: &Workspace, profile: Profile) -> Result<P
 /// When something cannot be written, or the tree differs from the table.
 pub(crate) fn lay_out(workspace: &Workspace, profile: Profile, tree: &Path) -> Result<(), Failure> {
     let generated = write_schemas(workspace, profile)?;
-    strip(&profile.directory(workspace), &generated)?;
-    fill(TABLE, tree, &generated, &workspace.root)?;
+    let built = profile.directory(workspace);
+    strip(&built, &generated)?;
+    fill(&TABLE, tree, &Inputs { root: &workspace.root, built: &built, generated: &generated })?;
     check(tree, &generated, profile)
 }
 
@@ -149,7 +178,7 @@ fn write_schemas(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Fai
 fn strip(built: &Path, stripped: &Path) -> Result<(), Failure> {
     let name = |entry: &Entry| match entry.source {
         Source::Program { binary, .. } => Some(binary),
-        Source::Folder | Source::File(_) | Source::Schema(_) => None,
+        Source::Folder | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
     };
     for binary in TABLE.iter().filter_map(name).collect::<BTreeSet<_>>() {
         let mut strip = Command::new("strip");
@@ -161,7 +190,7 @@ fn strip(built: &Path, stripped: &Path) -> Result<(), Failure> {
 
 /// Compares a tree with the table and with the generated schema files.
 fn check(tree: &Path, generated: &Path, profile: Profile) -> Result<(), Failure> {
-    let differences = differences(TABLE, tree, generated, profile);
+    let differences = differences(&TABLE, tree, generated, profile);
     if differences.is_empty() {
         return Ok(());
     }
@@ -175,21 +204,24 @@ fn check(tree: &Path, generated: &Path, profile: Profile) -> Result<(), Failure>
 fn packages(table: &[Entry]) -> BTreeSet<&'static str> {
     let package = |entry: &Entry| match entry.source {
         Source::Program { package, .. } => Some(package),
-        Source::Folder | Source::File(_) | Source::Schema(_) => None,
+        Source::Folder | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
     };
     table.iter().filter_map(package).collect()
 }
 
 /// Makes the tree beside its place and puts it there whole.
-fn fill(table: &[Entry], tree: &Path, generated: &Path, root: &Path) -> Result<(), Failure> {
+fn fill(table: &[Entry], tree: &Path, inputs: &Inputs<'_>) -> Result<(), Failure> {
     refuse_foreign(table, tree)?;
     let name = tree.file_name().ok_or_else(|| Failure::new("dist needs a folder of its own"))?;
     let fresh = tree.with_file_name(format!("{}.new", name.to_string_lossy()));
     remove(&fresh)?;
     fs::create_dir_all(&fresh)?;
     let mut placed: Placed = BTreeMap::new();
-    for entry in table {
-        place(entry, &within(&fresh, entry.path), generated, root, &mut placed)?;
+    // The manual comes last, because generating it runs the programs of the new tree.
+    let mut entries: Vec<&Entry> = table.iter().collect();
+    entries.sort_by_key(|entry| matches!(entry.source, Source::Manual(_)));
+    for entry in entries {
+        place(entry, &fresh, inputs, &mut placed)?;
     }
     remove(tree)?;
     fs::rename(&fresh, tree).map_err(Failure::from)
@@ -200,22 +232,28 @@ type Placed = BTreeMap<(&'static str, u32, (u32, u32)), PathBuf>;
 
 fn place(
     entry: &Entry,
-    path: &Path,
-    generated: &Path,
-    root: &Path,
+    tree: &Path,
+    inputs: &Inputs<'_>,
     placed: &mut Placed,
 ) -> Result<(), Failure> {
+    let destination = within(tree, entry.path);
+    let path = destination.as_path();
     match entry.source {
         Source::Folder => fs::create_dir(path)?,
         Source::Program { binary, .. } => {
             if let Some(first) = placed.get(&(binary, entry.mode, entry.owner)) {
                 return fs::hard_link(first, path).map_err(Failure::from);
             }
-            copy(&generated.join(binary), path)?;
+            copy(&inputs.generated.join(binary), path)?;
             placed.insert((binary, entry.mode, entry.owner), path.to_owned());
         }
-        Source::File(file) => copy(&root.join(file), path)?,
-        Source::Schema(name) => copy(&generated.join(name), path)?,
+        Source::File(file) => copy(&inputs.root.join(file), path)?,
+        Source::Schema(name) => copy(&inputs.generated.join(name), path)?,
+        Source::Manual(document) => {
+            let text = manual::generate(document, entry.path, tree, inputs)
+                .map_err(|why| Failure(format!("cannot generate {}: {why}", entry.path)))?;
+            fs::write(path, text)?;
+        }
     }
     fs::set_permissions(path, Permissions::from_mode(entry.mode))?;
     if is_root() {
@@ -325,7 +363,7 @@ fn wrong_content(
                 None => Ok(()),
             }
         }
-        Source::Schema(_) | Source::Folder | Source::File(_) => Ok(()),
+        Source::Schema(_) | Source::Folder | Source::File(_) | Source::Manual(_) => Ok(()),
     }
 }
 

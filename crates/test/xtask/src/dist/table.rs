@@ -1,5 +1,7 @@
 //! What the packages hold, as data: the one place that names a file we ship.
 
+use std::sync::LazyLock;
+
 /// Something that the packages lay out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
@@ -28,6 +30,31 @@ pub(crate) enum Source {
     /// A file of the CIB's schema, by its name, written from the description of
     /// the language.
     Schema(&'static str),
+    /// A man page or a completion script.
+    Manual(Document),
+}
+
+/// How a part of the manual is generated. The source of a page has the page's file name and is in
+/// `packaging/man`. Programs are named by their installed paths.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Document {
+    /// A page without a generated list.
+    Page,
+    /// A page whose line `@OPTIONS@` is replaced with the options in a program's help.
+    ProgramPage(Help),
+    /// A page whose line `@PARAMETERS@` is replaced with the options in a daemon's metadata.
+    ParameterPage { daemon: &'static str },
+    /// A page without a source, generated from an agent's metadata.
+    AgentPage { agent: &'static str },
+    /// A bash completion for the options in a program's help.
+    Completion(Help),
+}
+
+/// The command that prints all options of a program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Help {
+    pub(crate) program: &'static str,
+    pub(crate) flag: &'static str,
 }
 
 const fn folder(path: &'static str) -> Entry {
@@ -43,21 +70,80 @@ const fn schema(path: &'static str, name: &'static str) -> Entry {
 }
 
 const fn script(path: &'static str, source: &'static str) -> Entry {
-    Entry { path, mode: 0o755, owner: (0, 0), source: Source::File(source) }
+    executable(path, Source::File(source))
 }
 
-const fn program(path: &'static str, package: &'static str, binary: &'static str) -> Entry {
-    Entry { path, mode: 0o755, owner: (0, 0), source: Source::Program { package, binary } }
+const fn executable(path: &'static str, source: Source) -> Entry {
+    Entry { path, mode: 0o755, owner: (0, 0), source }
 }
 
-/// An agent of `ocf:pacemaker`.
-macro_rules! agent {
-    ($name:literal) => {
-        script(
-            concat!("/usr/lib/ocf/resource.d/pacemaker/", $name),
-            concat!("agents/ocf/pacemaker/", $name),
-        )
+const fn document(path: &'static str, document: Document) -> Entry {
+    Entry { path, mode: 0o644, owner: (0, 0), source: Source::Manual(document) }
+}
+
+const fn built(package: &'static str, binary: &'static str) -> Source {
+    Source::Program { package, binary }
+}
+
+/// A man page.
+macro_rules! page {
+    ($name:expr, $section:literal, $document:expr) => {
+        document(concat!("/usr/share/man/man", $section, "/", $name, ".", $section), $document)
     };
+}
+
+/// The man page of the options in a daemon's metadata.
+macro_rules! parameter_page {
+    ($name:literal) => {
+        page!($name, 7, Document::ParameterPage { daemon: concat!("/usr/lib/pacemaker/", $name) })
+    };
+}
+
+/// A program that users run, with its man page and completion. `$flag` prints all its options.
+macro_rules! command {
+    ($directory:literal, $name:literal, $flag:literal, $source:expr) => {{
+        let help = Help { program: concat!($directory, "/", $name), flag: $flag };
+        let completion = concat!("/usr/share/bash-completion/completions/", $name);
+        [
+            executable(help.program, $source),
+            page!($name, 8, Document::ProgramPage(help)),
+            document(completion, Document::Completion(help)),
+        ]
+    }};
+}
+
+macro_rules! pacemaker_tool {
+    ($name:literal, $flag:literal) => {
+        command!("/usr/sbin", $name, $flag, built("pcmk-tools", "pcmk-tools"))
+    };
+}
+
+macro_rules! corosync_tool {
+    ($directory:literal, $name:literal) => {
+        command!($directory, $name, "-h", built("corosync-tools", $name))
+    };
+}
+
+/// A daemon outside the search path, with its man page.
+macro_rules! daemon {
+    ($directory:literal, $name:literal) => {{
+        let help = Help { program: concat!($directory, "/", $name), flag: "--help" };
+        [
+            executable(help.program, built($name, $name)),
+            page!($name, 8, Document::ProgramPage(help)),
+        ]
+    }};
+}
+
+/// An agent of `ocf:pacemaker`, with its man page.
+macro_rules! agent {
+    ($name:literal) => {{
+        let agent = concat!("/usr/lib/ocf/resource.d/pacemaker/", $name);
+        [
+            script(agent, concat!("agents/ocf/pacemaker/", $name)),
+            page!(concat!("ocf_pacemaker_", $name), 7, Document::AgentPage { agent }),
+        ]
+    }};
 }
 
 /// A sample of an alert agent.
@@ -67,8 +153,76 @@ macro_rules! alert {
     };
 }
 
-/// Everything, folders before what is in them.
-pub(crate) const TABLE: &[Entry] = &[
+/// All entries, sorted by path so that a directory precedes its contents.
+pub(crate) static TABLE: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+    let mut table =
+        [FILES, COMMANDS.as_flattened(), DAEMONS.as_flattened(), AGENTS.as_flattened()].concat();
+    table.sort_by_key(|entry| entry.path);
+    table
+});
+
+const COMMANDS: &[[Entry; 3]] = &[
+    pacemaker_tool!("attrd_updater", "--help-all"),
+    pacemaker_tool!("cibadmin", "--help"),
+    pacemaker_tool!("cibsecret", "--help"),
+    command!("/usr/sbin", "corosync", "-h", built("corosync", "corosync")),
+    corosync_tool!("/usr/bin", "corosync-blackbox"),
+    corosync_tool!("/usr/sbin", "corosync-cfgtool"),
+    corosync_tool!("/usr/sbin", "corosync-cmapctl"),
+    corosync_tool!("/usr/sbin", "corosync-cpgtool"),
+    corosync_tool!("/usr/sbin", "corosync-keygen"),
+    corosync_tool!("/usr/sbin", "corosync-quorumtool"),
+    pacemaker_tool!("crm_attribute", "--help-all"),
+    pacemaker_tool!("crm_diff", "--help-all"),
+    pacemaker_tool!("crm_error", "--help-all"),
+    pacemaker_tool!("crm_failcount", "--help"),
+    pacemaker_tool!("crm_master", "--help"),
+    pacemaker_tool!("crm_mon", "--help-all"),
+    pacemaker_tool!("crm_node", "--help-all"),
+    command!("/usr/sbin", "crm_report", "--help", Source::File("packaging/crm_report")),
+    pacemaker_tool!("crm_resource", "--help-all"),
+    pacemaker_tool!("crm_rule", "--help-all"),
+    pacemaker_tool!("crm_shadow", "--help"),
+    pacemaker_tool!("crm_simulate", "--help-all"),
+    pacemaker_tool!("crm_standby", "--help"),
+    pacemaker_tool!("crm_ticket", "--help-all"),
+    pacemaker_tool!("crm_verify", "--help-all"),
+    pacemaker_tool!("crmadmin", "--help-all"),
+    command!("/usr/sbin", "fence_legacy", "--help", Source::File("agents/fence/fence_legacy")),
+    command!("/usr/sbin", "fence_watchdog", "--help", Source::File("agents/fence/fence_watchdog")),
+    pacemaker_tool!("iso8601", "--help-all"),
+    command!("/usr/sbin", "pacemakerd", "--help-all", built("pacemakerd", "pacemakerd")),
+    pacemaker_tool!("stonith_admin", "--help-all"),
+    command!("/usr/sbin", "systole-replay", "--help", built("systole-replay", "systole-replay")),
+];
+
+const DAEMONS: &[[Entry; 2]] = &[
+    daemon!("/usr/lib/pacemaker", "pacemaker-attrd"),
+    daemon!("/usr/lib/pacemaker", "pacemaker-based"),
+    daemon!("/usr/lib/pacemaker", "pacemaker-controld"),
+    daemon!("/usr/lib/pacemaker", "pacemaker-execd"),
+    daemon!("/usr/lib/pacemaker", "pacemaker-fenced"),
+    daemon!("/usr/lib/pacemaker", "pacemaker-schedulerd"),
+    daemon!("/usr/lib/systole", "miniatured"),
+];
+
+const AGENTS: &[[Entry; 2]] = &[
+    agent!("ClusterMon"),
+    agent!("Dummy"),
+    agent!("HealthCPU"),
+    agent!("HealthIOWait"),
+    agent!("HealthSMART"),
+    agent!("Stateful"),
+    agent!("SysInfo"),
+    agent!("attribute"),
+    agent!("controld"),
+    agent!("ifspeed"),
+    agent!("ping"),
+    agent!("remote"),
+];
+
+/// The directories, and the files that do not belong to a single program.
+const FILES: &[Entry] = &[
     folder("/etc"),
     folder("/etc/corosync"),
     file("/etc/corosync/corosync.conf.example", "packaging/corosync.conf.example"),
@@ -84,106 +238,39 @@ pub(crate) const TABLE: &[Entry] = &[
     file("/etc/logrotate.d/pacemaker", "packaging/pacemaker.logrotate"),
     folder("/usr"),
     folder("/usr/bin"),
-    program("/usr/bin/corosync-blackbox", "corosync-tools", "corosync-blackbox"),
     folder("/usr/lib"),
     folder("/usr/lib/ocf"),
     folder("/usr/lib/ocf/resource.d"),
     folder("/usr/lib/ocf/resource.d/pacemaker"),
     file("/usr/lib/ocf/resource.d/pacemaker/.functions", "agents/ocf/pacemaker/.functions"),
-    agent!("ClusterMon"),
-    agent!("Dummy"),
-    agent!("HealthCPU"),
-    agent!("HealthIOWait"),
-    agent!("HealthSMART"),
-    agent!("Stateful"),
-    agent!("SysInfo"),
-    agent!("attribute"),
-    agent!("controld"),
-    agent!("ifspeed"),
-    agent!("ping"),
-    agent!("remote"),
     folder("/usr/lib/pacemaker"),
-    program("/usr/lib/pacemaker/pacemaker-attrd", "pacemaker-attrd", "pacemaker-attrd"),
-    program("/usr/lib/pacemaker/pacemaker-based", "pacemaker-based", "pacemaker-based"),
-    program("/usr/lib/pacemaker/pacemaker-controld", "pacemaker-controld", "pacemaker-controld"),
-    program("/usr/lib/pacemaker/pacemaker-execd", "pacemaker-execd", "pacemaker-execd"),
-    program("/usr/lib/pacemaker/pacemaker-fenced", "pacemaker-fenced", "pacemaker-fenced"),
-    program(
-        "/usr/lib/pacemaker/pacemaker-schedulerd",
-        "pacemaker-schedulerd",
-        "pacemaker-schedulerd",
-    ),
     folder("/usr/lib/systemd"),
     folder("/usr/lib/systemd/system"),
     file("/usr/lib/systemd/system/corosync.service", "packaging/corosync.service"),
     file("/usr/lib/systemd/system/pacemaker.service", "packaging/pacemaker.service"),
     folder("/usr/lib/systole"),
-    program("/usr/lib/systole/miniatured", "miniatured", "miniatured"),
     folder("/usr/lib/sysusers.d"),
     file("/usr/lib/sysusers.d/pacemaker.conf", "packaging/pacemaker.sysusers"),
     folder("/usr/lib/tmpfiles.d"),
     file("/usr/lib/tmpfiles.d/pacemaker.conf", "packaging/pacemaker.tmpfiles"),
     folder("/usr/sbin"),
-    program("/usr/sbin/attrd_updater", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/cibadmin", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/cibsecret", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/corosync", "corosync", "corosync"),
-    program("/usr/sbin/corosync-cfgtool", "corosync-tools", "corosync-cfgtool"),
-    program("/usr/sbin/corosync-cmapctl", "corosync-tools", "corosync-cmapctl"),
-    program("/usr/sbin/corosync-cpgtool", "corosync-tools", "corosync-cpgtool"),
-    program("/usr/sbin/corosync-keygen", "corosync-tools", "corosync-keygen"),
-    program("/usr/sbin/corosync-quorumtool", "corosync-tools", "corosync-quorumtool"),
-    program("/usr/sbin/crm_attribute", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_diff", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_error", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_failcount", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_master", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_node", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_mon", "pcmk-tools", "pcmk-tools"),
-    script("/usr/sbin/crm_report", "packaging/crm_report"),
-    program("/usr/sbin/crm_resource", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_rule", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_simulate", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_shadow", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_standby", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_ticket", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crm_verify", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/crmadmin", "pcmk-tools", "pcmk-tools"),
-    script("/usr/sbin/fence_legacy", "agents/fence/fence_legacy"),
-    script("/usr/sbin/fence_watchdog", "agents/fence/fence_watchdog"),
-    program("/usr/sbin/iso8601", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/pacemakerd", "pacemakerd", "pacemakerd"),
-    program("/usr/sbin/stonith_admin", "pcmk-tools", "pcmk-tools"),
-    program("/usr/sbin/systole-replay", "systole-replay", "systole-replay"),
     folder("/usr/share"),
+    folder("/usr/share/bash-completion"),
+    folder("/usr/share/bash-completion/completions"),
     folder("/usr/share/man"),
     folder("/usr/share/man/man5"),
-    file("/usr/share/man/man5/corosync.conf.5", "packaging/man/corosync.conf.5"),
+    page!("corosync.conf", 5, Document::Page),
+    page!("corosync.default", 5, Document::Page),
+    page!("pacemaker.default", 5, Document::Page),
+    page!("votequorum", 5, Document::Page),
+    folder("/usr/share/man/man7"),
+    page!("cmap_keys", 7, Document::Page),
+    page!("pacemaker-alerts", 7, Document::Page),
+    parameter_page!("pacemaker-based"),
+    parameter_page!("pacemaker-controld"),
+    parameter_page!("pacemaker-fenced"),
+    parameter_page!("pacemaker-schedulerd"),
     folder("/usr/share/man/man8"),
-    file("/usr/share/man/man8/attrd_updater.8", "packaging/man/attrd_updater.8"),
-    file("/usr/share/man/man8/cibadmin.8", "packaging/man/cibadmin.8"),
-    file("/usr/share/man/man8/cibsecret.8", "packaging/man/cibsecret.8"),
-    file("/usr/share/man/man8/corosync.8", "packaging/man/corosync.8"),
-    file("/usr/share/man/man8/corosync-blackbox.8", "packaging/man/corosync-blackbox.8"),
-    file("/usr/share/man/man8/corosync-cfgtool.8", "packaging/man/corosync-cfgtool.8"),
-    file("/usr/share/man/man8/corosync-cmapctl.8", "packaging/man/corosync-cmapctl.8"),
-    file("/usr/share/man/man8/corosync-cpgtool.8", "packaging/man/corosync-cpgtool.8"),
-    file("/usr/share/man/man8/corosync-keygen.8", "packaging/man/corosync-keygen.8"),
-    file("/usr/share/man/man8/corosync-quorumtool.8", "packaging/man/corosync-quorumtool.8"),
-    file("/usr/share/man/man8/crm_attribute.8", "packaging/man/crm_attribute.8"),
-    file("/usr/share/man/man8/crm_diff.8", "packaging/man/crm_diff.8"),
-    file("/usr/share/man/man8/crm_failcount.8", "packaging/man/crm_failcount.8"),
-    file("/usr/share/man/man8/crm_master.8", "packaging/man/crm_master.8"),
-    file("/usr/share/man/man8/crm_mon.8", "packaging/man/crm_mon.8"),
-    file("/usr/share/man/man8/crm_report.8", "packaging/man/crm_report.8"),
-    file("/usr/share/man/man8/crm_resource.8", "packaging/man/crm_resource.8"),
-    file("/usr/share/man/man8/crm_node.8", "packaging/man/crm_node.8"),
-    file("/usr/share/man/man8/crm_shadow.8", "packaging/man/crm_shadow.8"),
-    file("/usr/share/man/man8/crm_standby.8", "packaging/man/crm_standby.8"),
-    file("/usr/share/man/man8/crm_ticket.8", "packaging/man/crm_ticket.8"),
-    file("/usr/share/man/man8/crm_verify.8", "packaging/man/crm_verify.8"),
-    file("/usr/share/man/man8/crmadmin.8", "packaging/man/crmadmin.8"),
-    file("/usr/share/man/man8/pacemakerd.8", "packaging/man/pacemakerd.8"),
     folder("/usr/share/pacemaker"),
     folder("/usr/share/pacemaker/alerts"),
     alert!("alert_file.sh.sample"),

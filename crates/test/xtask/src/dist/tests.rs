@@ -31,7 +31,8 @@ impl Place {
     }
 
     fn fill(&self) -> Result<(), Failure> {
-        fill(SAMPLE, &self.tree(), &self.0, &self.0)
+        let root = self.0.as_path();
+        fill(SAMPLE, &self.tree(), &Inputs { root, built: root, generated: root })
     }
 }
 
@@ -145,18 +146,29 @@ fn a_folder_with_other_things_is_refused() {
 #[test]
 fn the_table_names_folders_first_and_every_path_once() {
     let mut seen = BTreeSet::from([""]);
-    for entry in TABLE {
+    for entry in TABLE.iter() {
         let (folder, name) = entry.path.rsplit_once('/').unwrap();
         assert!(seen.contains(folder) && !name.is_empty(), "{}: folder first", entry.path);
         assert!(seen.insert(entry.path), "{} stands twice", entry.path);
     }
-    assert!(packages(TABLE).contains("systole-replay"));
+    assert!(packages(&TABLE).contains("systole-replay"));
+}
+
+#[test]
+fn every_page_source_is_installed() {
+    let sources = Workspace::find().unwrap().root.join("packaging/man");
+    for source in paths(&sources) {
+        let is_its_page = |entry: &Entry| {
+            entry.path.starts_with("/usr/share/man/") && entry.path.ends_with(&source)
+        };
+        assert!(TABLE.iter().any(is_its_page), "packaging/man{source} is not in the table");
+    }
 }
 
 /// That the table has every file of the schema is checked whenever a tree is laid out.
 #[test]
 fn schema_files_keep_their_names() {
-    for entry in TABLE {
+    for entry in TABLE.iter() {
         if let Source::Schema(name) = entry.source {
             assert_eq!(entry.path, format!("/usr/share/pacemaker/{name}"));
         }

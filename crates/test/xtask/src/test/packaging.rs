@@ -12,9 +12,11 @@ const RELEASE: Option<&str> = Some("long: needs a release build");
 
 type Check = fn(&Workspace) -> Result<(), Failure>;
 
-/// Name, condition and function. Laying out a tree also compares it with the table.
+/// Name, condition and function. Laying out a tree also compares it with the table, and the
+/// manual is checked in the tree that the first check leaves.
 const CHECKS: &[(&str, Option<&str>, Check)] = &[
     ("dist layout", None, |workspace| dist::lay_out_built(workspace, Profile::Dev).map(drop)),
+    ("dist manual", None, |workspace| dist::check_manual(workspace, Profile::Dev)),
     ("dist release_fails_over", RELEASE, release_fails_over),
     ("dist release_is_reproducible", RELEASE, release_is_reproducible),
 ];
