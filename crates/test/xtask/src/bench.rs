@@ -51,29 +51,29 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     println!("{}", machine());
     let wants = |name: &str| wanted == "all" || wanted == name;
     if wants("ipc") {
-        println!("\n## IPC against libqb (`cargo xtask bench ipc`)\n");
+        println!("\n## IPC compared with libqb (`cargo xtask bench ipc`)\n");
         run_program(&mut ipc_bench(workspace, &markdown))?;
     }
     if wants("xml") {
-        println!("\n## XML against libxml2 (`cargo xtask bench xml`)\n");
+        println!("\n## XML compared with libxml2 (`cargo xtask bench xml`)\n");
         run_program(&mut compare_bench(workspace, "xml_bench"))?;
     }
     if wants("cib") {
-        println!("\n## Changes of the CIB against Pacemaker's (`cargo xtask bench cib`)\n");
+        println!("\n## CIB changes compared with Pacemaker (`cargo xtask bench cib`)\n");
         let mut build = workspace.cargo();
         run_program(build.args(["build", "--locked", "--release", "--package", "pcmk-tools"]))?;
         let tools = workspace.target().join("release/pcmk-tools");
         run_program(compare_bench(workspace, "cib_bench").arg("--").arg(tools))?;
     }
     if wants("cib-tools") {
-        println!("\n## The CIB's tools against Pacemaker's (`cargo xtask bench cib-tools`)\n");
+        println!("\n## CIB tools compared with Pacemaker (`cargo xtask bench cib-tools`)\n");
         let mut build = workspace.cargo();
         run_program(build.args(["build", "--locked", "--release", "-p", "pcmk-tools"]))?;
         let tools = workspace.target().join("release/pcmk-tools");
         run_program(compare_bench(workspace, "tools_bench").arg("--").arg(tools))?;
     }
     if wants("execd") {
-        println!("\n## The executor against Pacemaker's (`cargo xtask bench execd`)\n");
+        println!("\n## The executor compared with Pacemaker (`cargo xtask bench execd`)\n");
         let mut build = workspace.cargo();
         let packages = ["-p", "pacemaker-execd", "-p", "exec-compare"];
         run_program(build.args(["build", "--locked", "--release"]).args(packages))?;

@@ -116,7 +116,7 @@ fn shellcheck(workspace: &Workspace) -> Outcome {
         Err(failure) => return Outcome::Failed(failure),
     };
     match find_program("shellcheck") {
-        None => Outcome::Skipped("get it by `apt-get install shellcheck`".to_owned()),
+        None => Outcome::Skipped("shellcheck is missing; run `cargo xtask setup`".to_owned()),
         Some(program) => {
             println!("    {} scripts", scripts.len());
             outcome(run_program(

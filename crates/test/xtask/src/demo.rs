@@ -16,9 +16,9 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         _ => return Err(Failure::new("usage: cargo xtask demo [--reference]")),
     };
     setup::require_root("the demo creates namespaces and bridges", "cargo xtask demo")?;
-    println!("=== 1/3: Debian packages");
+    println!("=== 1/3: install missing Debian packages");
     setup::packages(if is_reference { Purpose::ReferenceDemo } else { Purpose::Demo })?;
-    println!("\n=== 2/3: build (about four minutes on two cores, the first time)");
+    println!("\n=== 2/3: build (the first build takes about four minutes on two cores)");
     let mut lab = workspace.program(&Profile::Dev.directory(workspace).join("lab"));
     if is_reference {
         run_program(workspace.cargo().args(["build", "--locked", "--package", "lab"]))?;
@@ -27,6 +27,6 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         let tree = dist::build_and_lay_out(workspace, Profile::Dev, &["lab"])?;
         lab.args(["demo", "--mix", "ours", "--dist"]).arg(tree);
     }
-    println!("\n=== 3/3: failover");
+    println!("\n=== 3/3: run the failover");
     hand_over(&mut lab)
 }

@@ -50,7 +50,7 @@ impl Judge {
         }
         let present = cases::names(&cases::directory(workspace)?)?;
         if let Some(unknown) = wanted.iter().find(|name| !present.contains(name)) {
-            return Err(Failure(format!("there is no case {unknown:?}")));
+            return Err(Failure(format!("unknown case {unknown:?}")));
         }
         let ratchet = Ratchet::read(&self.ratchet_path(workspace))?;
         run_program(workspace.cargo().args(["build", "--locked", "--package", "pcmk-tools"]))?;

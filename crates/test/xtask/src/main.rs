@@ -26,67 +26,85 @@ use std::process::ExitCode;
 use run::Failure;
 use workspace::Workspace;
 
-/// A command: its name, one line of help, and what runs it.
+/// A command: its name, its arguments, one line of help, and the function that runs it.
 struct Command {
     name: &'static str,
+    arguments: &'static str,
     help: &'static str,
     run: fn(&Workspace, &[String]) -> Result<(), Failure>,
+}
+
+impl Command {
+    fn synopsis(&self) -> String {
+        format!("{} {}", self.name, self.arguments).trim_end().to_owned()
+    }
 }
 
 const COMMANDS: &[Command] = &[
     Command {
         name: "test",
-        help: "install what is missing and run the tests [--long [AREA]] [--only TIER] [--list] [--no-setup]",
+        arguments: "[--long [AREA]] [--only TIER[,TIER]] [--list] [--no-setup]",
+        help: "Install missing packages and run the tests",
         run: test::run,
     },
     Command {
         name: "check",
-        help: "formatting, lints, tidy, licences, shell scripts, documentation; nothing is run",
+        arguments: "",
+        help: "Check formatting, lints, structure, licences, shell scripts and rustdoc",
         run: check::run,
     },
     Command {
         name: "tidy",
-        help: "the project's structural rules alone [--update]",
+        arguments: "[--update]",
+        help: "Check only the project's structural rules",
         run: tidy::run,
     },
     Command {
         name: "setup",
-        help: "install the Debian packages and tools that tests need [--long]",
+        arguments: "[--long]",
+        help: "Install the Debian packages and cargo tools that the tests need",
         run: setup::run,
     },
     Command {
         name: "sim",
-        help: "the simulator; arguments are its own (`sim --help`)",
+        arguments: "[ARGUMENTS]",
+        help: "Run the simulator; see `cargo xtask sim --help`",
         run: sim::run,
     },
     Command {
         name: "lab",
-        help: "clusters of real nodes; arguments are its own (`lab --help`)",
+        arguments: "[ARGUMENTS]",
+        help: "Run clusters of real daemons in namespaces; see `cargo xtask lab --help`",
         run: lab::run,
     },
     Command {
         name: "demo",
-        help: "three nodes, a failure, a failover, and what happened",
+        arguments: "[--reference]",
+        help: "Show a failover on three nodes, with Systole or with Debian's packages",
         run: demo::run,
     },
     Command {
         name: "bench",
-        help: "measurements side by side [ipc|sim|all|corosync] [--markdown]",
+        arguments: "[ipc|sim|xml|cib|cib-tools|execd|all|sched|cluster|attributes|corosync] ...",
+        help: "Run benchmarks, most of which compare Systole with upstream",
         run: bench::run,
     },
     Command {
         name: "golden",
-        help: "the scheduler on recorded cases [--update] [--failed] [CASE ...]",
+        arguments: "[--update] [--failed] [CASE ...]",
+        help: "Compare the scheduler's results with upstream's regression cases",
         run: |workspace, args| golden::JUDGE.run(workspace, args),
     },
     Command {
         name: "beside",
-        help: "crm_mon and crm_resource on recorded cases, beside Debian's [--update] [--failed] [CASE ...]",
+        arguments: "[--update] [--failed] [CASE ...]",
+        help: "Compare crm_mon and crm_resource with Debian's on upstream's regression cases",
         run: |workspace, args| beside::JUDGE.run(workspace, args),
     },
     Command {
         name: "dist",
-        help: "build and lay out the files of the packages: dist [--debug] DIR | dist --check DIR",
+        arguments: "[--debug | --check] DIR",
+        help: "Build the installation tree in DIR, or check an existing tree",
         run: dist::run,
     },
 ];
@@ -102,13 +120,13 @@ fn main() -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let Some(command) = COMMANDS.iter().find(|command| command.name == name) else {
-        eprint!("xtask: there is no command {name:?}\n\n{}", usage());
+        eprint!("xtask: unknown command {name:?}\n\n{}", usage());
         return ExitCode::from(2);
     };
     if !matches!(command.name, "sim" | "lab")
         && rest.iter().any(|arg| arg == "--help" || arg == "-h")
     {
-        println!("cargo xtask {name}: {}", command.help);
+        println!("usage: cargo xtask {}\n\n{}", command.synopsis(), command.help);
         return ExitCode::SUCCESS;
     }
     match Workspace::find().and_then(|workspace| (command.run)(&workspace, rest)) {
@@ -125,8 +143,8 @@ fn main() -> ExitCode {
 /// The help text, made from the table of commands.
 fn usage() -> String {
     let mut text = String::from("usage: cargo xtask COMMAND [ARGUMENTS]\n\n");
-    for Command { name, help, .. } in COMMANDS {
-        text.push_str(&format!("  {name:<6} {help}\n"));
+    for command in COMMANDS {
+        text.push_str(&format!("  {}\n      {}\n", command.synopsis(), command.help));
     }
     text
 }

@@ -76,7 +76,8 @@ pub(crate) fn capture(command: &mut Command) -> Result<String, Failure> {
     if !output.status.success() {
         return Err(Failure(format!("`{words}` failed ({})", output.status)));
     }
-    String::from_utf8(output.stdout).map_err(|_| Failure(format!("`{words}` printed no UTF-8")))
+    String::from_utf8(output.stdout)
+        .map_err(|_| Failure(format!("`{words}` printed invalid UTF-8")))
 }
 
 /// How a program ended whose output was watched.

@@ -23,9 +23,9 @@ pub(crate) enum Purpose {
 const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("apache2", LongTests, "interop: agent apache"),
     ("binutils", Demo, "dist: strip"),
-    ("bridge-utils", Tests, "lab: looking at its bridges"),
-    ("corosync", ReferenceDemo, "lab: the reference's membership engine"),
-    ("crmsh", Tests, "lab: one of the two shells of administrators"),
+    ("bridge-utils", Tests, "lab: inspecting bridges"),
+    ("corosync", ReferenceDemo, "lab: upstream's membership daemon"),
+    ("crmsh", Tests, "lab: the crm shell"),
     ("curl", Tests, "lab: a client of the web server"),
     ("debootstrap", LongTests, "lab: the image of full nodes"),
     ("e2fsprogs", LongTests, "interop: agent Filesystem"),
@@ -43,33 +43,33 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("libquorum-dev", Tests, "interop: a client of Debian's libraries"),
     ("libvirt-clients", LongTests, "interop: agent VirtualDomain"),
     ("libvotequorum-dev", Tests, "interop: a client of Debian's libraries"),
-    ("libxml2-dev", Tests, "bench: trees of the reference's XML library"),
-    ("libxml2-utils", Tests, "interop: xmllint, the judge of schemas"),
+    ("libxml2-dev", Tests, "bench: comparison with libxml2"),
+    ("libxml2-utils", Tests, "interop: schema validation with xmllint"),
     ("lvm2", LongTests, "interop: agent LVM-activate"),
     ("man-db", Tests, "dist: checks the man pages"),
     ("mariadb-server", LongTests, "interop: agent mysql"),
     ("nfs-kernel-server", LongTests, "interop: agent exportfs and nfsserver"),
-    ("nftables", Demo, "lab: cuts and loss between nodes"),
+    ("nftables", Demo, "lab: partitions and packet loss"),
     ("nginx", Tests, "lab: a server that an agent starts"),
-    ("pacemaker", ReferenceDemo, "lab: the reference's resource manager"),
-    ("pacemaker-cli-utils", ReferenceDemo, "lab: the reference's tools"),
+    ("pacemaker", ReferenceDemo, "lab: upstream's resource manager"),
+    ("pacemaker-cli-utils", ReferenceDemo, "lab: upstream's tools"),
     ("pacemaker-common", Demo, "lab: the user hacluster"),
-    ("pcs", Tests, "lab: one of the two shells of administrators"),
+    ("pcs", Tests, "lab: the pcs command"),
     ("pkg-config", Tests, "interop: flags for libqb"),
     ("postgresql", LongTests, "interop: agent pgsql"),
-    ("procps", Demo, "lab: looking at processes"),
+    ("procps", Demo, "lab: inspecting processes"),
     ("psmisc", Demo, "lab: agents call fuser and killall"),
-    ("python3-lxml", Tests, "interop: XPath of the reference's XML library"),
+    ("python3-lxml", Tests, "interop: comparison with libxml2's XPath"),
     ("resource-agents", Demo, "lab: Dummy, IPaddr2"),
     ("shellcheck", Tests, "check: shell scripts"),
     ("socat", Tests, "lab: the power switch's socket"),
     ("strace", LongTests, "lab: slow and failing disks"),
     ("systemd-container", LongTests, "lab: full nodes"),
     ("targetcli-fb", LongTests, "interop: agent iSCSITarget"),
-    ("tcpdump", Tests, "lab: looking at the wire"),
-    ("tmux", Tests, "lab: terminals whose screens are read"),
+    ("tcpdump", Tests, "lab: packet captures"),
+    ("tmux", Tests, "lab: testing full-screen tools"),
     ("util-linux", Demo, "lab: namespaces"),
-    ("xsltproc", Tests, "interop: the reference's upgrades of old documents"),
+    ("xsltproc", Tests, "interop: upstream's CIB schema upgrades"),
 ];
 
 /// Cargo subcommands from crates.io, in the versions that their configuration is written for.
@@ -161,7 +161,7 @@ fn install(missing: &BTreeSet<&'static str>) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::new(format!(
-        "apt-get could not install {}: its own words are above",
+        "apt-get could not install {}; see its output above",
         names(missing.iter().copied())
     )))
 }

@@ -77,7 +77,7 @@ impl Workspace {
             &target,
         ]))?;
         serde_json::from_str(&text)
-            .map_err(|error| Failure::new(format!("cargo metadata printed no JSON: {error}")))
+            .map_err(|error| Failure::new(format!("cargo metadata printed invalid JSON: {error}")))
     }
 
     /// The target that cargo builds for: the one asked for, else the host's.
@@ -89,6 +89,6 @@ impl Workspace {
         text.lines()
             .find_map(|line| line.strip_prefix("host: "))
             .map(str::to_owned)
-            .ok_or_else(|| Failure::new("`rustc -vV` names no host"))
+            .ok_or_else(|| Failure::new("`rustc -vV` did not print the host target"))
     }
 }

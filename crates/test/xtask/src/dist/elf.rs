@@ -14,7 +14,7 @@ const NT_GNU_BUILD_ID: u32 = 3;
 /// When the bytes are no such file, or it has no build id.
 pub(super) fn build_id(bytes: &[u8]) -> Result<String, Failure> {
     if bytes.get(..6) != Some(b"\x7fELF\x02\x01") {
-        return Err(Failure::new("no 64-bit little-endian ELF file"));
+        return Err(Failure::new("not a 64-bit little-endian ELF file"));
     }
     find_build_id(bytes).ok_or_else(|| Failure::new("no GNU build id; link with -Wl,--build-id"))
 }

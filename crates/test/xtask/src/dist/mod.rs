@@ -167,7 +167,10 @@ fn write_schemas(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Fai
         let name = file?.file_name();
         if !TABLE.iter().any(|entry| matches!(entry.source, Source::Schema(known) if name == known))
         {
-            return Err(Failure(format!("the table of dist lacks the schema {}", name.display())));
+            return Err(Failure(format!(
+                "the schema {} is missing from dist/table.rs",
+                name.display()
+            )));
         }
     }
     Ok(generated)
@@ -195,7 +198,7 @@ fn check(tree: &Path, generated: &Path, profile: Profile) -> Result<(), Failure>
         return Ok(());
     }
     Err(Failure(format!(
-        "{} is not what dist lays out:\n  {}",
+        "{} differs from the table of installed files:\n  {}",
         tree.display(),
         differences.join("\n  ")
     )))
@@ -212,7 +215,9 @@ fn packages(table: &[Entry]) -> BTreeSet<&'static str> {
 /// Makes the tree beside its place and puts it there whole.
 fn fill(table: &[Entry], tree: &Path, inputs: &Inputs<'_>) -> Result<(), Failure> {
     refuse_foreign(table, tree)?;
-    let name = tree.file_name().ok_or_else(|| Failure::new("dist needs a folder of its own"))?;
+    let name = tree
+        .file_name()
+        .ok_or_else(|| Failure::new("the destination must end in a directory name"))?;
     let fresh = tree.with_file_name(format!("{}.new", name.to_string_lossy()));
     remove(&fresh)?;
     fs::create_dir_all(&fresh)?;
@@ -276,14 +281,14 @@ fn refuse_foreign(table: &[Entry], tree: &Path) -> Result<(), Failure> {
         let name = entry?.file_name();
         if !tops.contains(&*name.to_string_lossy()) {
             return Err(Failure(format!(
-                "{} holds {}, which dist never made; name an empty or a new folder",
+                "{} contains {}, which dist did not create; use an empty or new directory",
                 tree.display(),
                 name.to_string_lossy()
             )));
         }
     }
     match tree.canonicalize()?.components().count() {
-        1 => Err(Failure::new("dist never writes over /; name a folder")),
+        1 => Err(Failure::new("refusing to overwrite /; use another directory")),
         _ => Ok(()),
     }
 }
@@ -331,10 +336,10 @@ fn wrong_metadata(entry: &Entry, names: u64, tree: &Path) -> Option<String> {
         Err(error) => return Some(error.to_string()),
     };
     if metadata.is_dir() != (entry.source == Source::Folder) || metadata.is_symlink() {
-        return Some("is neither a file of its own nor the folder it should be".to_owned());
+        return Some("has the wrong file type".to_owned());
     }
     if metadata.is_file() && metadata.nlink() != names {
-        return Some("shares its file with another path".to_owned());
+        return Some("has the wrong number of hard links".to_owned());
     }
     if metadata.mode() & 0o7777 != entry.mode {
         return Some(format!("mode {:o}, not {:o}", metadata.mode() & 0o7777, entry.mode));

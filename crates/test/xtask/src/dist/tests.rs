@@ -107,12 +107,12 @@ fn every_difference_is_named() {
                 fs::remove_file(tree.join("usr/daemon")).unwrap();
                 std::os::unix::fs::symlink("unit", tree.join("usr/daemon")).unwrap();
             },
-            "/usr/daemon: is neither a file of its own",
+            "/usr/daemon: has the wrong file type",
         ),
         (
             "shared",
             |tree| fs::hard_link(tree.join("usr/unit"), tree.with_file_name("other")).unwrap(),
-            "/usr/unit: shares its file",
+            "/usr/unit: has the wrong number of hard links",
         ),
     ];
     for (name, spoil, expected) in spoiled {

@@ -42,8 +42,9 @@ impl Catalog {
         let mut list = workspace.cargo();
         list.args(["nextest", "list", "--cargo-quiet", "--message-format=json"]);
         let listed = capture(list.args(super::nextest::TARGETS))?;
-        let listed: Value = serde_json::from_str(&listed)
-            .map_err(|error| Failure(format!("cargo nextest list printed no JSON: {error}")))?;
+        let listed: Value = serde_json::from_str(&listed).map_err(|error| {
+            Failure(format!("cargo nextest list printed invalid JSON: {error}"))
+        })?;
         let mut tests = Vec::new();
         for suite in listed["rust-suites"].as_object().into_iter().flat_map(|all| all.values()) {
             tests.extend(tests_of(suite)?);

@@ -78,7 +78,7 @@ const TIERS: &[Tier] = &[
     },
     Tier {
         name: "dist",
-        what: "the files of the packages",
+        what: "the installation tree, man pages and completions",
         needs_build: true,
         run: packaging::tier,
     },

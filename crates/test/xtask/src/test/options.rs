@@ -36,7 +36,7 @@ impl Options {
             }
         }
         match options.only.iter().find(|name| !tiers.contains(&name.as_str())) {
-            Some(name) => Err(Failure(format!("there is no tier {name:?}; --list shows them"))),
+            Some(name) => Err(Failure(format!("unknown tier {name:?}; --list shows the tiers"))),
             None => Ok(options),
         }
     }

@@ -44,7 +44,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
                 place,
                 RULE,
                 format!("{} grew from {known} to {lines} lines", words_for(&key.1)),
-                "split it; it is too long already",
+                "split it; it already exceeds the limit",
             )),
             None => findings.push(Finding::new(
                 place,
@@ -60,7 +60,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         findings.push(Finding::new(
             LIST,
             RULE,
-            format!("{path}: {} is too long no more", words_for(function)),
+            format!("{path}: {} is now within the limit", words_for(function)),
             "cargo xtask tidy --update",
         ));
     }

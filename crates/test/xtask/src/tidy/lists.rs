@@ -40,13 +40,13 @@ pub(super) fn judge(
                 place,
                 rule,
                 format!("the exception for {subject} has no reason"),
-                "write why it is needed behind a second `|`",
+                "add the reason after a second `|`",
             ));
         } else if !is_needed(entry) {
             findings.push(Finding::new(
                 place,
                 rule,
-                format!("nothing needs the exception for {subject} any more"),
+                format!("the exception for {subject} is unused"),
                 "delete the line",
             ));
         }

@@ -26,7 +26,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
         }
         let manifest = tree.files.get(&package.manifest).map_or("", String::as_str);
         if !inherits_lints(manifest) {
-            say("the workspace's lints do not hold".to_owned(), "[lints]\nworkspace = true");
+            say("the workspace's lints are not inherited".to_owned(), "[lints]\nworkspace = true");
         }
     }
     findings.extend(documented_dependencies(tree));
@@ -58,7 +58,7 @@ fn documented_dependencies(tree: &Tree) -> Vec<Finding> {
         ));
     }
     for row in rows.iter().filter(|row| !users.contains_key(row.as_str())) {
-        let what = format!("nothing uses {row} any more");
+        let what = format!("{row} is not a dependency of any crate");
         findings.push(Finding::new(DEPENDENCIES, RULE, what, "delete its row"));
     }
     findings

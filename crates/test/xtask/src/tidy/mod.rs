@@ -87,7 +87,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         eprintln!("{finding}");
     }
     if findings.is_empty() {
-        println!("tidy: {} files, nothing to say", tree.files.len());
+        println!("tidy: {} files, no findings", tree.files.len());
         return Ok(());
     }
     Err(Failure(format!("{} findings", findings.len())))

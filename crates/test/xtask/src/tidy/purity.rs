@@ -72,7 +72,7 @@ fn dependencies(tree: &Tree) -> Vec<Finding> {
             let kind = match dep {
                 dep if dep.proc_macro => "a proc-macro crate",
                 dep if SYSTEM_CRATES.contains(&dep.name.as_str()) => {
-                    "a crate that reaches the system"
+                    "a crate that makes system calls"
                 }
                 _ => continue,
             };
@@ -162,7 +162,7 @@ fn std_modules(tree: &Tree) -> Vec<Finding> {
                     format!("{path}:{}", line_of(&source.code, at)),
                     RULE,
                     format!("uses std::{module}"),
-                    format!("let the shell do it, or add `std | {path} | reason` to {EXCEPTIONS}"),
+                    format!("move the call to the io tier, or add `std | {path} | reason` to {EXCEPTIONS}"),
                 ));
             }
         }

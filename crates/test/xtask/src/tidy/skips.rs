@@ -14,8 +14,8 @@ const NEVER: &[&str] = &["golden", "swap", "mixed", "checker"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let Some(text) = tree.files.get(ALLOWED_SKIPS) else {
-        let remedy = "restore it, if only with its heading";
-        return vec![Finding::new(ALLOWED_SKIPS, RULE, "the list is not there", remedy)];
+        let remedy = "restore the file, even if it has no entries";
+        return vec![Finding::new(ALLOWED_SKIPS, RULE, "the file is missing", remedy)];
     };
     let entries = text.lines().enumerate().filter(|(_, line)| is_entry(line));
     entries.filter_map(|(at, line)| wrong(tree, at + 1, line)).collect()

@@ -110,7 +110,7 @@ fn repeated(requirements: &[Requirement]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for Requirement { id, place, .. } in requirements {
         if let Some(first) = seen.insert(id, place) {
-            let what = format!("{id} stands at {first} already");
+            let what = format!("{id} is already defined at {first}");
             findings.push(Finding::new(place, RULE, what, "give it the next free number"));
         }
     }
@@ -137,7 +137,10 @@ fn unguarded(tree: &Tree, requirement: &Requirement, mutants: &[Mutant]) -> Vec<
     for name in enforcers {
         let places = files_with(tree, name);
         if places.is_empty() {
-            say(format!("{id} names {name}, which no crate has"), "name the function as it is now");
+            say(
+                format!("{id} names {name}, which no crate defines"),
+                "use the function's current name",
+            );
         }
         files.extend(places);
     }
@@ -147,7 +150,7 @@ fn unguarded(tree: &Tree, requirement: &Requirement, mutants: &[Mutant]) -> Vec<
         if !planted.any(|mutant| files.contains(&mutant.path)) {
             say(
                 format!("{id} has no mutant {name:?} beside {}", enforcers.join(", ")),
-                "ask `mutant::active` for it where the function enforces the rule",
+                "call `mutant::active` with this name where the function enforces the rule",
             );
         }
     }
@@ -227,7 +230,7 @@ fn unknown_citations(tree: &Tree, requirements: &[Requirement]) -> Vec<Finding> 
             let Some((id, _)) = source.comments[at + 1..].split_once(']') else { continue };
             if is_id(id) && families.contains(&family(id)) && !known.contains(id) {
                 let place = format!("{path}:{}", line_of(&source.comments, at));
-                let what = format!("cites {id}, which no document has");
+                let what = format!("cites {id}, which no document defines");
                 findings.push(Finding::new(place, RULE, what, "cite a requirement of docs/spec"));
             }
         }

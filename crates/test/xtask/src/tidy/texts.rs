@@ -48,7 +48,7 @@ fn left_over(tree: &Tree) -> Vec<Finding> {
         let text = tree.sources.get(path).map_or(text, |source| &source.comments);
         for (at, word) in words(text).filter(|(_, word)| LEFT_OVER.contains(word)) {
             let place = format!("{path}:{}", line_of(text, at));
-            let remedy = "do it, or open an issue and say here what is so and why";
+            let remedy = "finish the work, or open an issue and describe the limitation here";
             findings.push(Finding::new(place, RULE, format!("the mark {word}"), remedy));
         }
     }
@@ -66,8 +66,8 @@ fn machine_paths(tree: &Tree) -> Vec<Finding> {
             findings.push(Finding::new(
                 format!("{path}:{}", line_of(text, at)),
                 RULE,
-                "a path of one person's machine",
-                "name it from the root of the repository, or as an argument",
+                "a machine-specific path",
+                "use a path relative to the repository root, or take it as an argument",
             ));
         }
     }
@@ -94,13 +94,8 @@ fn dead_links(tree: &Tree, path: &str, text: &str) -> Vec<Finding> {
         };
         if is_dead {
             let place = format!("{path}:{}", line_of(&prose, at));
-            let what = format!("the link {target} leads nowhere");
-            findings.push(Finding::new(
-                place,
-                RULE,
-                what,
-                "name a file and heading that are there",
-            ));
+            let what = format!("the link {target} is broken");
+            findings.push(Finding::new(place, RULE, what, "link to an existing file and heading"));
         }
     }
     findings

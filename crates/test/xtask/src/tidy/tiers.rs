@@ -56,8 +56,8 @@ fn misplaced(package: &Package) -> Option<Finding> {
     Some(Finding::new(
         &package.manifest,
         RULE,
-        format!("declares the tier {tier:?} and lies in the folder {folder:?}"),
-        "[package.metadata.systole] tier = the folder: base, core, io, bin or test",
+        format!("declares the tier {tier:?} but is in the directory {folder:?}"),
+        "[package.metadata.systole] tier must match the directory: base, core, io, bin or test",
     ))
 }
 
@@ -91,7 +91,7 @@ fn stale(tree: &Tree, edge: &Edge) -> Option<Finding> {
     let Edge { from, to, reason, .. } = edge;
     if reason.is_empty() {
         let what = format!("the edge {from} to {to} has no reason");
-        return Some(Finding::new(place, RULE, what, "write it into the third column"));
+        return Some(Finding::new(place, RULE, what, "add the reason in the third column"));
     }
     let package = tree.packages.iter().find(|package| package.name == *from);
     let is_used = package.is_some_and(|p| p.dependencies.iter().any(|d| d.name == *to));

@@ -72,7 +72,7 @@ fn without_reason(path: &str, source: &Source) -> Vec<Finding> {
                 format!("{path}:{line}"),
                 RULE,
                 "an unsafe block without a SAFETY comment",
-                "say above it why what it does is sound here: `// SAFETY: ...`",
+                "explain above the block why it is sound: `// SAFETY: ...`",
             ));
         }
     }

@@ -34,7 +34,7 @@ fn a_listed_one_may_neither_grow_nor_shrink_unseen() {
     let shrunk = said(&check(&with_list(&function(79), &list)));
     assert_eq!(shrunk, ["crates/io/host/src/lib.rs:2: fn Host::long shrank from 80 to 79 lines"]);
     let gone = check(&with_list(&function(70), &list));
-    assert_eq!(said(&gone), [format!("{LIST}: {PATH}: fn Host::long is too long no more")]);
+    assert_eq!(said(&gone), [format!("{LIST}: {PATH}: fn Host::long is now within the limit")]);
 }
 
 #[test]

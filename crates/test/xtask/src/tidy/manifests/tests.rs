@@ -27,7 +27,7 @@ fn licence_description_and_lints_are_missed() {
         [
             "crates/io/host/Cargo.toml: the licence is \"MIT\"",
             "crates/io/host/Cargo.toml: there is no description",
-            "crates/io/host/Cargo.toml: the workspace's lints do not hold"
+            "crates/io/host/Cargo.toml: the workspace's lints are not inherited"
         ]
     );
 }
@@ -41,7 +41,7 @@ fn each_foreign_crate_has_a_row_and_each_row_a_crate() {
         said(&check(&tree)),
         [
             "docs/dependencies.md: libc, which host uses, has no row",
-            "docs/dependencies.md: nothing uses mio any more"
+            "docs/dependencies.md: mio is not a dependency of any crate"
         ]
     );
 }

@@ -29,9 +29,9 @@ fn system_and_macro_crates_are_found() {
     assert_eq!(
         said(&check(&tree)),
         [
-            "crates/core/ring/Cargo.toml: depends on tokio, a crate that reaches the system",
+            "crates/core/ring/Cargo.toml: depends on tokio, a crate that makes system calls",
             "crates/core/ring/Cargo.toml: depends on derive-more, a proc-macro crate",
-            "crates/core/ring/Cargo.toml: depends on libc, a crate that reaches the system"
+            "crates/core/ring/Cargo.toml: depends on libc, a crate that makes system calls"
         ]
     );
     tree.packages = vec![package("io", "host")];
@@ -47,7 +47,7 @@ fn an_exception_needs_a_reason_and_a_use() {
     assert_eq!(
         said(&check(&tree)),
         [
-            "crates/test/xtask/exceptions.txt:2: nothing needs the exception for ring -> nix any more",
+            "crates/test/xtask/exceptions.txt:2: the exception for ring -> nix is unused",
             "crates/test/xtask/exceptions.txt:3: the exception for ring -> libc has no reason"
         ]
     );

@@ -52,7 +52,7 @@ fn a_function_that_is_not_there_is_found() {
     assert_eq!(
         found("**RING-1** (safety; enforced by `ring::is_quorate`): text", GUARDED),
         [
-            "docs/spec/ring.md:1: RING-1 names ring::is_quorate, which no crate has",
+            "docs/spec/ring.md:1: RING-1 names ring::is_quorate, which no crate defines",
             "docs/spec/ring.md:1: RING-1 has no mutant \"RING-1/remove\" beside ring::is_quorate",
             "docs/spec/ring.md:1: RING-1 has no mutant \"RING-1/weaken\" beside ring::is_quorate"
         ]
@@ -100,13 +100,13 @@ fn ids_are_unique() {
     let spec = "**RING-2**: one\n\n**RING-2**: two\n\nSee **RING-2** above.\n\n**Note** no id\n";
     assert_eq!(
         found(spec, ""),
-        ["docs/spec/ring.md:3: RING-2 stands at docs/spec/ring.md:1 already"]
+        ["docs/spec/ring.md:3: RING-2 is already defined at docs/spec/ring.md:1"]
     );
 }
 
 #[test]
 fn citations_of_our_families_are_known() {
     let code = "// [RING-1] and [RING-9], [UTF-8]\nfn f() { let a = \"[RING-8]\"; }";
-    let expected = ["crates/core/ring/src/view.rs:1: cites RING-9, which no document has"];
+    let expected = ["crates/core/ring/src/view.rs:1: cites RING-9, which no document defines"];
     assert_eq!(found("**RING-1**: text", code), expected);
 }

@@ -27,7 +27,7 @@ fn marks_are_found_in_comments_and_other_files() {
 #[test]
 fn paths_of_one_machine_are_found() {
     let text = format!("cd {MACHINE_PATH}main\n$HOME{MACHINE_PATH}\nx/y{MACHINE_PATH}z\n");
-    assert_eq!(found("README.md", &text), ["README.md:1: a path of one person's machine"]);
+    assert_eq!(found("README.md", &text), ["README.md:1: a machine-specific path"]);
 }
 
 #[test]
@@ -48,10 +48,10 @@ fn links_lead_to_files_and_headings() {
     assert_eq!(
         said(&check(&tree(&files))),
         [
-            "README.md:1: the link docs/b.md leads nowhere",
-            "README.md:2: the link docs/a.md#gone leads nowhere",
-            "docs/a.md:1: the link README.md leads nowhere",
-            "docs/a.md:3: the link #gone leads nowhere"
+            "README.md:1: the link docs/b.md is broken",
+            "README.md:2: the link docs/a.md#gone is broken",
+            "docs/a.md:1: the link README.md is broken",
+            "docs/a.md:3: the link #gone is broken"
         ]
     );
 }

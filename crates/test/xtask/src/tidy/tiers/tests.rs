@@ -91,8 +91,8 @@ fn the_folder_is_the_tier() {
     assert_eq!(
         said(&check(&tree)),
         [
-            "crates/base/wire/Cargo.toml: declares the tier \"none\" and lies in the folder \"base\"",
-            "crates/core/ring/Cargo.toml: declares the tier \"io\" and lies in the folder \"core\""
+            "crates/base/wire/Cargo.toml: declares the tier \"none\" but is in the directory \"base\"",
+            "crates/core/ring/Cargo.toml: declares the tier \"io\" but is in the directory \"core\""
         ]
     );
 }
