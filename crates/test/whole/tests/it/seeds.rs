@@ -48,12 +48,16 @@ fn members_with_bad_disks_stay_in_the_cluster() {
 
 #[test]
 fn the_dc_stops_waiting_for_a_fenced_node_that_seemed_to_be_back() {
+    let never_fired = |counters: &world::Counters| {
+        let missing = never_reached(&Cluster, counters);
+        missing.iter().any(|name| name == "timer fenced of pacemaker-controld")
+    };
     let mut counters = world::Counters::default();
+    assert!(never_fired(&counters), "the controller has no timer of this name");
     for seed in [13, 36, 59] {
         let summary = campaign(&Cluster, seed, Extent::Seeds(1), None, |_| {});
         assert_eq!(summary.failed, []);
         counters.merge(&summary.counters);
     }
-    let missing = never_reached(&Cluster, &counters);
-    assert!(!missing.iter().any(|name| name == "timer fenced of pacemaker-controld"));
+    assert!(!never_fired(&counters), "none of these seeds lets the timer expire");
 }
