@@ -42,7 +42,11 @@ impl Assembly {
         let others: usize = self.begun.values().map(|other| other.bytes.len()).sum();
         let len = begun.bytes.len() + bytes.len();
         if begun.whole_len > WHOLE_MAX || len > begun.whole_len || others + len > ALL_MAX {
-            return Err(format!("a message in parts is too long: {len} of {}", begun.whole_len));
+            return Err(format!(
+                "the fragmented message exceeds its announced size or the limit ({len} of {} bytes \
+                 received)",
+                begun.whole_len
+            ));
         }
         begun.bytes.extend_from_slice(bytes);
         if part.kind != LAST {
@@ -50,7 +54,10 @@ impl Assembly {
             return Ok(None);
         }
         if begun.bytes.len() != begun.whole_len {
-            return Err(format!("a message in parts has {len} bytes of {}", begun.whole_len));
+            return Err(format!(
+                "the fragmented message is incomplete ({len} of {} bytes received)",
+                begun.whole_len
+            ));
         }
         Ok(Some(begun.bytes))
     }

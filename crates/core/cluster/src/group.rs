@@ -172,9 +172,10 @@ impl Group {
             State::Connecting => {
                 self.attempts += 1;
                 if self.attempts >= CONNECT_ATTEMPTS {
-                    return shared.refuse(format!("the cpg service cannot be had: {why}"));
+                    return shared.refuse(format!("Corosync's CPG service is unavailable: {why}"));
                 }
-                let text = format!("Cannot connect to the cpg service ({why}), trying again");
+                let text =
+                    format!("Could not connect to Corosync's CPG service (will retry): {why}");
                 shared.log(Level::Info, text);
                 let delay = Duration::from_secs(self.attempts.into());
                 shared.timers.arm(Timer::Group, now.mono + delay);
@@ -182,7 +183,7 @@ impl Group {
             State::Draining | State::Leaving | State::Left => self.state = State::Left,
             _ if mutant::active("LINK-1/remove") => {}
             State::InGroup if mutant::active("LINK-1/weaken") => self.connect(shared),
-            _ => shared.lose(format!("the connection to the cpg service is lost: {why}")),
+            _ => shared.lose(format!("the connection to Corosync's CPG service was closed: {why}")),
         }
     }
 
@@ -217,7 +218,7 @@ impl Group {
             }
             cpg::PARTIAL_DELIVER => self.part_delivered(now, frame, peers, shared),
             cpg::TOTEM_CONFCHG => Ok(()),
-            _ => Err(Malformed { at: 0, wanted: "an event of the cpg service" }),
+            _ => Err(Malformed { at: 0, wanted: "a known CPG event" }),
         }
     }
 
@@ -236,7 +237,8 @@ impl Group {
                 self.join(shared);
             }
             State::Asking => {
-                let why = format!("this node's number is refused: error {}", frame.error);
+                let why =
+                    format!("could not get the local node ID from Corosync: error {}", frame.error);
                 shared.refuse(why);
             }
             State::Joining => self.join_answered(now, frame.error, peers, shared),
@@ -250,7 +252,7 @@ impl Group {
         self.name = match peers.listed_name(self.node) {
             Some(name) => name.to_string(),
             None => {
-                let text = "Defaulting to uname -n for the local node's name";
+                let text = "Defaulting to uname -n for the local node name";
                 shared.log(Level::Notice, text.into());
                 host_name.to_string()
             }
@@ -265,7 +267,7 @@ impl Group {
             let delay = Duration::from_secs(self.attempts.into());
             shared.timers.arm(Timer::Group, now.mono + delay);
         } else if error != Status::Ok.code() {
-            shared.refuse(format!("the process group '{group}' cannot be joined: error {error}"));
+            shared.refuse(format!("could not join process group '{group}': error {error}"));
         } else {
             self.state = State::Admitted;
             let key = peers.get(self.node.0, Some(&self.name));
@@ -288,7 +290,7 @@ impl Group {
         shared.peer_events(peers);
         let leaving = matches!(self.state, State::Draining | State::Leaving | State::Left);
         if !present && !leaving {
-            let why = format!("the local node was evicted from group {}", self.group());
+            let why = format!("the local node was evicted from process group {}", self.group());
             shared.lose(why);
             return Ok(());
         }
@@ -314,7 +316,7 @@ impl Group {
             Ok(None) => {}
             Err(why) => {
                 let Member { node, pid } = delivery.from;
-                let text = format!("Node {} (process {pid}): {why}: dropped", node.0);
+                let text = format!("Dropping message from node {} (process {pid}): {why}", node.0);
                 shared.log(Level::Error, text);
             }
         }
@@ -399,7 +401,8 @@ impl Group {
         }
         if let Some(congested) = self.queue.congestion() {
             if congested {
-                let text = format!("The queue of messages has grown to {}", self.queue.waiting());
+                let text =
+                    format!("The CPG send queue has grown to {} messages", self.queue.waiting());
                 shared.log(Level::Warning, text);
             }
             shared.event(Event::Congested(congested));
@@ -436,7 +439,9 @@ impl Group {
             parts.sent = 0;
             parts.failures += 1;
             if parts.failures == 2 {
-                let text = format!("A message in parts was refused again, error {error}");
+                let text = format!(
+                    "Corosync rejected a fragmented message again (will retry): error {error}"
+                );
                 shared.log(Level::Warning, text);
             }
             shared.timers.arm(Timer::Resend, now.mono + RESEND_MESSAGE);
@@ -452,8 +457,8 @@ impl Group {
     pub(crate) fn stuck(&mut self, now: Now, shared: &mut Shared) {
         let (away, waiting) = (self.queue.under_way(), self.queue.waiting());
         let text = format!(
-            "{away} messages have not come back from the membership daemon for long, \
-             {waiting} more wait: is it synchronizing, overloaded or stopped?"
+            "Corosync is not delivering this daemon's CPG messages ({away} in flight, {waiting} \
+             queued). Check whether it is synchronizing, overloaded or stopped"
         );
         shared.log(Level::Warning, text);
         shared.timers.arm(Timer::Stuck, now.mono + STUCK_AGAIN);
@@ -492,7 +497,7 @@ impl Group {
     fn left(&mut self, shared: &mut Shared) {
         self.state = State::Left;
         if let Some(conn) = self.conn.take() {
-            let why = "the daemon leaves".to_string();
+            let why = "the daemon is leaving the cluster".to_string();
             shared.out.push_back(crate::Output::Close { conn, why });
         }
     }

@@ -9,7 +9,7 @@ use wire::Malformed;
 
 /// A node's number; 0 is none.
 fn node(view: &View<'_>, at: usize) -> Result<Node, Malformed> {
-    let wanted = "a node from 1";
+    let wanted = "a nonzero node ID";
     match view.u32(at, wanted)? {
         0 => Err(Malformed { at, wanted }),
         number => Ok(Node(number)),
@@ -89,16 +89,16 @@ pub(crate) mod cpg {
     pub(crate) fn delivery(body: &[u8]) -> Result<Delivery<'_>, Malformed> {
         let view = View::response(body);
         let bytes = view.raw(184, len(&view, 160, "a message's length")?, "a message")?;
-        let from = Member { node: node(&view, 168)?, pid: view.u32(176, "a process")? };
+        let from = Member { node: node(&view, 168)?, pid: view.u32(176, "a process ID")? };
         Ok(Delivery { from, bytes, part: None })
     }
 
     pub(crate) fn partial_delivery(body: &[u8]) -> Result<Delivery<'_>, Malformed> {
         let view = View::response(body);
-        let bytes = view.raw(200, len(&view, 168, "a part's length")?, "a part")?;
-        let from = Member { node: node(&view, 176)?, pid: view.u32(184, "a process")? };
+        let bytes = view.raw(200, len(&view, 168, "a fragment's length")?, "a fragment")?;
+        let from = Member { node: node(&view, 176)?, pid: view.u32(184, "a process ID")? };
         let whole_len = len(&view, 160, "a message's length")?;
-        let part = Part { whole_len, kind: view.u32(192, "a kind of part")? };
+        let part = Part { whole_len, kind: view.u32(192, "a fragment type")? };
         Ok(Delivery { from, bytes, part: Some(part) })
     }
 
@@ -111,7 +111,7 @@ pub(crate) mod cpg {
     pub(crate) fn change(body: &[u8]) -> Result<Change, Malformed> {
         let view = View::response(body);
         let count = |at| -> Result<usize, Malformed> {
-            let wanted = "at most as many processes as there can be";
+            let wanted = "a process count within the limit";
             let count = len(&view, at, wanted)?;
             if count > 4 * NODES_MAX { Err(Malformed { at, wanted }) } else { Ok(count) }
         };
@@ -127,7 +127,7 @@ pub(crate) mod cpg {
     }
 
     fn address(view: &View<'_>, at: usize) -> Result<Leaving, Malformed> {
-        let member = Member { node: node(view, at)?, pid: view.u32(at + 8, "a process")? };
+        let member = Member { node: node(view, at)?, pid: view.u32(at + 8, "a process ID")? };
         Ok(Leaving { member, reason: Reason::from_number(view.u32(at + 16, "a reason")?) })
     }
 }
@@ -151,7 +151,7 @@ pub(crate) mod quorum {
     }
 
     pub(crate) fn number(body: &[u8]) -> Result<u32, Malformed> {
-        View::response(body).u32(24, "an answer")
+        View::response(body).u32(24, "a reply")
     }
 
     pub(crate) struct Seen {
@@ -162,7 +162,7 @@ pub(crate) mod quorum {
 
     pub(crate) fn view(body: &[u8]) -> Result<Seen, Malformed> {
         let view = View::response(body);
-        let wanted = "at most as many members as there can be";
+        let wanted = "a member count within the limit";
         let count = usize::try_from(view.u32(40, wanted)?).unwrap_or(usize::MAX);
         if count > NODES_MAX {
             return Err(Malformed { at: 40, wanted });
@@ -170,8 +170,8 @@ pub(crate) mod quorum {
         // The list follows its length without padding.
         let member = |i| node(&view, 44 + 4 * i);
         Ok(Seen {
-            quorate: view.u32(24, "whether quorate")? != 0,
-            ring_seq: view.u64(32, "the ring")?,
+            quorate: view.u32(24, "the quorate flag")? != 0,
+            ring_seq: view.u64(32, "a ring ID")?,
             members: (0..count).map(member).collect::<Result<_, _>>()?,
         })
     }
@@ -227,7 +227,7 @@ pub(crate) mod cmap {
             U32 => Value::Number(view.u32(40, "a number")?),
             TEXT => {
                 let text = bytes.split(|byte| *byte == 0).next().unwrap_or_default();
-                let wanted = "a text";
+                let wanted = "UTF-8 text";
                 let text = std::str::from_utf8(text);
                 Value::Text(text.map_err(|_| Malformed { at: 40, wanted })?.to_string())
             }

@@ -199,7 +199,7 @@ pub enum SendError {
 impl std::fmt::Display for SendError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Full => f.write_str("too many messages wait for the membership daemon"),
+            Self::Full => f.write_str("the CPG send queue is full"),
             Self::Message(why) => write!(f, "{why}"),
             Self::Over => f.write_str("there is no connection to the cluster"),
         }
@@ -435,7 +435,7 @@ impl Cluster {
     fn connected(&mut self, now: Now, conn: Conn, peer: Credentials) {
         if peer.uid != 0 && peer.gid != 0 {
             let why = format!(
-                "the membership daemon is not authentic: process {} (uid: {}, gid: {})",
+                "the Corosync IPC provider is not running as root: process {} (uid: {}, gid: {})",
                 peer.pid, peer.uid, peer.gid
             );
             return self.shared.refuse(why);
@@ -472,7 +472,8 @@ impl Cluster {
             Ok(())
         };
         if let Err(why) = understood {
-            let text = format!("A frame {} of the membership daemon is dropped: {why}", frame.id);
+            let text =
+                format!("Dropping invalid message of type {} from Corosync: {why}", frame.id);
             self.shared.log(Level::Error, text);
         }
         if self.group.is_joined() && self.config.quorum {
@@ -520,7 +521,9 @@ impl Cluster {
         self.shared.timers.clear();
         let conns = [self.names.conn(), self.quorum.conn(), self.watch.conn()];
         for conn in conns.into_iter().flatten() {
-            self.shared.out.push_back(Output::Close { conn, why: "the daemon leaves".into() });
+            self.shared
+                .out
+                .push_back(Output::Close { conn, why: "the daemon is leaving the cluster".into() });
         }
         self.shared.event(Event::Left);
     }

@@ -106,10 +106,10 @@ impl Names {
         self.connected = false;
         self.attempts += 1;
         if !self.walked && self.attempts >= ATTEMPTS {
-            return shared.refuse(format!("the membership daemon's map cannot be read: {why}"));
+            return shared.refuse(format!("Corosync's CMAP service is unavailable: {why}"));
         }
         // Once the list is known, losing the map costs only news of it.
-        let text = format!("No connection to the membership daemon's map ({why}), trying again");
+        let text = format!("No connection to Corosync's CMAP service (will retry): {why}");
         shared.log(Level::Info, text);
         let delay = Duration::from_secs(self.attempts.min(ATTEMPTS).into());
         shared.timers.arm(Timer::Names, now.mono + delay);
@@ -162,8 +162,8 @@ impl Names {
             Ask::Admit => {
                 if !found {
                     let text = format!(
-                        "The membership daemon does not let the cluster's group in (error {}): \
-                         daemons that run as its members cannot connect",
+                        "Could not authorize the cluster's group (haclient) with Corosync: error \
+                         {}. Daemons that do not run as root may be unable to connect",
                         frame.error
                     );
                     shared.log(Level::Error, text);

@@ -68,11 +68,12 @@ impl Quorum {
     pub(crate) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
         self.conn = None;
         if self.state != State::Connecting {
-            return shared.lose(format!("the connection to the quorum service is lost: {why}"));
+            return shared
+                .lose(format!("the connection to Corosync's quorum service was closed: {why}"));
         }
         self.attempts += 1;
         if self.attempts >= ATTEMPTS {
-            return shared.refuse(format!("the quorum service cannot be had: {why}"));
+            return shared.refuse(format!("Corosync's quorum service is unavailable: {why}"));
         }
         let delay = Duration::from_secs(self.attempts.into());
         shared.timers.arm(Timer::Quorum, now.mono + delay);
@@ -98,7 +99,7 @@ impl Quorum {
             };
         }
         if frame.error != Status::Ok.code() {
-            shared.refuse(format!("the quorum service answers with error {}", frame.error));
+            shared.refuse(format!("Corosync's quorum service returned error {}", frame.error));
             return Ok(());
         }
         match self.state {
@@ -139,7 +140,7 @@ impl Quorum {
         shared.log(level, text);
         self.quorate = quorate;
         if members.is_empty() && self.state != State::Running {
-            let text = "The membership is still forming, ignoring";
+            let text = "Ignoring empty quorum notification: the membership is still forming";
             shared.log(Level::Info, text.into());
             return Ok(());
         }

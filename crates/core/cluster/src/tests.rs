@@ -279,7 +279,7 @@ fn a_join_that_is_not_possible_yet_is_tried_again() {
     let (conn, _) = play.held.pop().expect("a join");
     play.answer(conn, 0, 14, Vec::new());
     let last = play.logged().pop().expect("an event");
-    assert_eq!(last, "refused: the process group 'cib' cannot be joined: error 14");
+    assert_eq!(last, "refused: could not join process group 'cib': error 14");
 }
 
 #[test]
@@ -295,7 +295,7 @@ fn without_a_membership_daemon_the_start_is_given_up() {
     }
     let log = play.logged();
     assert_eq!(log.iter().filter(|line| *line == "connect cmap").count(), 5);
-    assert!(log.last().expect("an event").starts_with("refused: the membership daemon's map"));
+    assert!(log.last().expect("an event").starts_with("refused: Corosync's CMAP service"));
 }
 
 #[test]
@@ -307,7 +307,10 @@ fn only_root_is_believed_to_be_the_membership_daemon() {
     let peer = Credentials { pid: 9, uid: 1000, gid: 1000 };
     play.input(edge::Input::Connected { conn: Conn(1), peer });
     let last = play.logged().pop().expect("an event");
-    assert!(last.starts_with("refused: the membership daemon is not authentic"), "{last}");
+    assert!(
+        last.starts_with("refused: the Corosync IPC provider is not running as root"),
+        "{last}"
+    );
 }
 
 #[test]
@@ -315,7 +318,7 @@ fn an_evicted_daemon_is_told_so_and_nothing_more() {
     let mut play = Play::joined(config());
     play.change(&[(2, 20)], &[(1, 77, 3)], &[]);
     let last = play.logged().pop().expect("an event");
-    assert_eq!(last, "lost: the local node was evicted from group cib");
+    assert_eq!(last, "lost: the local node was evicted from process group cib");
     play.deliver(2, 20, &from_node_2(1, b"<a/>"));
     assert_eq!(play.logged(), [""; 0]);
     assert_eq!(play.send(b"<b/>"), Err(SendError::Over));
@@ -325,7 +328,10 @@ fn an_evicted_daemon_is_told_so_and_nothing_more() {
 fn the_end_of_the_connection_is_the_end() {
     let mut play = Play::joined(config());
     play.input(edge::Input::Closed { conn: Conn(2), why: "hung up".into() });
-    assert_eq!(play.logged(), ["lost: the connection to the cpg service is lost: hung up"]);
+    assert_eq!(
+        play.logged(),
+        ["lost: the connection to Corosync's CPG service was closed: hung up"]
+    );
 }
 
 #[test]
@@ -374,7 +380,8 @@ fn messages_that_do_not_come_back_are_reported() {
     play.pass(9_999);
     assert_eq!(play.logged(), ["mcast"]);
     play.pass(1);
-    assert!(play.logged()[0].starts_with("Warning: 1 messages have not come back"));
+    let warning = "Warning: Corosync is not delivering this daemon's CPG messages (1 in flight";
+    assert!(play.logged()[0].starts_with(warning));
 }
 
 #[test]
@@ -461,7 +468,10 @@ fn quorum_is_asked_for_once_the_group_is_joined() {
     assert_eq!(without_peers(play.logged()), ["n1 member", "n2 member", "quorum true 2"]);
     assert!(play.cluster.is_quorate());
     play.input(edge::Input::Closed { conn: Conn(3), why: "hung up".into() });
-    assert_eq!(play.logged(), ["lost: the connection to the quorum service is lost: hung up"]);
+    assert_eq!(
+        play.logged(),
+        ["lost: the connection to Corosync's quorum service was closed: hung up"]
+    );
 }
 
 #[test]

@@ -41,7 +41,7 @@ impl Watch {
     pub(crate) fn closed(&mut self, now: Now, why: &str, shared: &mut Shared) {
         self.conn = None;
         if std::mem::take(&mut self.connected) {
-            let text = format!("Lost connection to cluster membership ({why}), reconnecting");
+            let text = format!("Lost connection to Corosync's CFG service ({why}), reconnecting");
             shared.log(Level::Warning, text);
         }
         shared.timers.arm(Timer::Watch, now.mono + RETRY);
@@ -49,7 +49,7 @@ impl Watch {
 
     pub(crate) fn frame(&mut self, frame: &Frame, shared: &mut Shared) -> Result<(), Malformed> {
         if frame.channel == Channel::Event && frame.id == cfg::TEST_SHUTDOWN {
-            let text = "Objecting to a shutdown of the membership daemon: the cluster runs";
+            let text = "Vetoing Corosync's shutdown request because Pacemaker is running";
             shared.log(Level::Info, text.into());
             self.request(shared, cfg::REPLY_TO_SHUTDOWN, cfg::reply_no());
         }

@@ -103,8 +103,8 @@ impl fmt::Display for IpcError {
                     "Filtering incompatible v{version} IPC message (only versions <= {VERSION} supported)"
                 )
             }
-            Self::Length => f.write_str("its lengths are not those of what came"),
-            Self::NoEnd => f.write_str("its text does not end at its last byte"),
+            Self::Length => f.write_str("the lengths in the header do not match the received data"),
+            Self::NoEnd => f.write_str("the payload is not correctly NUL-terminated"),
             Self::Compressed(why) => write!(f, "{why}"),
             Self::PartOutOfOrder => f.write_str("a part of a multipart message is out of order"),
             Self::AboveLimit => {

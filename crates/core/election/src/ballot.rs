@@ -43,7 +43,7 @@ impl Ballot {
         Ok(Self {
             kind,
             owner: text("election-owner")?.to_owned(),
-            round: round.ok_or("its election-id is no number")?,
+            round: round.ok_or("its election-id is not a valid number")?,
             level: Level::parse(text("version")?),
         })
     }

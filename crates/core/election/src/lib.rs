@@ -205,7 +205,7 @@ impl Election {
         let ballot = match Ballot::read(message) {
             Ok(ballot) => ballot,
             Err(why) => {
-                let text = format!("Invalid message of {from} in {}: {why}", self.label());
+                let text = format!("Ignoring invalid {} message from {from}: {why}", self.label());
                 self.log(edge::Level::Warning, text);
                 return Verdict::Nothing;
             }
@@ -217,7 +217,7 @@ impl Election {
             }
             if !is_active(peers, from) {
                 let text = format!(
-                    "{} vote of {from} does not count: it is not in the cluster",
+                    "Ignoring {} vote from {from}: the node is not an active cluster member",
                     self.label()
                 );
                 self.log(edge::Level::Warning, text);
@@ -284,7 +284,7 @@ impl Election {
             self.state = State::Open;
             return Verdict::Better;
         }
-        let outcome = if better { "lost because we lost a moment ago" } else { "lost" };
+        let outcome = if better { "lost (dampened after a recent loss)" } else { "lost" };
         self.log(edge::Level::Info, text(outcome));
         self.last_loss = Some(now.mono);
         self.reset();

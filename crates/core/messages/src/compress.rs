@@ -41,11 +41,11 @@ impl fmt::Display for CompressError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TooLong { announced, max } => {
-                write!(f, "{announced} bytes are announced, {max} accepted")
+                write!(f, "the announced size of {announced} bytes exceeds the limit of {max}")
             }
-            Self::Damaged => f.write_str("the compressed data are damaged"),
+            Self::Damaged => f.write_str("the compressed data is corrupt"),
             Self::WrongLength { announced } => {
-                write!(f, "the compressed data are not {announced} bytes long, as announced")
+                write!(f, "the data does not decompress to the announced {announced} bytes")
             }
         }
     }

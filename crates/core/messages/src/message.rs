@@ -133,14 +133,14 @@ impl fmt::Display for MessageError {
             Self::Malformed(why) => write!(f, "{why}"),
             Self::Claims(node) => write!(f, "it claims to come from node {node}"),
             Self::Failed(error) => write!(f, "its sender indicated error {error}"),
-            Self::Class(class) => write!(f, "class {class} does not exist"),
+            Self::Class(class) => write!(f, "message class {class} is unknown"),
             Self::Length { claimed, found } => {
-                write!(f, "it claims {claimed} bytes where there are {found}")
+                write!(f, "the header specifies {claimed} bytes, but {found} were found")
             }
-            Self::NoEnd => f.write_str("its text does not end at its last byte"),
+            Self::NoEnd => f.write_str("the payload is not correctly NUL-terminated"),
             Self::Compressed(why) => write!(f, "{why}"),
-            Self::Name => write!(f, "a node name is no text of at most {NAME_MAX} bytes"),
-            Self::Text => write!(f, "a text of more than {TEXT_MAX} bytes, or with a NUL in it"),
+            Self::Name => write!(f, "a node name is invalid or longer than {NAME_MAX} bytes"),
+            Self::Text => write!(f, "the payload exceeds {TEXT_MAX} bytes or contains a NUL byte"),
         }
     }
 }
@@ -249,10 +249,10 @@ impl<'a> Head<'a> {
             size,
             error,
             number: r.u32("a number")?,
-            compressed: r.i32("whether compressed")? != 0,
+            compressed: r.i32("the compression flag")? != 0,
             host: End::read(r)?,
             sender: End::read(r)?,
-            text_len: r.u32("a text's length")?,
+            text_len: r.u32("the payload length")?,
             packed_len: r.u32("a compressed length")?,
         })
     }
@@ -309,10 +309,10 @@ impl<'a> Head<'a> {
 
 impl<'a> End<'a> {
     fn read(r: &mut Reader<'a>) -> Result<Self, Malformed> {
-        let node = r.u32("a node")?;
-        r.u32("a process")?;
-        r.i32("whether local")?;
-        let kind = r.u32("a kind")?;
+        let node = r.u32("a node ID")?;
+        r.u32("a process ID")?;
+        r.i32("the local flag")?;
+        let kind = r.u32("a daemon type")?;
         let name_len = r.u32("a name's length")?;
         Ok(Self { node, kind, name_len, name: r.take(NAME_FIELD, "a name")? })
     }

@@ -81,7 +81,7 @@ impl Peers {
         };
         let others = self.entries.iter().filter(|(other, peer)| **other != key && namesake(peer));
         for other in others.map(|(other, _)| *other).collect::<Vec<_>>() {
-            self.remove(other, &format!("its name belongs to node {} now", node.0));
+            self.remove(other, &format!("its name now belongs to node {}", node.0));
         }
     }
 
@@ -147,7 +147,7 @@ impl Peers {
             Some(known) if known.eq_ignore_ascii_case(name) => {
                 let text = format!("Node '{known}' has changed its ID from {other} to {node}");
                 self.log(Level::Notice, text);
-                self.remove(by_name, "it is an entry of the same node");
+                self.remove(by_name, "it duplicates another entry for the same node");
             }
             Some(known) => {
                 let text = format!("Node '{known}' and '{name}' share the cluster nodeid {node}");
@@ -157,7 +157,7 @@ impl Peers {
                 let text = format!("Node {node} and {other} share the same name: '{name}'");
                 self.log(Level::Warning, text);
             }
-            None => self.remove(by_name, &format!("it is node {node}")),
+            None => self.remove(by_name, &format!("it duplicates the entry for node {node}")),
         }
     }
 }

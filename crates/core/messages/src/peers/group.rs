@@ -145,7 +145,8 @@ impl Peers {
         }
         let since = *peer.contradicted_since.get_or_insert(now.mono);
         if now.mono.since(since) > CONTRADICTION_MAX {
-            let text = format!("Node {} is in the group but was believed offline", peer.number());
+            let text =
+                format!("Node {} is in the process group but was believed offline", peer.number());
             self.log(Level::Warning, text);
             self.set_state(now, key, State::Member, 0);
         }
