@@ -37,7 +37,7 @@ impl Based {
         self.sessions.remove(&conn);
         self.disk.forget(conn);
         if let Some(client) = self.clients.closed(conn) {
-            let text = format!("Client {} is gone: {why}", client.label());
+            let text = format!("Client {} disconnected: {why}", client.label());
             self.log(Level::Debug, text);
         }
     }
@@ -50,8 +50,8 @@ impl Based {
             return;
         }
         let label = self.clients.get(conn).map_or("?", |client| client.label()).to_string();
-        let why = format!("client {label} does not read what it is sent");
-        self.log(Level::Warning, format!("Evicting: {why}"));
+        let why = "it is not reading its messages".to_owned();
+        self.log(Level::Warning, format!("Evicting client {label}: {why}"));
         self.drop_client(conn, why);
     }
 
@@ -85,7 +85,10 @@ impl Based {
         match Request::parse(&text.text) {
             Ok(request) => self.request(now, conn, &text, request),
             Err(why) => {
-                self.log(Level::Warning, format!("A client's message is no XML: {why}"));
+                self.log(
+                    Level::Warning,
+                    format!("Dropping client message with invalid XML: {why}"),
+                );
                 self.acknowledge(conn, &text, "nack", ExitCode::PROTOCOL);
             }
         }
@@ -93,7 +96,7 @@ impl Based {
 
     fn unreadable(&mut self, conn: Conn, why: &IpcError) {
         let label = self.clients.get(conn).map_or("?", |client| client.label()).to_string();
-        self.log(Level::Warning, format!("A message of client {label} is dropped: {why}"));
+        self.log(Level::Warning, format!("Dropping invalid message from client {label}: {why}"));
     }
 
     fn request(&mut self, now: Now, conn: Conn, text: &Text, mut request: Request) {
@@ -177,7 +180,7 @@ impl Based {
 
     fn unsendable(&mut self, conn: Conn, why: &IpcError) {
         let label = self.clients.get(conn).map_or("?", |client| client.label()).to_string();
-        self.log(Level::Warning, format!("Could not answer client {label}: {why}"));
+        self.log(Level::Warning, format!("Could not reply to client {label}: {why}"));
     }
 
     /// A request for the CIB.
@@ -228,7 +231,7 @@ impl Based {
             cib::Call { groups: &groups, ..self.call(request, operation, request.data(), "") };
         self.cib.admit(&call).map_err(|refusal| {
             let reason = refusal.reason.as_deref().unwrap_or_default();
-            self.log(Level::Notice, format!("{} is refused: {reason}", operation.name()));
+            self.log(Level::Notice, format!("{} request was refused: {reason}", operation.name()));
             refusal.code.0
         })
     }

@@ -152,8 +152,8 @@ impl Based {
     pub(crate) fn start(&mut self) {
         if let Some(code) = self.unusable {
             let text = format!(
-                "The CIB cannot be used: {}; every operation is refused until it is repaired and \
-                 the cluster is started again on this node",
+                "The CIB cannot be used: {}. All requests will be refused until you correct the \
+                 CIB and restart the cluster on this node",
                 rc::text(code)
             );
             self.log(edge::Level::Error, text);
@@ -225,7 +225,7 @@ impl Based {
                 self.end(now, exit::DISCONNECT, edge::Level::Critical, text);
             }
             Event::Left => {
-                self.end(now, 0, edge::Level::Info, "The cluster's group has been left".into());
+                self.end(now, 0, edge::Level::Info, "Left the Corosync process group".into());
             }
         }
     }

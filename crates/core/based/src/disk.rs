@@ -406,7 +406,7 @@ impl Based {
 
 fn refusal(request: &Request, fault: &Fault) -> String {
     let client = request.attr("cib_clientname").unwrap_or("a client");
-    format!("{} of {client} is refused: {}", request.name(), fault.why)
+    format!("{} request from {client} was refused: {}", request.name(), fault.why)
 }
 
 /// What the driver brings back from the disk, if it is that.

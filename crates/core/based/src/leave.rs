@@ -35,7 +35,7 @@ impl Based {
         self.leaving = Some(Leaving::Farewell);
         if !self.disk.started {
             // Nobody knows of us yet.
-            return self.end(now, 0, Level::Info, "Exiting before the start".into());
+            return self.end(now, 0, Level::Info, "Exiting before startup completed".into());
         }
         let conns: Vec<Conn> = self.sessions.keys().copied().collect();
         self.log(Level::Info, format!("Disconnecting {} clients", conns.len()));
@@ -94,6 +94,11 @@ impl Based {
 
     /// Nobody answered.
     pub(crate) fn patience_ends(&mut self, now: Now) {
-        self.end(now, EXIT_ERROR, Level::Notice, "Forcing exit: no peer has answered".into());
+        self.end(
+            now,
+            EXIT_ERROR,
+            Level::Notice,
+            "Forcing exit: no peer acknowledged the shutdown request".into(),
+        );
     }
 }

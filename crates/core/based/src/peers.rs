@@ -43,7 +43,7 @@ impl Based {
         let Some(cluster) = &mut self.cluster else { return Err(SendError::Over) };
         let sent = cluster.send(now, to, Kind::CIB, text).map(|_| ());
         if let Err(why) = &sent {
-            self.log(Level::Error, format!("A message to the cluster is not sent: {why}"));
+            self.log(Level::Error, format!("Could not send a message to the cluster: {why}"));
         }
         sent
     }
@@ -95,13 +95,14 @@ impl Based {
     /// A message of the cluster, also of our own.
     pub(crate) fn message(&mut self, now: Now, message: &Received) {
         let Some(from) = self.name_of(message) else {
-            let text = format!("A message of node {} is dropped: it has no name", message.node.0);
+            let text =
+                format!("Dropping message from node {}: its name is unknown", message.node.0);
             return self.log(Level::Warning, text);
         };
         let mut request = match Request::parse(&message.text) {
             Ok(request) => request,
             Err(why) => {
-                let text = format!("A message of {from} is dropped: it is no XML: {why}");
+                let text = format!("Dropping message with invalid XML from {from}: {why}");
                 return self.log(Level::Error, text);
             }
         };
@@ -110,7 +111,10 @@ impl Based {
             request.set("cib_clientname", &from);
         }
         let Some(operation) = request.operation() else {
-            let text = format!("Operation '{}' of {from} is not valid", request.name());
+            let text = format!(
+                "Ignoring message from {from}: operation '{}' is not valid",
+                request.name()
+            );
             return self.log(Level::Error, text);
         };
         // A part of a transaction never travels alone.
@@ -276,7 +280,10 @@ impl Based {
     /// Asks one node for its whole CIB; only the message's address names him, as an
     /// answer keeps what the request says.
     fn ask_for_his(&mut self, now: Now, host: &str) {
-        self.log(Level::Notice, format!("Requesting the newer CIB of {host}"));
+        self.log(
+            Level::Notice,
+            format!("Requesting the CIB from {host}, which has a newer version"),
+        );
         let own = self.own.clone();
         let ask = Element::new("sync-me")
             .with("t", "cib")

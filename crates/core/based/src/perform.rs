@@ -241,7 +241,10 @@ impl Based {
         let is_ours = request.attr("src").is_some_and(|src| src.eq_ignore_ascii_case(&self.own));
         if is_ours && request.is_update() && self.overtaken < OVERTAKEN_MAX {
             self.overtaken += 1;
-            self.log(Level::Info, "Our CIB was overtaken by a change and is sent again".into());
+            self.log(
+                Level::Info,
+                "Resending the local CIB: it changed while the sync was in flight".into(),
+            );
             self.send_all(now, &request.without_client(), None);
         }
     }
@@ -269,7 +272,7 @@ impl Based {
             self.next_digest = now.mono + DIGEST_EVERY;
         }
         if let Some(reason) = &outcome.reason {
-            let text = format!("{} is refused: {reason}", operation.name());
+            let text = format!("{} request was refused: {reason}", operation.name());
             self.log(Level::Info, text);
         }
         outcome
@@ -344,7 +347,7 @@ impl Based {
         }
         if self.resync > 0 && !self.primary {
             self.resync += 1;
-            let text = "Not applying a patch: the whole CIB has been asked for";
+            let text = "Not applying a CIB diff: a full re-sync is pending";
             self.log(Level::Notice, text.into());
             return Done::code(rc::DIFF_RESYNC);
         }
@@ -413,7 +416,7 @@ impl Based {
     /// The schemas that are newer than the asker's, as the files that they are.
     fn schemas(&mut self, request: &Request) -> Done {
         let Some(version) = request.data().and_then(|data| data.attr("version")) else {
-            self.log(Level::Warning, "A request for schemas names no version".into());
+            self.log(Level::Warning, "Rejecting schema request without a version".into());
             return Done::code(rc::EPROTO);
         };
         let Some(after) = Version::named(version.trim_end_matches(".rng")) else {

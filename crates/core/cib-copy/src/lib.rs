@@ -143,13 +143,13 @@ impl CibCopy {
             cib_session::Event::Answer { .. } => {}
             cib_session::Event::Lost { why } => {
                 self.fetching = None;
-                let text = format!("Lost connection to the CIB manager ({why}), connecting again");
+                let text = format!("Lost connection to the CIB manager ({why}), reconnecting");
                 self.log(Level::Error, text);
                 self.out.push_back(Said::Event(Event::Lost));
             }
             cib_session::Event::Unreachable { attempts, why } => {
                 if attempts.is_multiple_of(PATIENCE) {
-                    let text = format!("Cannot connect to the CIB manager, trying again: {why}");
+                    let text = format!("Could not connect to the CIB manager (will retry): {why}");
                     self.log(Level::Warning, text);
                 }
             }
@@ -179,7 +179,7 @@ impl CibCopy {
                 self.changed(true);
             }
             None => {
-                let text = format!("The CIB manager does not give the CIB: error {rc}");
+                let text = format!("Could not retrieve the CIB from the CIB manager | rc={rc}");
                 self.log(Level::Error, text);
             }
         }
@@ -200,7 +200,8 @@ impl CibCopy {
             Ok(()) => self.changed(touches_configuration(patch)),
             Err(PatchError::TooOld { .. }) => {}
             Err(why) => {
-                let text = format!("A change of the CIB does not fit, fetching all of it: {why}");
+                let text =
+                    format!("Requesting the full CIB because a diff could not be applied: {why}");
                 self.log(Level::Info, text);
                 self.fetch(now);
             }

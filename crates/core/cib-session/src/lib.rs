@@ -307,7 +307,10 @@ impl Session {
                 self.asked.insert(number, now.mono + PATIENCE);
             }
             Err(why) => {
-                self.log(Level::Error, format!("The CIB manager cannot be asked: {why}"));
+                self.log(
+                    Level::Error,
+                    format!("Could not send a request to the CIB manager: {why}"),
+                );
                 self.event(Event::Answer { call: number, rc: EMSGSIZE, message: None });
             }
         }
@@ -387,8 +390,7 @@ impl Session {
             Ok(message) => message,
             Err(why) => {
                 // It may have been an answer or a change that the owner must know.
-                return self
-                    .give_up(now, &format!("a message of the CIB manager cannot be read: {why}"));
+                return self.give_up(now, &format!("invalid message from the CIB manager: {why}"));
             }
         };
         match (self.state, frame.channel) {
@@ -409,7 +411,7 @@ impl Session {
                 self.token = token.to_owned();
                 self.subscribe(now, 0);
             }
-            None => self.give_up(now, "the CIB manager did not sign us on"),
+            None => self.give_up(now, "the CIB manager rejected the registration"),
         }
     }
 

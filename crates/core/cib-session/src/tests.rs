@@ -144,7 +144,7 @@ fn nobody_waits_for_ever() {
 fn what_cannot_be_read_ends_the_connection() {
     let mut manager = Manager::new().ready(100);
     manager.tells(100, "nonsense");
-    assert!(manager.said()[0].starts_with("close 100 a message of the CIB manager cannot be read"));
+    assert!(manager.said()[0].starts_with("close 100 invalid message from the CIB manager"));
     manager.session.handle_timeout(at(1));
     assert_eq!(manager.said(), ["connect 101 cib_rw"]);
     let mut manager = Manager::new();
@@ -152,7 +152,7 @@ fn what_cannot_be_read_ends_the_connection() {
     manager.connected(100);
     manager.said();
     manager.responds(100, "<nack/>");
-    let why = "the CIB manager did not sign us on";
+    let why = "the CIB manager rejected the registration";
     let told = format!("Unreachable {{ attempts: 1, why: {why:?} }}");
     assert_eq!(manager.said(), [format!("close 100 {why}"), told]);
     assert!(manager.session.poll_timeout().is_some(), "it is tried again");

@@ -170,7 +170,10 @@ pub(crate) fn replay(cib: &mut Document, record: &Record) -> Result<(), DoesNotF
     let Version([admin_epoch, epoch, _]) = Version::of(cib.root());
     if [admin_epoch, epoch] != record.before.0[..2] {
         let have = Version::of(cib.root());
-        return Err(DoesNotFit(format!("it changes version {}, this is {have}", record.before)));
+        return Err(DoesNotFit(format!(
+            "a record applies to version {}, but the CIB has version {have}",
+            record.before
+        )));
     }
     match &record.what {
         What::Patch(text) => {

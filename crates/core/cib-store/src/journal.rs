@@ -199,18 +199,18 @@ pub(crate) fn noted(bytes: &[u8], id: &JournalId) -> Option<Vec<Base>> {
 
 fn note(r: &mut Reader<'_>, bytes: &[u8]) -> Result<(JournalId, Vec<Base>), Malformed> {
     let begins = r.offset();
-    if r.take(8, "the mark of a note")? != NOTE_MAGIC {
-        return Err(r.refuse("the mark of a note"));
+    if r.take(8, "the magic number of a base entry")? != NOTE_MAGIC {
+        return Err(r.refuse("the magic number of a base entry"));
     }
-    let id = take16(r, "a journal's id")?;
-    let count = r.u32("a number of bases")?;
+    let id = take16(r, "a journal ID")?;
+    let count = r.u32("the number of base files")?;
     if count as usize > BASES_MAX {
-        return Err(r.refuse("at most 16 bases"));
+        return Err(r.refuse("at most 16 base files"));
     }
     let bases = (0..count).map(|_| base(r)).collect::<Result<_, _>>()?;
     let covered = r.offset();
-    if take16(r, "a check")? != md5(&[&bytes[begins..covered]]) {
-        return Err(r.refuse("the check of what stands before it"));
+    if take16(r, "a checksum")? != md5(&[&bytes[begins..covered]]) {
+        return Err(r.refuse("a matching checksum"));
     }
     Ok((id, bases))
 }
@@ -222,16 +222,16 @@ fn note(r: &mut Reader<'_>, bytes: &[u8]) -> Result<(JournalId, Vec<Base>), Malf
 /// this one when it is safe, so that this is damage, never a write cut short.
 pub fn decode(bytes: &[u8]) -> Result<Journal, Malformed> {
     let mut r = Reader::new(bytes);
-    if r.take(8, "the mark of a journal")? != JOURNAL_MAGIC {
-        return Err(r.refuse("the mark of a journal"));
+    if r.take(8, "the journal's magic number")? != JOURNAL_MAGIC {
+        return Err(r.refuse("the journal's magic number"));
     }
-    let id = take16(&mut r, "a journal's id")?;
+    let id = take16(&mut r, "a journal ID")?;
     let base = base(&mut r)?;
     let head = Head { id, base, version: version(&mut r)? };
     let covered = r.offset();
-    let mut last = take16(&mut r, "a check")?;
+    let mut last = take16(&mut r, "a checksum")?;
     if last != md5(&[&bytes[..covered]]) {
-        return Err(r.refuse("the check of what stands before it"));
+        return Err(r.refuse("a matching checksum"));
     }
     let mut journal = Journal { head, records: Vec::new(), tail: Tail::None };
     let mut number = head.base.number;
@@ -268,17 +268,17 @@ fn whole(r: &mut Reader<'_>, id: &JournalId, last: Check) -> Option<(Record, Che
 }
 
 fn framed<'a>(r: &mut Reader<'a>, id: &JournalId) -> Result<(&'a [u8], Check), Malformed> {
-    if r.take(4, "the mark of a record")? != mark(id) {
-        return Err(r.refuse("the mark of a record"));
+    if r.take(4, "a record marker")? != mark(id) {
+        return Err(r.refuse("a record marker"));
     }
     let body = r.blob(TEXT_MAX, "a record")?;
-    Ok((body, take16(r, "a check")?))
+    Ok((body, take16(r, "a checksum")?))
 }
 
 fn decode_body(body: &[u8]) -> Result<Record, Malformed> {
     let mut r = Reader::new(body);
     let number = r.u64("a number")?;
-    let kind = r.u8("a kind of record")?;
+    let kind = r.u8("a record type")?;
     let before = version(&mut r)?;
     let after = version(&mut r)?;
     let text = r.text(TEXT_MAX, "a text")?.to_string();

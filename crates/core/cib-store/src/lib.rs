@@ -268,9 +268,9 @@ impl Store {
         match &self.phase {
             Phase::Running(run) => run.durability().clone(),
             Phase::Starting(..) => {
-                Durability::Waiting(Fault::new("the files are being read".into(), None))
+                Durability::Waiting(Fault::new("the CIB files are still being read".into(), None))
             }
-            Phase::Ended(_) => Durability::Off("the store has ended".into()),
+            Phase::Ended(_) => Durability::Off("CIB storage has shut down".into()),
         }
     }
 

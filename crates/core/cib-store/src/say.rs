@@ -26,16 +26,16 @@ fn at(config: &Config, name: &str) -> String {
 
 fn reason(failed: FilesFailed) -> String {
     match failed.error {
-        FileError::Changed => "it has been changed".into(),
-        FileError::System(1) => "the operation is not permitted (errno 1)".into(),
-        FileError::System(2) => "there is no such file (errno 2)".into(),
-        FileError::System(5) => "the disk reports an error (errno 5)".into(),
-        FileError::System(11) => "another process has these files in use (errno 11)".into(),
-        FileError::System(13) => "permission is denied (errno 13)".into(),
-        FileError::System(27) => "it is too large (errno 27)".into(),
+        FileError::Changed => "the file was modified by another process".into(),
+        FileError::System(1) => "operation not permitted (errno 1)".into(),
+        FileError::System(2) => "no such file or directory (errno 2)".into(),
+        FileError::System(5) => "input/output error (errno 5)".into(),
+        FileError::System(11) => "another process is using the CIB files (errno 11)".into(),
+        FileError::System(13) => "permission denied (errno 13)".into(),
+        FileError::System(27) => "file too large (errno 27)".into(),
         FileError::System(28) => "the disk is full (errno 28)".into(),
         FileError::System(30) => "the file system is read-only (errno 30)".into(),
-        FileError::System(122) => "the disk quota is used up (errno 122)".into(),
+        FileError::System(122) => "disk quota exceeded (errno 122)".into(),
         FileError::System(errno) => format!("errno {errno}"),
     }
 }
@@ -43,8 +43,8 @@ fn reason(failed: FilesFailed) -> String {
 pub(crate) fn unreadable(config: &Config, name: Option<&String>, failed: FilesFailed) -> String {
     let name = name.map_or_else(|| config.folder.clone(), |name| at(config, name));
     format!(
-        "{name} cannot be read: {}. The cluster's configuration is not known on this node; \
-         see to the disk and the owner of the files, then start again",
+        "{name} cannot be read: {}. This node cannot load the CIB. Check the disk and the \
+         ownership of the files, then start Pacemaker again",
         reason(failed)
     )
 }
@@ -75,28 +75,28 @@ pub(crate) fn not_archived(config: &Config, name: &str) -> String {
 
 pub(crate) fn no_digest(config: &Config) -> String {
     format!(
-        "There is no {}: {XML} is used as it is, and whether it is whole cannot be told. This is \
-         what a restored backup looks like",
+        "{} does not exist, so {XML} is used without an integrity check. This is expected after \
+         restoring a backup",
         at(config, SIG)
     )
 }
 
 pub(crate) fn archive_unusable(config: &Config, name: &str, why: &Unusable) -> String {
-    format!("The archive {} is not used: {}", at(config, name), fault(why, name))
+    format!("Skipping archive {}: {}", at(config, name), fault(why, name))
 }
 
 fn fault(why: &Unusable, name: &str) -> String {
     match why {
-        Unusable::Missing => "it is not there".into(),
+        Unusable::Missing => "it does not exist".into(),
         Unusable::Empty => "it is empty".into(),
         Unusable::Malformed(error) => format!("it is not well-formed XML ({error})"),
         Unusable::Misplaced => {
             "its resources are not inside <configuration> and <resources>; check the tags".into()
         }
-        Unusable::NoDigest => format!("its digest {name}.sig is empty"),
+        Unusable::NoDigest => format!("its digest file {name}.sig is empty"),
         Unusable::WrongDigest { expected, calculated } => format!(
-            "its digest is {calculated}, {name}.sig says {expected}: it was changed by hand or \
-             is damaged"
+            "its digest is {calculated}, but {name}.sig contains {expected}; it was edited \
+             manually or is corrupt"
         ),
     }
 }
@@ -109,12 +109,14 @@ pub(crate) fn unusable(
     sig: Option<&str>,
 ) -> (Level, String) {
     let path = at(config, XML);
-    let mut text = format!("{path} is not used: {}", fault(why, XML));
+    let mut text = format!("Could not load {path}: {}", fault(why, XML));
     match (xml, sig) {
         (None, None) => return (Level::Warning, text),
-        (Some(xml), Some(sig)) => text += &format!(". It is kept as {xml}, its digest as {sig}"),
-        (Some(kept), None) => text += &format!(". It is kept as {kept}"),
-        (None, Some(kept)) => text += &format!(". Its digest is kept as {kept}"),
+        (Some(xml), Some(sig)) => {
+            text += &format!(". It was saved as {xml}, and its digest as {sig}");
+        }
+        (Some(kept), None) => text += &format!(". It was saved as {kept}"),
+        (None, Some(kept)) => text += &format!(". Its digest was saved as {kept}"),
     }
     if matches!(why, Unusable::WrongDigest { .. } | Unusable::NoDigest) {
         text += ". If it was edited on purpose, load it with cibadmin --replace --xml-file";
@@ -148,14 +150,14 @@ pub(crate) fn origin(config: &Config, from: &From, said: &mut Vec<(Level, String
         From::Archive(name) => said.push((
             Level::Error,
             format!(
-                "Continuing with the newest usable archive, {}: changes made after it are not in \
-                 force here unless other nodes have them",
+                "Continuing with the newest usable archive, {}. Later changes are lost unless \
+                 another node has them",
                 at(config, name)
             ),
         )),
         From::Nothing => {
             let text = format!(
-                "Continuing with an empty configuration: {} holds no usable one",
+                "Continuing with an empty configuration: {} contains no usable CIB",
                 config.folder
             );
             said.push((Level::Notice, text));
@@ -165,9 +167,9 @@ pub(crate) fn origin(config: &Config, from: &From, said: &mut Vec<(Level, String
 
 pub(crate) fn missing_numbers(missing: &[&str], said: &mut Vec<(Level, String)>) {
     if missing.contains(&"admin_epoch") {
-        let text = "The configuration has no admin_epoch; 0 is taken. When several nodes start \
-                    together, the wrong configuration may win: stop the cluster, run crm_verify, \
-                    and mend what it reports"
+        let text = "The CIB has no admin_epoch; assuming 0. If several nodes start together, the \
+                    wrong configuration may be chosen. Stop the cluster, run crm_verify, and \
+                    correct what it reports"
             .to_string();
         said.push((Level::Warning, text));
     }
@@ -175,8 +177,8 @@ pub(crate) fn missing_numbers(missing: &[&str], said: &mut Vec<(Level, String)>)
 
 pub(crate) fn journal_damaged(config: &Config, why: &str, kept: &str) -> String {
     format!(
-        "{} is damaged ({why}): configuration changes made in the last second before this node \
-         ended may be missing on it. It is kept as {kept}",
+        "{} is corrupt ({why}) and was saved as {kept}. Configuration changes from the last second \
+         before the CIB manager stopped may be missing on this node",
         at(config, JOURNAL)
     )
 }
@@ -192,16 +194,16 @@ pub(crate) fn does_not_fit(
     let why = lost.why.as_ref().map_or_else(
         || {
             format!(
-                "goes on from version {} of a file that is not here any more",
+                "is based on version {} of a file that has been replaced or removed",
                 found.head.version
             )
         },
-        |why| format!("cannot be carried out to its end: {why}"),
+        |why| format!("could not be replayed completely: {why}"),
     );
     format!(
-        "{} {why}. It ends at version {end}, this node continues with version {}: {} that {} \
-         here are not in it. The journal is kept as {kept}; look whether other nodes have these \
-         changes, else make them again",
+        "{} {why}. It ends at version {end}, but this node continues with version {}, which lacks \
+         {} that {} here. The journal was saved as {kept}. Repeat these changes unless another \
+         node has them",
         at(config, JOURNAL),
         version_of(cib),
         changes(lost.missing),
@@ -215,8 +217,8 @@ fn changes(count: usize) -> String {
 
 pub(crate) fn replayed(config: &Config, count: usize, cib: &Document) -> String {
     format!(
-        "{} from {} taken over: this node ended before {XML} had them. The configuration is at \
-         version {}",
+        "Recovered {} from {}: the CIB manager stopped before updating {XML}. The configuration is \
+         at version {}",
         changes(count),
         at(config, JOURNAL),
         version_of(cib)
@@ -225,9 +227,9 @@ pub(crate) fn replayed(config: &Config, count: usize, cib: &Document) -> String 
 
 pub(crate) fn tail_damaged(config: &Config, len: usize, cib: &Document, kept: &str) -> String {
     format!(
-        "{} is damaged: of its last {len} bytes nothing can be read, although they hold changes. \
-         This node continues with version {}. The journal is kept as {kept}; look whether other \
-         nodes have later changes, else make them again",
+        "{} is corrupt: the changes in its last {len} bytes cannot be read. This node continues \
+         with version {}. The journal was saved as {kept}. Repeat any later changes unless another \
+         node has them",
         at(config, JOURNAL),
         version_of(cib)
     )
@@ -235,16 +237,16 @@ pub(crate) fn tail_damaged(config: &Config, len: usize, cib: &Document, kept: &s
 
 pub(crate) fn tail_cut(config: &Config, len: usize) -> String {
     format!(
-        "The last {len} bytes of {} were being written when this node ended; nobody was told \
-         that they are kept",
+        "Ignoring an incomplete write in the last {len} bytes of {}; no acknowledged change is \
+         affected",
         at(config, JOURNAL)
     )
 }
 
 pub(crate) fn cannot_set_aside(config: &Config, failed: FilesFailed) -> String {
     format!(
-        "Files of no use in {} could not be set aside: {}. Disk writes are off until the next \
-         start: changes are kept by other nodes only",
+        "Could not set aside unusable files in {}: {}. Disk writes are disabled until the CIB \
+         manager restarts, so only other nodes save changes",
         config.folder,
         reason(failed)
     )
@@ -262,9 +264,9 @@ pub(crate) fn invalid(config: &Config) -> String {
 
 pub(crate) fn changed_behind(config: &Config) -> String {
     format!(
-        "{} or its digest was changed by somebody else while the cluster ran. Disk writes are off \
-         until the next start, and what was written there will be set aside then: configure the \
-         cluster with its tools, not by its files",
+        "{} or its digest was modified by another process while the cluster was running. Disk \
+         writes are disabled until the CIB manager restarts, and the modified file will then be \
+         set aside. Change the configuration with the cluster tools, not by editing its files",
         at(config, XML)
     )
 }
@@ -283,8 +285,8 @@ pub(crate) fn base_failed(config: &Config, failed: FilesFailed) -> String {
 
 pub(crate) fn behind(config: &Config, why: &str) -> String {
     format!(
-        "{why}. Changes are safe in {}, and {XML} is tried again; until then run \
-         pacemaker-based --settle before another program uses it",
+        "{why}. Changes are saved in {}, and writing {XML} will be retried. Until it succeeds, run \
+         pacemaker-based --settle before another program uses {XML}",
         at(config, JOURNAL)
     )
 }
@@ -294,28 +296,31 @@ pub(crate) fn follows_again(config: &Config) -> String {
 }
 
 pub(crate) fn silent(config: &Config, time: Duration) -> String {
-    format!("the disk of {} has not answered for {} s", config.folder, time.as_secs())
+    format!("the disk that holds {} has not responded for {} s", config.folder, time.as_secs())
 }
 
 pub(crate) fn waiting(why: &str) -> String {
     format!(
-        "Configuration changes are not safe on this node: {why}. Make room on the file system or \
-         see to its disk; until it takes the configuration again, requests of this node's clients \
-         to change it are refused, and what other nodes change is carried out in memory"
+        "Configuration changes cannot be saved on this node: {why}. Free some space or check the \
+         disk. Until it is writable again, changes from local clients are refused, and changes \
+         from other nodes are applied in memory only"
     )
 }
 
 pub(crate) fn durable_again(config: &Config) -> String {
-    format!("Configuration changes are safe in {} again", config.folder)
+    format!("Configuration changes are being saved in {} again", config.folder)
 }
 
 pub(crate) fn not_finished(config: &Config, unsafe_changes: u64) -> String {
     let lost = match usize::try_from(unsafe_changes).unwrap_or(usize::MAX) {
-        0 => "Everything that was acknowledged is in the journal".to_string(),
-        count => format!("{} made here in vain unless other nodes have them", changes(count)),
+        0 => "All acknowledged changes are in the journal".to_string(),
+        count => format!(
+            "{} could not be saved and will be lost unless saved on another node",
+            changes(count)
+        ),
     };
     format!(
-        "{} was not brought up to date at the end: the disk did not take it. {lost}. Run \
+        "{} could not be updated at shutdown: the write failed or timed out. {lost}. Run \
          pacemaker-based --settle before another program uses the file",
         at(config, XML)
     )

@@ -56,7 +56,10 @@ pub fn read(content: Option<&[u8]>, signature: Option<&[u8]>) -> Result<Read, Un
     let Parsed { mut document, repairs } = xml_file::read(content, ParseOptions::default())
         .map_err(|error| Unusable::Malformed(error.to_string()))?;
     if document.root().name() != "cib" {
-        return Err(Unusable::Malformed(format!("its root is <{}>", document.root().name())));
+        return Err(Unusable::Malformed(format!(
+            "its root element is <{}>, not <cib>",
+            document.root().name()
+        )));
     }
     let mut calculated = digest_of(&document);
     match signature.map(|signature| (signature, verify(&document, signature, &calculated))) {
@@ -168,8 +171,8 @@ impl BaseText {
         let mut r = Reader::new(bytes);
         let text = r.blob(TEXT_MAX, "a text")?.to_vec();
         let digest = r.text(64, "a digest")?.to_string();
-        let is_empty = r.u8("whether it is empty")? != 0;
-        let mut number = || r.i32("a number of the version");
+        let is_empty = r.u8("the empty flag")? != 0;
+        let mut number = || r.i32("a version number");
         let version = Version([number()?, number()?, number()?]);
         r.end()?;
         Ok(Self { text, digest, version, is_empty })

@@ -22,7 +22,10 @@ pub(crate) fn view(document: &Document, call: &Call<'_>) -> Result<Option<Docume
     }
     match acl.readable(document) {
         Some(view) => Ok(Some(view)),
-        None => Err(denied(format!("{} may read nothing of the CIB", acl.user()))),
+        None => Err(denied(format!(
+            "ACLs do not allow user {} to read any part of the CIB",
+            acl.user()
+        ))),
     }
 }
 
@@ -86,7 +89,10 @@ pub(crate) fn guess(
     };
     match acl.reads(log.before(), said) {
         true => Ok(()),
-        false => Err(denied(format!("{} may not read what the request speaks of", acl.user()))),
+        false => Err(denied(format!(
+            "ACLs do not allow user {} to read an element that the request refers to",
+            acl.user()
+        ))),
     }
 }
 

@@ -114,7 +114,7 @@ impl Cib {
             Operation::Query => Outcome::of_query(self.answer(call)),
             Operation::Noop => Outcome::fine(),
             other => {
-                let what = format!("operation {} is not one on the CIB itself", other.name());
+                let what = format!("operation {} is not supported as a CIB query", other.name());
                 Refusal::new(errno::EPROTONOSUPPORT, what).into()
             }
         }
@@ -243,7 +243,7 @@ impl Cib {
         if let (Some(level), Some(limit)) = (level, call.limit)
             && level > limit
         {
-            let what = format!("feature set {level} is above {limit}, the highest here");
+            let what = format!("feature set {level} is newer than the highest supported ({limit})");
             return Err(Refusal::new(errno::EPROTONOSUPPORT, what));
         }
         Ok(())
@@ -259,7 +259,7 @@ impl Cib {
         };
         if backwards && !mutant::active("CIB-5/remove") {
             let (old, new) = (Version::of(log.before().root()), Version::of(root));
-            let what = format!("the version would go back from {old} to {new}");
+            let what = format!("the CIB version would decrease from {old} to {new}");
             return Err(Refusal::new(ReturnCode::OLD_DATA, what));
         }
         Ok(())

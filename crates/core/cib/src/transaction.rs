@@ -47,11 +47,15 @@ impl Cib {
 
     fn all(&mut self, call: &Call<'_>, undo: &mut Vec<Judged>) -> Result<Outcome, Refusal> {
         let Some(transaction) = call.input.filter(|input| input.is("cib_transaction")) else {
-            return Err(Refusal::new(ReturnCode::ERROR, "there is no transaction in the request"));
+            return Err(Refusal::new(
+                ReturnCode::ERROR,
+                "the request has no <cib_transaction> element",
+            ));
         };
         let requests: Vec<_> = transaction.elements().filter(|r| r.is("cib_command")).collect();
         if requests.len() > MOST {
-            let what = format!("{} requests are more than {MOST}", requests.len());
+            let what =
+                format!("the transaction has {} requests; the limit is {MOST}", requests.len());
             return Err(Refusal::new(errno::EMSGSIZE, what));
         }
         for (number, request) in requests.into_iter().enumerate() {
@@ -149,11 +153,12 @@ impl Cib {
 fn inner_call<'a>(outer: &Call<'a>, request: NodeRef<'a>) -> Result<Call<'a>, Refusal> {
     let inner = Call::of_request(request, outer).ok_or_else(|| {
         let name: String = request.attr("cib_op").unwrap_or("").chars().take(40).collect();
-        Refusal::new(errno::EINVAL, format!("there is no operation {name:?}"))
+        Refusal::new(errno::EINVAL, format!("unknown operation {name:?}"))
     })?;
     if !inner.operation.fits_transaction() || request.attr("cib_host").is_some() {
         let name = inner.operation.name();
-        let what = format!("{name} for one node, or at all, cannot be part of a transaction");
+        let what =
+            format!("{name} is not allowed in a transaction, or is addressed to a single node");
         return Err(Refusal::new(errno::EOPNOTSUPP, what));
     }
     let kept =

@@ -87,12 +87,12 @@ impl Validity {
 
 fn unknown(name: &str, newest: Version) -> Refusal {
     let shown: String = name.chars().take(60).collect();
-    let what = format!("schema {shown:?} is not known; the newest here is {newest}");
+    let what = format!("unknown schema {shown:?}; the newest supported is {newest}");
     Refusal::new(ReturnCode::SCHEMA_VALIDATION, what)
 }
 
 fn refused(version: Version, violations: Vec<Violation>) -> Refusal {
     let first = violations.first().map(ToString::to_string).unwrap_or_default();
-    let what = format!("schema {version} does not allow it: {first}");
+    let what = format!("validation against schema {version} failed: {first}");
     Refusal { violations, ..Refusal::new(ReturnCode::SCHEMA_VALIDATION, what) }
 }

@@ -214,7 +214,7 @@ fn the_first_change_on_a_full_disk_is_refused_without_taking_effect() {
     // Failed test writes do not use up the allowance.
     for _ in 0..30 {
         assert_eq!(code(&kit.ask(one, &property("a"))), Some(ENOSPC));
-        assert_eq!(said(&kit, "is refused: /cib is not writable: the disk is full"), 1);
+        assert_eq!(said(&kit, "was refused: /cib is not writable: the disk is full"), 1);
     }
     assert_eq!(kit.cib(), before);
     assert_eq!(code(&kit.ask(one, &state(1))), Some(0));
@@ -274,7 +274,7 @@ fn full() -> (Kit, Conn) {
     assert_eq!(code(&kit.ask(one, &property("unsaved"))), Some(ENOSPC));
     assert_eq!(said(&kit, "took effect but could not be saved"), 1);
     assert_eq!(said(&kit, "the disk is full"), 1);
-    assert_eq!(said(&kit, "Make room"), 1, "{:?}", kit.last);
+    assert_eq!(said(&kit, "Free some space"), 1, "{:?}", kit.last);
     (kit, one)
 }
 
@@ -290,7 +290,7 @@ fn a_full_disk_takes_no_changes_of_clients() {
         assert_eq!(code(&kit.ask(two, text)), Some(ENOSPC), "{text}");
     }
     assert_eq!(kit.version(), before, "nobody has heard of it");
-    assert_eq!(said(&kit, "Configuration changes are not safe"), 0, "it is said once");
+    assert_eq!(said(&kit, "Configuration changes cannot be saved"), 0, "it is said once");
     // Questions, dry runs and changes of the status go on.
     assert_eq!(code(&kit.ask(two, &request("cib_query", SYNC, "", ""))), Some(0));
     let dry = property("dry").replace("cib_callopt=\"4096\"", "cib_callopt=\"4608\"");
@@ -308,7 +308,7 @@ fn a_full_disk_takes_no_changes_of_clients() {
     // The disk has room again: a new file has everything.
     kit.folder.faults = FolderFaults::default();
     kit.pass(Duration::from_secs(2));
-    assert_eq!((kit.got(one), said(&kit, "are safe in /cib again")), (vec![], 1));
+    assert_eq!((kit.got(one), said(&kit, "are being saved in /cib again")), (vec![], 1));
     let last = file(&kit);
     assert!(kit.folder.after_power_loss().into_iter().all(|left| started_on(left) == last));
     assert_eq!(code(&kit.ask(two, &property("b"))), Some(0));
@@ -387,7 +387,7 @@ fn a_silent_disk_is_like_a_failing_one() {
     kit.pass(Duration::from_millis(4900));
     assert_eq!(kit.ask(two, &property("b")), []);
     kit.pass(Duration::from_millis(200));
-    assert_eq!(said(&kit, "has not answered for 5 s"), 1);
+    assert_eq!(said(&kit, "has not responded for 5 s"), 1);
     let three = kit.connect("cib_rw", ROOT);
     assert_eq!(code(&kit.ask(three, &property("c"))), Some(EIO));
     assert_eq!(code(&kit.ask(three, &state(1))), Some(0));

@@ -121,7 +121,7 @@ fn patches_wait_for_the_whole_cib() {
     assert!(kit.logged("re-sync"));
     for _ in 0..5 {
         kit.message("n2", &patch(1));
-        assert!(kit.logged("has been asked for"));
+        assert!(kit.logged("a full re-sync is pending"));
         assert_eq!(kit.version(), "0.1.0");
     }
     kit.message("n2", &patch(1));

@@ -106,7 +106,8 @@ impl Run {
             out.push(Output::Log { level, text });
         }
         if !config.writes {
-            run.state = Durability::Off("it was started without disk writes".into());
+            run.state =
+                Durability::Off("the CIB manager was started with disk writes disabled".into());
         } else if !steps.is_empty() {
             let aside = steps.iter().rposition(|step| matches!(step, FileStep::Rename { .. }));
             run.bases.tidying = Some((run.ask(BASE_LANE, steps, out), aside));

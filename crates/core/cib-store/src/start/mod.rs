@@ -105,7 +105,7 @@ impl Start {
 
     fn listed(&mut self, found: Vec<FileFound>, config: &Config) -> Next {
         let Some(FileFound::Listed(listed)) = found.into_iter().next() else {
-            return Next::Refused(format!("{} was not listed", config.folder));
+            return Next::Refused(format!("Could not list directory {}", config.folder));
         };
         self.listing = listed.into_iter().map(|file| (file.name.clone(), file)).collect();
         let mut archives: Vec<_> =

@@ -19,7 +19,7 @@ pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, R
     let Some(section) = section else {
         if call.has(CallOptions::XPATH) {
             // What the expression selects is not looked for, and so not found.
-            return Err(Refusal::new(errno::ENXIO, "nothing is created by an expression"));
+            return Err(Refusal::new(errno::ENXIO, "a create request cannot use an XPath"));
         }
         let call = Call { section: None, ..*call };
         return modify::modify(editor, &call);
@@ -44,7 +44,7 @@ fn add(
     new: NodeRef<'_>,
 ) -> Result<(), Refusal> {
     let Some(top) = top else {
-        let what = format!("section {} is not there once", call.section.unwrap_or(""));
+        let what = format!("section {} is missing or duplicated", call.section.unwrap_or(""));
         return Err(refused(call, new, Refusal::new(errno::EINVAL, what)));
     };
     let id = editor.document.find_name("id").zip(new.xml_id());
@@ -55,7 +55,7 @@ fn add(
     if can_be_there && find::child(editor.document, top, new.name(), id).is_some()
         || is_comment && has_comment()
     {
-        let what = format!("{} is already there", named(new));
+        let what = format!("{} already exists", named(new));
         return Err(refused(call, new, Refusal::new(errno::EEXIST, what)));
     }
     if editor.level.is_lenient() {

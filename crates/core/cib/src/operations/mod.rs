@@ -58,10 +58,10 @@ pub(crate) fn carry_out(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done
         Operation::Bump => whole::bump(editor),
         Operation::ApplyPatch => patch::apply(editor, call),
         Operation::AbsoluteDelete => {
-            Err(Refusal::new(errno::EINVAL, "cib_delete_alt is not carried out any more"))
+            Err(Refusal::new(errno::EINVAL, "cib_delete_alt is not supported"))
         }
         other => {
-            let what = format!("operation {} is not one on the CIB itself", other.name());
+            let what = format!("operation {} is not supported as a CIB change", other.name());
             Err(Refusal::new(errno::EPROTONOSUPPORT, what))
         }
     }
@@ -83,7 +83,8 @@ fn is_expression_free(call: &Call<'_>) -> bool {
 
 fn need_input<'a>(call: &Call<'a>) -> Result<NodeRef<'a>, Refusal> {
     call.input.ok_or_else(|| {
-        let what = format!("{} needs an element, and the request has none", call.operation.name());
+        let what =
+            format!("{} requires XML input, but the request has none", call.operation.name());
         Refusal::new(errno::EINVAL, what)
     })
 }
@@ -91,8 +92,8 @@ fn need_input<'a>(call: &Call<'a>) -> Result<NodeRef<'a>, Refusal> {
 fn missing(call: &Call<'_>) -> Refusal {
     let section = call.section.unwrap_or("the CIB");
     let what = match call.input {
-        Some(input) => format!("there is no {} in {section}", named(input)),
-        None => format!("there is no {section}"),
+        Some(input) => format!("{} does not exist in {section}", named(input)),
+        None => format!("{section} does not exist"),
     };
     Refusal::new(errno::ENXIO, what)
 }

@@ -46,12 +46,12 @@ fn section_or_new(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<NodeId, Re
     let name = call.section.unwrap_or("cib");
     let refused = |why: &str| Refusal::new(errno::EINVAL, format!("section {name} {why}"));
     if !section::has_parent(name) {
-        return Err(refused("is not there once"));
+        return Err(refused("is missing or duplicated"));
     }
     let parent = section::parent(editor.document, name).map(NodeRef::id);
-    let parent = parent.ok_or_else(|| refused("is missing, and so is what it would stand in"))?;
+    let parent = parent.ok_or_else(|| refused("is missing, and so is its parent"))?;
     if editor.node(parent).child(name).is_some() {
-        return Err(refused("is there more than once"));
+        return Err(refused("is duplicated"));
     }
     Ok(editor.add_element(parent, name)?)
 }

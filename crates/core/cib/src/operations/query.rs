@@ -13,7 +13,7 @@ pub(crate) fn query(document: &Document, call: &Call<'_>) -> Result<Document, Re
     }
     let section = call.section.filter(|name| !name.eq_ignore_ascii_case("all"));
     let Some(found) = section::find(document, section) else {
-        let what = format!("there is no section {}", section.unwrap_or("cib"));
+        let what = format!("section {} does not exist", section.unwrap_or("cib"));
         return Err(Refusal::new(errno::ENXIO, what));
     };
     Ok(match (call.has(CallOptions::NO_CHILDREN), found.parent()) {
@@ -26,7 +26,7 @@ pub(crate) fn query(document: &Document, call: &Call<'_>) -> Result<Document, Re
 fn by_expression(document: &Document, call: &Call<'_>) -> Result<Document, Refusal> {
     let found = xpath::select(document, call)?;
     let Some(first) = found.first() else {
-        let what = format!("nothing matches {}", call.section.unwrap_or(""));
+        let what = format!("no element matches XPath {}", call.section.unwrap_or(""));
         return Err(Refusal::new(errno::ENXIO, what));
     };
     let (bare, paths) = (call.has(CallOptions::NO_CHILDREN), call.has(CallOptions::XPATH_ADDRESS));

@@ -84,22 +84,28 @@ fn replace_all(
         let actual = patchset::digest_for(input, Some(set), escaping);
         if !actual.eq_ignore_ascii_case(digest) {
             let shown: String = digest.chars().take(40).collect();
-            let _ = write!(refused, "its digest is {actual}, but {shown} was said");
+            let _ = write!(refused, "its digest is {actual}, but the request specifies {shown}");
         }
     }
     let is_older =
         if mutant::active("CIB-12/weaken") { new.0[..2] < have.0[..2] } else { new < have };
     if is_older {
-        let _ = write!(refused, "its version {new} is below {have}, which is here");
+        if !refused.is_empty() {
+            refused.push_str("; ");
+        }
+        let _ = write!(refused, "its version {new} is older than the current version {have}");
     }
     if !refused.is_empty() && !mutant::active("CIB-12/remove") {
         let origin = call.origin.unwrap_or("a client");
-        let what = format!("the CIB from {origin} is not taken: {refused}");
+        let what = format!("cannot replace the CIB with the one from {origin}: {refused}");
         return Err(Refusal::new(ReturnCode::OLD_DATA, what));
     }
     let root = editor.document.root().id();
     if !editor.node(root).is("cib") {
-        return Err(Refusal::new(errno::EINVAL, "what is here is no CIB"));
+        return Err(Refusal::new(
+            errno::EINVAL,
+            "the root element of the current document is not <cib>",
+        ));
     }
     editor.become_like(root, input)?;
     Ok(Done { compares: true, whole: true, ..Done::default() })

@@ -110,7 +110,7 @@ pub(super) fn change(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, R
     let elements = found.into_iter().filter_map(|found| element_of(document, found));
     let mut found: Vec<NodeId> = elements.map(NodeRef::id).collect();
     if found.is_empty() && call.operation != Operation::Delete {
-        let what = format!("nothing matches {}", call.section.unwrap_or(""));
+        let what = format!("no element matches XPath {}", call.section.unwrap_or(""));
         return Err(Refusal::new(errno::ENXIO, what));
     }
     let multiple = call.has(CallOptions::MULTIPLE);
@@ -147,7 +147,10 @@ fn update(
     if all_took_it {
         return Ok(());
     }
-    let what = format!("a match of {} is not what is to be modified", call.section.unwrap_or(""));
+    let what = format!(
+        "an element selected by XPath {} does not match the input",
+        call.section.unwrap_or("")
+    );
     Err(Refusal::new(errno::ENXIO, what))
 }
 
@@ -185,5 +188,8 @@ fn still_there(editor: &Editor<'_>, nodes: &[NodeId]) -> Vec<NodeId> {
 }
 
 fn whole() -> Refusal {
-    Refusal::new(errno::EINVAL, "the expression means the whole CIB")
+    Refusal::new(
+        errno::EINVAL,
+        "the XPath selects the whole CIB, which cannot be deleted or replaced this way",
+    )
 }
