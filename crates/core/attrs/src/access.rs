@@ -110,7 +110,7 @@ impl Attrs {
     }
 
     fn deny(&mut self, conn: Conn, request: &Text, user: &str, why: &str, status: ExitCode) {
-        let text = format!("Refused a request of user {user} to change node attributes: {why}");
+        let text = format!("Refused a request from user {user} to change node attributes: {why}");
         self.log(Level::Warning, text);
         self.acknowledge(conn, request, status);
     }
@@ -124,7 +124,7 @@ impl Attrs {
             && let Some(pattern) = message.attr("attr_regex").map(str::to_owned)
             && let Err(why) = self.expand(&pattern, message)
         {
-            self.log(Level::Warning, format!("Ignoring an update: {why}"));
+            self.log(Level::Warning, format!("Ignoring attribute update: {why}"));
         }
         message.updates().into_iter().flatten().collect()
     }

@@ -132,7 +132,11 @@ impl Attrs {
 
     fn order(&mut self, order: &Order) {
         if self.alerts.waiting.len() >= WAITING || self.out.is_crowded() {
-            let text = format!("Alert {} is dropped: {WAITING} wait for the executor", order.id);
+            let text = format!(
+                "Dropping alert {}: the limit of {WAITING} alerts queued for the executor is \
+                 reached",
+                order.id
+            );
             return self.log(Level::Warning, text);
         }
         self.alerts.waiting.push_back(request(order));
@@ -150,7 +154,8 @@ impl Attrs {
         while let Some(text) = self.alerts.waiting.pop_front() {
             match self.alerts.frame(&text) {
                 Ok(output) => self.out.push(output),
-                Err(why) => self.log(Level::Error, format!("An alert cannot be sent: {why}")),
+                Err(why) => self
+                    .log(Level::Error, format!("Could not send an alert to the executor: {why}")),
             }
         }
     }
@@ -188,7 +193,7 @@ impl Attrs {
         let count = self.alerts.waiting.len();
         self.alerts.waiting.clear();
         self.alerts.attempts = 0;
-        let text = format!("{count} alerts are dropped: the executor cannot be reached: {why}");
+        let text = format!("Dropping {count} alerts: could not connect to the executor: {why}");
         self.log(Level::Error, text);
     }
 

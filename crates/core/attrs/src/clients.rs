@@ -31,15 +31,16 @@ impl Attrs {
     pub(crate) fn closed(&mut self, conn: Conn, why: &str) {
         self.waits.forget(conn);
         if let Some(client) = self.clients.closed(conn) {
-            self.log(Level::Debug, format!("Client {} is gone: {why}", client.label()));
+            self.log(Level::Debug, format!("Client {} disconnected: {why}", client.label()));
         }
     }
 
     /// A client that does not read what it is sent is given up.
     pub(crate) fn blocked(&mut self, conn: Conn) {
         if let Some(client) = self.clients.get(conn) {
-            let why = format!("client {} does not read what it is sent", client.label());
-            self.log(Level::Warning, format!("Evicting: {why}"));
+            let why = "it is not reading its messages".to_owned();
+            let text = format!("Evicting client {}: {why}", client.label());
+            self.log(Level::Warning, text);
             self.drop_client(conn, why);
         }
     }
@@ -80,7 +81,7 @@ impl Attrs {
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
             Err(why) => {
-                let text = format!("A message of client {label} is dropped: {why}");
+                let text = format!("Dropping invalid message from client {label}: {why}");
                 return self.log(Level::Warning, text);
             }
         };
@@ -90,7 +91,10 @@ impl Attrs {
                 self.authorize(now, conn, &text, message);
             }
             Err(why) => {
-                self.log(Level::Warning, format!("A message of client {label} is no XML: {why}"));
+                self.log(
+                    Level::Warning,
+                    format!("Dropping message with invalid XML from client {label}: {why}"),
+                );
                 self.acknowledge(conn, &text, ExitCode::PROTOCOL);
             }
         }
@@ -134,7 +138,7 @@ impl Attrs {
     fn respond(&mut self, conn: Conn, request: &Text, answer: &str) {
         match self.clients.response(conn, request.id, request.flags, answer.as_bytes()) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => self.log(Level::Warning, format!("Could not answer a client: {why}")),
+            Err(why) => self.log(Level::Warning, format!("Could not reply to a client: {why}")),
         }
     }
 
@@ -196,7 +200,7 @@ impl Attrs {
                 return Ok(());
             }
             let pattern =
-                message.attr("attr_regex").ok_or("it names neither attribute nor pattern")?;
+                message.attr("attr_regex").ok_or("the request has no attribute name or pattern")?;
             let pattern = pattern.to_owned();
             self.expand(&pattern, &mut message)?;
         }
@@ -216,7 +220,8 @@ impl Attrs {
         let last = parts.len() - 1;
         for (index, part) in parts.into_iter().enumerate() {
             let mut alone = message.alone(part);
-            Task::named(alone.task()).ok_or("a part of it is no update")?;
+            Task::named(alone.task())
+                .ok_or("the request contains an operation that is not an update")?;
             if index < last {
                 // The client waits for the last.
                 alone.remove("call-id");
@@ -231,7 +236,7 @@ impl Attrs {
     pub(crate) fn expand(&self, pattern: &str, message: &mut Message) -> Result<(), String> {
         let names: Vec<&str> = self.table.attributes.keys().map(String::as_str).collect();
         let found = self.config.patterns.matching(pattern, &names);
-        let found = found.map_err(|why| format!("bad pattern '{pattern}': {why}"))?;
+        let found = found.map_err(|why| format!("invalid pattern '{pattern}': {why}"))?;
         message.remove("attr_regex");
         for (name, _) in names.iter().zip(found).filter(|(_, found)| *found) {
             let part = message.add("op");
@@ -242,10 +247,7 @@ impl Attrs {
 
     fn answer_query(&mut self, conn: Conn, text: &Text, message: &Message) {
         let Some(name) = message.attr("attr_name") else {
-            self.log(
-                Level::Warning,
-                "A client's query is ignored: it does not name an attribute".into(),
-            );
+            self.log(Level::Warning, "Ignoring client query without an attribute name".into());
             return self.acknowledge(conn, text, ExitCode::PROTOCOL);
         };
         let mut reply = Message::new("query");
@@ -320,7 +322,7 @@ impl Message {
 
     fn complete_part(&mut self, part: ha_xml::NodeId, attrs: &Attrs) -> Result<(), String> {
         let attr = |name| self.part(part).attr(name).or_else(|| self.attr(name)).map(str::to_owned);
-        let name = attr("attr_name").ok_or("a part of it does not name an attribute")?;
+        let name = attr("attr_name").ok_or("an update in the request has no attribute name")?;
         if Task::named(attr("task").as_deref()) == Some(Task::Delay)
             && attrs.table.get(&name).is_none()
         {

@@ -234,7 +234,8 @@ impl Attrs {
                 self.discard_saved_values();
                 if !self.leaving {
                     let text = format!(
-                        "Lost connection to the CIB manager ({why}): attributes are written when it is back"
+                        "Lost connection to the CIB manager ({why}); attributes will be written \
+                         after reconnecting"
                     );
                     self.log(edge::Level::Critical, text);
                 }
@@ -245,7 +246,7 @@ impl Attrs {
                     return self.end(exit::FATAL, edge::Level::Error, text);
                 }
                 if attempts.is_multiple_of(10) {
-                    let text = format!("Cannot reach the CIB manager, trying again: {why}");
+                    let text = format!("Could not connect to the CIB manager (will retry): {why}");
                     self.log(edge::Level::Warning, text);
                 }
             }
@@ -275,7 +276,7 @@ impl Attrs {
                 self.end(exit::DISCONNECT, edge::Level::Critical, text);
             }
             Event::Left => {
-                self.end(0, edge::Level::Info, "The cluster's group has been left".into());
+                self.end(0, edge::Level::Info, "Left the Corosync process group".into());
             }
         }
     }
@@ -307,7 +308,7 @@ impl Attrs {
         self.log(edge::Level::Info, "Shutting down attribute manager".into());
         self.drop_clients();
         if self.own.is_none() {
-            return self.end(0, edge::Level::Info, "Exiting before the start".into());
+            return self.end(0, edge::Level::Info, "Exiting before startup completed".into());
         }
         self.cluster.leave(now);
     }

@@ -70,8 +70,7 @@ impl Attrs {
         let data = message.and_then(|message| message.root().child("cib_calldata"));
         let cib = data.and_then(|data| data.elements().next());
         let Some(set) = cib.and_then(|cib| cib.attr("crm_feature_set")) else {
-            let text =
-                format!("The CIB manager does not say the feature set of the CIB: error {rc}");
+            let text = format!("Could not read the feature set from the CIB | rc={rc}");
             return self.log(edge::Level::Warning, text);
         };
         self.level = Level::parse(set).min(self.config.feature_limit).max(Level::LOWEST);
@@ -105,7 +104,7 @@ impl Attrs {
 /// replaced.
 fn careless(notice: NodeRef<'_>, patch: Option<NodeRef<'_>>) -> Option<String> {
     if replaced(notice, NODES_OR_STATUS) {
-        return Some("a node that joined, or somebody,".to_owned());
+        return Some("a node join or a replace operation".to_owned());
     }
     let client = notice.attr("cib_clientname")?;
     let careful = CAREFUL.iter().any(|name| name.eq_ignore_ascii_case(client));

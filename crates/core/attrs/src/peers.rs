@@ -31,7 +31,7 @@ impl Attrs {
         }
         let sent = self.cluster.send(now, to, kind, text.as_bytes());
         if let Err(why) = &sent {
-            self.log(Level::Error, format!("A message to the cluster is not sent: {why}"));
+            self.log(Level::Error, format!("Could not send a message to the cluster: {why}"));
         }
         sent.is_ok()
     }
@@ -94,7 +94,8 @@ impl Attrs {
     /// A message of a peer, or our own when its turn has come.
     pub(crate) fn message(&mut self, now: Now, received: &Received) {
         let Some(from) = self.name_of(received.node).or_else(|| received.name.clone()) else {
-            let text = format!("A message of node {} is dropped: it has no name", received.node.0);
+            let text =
+                format!("Dropping message from node {}: its name is unknown", received.node.0);
             return self.log(Level::Warning, text);
         };
         match Message::read(&received.text) {
@@ -105,7 +106,7 @@ impl Attrs {
             Ok(_) if self.leaving => {}
             Ok(message) => self.perform(now, &from, &message),
             Err(why) => {
-                self.log(Level::Error, format!("A message of {from} is dropped: {why}"));
+                self.log(Level::Error, format!("Dropping invalid message from {from}: {why}"));
             }
         }
     }
@@ -131,7 +132,7 @@ impl Attrs {
             Some("flush") => {}
             task => {
                 let task = task.unwrap_or("(none)");
-                let text = format!("A message of {from} is ignored: nobody knows '{task}'");
+                let text = format!("Ignoring message from {from}: unknown operation '{task}'");
                 self.log(Level::Error, text);
                 return;
             }
@@ -156,7 +157,10 @@ impl Attrs {
             match update {
                 Ok(update) => self.update(now, from, &update),
                 Err(why) => {
-                    self.log(Level::Warning, format!("An update of {from} is ignored: {why}"));
+                    self.log(
+                        Level::Warning,
+                        format!("Ignoring attribute update from {from}: {why}"),
+                    );
                 }
             }
         }
@@ -180,7 +184,10 @@ impl Attrs {
                 }
                 Ok(update) => self.update(now, from, &update),
                 Err(why) => {
-                    self.log(Level::Warning, format!("A value of {from} is ignored: {why}"));
+                    self.log(
+                        Level::Warning,
+                        format!("Ignoring attribute value synced from {from}: {why}"),
+                    );
                 }
             }
         }
@@ -190,7 +197,10 @@ impl Attrs {
             is_own && (contradicted.contains(name) || (is_writer && !value.seen))
         });
         if let Some(unknown) = unknown {
-            self.log(Level::Debug, format!("Telling all what {from} does not know of this node"));
+            self.log(
+                Level::Debug,
+                format!("Broadcasting local values that {from} lacks or has wrong"),
+            );
             self.send(now, Destination::All, unknown, false);
         }
     }

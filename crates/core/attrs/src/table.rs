@@ -73,7 +73,7 @@ impl Attribute {
         let set_type = match update.set_type {
             Some(set_type) => set_type,
             None if update.private => SetType::Instance,
-            None => return Err("there is no such type of set".into()),
+            None => return Err("the attribute set type is invalid".into()),
         };
         let dampening_ms = update.dampening.as_deref().and_then(dampening_ms).unwrap_or(0);
         Ok(Self {

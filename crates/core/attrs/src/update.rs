@@ -79,8 +79,8 @@ impl Update {
         let owned = |name| attr(name).map(str::to_owned);
         let node = number(attr("attr_host_id")).and_then(|node| u32::try_from(node).ok());
         Ok(Self {
-            task: Task::named(attr("task")).ok_or("it is no update")?,
-            name: owned("attr_name").ok_or("it does not name an attribute")?,
+            task: Task::named(attr("task")).ok_or("the operation is not an update")?,
+            name: owned("attr_name").ok_or("the attribute name is missing")?,
             value: owned("attr_value"),
             host: owned("attr_host"),
             node: node.unwrap_or(0),

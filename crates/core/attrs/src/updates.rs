@@ -73,7 +73,7 @@ impl Attrs {
             return true;
         }
         let refused = if update.task == Task::Delay {
-            "there is no such attribute".to_owned()
+            "the attribute does not exist".to_owned()
         } else if self.table.attributes.len() >= MOST {
             format!("the limit of {MOST} attribute names is reached")
         } else {

@@ -433,7 +433,7 @@ impl Attrs {
 
     /// After the CIB manager was away nobody knows what it has.
     pub(crate) fn cib_is_back(&mut self, now: Now) {
-        self.log(Level::Notice, "Connected to the CIB manager again".into());
+        self.log(Level::Notice, "Reconnected to the CIB manager".into());
         self.ask_level(now);
         self.ask_alerts(now);
         if self.writer.is_us() {
