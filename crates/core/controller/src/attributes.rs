@@ -81,7 +81,9 @@ impl Controller {
             return;
         }
         if self.attributes.line.attempts >= ATTEMPTS {
-            let text = format!("Could not update attributes: no attribute manager: {why}");
+            let text = format!(
+                "Could not update node attributes: cannot connect to the attribute manager: {why}"
+            );
             self.log(if self.leading { Level::Critical } else { Level::Error }, text);
             if self.leading {
                 // Another node can do better.
@@ -99,7 +101,11 @@ impl Controller {
     fn send_update(&mut self, update: Update) {
         if !self.attributes.line.is_ready() {
             if self.attributes.waiting.len() >= MOST_WAITING {
-                return self.log(Level::Error, "Too many changes of attributes wait");
+                let text = format!(
+                    "Dropping a node attribute update: the limit of {MOST_WAITING} updates queued \
+                     for the attribute manager is reached"
+                );
+                return self.log(Level::Error, text);
             }
             self.attributes.waiting.push_back(update);
             return self.connect_attributes();
@@ -112,7 +118,10 @@ impl Controller {
                     self.attributes.in_flight.push_back((id, update));
                 }
             }
-            Err(why) => self.log(Level::Error, format!("Cannot update an attribute: {why}")),
+            Err(why) => self.log(
+                Level::Error,
+                format!("Could not send an update to the attribute manager: {why}"),
+            ),
         }
     }
 

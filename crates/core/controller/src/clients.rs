@@ -21,7 +21,7 @@ impl Controller {
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
             Err(why) => {
-                let text = format!("A message of a client cannot be read: {why}");
+                let text = format!("Dropping invalid message from a client: {why}");
                 return self.log(Level::Warning, text);
             }
         };
@@ -49,8 +49,9 @@ impl Controller {
         }
         if !privileged && !is_for_users(doc.root()) {
             let task = doc.root().attr("crm_task").unwrap_or_default();
-            let text =
-                format!("Rejecting {task} of user {user}: only root and the cluster's user may");
+            let text = format!(
+                "Rejecting {task} request from user {user}: it requires root or the cluster user"
+            );
             return self.log(Level::Warning, text);
         }
         self.route(now, doc, true);
@@ -71,7 +72,7 @@ impl Controller {
         match name.filter(|_| is_version("major_version") && is_version("minor_version")) {
             Some(name) => self.clients.set_name(conn, name),
             None => {
-                let why = "its hello has no name or no version";
+                let why = "its hello message lacks a valid name or version";
                 self.log(Level::Warning, format!("Rejecting a client: {why}"));
                 self.clients.closed(conn);
                 self.out.push(Output::Close { conn, why: why.into() });
@@ -98,14 +99,14 @@ impl Controller {
         }
         match self.clients.event(Flags::NONE, doc.to_text(Form::UNFORMATTED).as_bytes()) {
             Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => self.log(Level::Warning, format!("Could not answer client {id}: {why}")),
+            Err(why) => self.log(Level::Warning, format!("Could not reply to client {id}: {why}")),
         }
     }
 
     /// A client that does not take what is sent to it is given up.
     pub(crate) fn client_is_slow(&mut self, conn: Conn) {
         if self.clients.closed(conn).is_some() {
-            let why = "it does not read what it is sent";
+            let why = "it is not reading its messages";
             self.log(Level::Warning, format!("Evicting a client: {why}"));
             self.out.push(Output::Close { conn, why: why.into() });
         }

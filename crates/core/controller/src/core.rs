@@ -349,8 +349,11 @@ impl Controller {
                 return;
             }
         }
-        let text =
-            format!("More than {SIGNALS_MAX} steps follow from one event in {:?}", self.state);
+        let text = format!(
+            "Exiting after an internal error: one event caused more than {SIGNALS_MAX} steps in \
+             state {}",
+            self.state.name()
+        );
         self.fail(now, Level::Error, text);
     }
 
@@ -430,7 +433,7 @@ impl Controller {
             Timer::Integration => self.integration_is_late(),
             Timer::Fenced => self.fenced_are_late(now),
             Timer::Finalization => self.finalization_is_late(now),
-            Timer::Delay => self.raise(Signal::Calculate("Transition delay is over")),
+            Timer::Delay => self.raise(Signal::Calculate("Transition delay expired")),
             Timer::Return => self.schedule(now),
             Timer::Recheck => self.recheck(now),
             Timer::Quorum => self.abort(now, Next::Restart, "Quorum gained", None),

@@ -52,7 +52,7 @@ impl Course {
     /// The graph gets a number of at least `first_unused`.
     fn of(reply: &Document, first_unused: u32) -> Result<Self, String> {
         let root = reply.root();
-        let element = data(root).ok_or("it has no graph")?;
+        let element = data(root).ok_or("it has no transition graph")?;
         let mut graph = Graph::read(element).map_err(|why| why.to_string())?;
         graph.settings.id = graph.settings.id.max(first_unused);
         let document = Document::from_node(element);
@@ -178,7 +178,10 @@ impl Controller {
                 self.log(Level::Info, text);
             }
             Err(why) => {
-                self.log(Level::Error, format!("The scheduler's reply is of no use: {why}"));
+                self.log(
+                    Level::Error,
+                    format!("Ignoring invalid scheduler reply (will retry): {why}"),
+                );
                 self.timers.arm(Timer::Delay, now.mono + Duration::from_secs(1));
             }
         }
@@ -327,7 +330,8 @@ impl Controller {
                 self.course.jobs.ended(walk.action(*at));
             }
             let (id, key) = (walk.action(*at).header.id, walk.action(*at).header.key.clone());
-            let text = format!("Action {id} ({key}) was planned for {uuid}, which is offline");
+            let text =
+                format!("Action {id} ({key}) was scheduled on node {uuid}, which is offline");
             self.log(Level::Notice, text);
         }
         self.course.walk = Some(walk);

@@ -31,7 +31,7 @@ impl Controller {
         match election.count(now, peers, self.level, from, message, may_win) {
             Verdict::Better => {
                 election.reset();
-                self.raise(Signal::Elect(format!("{from} votes for itself")));
+                self.raise(Signal::Elect(format!("{from} is a weaker candidate")));
             }
             Verdict::Lost => {
                 self.forget_dc();
@@ -75,7 +75,7 @@ impl Controller {
         }
         let options = CallOptions::SCOPE_LOCAL;
         let ask = Ask { options, ..Ask::new(Operation::Primary) };
-        self.change(now, ask, "Taking charge of the CIB");
+        self.change(now, ask, "Making the local CIB primary");
         let level = self.level.to_string();
         let cib = element("cib", &[("crm_feature_set", &level)]);
         self.ask(now, Ask::modify("cib", &cib), Purpose::Essential("Feature update"));
@@ -104,7 +104,7 @@ impl Controller {
         if self.manager.line.is_ready() {
             let options = CallOptions::SCOPE_LOCAL;
             let ask = Ask { options, ..Ask::new(Operation::Secondary) };
-            self.change(now, ask, "Leaving charge of the CIB");
+            self.change(now, ask, "Making the local CIB secondary");
         }
     }
 }

@@ -76,7 +76,7 @@ impl Controller {
         let (id, text) = match self.executor.line.text(frame) {
             Ok(read) => read,
             Err(why) => {
-                let text = format!("A message of the executor cannot be read: {why}");
+                let text = format!("Dropping invalid message from the executor: {why}");
                 return self.log(Level::Error, text);
             }
         };
@@ -125,7 +125,10 @@ impl Controller {
                     self.out.push(Output::Frame { conn, frame });
                 }
                 Err(why) => {
-                    self.log(Level::Error, format!("Cannot ask the executor: {why}"));
+                    self.log(
+                        Level::Error,
+                        format!("Could not send a request to the executor: {why}"),
+                    );
                     if let Some(resources) = &mut self.resources {
                         // EMSGSIZE, as if it had refused.
                         resources.response(now, id, b"<lrmd_reply lrmd_rc='-90'/>");

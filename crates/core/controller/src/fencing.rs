@@ -165,7 +165,9 @@ impl Controller {
         let conn = self.fencing.line.conn();
         match self.fencing.line.request(answered, text.as_bytes()) {
             Ok((_, frame)) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => self.log(Level::Error, format!("Cannot ask the fencer: {why}")),
+            Err(why) => {
+                self.log(Level::Error, format!("Could not send a request to the fencer: {why}"));
+            }
         }
     }
 
@@ -207,7 +209,7 @@ impl Controller {
         let message = match self.fencing.line.read(frame) {
             Ok((_, message)) => message,
             Err(why) => {
-                let text = format!("A message of the fencer cannot be read: {why}");
+                let text = format!("Dropping invalid message from the fencer: {why}");
                 return self.log(Level::Error, text);
             }
         };
@@ -305,8 +307,8 @@ impl Controller {
                 let place = self.course.action(at).and_then(|action| action.header.node.as_ref());
                 let target = place.map_or("a node", |place| &place.name);
                 let text = format!(
-                    "Fence operation for {target} failed: pacemaker-fenced cannot be reached on \
-                     this node; see its log for why it does not run"
+                    "Fence operation for {target} failed: cannot connect to pacemaker-fenced on \
+                     this node. Check the log to see why it is not running"
                 );
                 self.log(Level::Error, text);
                 self.confirm_action(at, true);
@@ -373,7 +375,7 @@ impl Controller {
         let action = if is_current { self.course.action(call.at).cloned() } else { None };
         let Some(action) = action else {
             let text =
-                format!("Fencing of {target} ended after its transition: {}", outcome.text());
+                format!("Fencing of {target} completed after its transition: {}", outcome.text());
             return self.log(Level::Info, text);
         };
         let unfences =
@@ -387,7 +389,12 @@ impl Controller {
                 self.write_fenced(now, target, &place.uuid);
                 // [CTRL-37] Promotions may have been held back for what ran there.
                 if !self.unattended.is_empty() {
-                    self.abort(now, Next::Restart, "Unattended node fenced", Some(target));
+                    self.abort(
+                        now,
+                        Next::Restart,
+                        "Node fenced while promotions were deferred",
+                        Some(target),
+                    );
                 }
             }
             return self.confirm_action(call.at, false);
@@ -453,7 +460,7 @@ impl Controller {
         let state = state.unwrap_or_else(|| self.unseen(uuid, name, Some("down")));
         self.change(now, Ask::modify("status", &state), format!("Fencing update for {name}"));
         let xpath = format!("//node_state[@uname='{name}']/*");
-        self.change(now, Ask::delete(&xpath), format!("Deletion of all state of {name}"));
+        self.change(now, Ask::delete(&xpath), format!("Deletion of the node state of {name}"));
         if may_be_back {
             self.raise(Signal::MayBeBack(name.to_owned()));
         }

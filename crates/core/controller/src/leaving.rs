@@ -53,12 +53,16 @@ impl Controller {
         if let Some(resources) = self.resources.as_mut().filter(|_| self.executor.line.is_ready()) {
             let rest = resources.wind_down(now);
             if !rest.is_over() && !mutant::active("CTRL-31/remove") {
-                let text = format!("Waiting for {} actions before leaving", rest.pending.len());
+                let text = format!(
+                    "Waiting for {} pending actions before shutting down",
+                    rest.pending.len()
+                );
                 return self.log(Level::Info, text);
             }
             let has_unwritten = resources.has_unwritten();
             if !rest.active.is_empty() && step == Stopping::Resources {
-                let text = format!("Resources are active at shutdown: {}", rest.active.join(" "));
+                let text =
+                    format!("Resources are still active at shutdown: {}", rest.active.join(" "));
                 self.log(Level::Error, text);
             }
             if has_unwritten && !mutant::active("CTRL-31/weaken") {
@@ -82,7 +86,11 @@ impl Controller {
     }
 
     pub(crate) fn patience_ends(&mut self, _: Now) {
-        self.log(Level::Error, "Exiting although not all is over that this node has begun");
+        self.log(
+            Level::Error,
+            "Exiting: timed out waiting for pending actions, CIB updates or Corosync during \
+             shutdown",
+        );
         let status = self.exit_status(exit::ERROR);
         self.end(status);
     }

@@ -31,7 +31,7 @@ impl Controller {
             return self.answer_raise(now, request.root(), Ok(level));
         }
         if self.raising.is_some() {
-            let why = "it is being raised already".to_owned();
+            let why = "another request to raise it is in progress".to_owned();
             return self.answer_raise(now, request.root(), Err(why));
         }
         self.raising = Some(request);
@@ -45,8 +45,10 @@ impl Controller {
         let Some(request) = self.raising.take() else { return };
         let limit = self.config.feature_limit;
         let answer = match list.filter(|_| rc >= 0) {
-            None => Err("the nodes of the CIB cannot be read".to_owned()),
-            Some(_) if !self.leading => Err("another node decides now".to_owned()),
+            None => Err("the node list could not be read from the CIB".to_owned()),
+            Some(_) if !self.leading => {
+                Err("the DC changed during the request; try again".to_owned())
+            }
             Some(list) => match self.hindrances(limit, list) {
                 hindrances if hindrances.is_empty() => Ok(()),
                 hindrances => Err(hindrances.join("; ")),
@@ -70,7 +72,7 @@ impl Controller {
         let Some(request) = self.raising.take() else { return };
         let answer = match rc {
             0.. => Ok(self.config.feature_limit),
-            _ => Err(format!("the CIB: {}", ha_types::codes::LegacyCode(rc).text())),
+            _ => Err(format!("the CIB update failed: {}", ha_types::codes::LegacyCode(rc).text())),
         };
         self.answer_raise(now, request.root(), answer);
     }
@@ -97,9 +99,9 @@ impl Controller {
             let standing = self.roster.get(number);
             let has_joined = self.is_active(number) && standing.join == Join::Confirmed;
             match standing.limit.filter(|_| has_joined) {
-                None => Some(format!("{name} takes no part now: start it, or remove it")),
+                None => Some(format!("{name} has not joined the cluster: start it or remove it")),
                 Some(limit) if limit < wanted => {
-                    Some(format!("{name} speaks {limit} at most: upgrade it"))
+                    Some(format!("{name} supports only feature set {limit}: upgrade it"))
                 }
                 Some(_) => None,
             }
@@ -114,7 +116,8 @@ impl Controller {
         };
         if !may_join(&self.level.to_string(), theirs) {
             let text = format!(
-                "Node {name} cannot join: it speaks feature set {theirs}, the cluster {}. Upgrade it",
+                "Node {name} cannot join: its feature set {theirs} is incompatible with the \
+                 cluster's ({}). Upgrade the node",
                 self.level
             );
             self.log(Level::Warning, text);
@@ -131,19 +134,21 @@ impl Controller {
         let last = self.level;
         let cannot = |node: &u32| self.roster.get(*node).limit.is_some_and(|limit| limit < told);
         if self.leading && self.roster.at(Join::Confirmed).iter().any(cannot) {
-            let text = format!("Not all nodes speak feature set {told}: it stays {last}");
+            let text = format!("Keeping feature set {last}: not all nodes support {told}");
             self.log(Level::Warning, text);
             let last = last.to_string();
             let cib = element("cib", &[("crm_feature_set", &last)]);
             return self.change(now, Ask::modify("cib", &cib), "Feature update");
         }
         self.level = told;
-        self.log(Level::Notice, format!("The cluster speaks feature set {told} now (was {last})"));
+        self.log(Level::Notice, format!("The cluster's feature set is now {told} (was {last})"));
         if !self.leading {
             return;
         }
         match self.state {
-            State::Idle | State::Transition => self.abort(now, Next::Wait, "Feature set", None),
+            State::Idle | State::Transition => {
+                self.abort(now, Next::Wait, "Feature set raised", None);
+            }
             State::Scheduling(_) | State::Integration | State::Finalizing(_) => {}
             // Whoever is elected asks all.
             State::Starting

@@ -160,8 +160,9 @@ impl Controller {
         }
         if mode >= Mode::High {
             let Reading { what, load, .. } = reading;
-            let text =
-                format!("High {what} detected: {load:.2}: one action at a time is started here");
+            let text = format!(
+                "High {what} detected: {load:.2}; limiting this node to one action at a time"
+            );
             self.log(Level::Notice, text);
         }
         let was = before.map_or("undetermined", Mode::name);

@@ -2,6 +2,7 @@
 //! news of changes.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
 use cib::{CallOptions, Operation};
@@ -58,6 +59,28 @@ pub(crate) enum Purpose {
     Essential(&'static str),
     /// Something that is only logged when it fails: what.
     Change(String),
+}
+
+impl fmt::Display for Purpose {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Level => f.write_str("Query of the feature set"),
+            Self::Options => f.write_str("Query of the cluster options"),
+            Self::Followers => f.write_str("Query of the nodes before raising the feature set"),
+            Self::Raised => f.write_str("Update of the feature set"),
+            Self::Generation(join) => write!(f, "Query of the CIB version for join-{join}"),
+            Self::Standby => f.write_str("Query of the local node's standby attribute"),
+            Self::Input => f.write_str("Query of the scheduler input"),
+            Self::Wreck => f.write_str("Query of the CIB after the scheduler disconnected"),
+            Self::Expectations => f.write_str("Query of the expected node states"),
+            Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
+            Self::History(node) => write!(f, "Update of the resource history of {node}"),
+            Self::Resource(id) => write!(f, "Resource history request {id}"),
+            Self::Conflicts => f.write_str("Query for conflicting node names"),
+            Self::Essential(what) => f.write_str(what),
+            Self::Change(what) => f.write_str(what),
+        }
+    }
 }
 
 /// A request.
@@ -227,7 +250,10 @@ impl Controller {
                 true
             }
             Err(why) => {
-                self.log(Level::Error, format!("Cannot ask the CIB manager: {why}"));
+                self.log(
+                    Level::Error,
+                    format!("Could not send a request to the CIB manager: {why}"),
+                );
                 false
             }
         }
@@ -250,7 +276,7 @@ impl Controller {
             let text = format!("Could not complete CIB registration {attempts} times: {why}");
             return self.fail(now, Level::Error, text);
         }
-        let text = format!("Couldn't complete CIB registration {attempts} times, trying again");
+        let text = format!("Couldn't complete CIB registration {attempts} times, retrying");
         self.log(if attempts > QUICK_ATTEMPTS + 3 { Level::Warning } else { Level::Info }, text);
         self.timers.arm(Timer::Manager, now.mono + self.manager.line.retry_delay());
     }
@@ -263,7 +289,9 @@ impl Controller {
         let text = ask.text(&manager.token, call);
         if !manager.line.is_ready() {
             let operation = ask.operation.name();
-            let text = format!("Cannot do {operation} for {purpose:?}: no CIB manager");
+            let text = format!(
+                "Not connected to the CIB manager, skipping {operation} request: {purpose}"
+            );
             self.log(Level::Info, text);
             return call;
         }
@@ -285,7 +313,7 @@ impl Controller {
         let (_, message) = match self.manager.line.read(frame) {
             Ok(read) => read,
             Err(why) => {
-                let text = format!("A message of the CIB manager cannot be read: {why}");
+                let text = format!("Dropping invalid message from the CIB manager: {why}");
                 return self.log(Level::Error, text);
             }
         };
@@ -323,7 +351,8 @@ impl Controller {
                     self.subscribe();
                 }
                 None => {
-                    let (conn, why) = (self.manager.line.conn(), "it does not sign us on");
+                    let (conn, why) =
+                        (self.manager.line.conn(), "the CIB manager rejected the registration");
                     self.out.push(Output::Close { conn, why: why.into() });
                     self.manager_closed(now, why);
                 }
@@ -356,7 +385,7 @@ impl Controller {
         if let Some(call) = call
             && let Some((purpose, _)) = self.manager.asked.remove(&call)
         {
-            self.log(Level::Error, format!("The CIB manager did not answer in time: {purpose:?}"));
+            self.log(Level::Error, format!("Request to the CIB manager timed out: {purpose}"));
             self.answered(now, call, purpose, ETIME, None);
         }
     }

@@ -161,7 +161,7 @@ impl Controller {
         match self.cluster.send(now, to, kind, text.as_bytes()) {
             Ok(_) => true,
             Err(why) => {
-                self.log(Level::Error, format!("A message cannot be sent: {why}"));
+                self.log(Level::Error, format!("Could not send a message to the cluster: {why}"));
                 false
             }
         }
@@ -200,7 +200,8 @@ impl Controller {
         self.expect(node, Expected::Member);
         let update = NodeUpdate::CLUSTER.with(NodeUpdate::PEER).with(NodeUpdate::EXPECTED);
         if let Some(state) = self.node_state(node, update) {
-            self.change(now, Ask::modify("status", &state), format!("State of lost node {node}"));
+            let what = format!("Status update for lost node {node}");
+            self.change(now, Ask::modify("status", &state), what);
         }
     }
 
@@ -249,7 +250,7 @@ impl Controller {
         let Membership { quorate: last, was_quorate, .. } = self.membership;
         let panics = self.options.panics_without_quorum && self.machine.has_sbd();
         if !quorate && was_quorate && panics {
-            let text = "Quorum is lost and no-quorum-policy wants this node to reset itself";
+            let text = "Quorum lost: resetting this node as required by no-quorum-policy";
             self.log(Level::Critical, text);
             return self.end(exit::PANIC);
         }
@@ -355,7 +356,7 @@ impl Controller {
         }
         if !self.leading && !peer.is_active() && self.dc.as_deref().is_some_and(is) {
             self.log(Level::Notice, format!("Our peer on the DC ({name}) is dead"));
-            self.raise(Signal::Elect(format!("our peer on the DC {name} is dead")));
+            self.raise(Signal::Elect(format!("the controller on DC {name} is gone")));
             self.attributes_are_unattended(now, peer, &name);
         } else if self.leading || dc_is_gone {
             if appeared {
@@ -455,7 +456,8 @@ impl Controller {
             None => {}
         }
         if let Some(state) = self.node_state(node.0, update) {
-            self.change(now, Ask::modify("status", &state), format!("State of node {name}"));
+            let what = format!("Status update for node {name}");
+            self.change(now, Ask::modify("status", &state), what);
         }
     }
 

@@ -145,7 +145,7 @@ impl Controller {
         };
         let Some(section) = find("crm_config").filter(|_| rc >= 0) else {
             let why = ha_types::codes::LegacyCode(rc).text();
-            let text = format!("Local CIB query for the cluster's options failed: {why}");
+            let text = format!("Could not read the cluster options from the local CIB: {why}");
             self.stays_down |= rc == EACCES || rc == SCHEMA_VALIDATION;
             return self.fail(now, Level::Error, text);
         };
@@ -188,7 +188,7 @@ impl Controller {
         }
         let ask = Ask::modify("crm_config", &section);
         let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
-        self.change(now, ask, format!("Setting of {}", names.join(", ")));
+        self.change(now, ask, format!("Update of {}", names.join(", ")));
     }
 
     /// How the process ends.

@@ -140,7 +140,7 @@ impl Controller {
     }
 
     pub(crate) fn nobody_decides(&mut self) {
-        self.log(Level::Info, "Election Trigger just popped");
+        self.log(Level::Info, "Election Trigger just popped: no DC made contact in time");
         self.raise(Signal::NoDc);
     }
 
@@ -173,8 +173,10 @@ impl Controller {
     fn offer_came(&mut self, now: Now, offer: ha_xml::NodeRef<'_>, cause: &str) {
         if self.is_stray(offer) {
             let from = offer.attr("src").unwrap_or_default();
-            return self
-                .log(Level::Info, format!("Discarding the join offer of {from}: not the DC"));
+            return self.log(
+                Level::Info,
+                format!("Discarding join offer from {from}, which is not the DC"),
+            );
         }
         match self.state {
             State::Starting | State::Stopping(_) => return,
@@ -257,7 +259,8 @@ impl Controller {
             State::Integration | State::Finalizing(_) => self.confirmed(now, message),
             State::Scheduling(_) | State::Transition | State::Idle => {
                 // Whose answer came too late has not joined.
-                let text = "A node confirms a join that is over, all are asked again";
+                let text = "Received a join confirmation after the round completed, starting a \
+                            new join round";
                 self.log(Level::Warning, text);
                 self.enter(now, State::Integration, cause);
                 self.offer_all(now);

@@ -262,7 +262,8 @@ impl Controller {
     /// again.
     pub(crate) fn asked_to_leave(&mut self, now: Now) {
         if std::mem::replace(&mut self.leaving, true) {
-            let text = "Escalating shutdown: the controller is asked to end a second time";
+            let text =
+                "Escalating shutdown: received a second shutdown signal, exiting immediately";
             self.log(Level::Error, text);
             return self.end(exit::ERROR);
         }
@@ -288,7 +289,11 @@ impl Controller {
 
     /// Nobody has let this node go in time.
     pub(crate) fn escalate(&mut self, now: Now) {
-        self.log(Level::Error, "Shutdown Escalation just popped: leaving without permission");
+        self.log(
+            Level::Error,
+            "Shutdown Escalation just popped: the DC did not approve the shutdown within \
+             shutdown-escalation, exiting anyway",
+        );
         self.escalated = !matches!(self.state, State::Stopping(_));
         self.abort(now, Next::Shutdown, "Shutdown Escalation", None);
         self.raise(Signal::Stop);

@@ -81,7 +81,10 @@ impl Controller {
         let mut doc = match parse(&message.text) {
             Ok(doc) => doc,
             Err(why) => {
-                let text = format!("A message from node {} is no XML: {why}", message.node.0);
+                let text = format!(
+                    "Dropping message with invalid XML from node {}: {why}",
+                    message.node.0
+                );
                 return self.log(Level::Error, text);
             }
         };
@@ -96,7 +99,7 @@ impl Controller {
             let text = format!("Another DC detected: {name} (op={})", attr("crm_task"));
             self.log(Level::Warning, text);
             if self.state != crate::state::State::Election {
-                self.raise(Signal::Elect(format!("{name} is a DC, too")));
+                self.raise(Signal::Elect(format!("{name} also claims to be DC")));
             }
             return;
         }
@@ -135,7 +138,13 @@ impl Controller {
             Way::Here => self.handle(now, doc, is_ours),
             // [CTRL-46] No client can have the executor's name.
             Way::Transition if facts.task != "lrm_invoke" || facts.from != system::EXECUTOR => {
-                self.log(Level::Warning, format!("Ignoring results told by {}", facts.from));
+                self.log(
+                    Level::Warning,
+                    format!(
+                        "Ignoring action results from {}, which is not an executor",
+                        facts.from
+                    ),
+                );
             }
             Way::Transition => {
                 let entries = root.descendants().filter(|n| n.is_element() && n.is("lrm_rsc_op"));

@@ -63,7 +63,7 @@ impl Controller {
         if self.scheduler.line.stage != Stage::Off {
             let conn = self.scheduler.line.conn();
             self.scheduler.line.stage = Stage::Off;
-            self.out.push(Output::Close { conn, why: "another node decides".into() });
+            self.out.push(Output::Close { conn, why: "this node is no longer the DC".into() });
         }
     }
 
@@ -74,7 +74,7 @@ impl Controller {
         self.scheduler.line.stage = Stage::Off;
         if was_ready {
             let text =
-                format!("Lost connection to the scheduler, asking again when it is back: {why}");
+                format!("Lost connection to the scheduler (will attempt to reconnect): {why}");
             self.log(Level::Critical, text);
         } else if self.scheduler.line.attempts >= ATTEMPTS {
             let text = format!("Could not connect to the scheduler {ATTEMPTS} times: {why}");
@@ -96,7 +96,10 @@ impl Controller {
     pub(crate) fn wreck_read(&mut self, cib: Option<NodeRef<'_>>) {
         let Some(cib) = cib.filter(|cib| cib.is("cib")) else { return };
         let name = format!("pe-core-{}.bz2", self.config.uuid);
-        let text = format!("The CIB with which the scheduler was lost goes to {FOLDER}/{name}");
+        let text = format!(
+            "Saving the CIB to {FOLDER}/{name} because the scheduler disconnected during a \
+             calculation"
+        );
         self.log(Level::Notice, text);
         let mut text = String::new();
         cib.write(Form::FORMATTED, &mut text);
@@ -105,7 +108,9 @@ impl Controller {
     }
 
     pub(crate) fn wreck_is_lost(&mut self, errno: i32) {
-        let text = format!("The CIB with which the scheduler was lost is not in {FOLDER}: {errno}");
+        let text = format!(
+            "Could not save the CIB in {FOLDER} after the scheduler disconnected: errno {errno}"
+        );
         self.log(Level::Error, text);
     }
 
@@ -186,7 +191,11 @@ impl Controller {
         }
         self.write_absent(now, &absent);
         for state in &given_up {
-            self.change(now, Ask::modify("status", state), "State of a member that stays");
+            self.change(
+                now,
+                Ask::modify("status", state),
+                "Correction of a member's expected state",
+            );
         }
     }
 
@@ -208,7 +217,7 @@ impl Controller {
         let reply = match self.scheduler.line.read(frame) {
             Ok((_, reply)) => reply,
             Err(why) => {
-                let text = format!("A message of the scheduler cannot be read: {why}");
+                let text = format!("Dropping invalid message from the scheduler: {why}");
                 return self.log(Level::Error, text);
             }
         };
@@ -217,7 +226,7 @@ impl Controller {
             return;
         };
         if reply.root().attr("reference") != Some(reference) {
-            return self.log(Level::Info, "A calculation of the scheduler is obsolete");
+            return self.log(Level::Info, "Ignoring an obsolete scheduler calculation");
         }
         if *stale && !mutant::active("CTRL-20/weaken") {
             self.state = State::Scheduling(Scheduling::Waiting);
@@ -235,8 +244,10 @@ impl Controller {
 
     pub(crate) fn scheduler_is_late(&mut self, _: Now) {
         let limit = PATIENCE.as_secs();
-        let text =
-            format!("The scheduler did not answer within {limit}s: another node must decide");
+        let text = format!(
+            "The scheduler did not respond within {limit}s: exiting so that another node can \
+             become DC"
+        );
         self.log(Level::Error, text);
         self.end(exit::FATAL);
     }

@@ -145,7 +145,8 @@ impl Controller {
         let round = self.round.id;
         let join = request.attr("join_id").and_then(|text| text.parse::<i32>().ok());
         if join != Some(round) && !mutant::active("CTRL-10/remove") {
-            let text = format!("Ignoring join request from {name}: we are on join-{round}");
+            let text =
+                format!("Ignoring join request from {name}: the current round is join-{round}");
             self.log(Level::Debug, text);
             self.check_join(now);
             return;
@@ -194,7 +195,7 @@ impl Controller {
         if better {
             let schema = tuple.attr("validate-with").unwrap_or("none");
             if !is_schema(schema) {
-                return Some(format!("its CIB is of the unknown schema version {schema}"));
+                return Some(format!("its CIB uses the unknown schema version {schema}"));
             }
             self.round.best = Some(Best { node: name.to_owned(), version });
         }
@@ -239,7 +240,10 @@ impl Controller {
     pub(crate) fn synced(&mut self, now: Now, from: &str, rc: i32) {
         let join = self.round.id;
         if !self.leading || self.state != State::Finalizing(Finalizing::Syncing) {
-            return self.log(Level::Debug, format!("Sync'ed CIB for join-{join}, too late"));
+            return self.log(
+                Level::Debug,
+                format!("Ignoring CIB sync result for join-{join}: no sync is pending"),
+            );
         }
         if rc < 0 {
             return self.sync_failed(now, from, rc);
@@ -282,7 +286,11 @@ impl Controller {
         let Some(name) = self.name_of(node) else { return };
         let (uuid, standing) = (node.to_string(), self.roster.get(node).join);
         let entry = element("node", &[("id", &uuid), ("uname", &name)]);
-        self.change(now, Ask::modify("nodes", &entry), format!("Entry of node {name}"));
+        self.change(
+            now,
+            Ask::modify("nodes", &entry),
+            format!("Update of the node entry for {name}"),
+        );
         if standing == Join::NackQuiet {
             return;
         }
@@ -396,7 +404,7 @@ impl Controller {
     pub(crate) fn integration_is_late(&mut self) {
         let silent = self.roster.at(Join::Welcomed);
         if self.roster.count(Join::Integrated) == 0 {
-            let why = "no node has answered the offer to join".to_owned();
+            let why = "no node responded to the join offer".to_owned();
             return self.raise(Signal::Elect(why));
         }
         self.go_on_without(silent);
@@ -416,7 +424,8 @@ impl Controller {
     fn go_on_without(&mut self, silent: Vec<u32>) {
         for node in silent {
             let name = self.name_of(node).unwrap_or_else(|| node.to_string());
-            let text = format!("Node {name} failed to respond to join offer, going on without it");
+            let text =
+                format!("Node {name} failed to respond to join offer, continuing without it");
             self.log(Level::Warning, text);
             self.set_join(node, Join::None);
         }

@@ -119,7 +119,7 @@ impl Controller {
         if !verdict.attr("join_ack_nack").is_some_and(is_true) {
             if !self.may_turn_away(&from) {
                 let text =
-                    format!("Ignoring the refusal of join-{join} by {from}: it is not the DC");
+                    format!("Ignoring join-{join} rejection from {from}, which is not the DC");
                 return self.log(Level::Warning, text);
             }
             let text = format!(
@@ -138,7 +138,9 @@ impl Controller {
         let (own, level) = (self.own_name().to_owned(), self.level.to_string());
         self.set_attribute(now, &own, "#feature-set", Some(&level), false);
         let Some(state) = self.own_state() else {
-            let text = format!("Could not confirm join-{join} with {from}: this node has no state");
+            let text = format!(
+                "Could not confirm join-{join} with {from}: the local node state is unavailable"
+            );
             return self.fail(now, Level::Error, text);
         };
         if !std::mem::replace(&mut self.round.joined_before, true) && !self.leaving {
@@ -239,7 +241,7 @@ impl Controller {
         let (root, (set, id)) = (node.root().id(), self.round.standby.take().unwrap_or_else(fresh));
         let set = add(&mut node, root, "instance_attributes", &[("id", &set)]);
         add(&mut node, set, "nvpair", &[("id", &id), ("name", "standby"), ("value", standby)]);
-        self.change(now, Ask::modify("nodes", &node), "Start state of this node");
+        self.change(now, Ask::modify("nodes", &node), "Update of the local node's start state");
     }
 
     /// Where this node's `standby` stands already: a second one behind it would not count.

@@ -14,7 +14,7 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
     let writes = kit.count("cib_shm", &written);
     kit.goes(3);
     kit.hears(2, &wish);
-    assert_eq!(refused(&kit, "n3 takes no part now"), 1, "{:?}", kit.asked.last());
+    assert_eq!(refused(&kit, "n3 has not joined the cluster"), 1, "{:?}", kit.asked.last());
 
     kit.comes(3);
     kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
@@ -37,7 +37,7 @@ fn the_log_names_who_is_too_old_to_join() {
     kit.hears(3, &announce);
     assert_eq!(kit.count("log", &["cannot join"]), 0);
     kit.hears(3, &announce.replace("version=\"3.19.6\"", "version=\"3.16.1\""));
-    assert_eq!(kit.count("log", &["n3 cannot join", "3.16.1", "Upgrade it"]), 1);
+    assert_eq!(kit.count("log", &["n3 cannot join", "3.16.1", "Upgrade the node"]), 1);
 }
 
 #[test]

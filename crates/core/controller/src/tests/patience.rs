@@ -103,7 +103,7 @@ fn a_fencer_that_does_not_come_ends_the_transition() {
     assert_eq!(kit.core.state, State::Transition);
     kit.pass(40);
     assert_eq!((&kit.core.state, kit.count("peer", &START)), (&State::Idle, 0));
-    assert_eq!(kit.count("log", &["for n3 failed: pacemaker-fenced cannot be reached"]), 1);
+    assert_eq!(kit.count("log", &["for n3 failed: cannot connect to pacemaker-fenced"]), 1);
 }
 
 #[test]
