@@ -264,6 +264,6 @@ impl Controller {
 
     fn not_sent(&mut self, now: Now, at: ActionIx) {
         self.confirm_action(at, true);
-        self.abort(now, Next::Restart, "Action not sent", None);
+        self.abort(now, Next::Restart, "Action could not be sent", None);
     }
 }

@@ -142,7 +142,12 @@ impl Controller {
         let action = walk.action(at);
         // What the fencer or a controller does is not told by a resource's history.
         if action.header.kind != Kind::Resource {
-            return self.abort(now, Next::Restart, "Misplaced event", Some(result.key));
+            return self.abort(
+                now,
+                Next::Restart,
+                "Resource result for a non-resource action",
+                Some(result.key),
+            );
         }
         let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
         let synapses = &walk.graph().synapses;
@@ -308,6 +313,6 @@ impl Controller {
             }
         }
         let ask = crate::manager::Ask::modify("status", &state);
-        self.change(now, ask, format!("Record of the lost result of {operation}"));
+        self.change(now, ask, format!("Recording the timeout of {operation}"));
     }
 }

@@ -61,9 +61,13 @@ impl Controller {
     pub(crate) fn write_absent(&mut self, now: Now, absent: &[Document]) {
         for state in absent {
             let name = state.root().attr("uname").unwrap_or_default().to_owned();
-            let text = format!("Node {name} is not here, and nobody knows that it left in order");
+            let text = format!("Node {name} is absent and is not known to have shut down cleanly");
             self.log(Level::Notice, text);
-            self.change(now, Ask::modify("status", state), format!("State of absent node {name}"));
+            self.change(
+                now,
+                Ask::modify("status", state),
+                format!("Status update for absent node {name}"),
+            );
         }
     }
 
@@ -153,8 +157,8 @@ impl Promotions {
     pub(crate) fn advice(&self) -> Option<String> {
         let nodes = self.nodes.join(", ");
         let text = format!(
-            "Promotions wait for {nodes}: in the cluster but not joined, and something may be \
-             promoted there. Start or upgrade Pacemaker on it, or fence it"
+            "Promotions wait for {nodes}: a cluster member that has not joined the DC may be \
+             running a promoted instance. Start or upgrade Pacemaker there, or fence the node"
         );
         (!self.is_empty()).then_some(text)
     }

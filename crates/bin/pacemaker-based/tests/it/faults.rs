@@ -33,7 +33,7 @@ say crm_attribute -n second -v 2
 say cibadmin -M -X '<cib><configuration><crm_config><cluster_property_set id="x"/></crm_config></configuration></cib>'
 say cibadmin -M -c -o status -X '<node_state id="1" uname="alice"/>'
 cibadmin -Q | grep -c second
-logged 'cib_modify of crm_attribute is refused: .*disk is full'
+logged 'cib_modify request from crm_attribute was refused: .*disk is full'
 rm $cib/ballast
 say crm_attribute -n third -v 3
 kill -9 $daemon; wait $daemon 2>/dev/null

@@ -321,9 +321,9 @@ fn why_a_resource_stays_stopped_is_explained() {
     };
     let why = said("crm_resource", "--why -r web --explain", "in.xml");
     assert!(why.starts_with("Resource web is not running\n"), "{why}");
-    assert!(why.contains("ruled out") && why.contains("keep-away"), "{why}");
+    assert!(why.contains("location constraint keep-away bans it from n1."), "{why}");
     let shown = said("crm_mon", "-1 --explain", "in.xml");
-    assert!(shown.contains("\nExplanation:\n  * web: not active") && shown.contains("keep-away"));
+    assert!(shown.contains("\nExplanation:\n  * web is stopped") && shown.contains("keep-away"));
     let shown = said("crm_mon", "--output-as=xml --explain", "in.xml");
     assert!(shown.contains("<explanation>") && shown.contains("keep-away"), "{shown}");
     assert!(!said("crm_mon", "-1 --explain", "free.xml").contains("Explanation"));

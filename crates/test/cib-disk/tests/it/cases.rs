@@ -74,7 +74,7 @@ fn is_switched_off(name: &str, by: &[u8]) -> Result<(), String> {
     bench.settle()?;
     ensure(bench.folder.content(name) == Some(by), "it was written over")?;
     ensure(before.content(names::XML) == bench.folder.content(names::XML), "cib.xml was replaced")?;
-    ensure(error(&bench).contains("changed by somebody else"), "nobody was told")?;
+    ensure(error(&bench).contains("modified by another process"), "nobody was told")?;
     bench.change();
     ensure(bench.is_durable(), "changes wait for a disk that is not written")
 }
@@ -136,7 +136,7 @@ fn wrong_digest() -> Result<(), String> {
     folder.put(names::XML, SOMETHING.replace("n1", "n7").as_bytes());
     let mut next = restarted(folder, 3)?;
     ensure(next.started().from == From::Archive("cib-4.raw".into()), "not the newest usable")?;
-    ensure(error(&next).contains("is kept as cib.auto."), error(&next))?;
+    ensure(error(&next).contains("was saved as cib.auto."), error(&next))?;
     next.feed(Input::Judged { valid: true });
     next.settle()?;
     accepts(&next.folder, names::XML)?;
@@ -194,7 +194,7 @@ fn damaged() -> Result<(), String> {
     folder.put(names::JOURNAL, &bytes);
     let mut next = restarted(folder, 3)?;
     ensure(next.started().replayed == 0, "a damaged record was carried out")?;
-    ensure(error(&next).contains("is damaged"), "nobody was told")?;
+    ensure(error(&next).contains("is corrupt"), "nobody was told")?;
     next.feed(Input::Judged { valid: true });
     next.settle()?;
     let kept = next.folder.files().find(|(name, _)| name.starts_with(names::ASIDE));

@@ -7,7 +7,7 @@ use std::process::Command;
 fn a_probe_without_a_daemon_says_so_and_ends_as_pacemakers_do() {
     let run = Command::new(env!("CARGO_BIN_EXE_cluster-probe")).output().unwrap();
     let said = String::from_utf8_lossy(&run.stdout);
-    assert!(said.contains("cannot be read"), "{said}");
+    assert!(said.contains("CMAP service is unavailable"), "{said}");
     assert_eq!(run.status.code(), Some(100));
 }
 

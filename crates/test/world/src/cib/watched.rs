@@ -70,8 +70,8 @@ impl Watched {
         let step = &mut self.step;
         step.whole |= text.starts_with(whole);
         step.resync |=
-            text.starts_with("Not applying a patch") || text.starts_with("Requesting re-sync");
-        if text.contains("Disk writes are off") {
+            text.starts_with("Not applying a CIB diff") || text.starts_with("Requesting re-sync");
+        if text.contains("Disk writes are disabled") {
             self.ledger.borrow_mut().disk_failed(self.node);
         }
         let count = |what| self.ledger.borrow_mut().count(what);
@@ -81,9 +81,9 @@ impl Watched {
                 count("step: whole CIB refused");
             }
             () if text.starts_with("Requesting re-sync") => count("step: whole CIB asked for"),
-            () if text.starts_with("Not applying a patch") => count("step: patch ignored"),
+            () if text.starts_with("Not applying a CIB diff") => count("step: patch ignored"),
             () if text.starts_with("Local CIB ") => count("step: digests differ"),
-            () if text.starts_with("Evicting: ") => count("step: slow client given up"),
+            () if text.starts_with("Evicting client ") => count("step: slow client given up"),
             () if text.starts_with("Forcing exit") => count("step: nobody answers a farewell"),
             () => {}
         }

@@ -209,7 +209,7 @@ fn without_failures(text: &str) -> String {
 /// 9dfea5a36b: nodes of a rule stand in another order; and log lines are no answer.
 fn sorted_places(text: &str) -> String {
     let is_log = |line: &&str| {
-        !line.starts_with("(log_assertion_as)") && !line.contains("is not known; the newest here")
+        !line.starts_with("(log_assertion_as)") && !line.contains("; the newest supported is")
     };
     let mut lines: Vec<&str> = text.lines().filter(is_log).collect();
     lines
