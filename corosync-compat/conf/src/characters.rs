@@ -47,7 +47,8 @@ pub(crate) fn clean(text: &Text) -> CleanText {
         warnings.push(format!("{file}: ignoring invisible characters: {list}"));
     }
     if let Some(list) = pass.remaining.list_misleading() {
-        warnings.push(format!("{file}: these characters are taken as part of a value: {list}"));
+        warnings
+            .push(format!("{file}: these unusual characters are read as part of a value: {list}"));
     }
     CleanText { bytes: pass.output, remaining: pass.remaining, warnings }
 }

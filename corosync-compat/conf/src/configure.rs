@@ -356,8 +356,8 @@ impl<'a> Maker<'a> {
     /// The words of the reference, and what to compare with the file.
     fn nobody_here(&self) -> Refused {
         let reason = format!(
-            "No valid name found for local host: no node of the nodelist has the name \"{}\" (uname -n) \
-             or an address of this host",
+            "No valid name found for local host: no node in the nodelist has the name \"{}\" \
+             (uname -n) or an address of this host",
             self.host.nodename
         );
         self.refuse(Kind::Totem, "nodelist.node.0.ring0_addr", &reason)
@@ -369,7 +369,8 @@ impl<'a> Maker<'a> {
             return Err(self.refuse(Kind::Totem, "", "No valid name found for local host"));
         };
         let address = self.host.address_in(network).ok_or_else(|| {
-            let reason = format!("bindnetaddr {network} is no network of this host");
+            let reason =
+                format!("bindnetaddr {network} does not match any network or address of this host");
             self.refuse(Kind::Totem, &key, &reason)
         })?;
         let set = self.keys.u32("totem.nodeid").filter(|id| *id != 0).map(Node);

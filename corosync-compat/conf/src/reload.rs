@@ -148,7 +148,7 @@ fn check_local(old: &Config, new: &Config) -> Result<(), RefusedReload> {
         return Ok(());
     }
     let reason = format!(
-        "this node's id cannot be changed while running (from {} to {})",
+        "the ID of this node cannot be changed while running (from {} to {})",
         before.0, after.0
     );
     Err(RefusedReload::LocalNodeChanged { reason })

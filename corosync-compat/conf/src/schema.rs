@@ -103,8 +103,7 @@ impl Document {
         let listed = self.unknown.iter().map(|(key, line)| format!("{key} (line {line})"));
         let listed = listed.collect::<Vec<_>>().join(", ");
         let file = &self.file;
-        (!listed.is_empty())
-            .then(|| format!("{file}: keys that mean nothing to corosync: {listed}"))
+        (!listed.is_empty()).then(|| format!("{file}: ignoring unknown keys: {listed}"))
     }
 }
 
@@ -323,7 +322,8 @@ impl<'a> Reader<'a> {
 
     fn put(&mut self, key: String, value: Value, line: u32) -> Result<(), Reason> {
         if !name::is_valid(&key) {
-            self.hint = Some("a key has 3 to 255 characters out of letters, digits and . _ - / :");
+            self.hint =
+                Some("a key must have 3 to 255 characters, and only letters, digits and . _ - / :");
             let status = cmap::Status::NameTooLong;
             return Err(format!(
                 "Can't store key \"{key}\" into icmap, returned error is {status}"

@@ -64,7 +64,7 @@ impl KeySource {
 fn check_variety(key: &[u8]) -> Result<(), String> {
     let first = key.first();
     if key.iter().all(|byte| Some(byte) == first) {
-        return Err("the key is one byte repeated".to_owned());
+        return Err("the key is one byte repeated; use a random key".to_owned());
     }
     Ok(())
 }

@@ -9,13 +9,15 @@ pub fn startable(config: &Config) -> Result<(), Refused> {
     let document = &config.document;
     if config.totem.transport == Transport::Knet {
         let said = if config.totem.transport_is_implied {
-            "transport knet (which a file without transport means)"
+            "transport knet (the default if no transport is set)"
         } else {
             "transport knet"
         };
         let key = ["totem.transport", "totem.version"].into_iter();
         let mut blamed = key.filter(|key| document.keys.line(key).is_some());
-        let reason = format!("{said} is not built yet");
+        let reason = format!(
+            "{said} is not supported; set 'transport: udpu' or 'transport: udp' on all nodes"
+        );
         return Err(document.refuse(Kind::NotBuilt, blamed.next().unwrap_or_default(), reason));
     }
     quorum::check_provider(document)?;

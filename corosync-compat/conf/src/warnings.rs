@@ -72,8 +72,8 @@ fn redundancy_warning(document: &Document, local: &LocalNode) -> Option<String> 
     };
     let address = local.address;
     Some(format!(
-        "{asked}there are no redundant rings: all traffic goes by interface 0, address {address}{unused}; \
-         several links need transport knet and a nodelist"
+        "{asked}redundant rings are not supported: all traffic uses interface 0, address \
+         {address}{unused}"
     ))
 }
 
@@ -85,12 +85,18 @@ pub(crate) fn notices(
 ) -> Vec<String> {
     let mut notices = Vec::new();
     if legacy.implies_udp && document.has_nodelist {
-        notices.push("no transport: using transport udp as Corosync 2 did".to_owned());
+        notices
+            .push("no transport is set: using transport udp, the default of Corosync 2".to_owned());
     } else if legacy.implies_udp {
-        notices.push("no transport and no nodelist: using transport udp as 1.x did".to_owned());
+        notices.push(
+            "no transport and no nodelist: using transport udp, the default of Corosync 1.x"
+                .to_owned(),
+        );
     }
     if legacy.secauth_is_on && totem.protection.key.is_some() {
-        notices.push("no secauth: using it as 1.x did".to_owned());
+        notices.push(
+            "secauth is not set: using 'secauth: on', the default of Corosync 1.x".to_owned(),
+        );
     }
     // If the expected votes are not configured, votequorum logs its own notice.
     if let (true, Some(Expected::Votes(votes))) =

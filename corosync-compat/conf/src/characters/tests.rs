@@ -49,7 +49,7 @@ fn a_refusal_names_the_character_and_its_line() {
 fn a_value_that_upstream_peers_use_stays_as_it_is() {
     let config = load(CONF.replace("shop", "shop\u{a0}")).unwrap();
     assert_eq!(config.totem.cluster_name.as_deref(), Some("shop\u{a0}"));
-    let warning = "c: these characters are taken as part of a value: \
+    let warning = "c: these unusual characters are read as part of a value: \
                    U+00A0 (no-break space) in line 3";
     assert_eq!(config.warnings, [warning]);
 }

@@ -114,7 +114,8 @@ fn a_member_list_makes_nodes_and_votes() {
 #[test]
 fn a_network_that_is_not_here_and_an_id_that_cannot_be_made_are_refused() {
     let refused = config(&MULTICAST.replace("192.168.5.0", "192.168.6.0")).unwrap_err();
-    let text = "parse error in config: bindnetaddr 192.168.6.0 is no network of this host (c:7)";
+    let text = "parse error in config: bindnetaddr 192.168.6.0 does not match any network or \
+                address of this host (c:7)";
     assert_eq!(refused.to_string(), text);
     let refused = config(&MEMBERS.replace("192.168.5.12", "fd00::1")).unwrap_err();
     assert!(refused.reason.contains("node ID be specified for address 'fd00::1'"), "{refused}");
@@ -128,12 +129,16 @@ fn knet_is_read_and_refused_at_the_start() {
         "nodelist {\n node {\n  nodeid: 1\n  name: old\n  ring0_addr: 192.168.5.11\n }\n}\n";
     let implied = config(&format!("totem {{\n version: 2\n}}\n{nodes}")).unwrap();
     let refused = startable(&implied).unwrap_err();
+    let problem = "is not supported; set 'transport: udpu' or 'transport: udp' on all nodes";
     assert_eq!(
         refused.to_string(),
-        "transport knet (which a file without transport means) is not built yet (c:2)"
+        format!("transport knet (the default if no transport is set) {problem} (c:2)")
     );
     let said = config(&format!("totem {{\n version: 2\n transport: knet\n}}\n{nodes}")).unwrap();
-    assert_eq!(startable(&said).unwrap_err().to_string(), "transport knet is not built yet (c:3)");
+    assert_eq!(
+        startable(&said).unwrap_err().to_string(),
+        format!("transport knet {problem} (c:3)")
+    );
 }
 
 #[test]

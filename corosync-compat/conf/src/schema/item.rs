@@ -130,7 +130,7 @@ impl Reader<'_> {
         let name = String::from_utf8_lossy(value);
         let number = integer("", value, Type::U32).ok().and_then(|v| v.as_u32());
         if number == Some(NOBODY) {
-            return Err(format!("{key} {name} is no {what}"));
+            return Err(format!("{key} {name} is not a valid {what} ID"));
         }
         let number = number.or_else(|| known.get(name.as_ref()).copied()).ok_or_else(|| {
             format!("The '{name}' {what} is not found in {place}, please read the documentation.")

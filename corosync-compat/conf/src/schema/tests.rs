@@ -34,7 +34,7 @@ fn unknown_keys_are_kept_and_warned_of_once() {
     let warning = document.unknown_warning().unwrap();
     let lines = RICH.lines().count();
     let listed = format!("totem.colour (line {}), mine.key (line {})", lines + 2, lines + 5);
-    assert_eq!(warning, format!("c: keys that mean nothing to corosync: {listed}"));
+    assert_eq!(warning, format!("c: ignoring unknown keys: {listed}"));
 }
 
 #[test]

@@ -228,7 +228,7 @@ fn may_differ(text: &str) -> bool {
 /// Refusals that may have other words.
 const OTHER_WORDS: &[&str] = &[
     // The reference says nothing, or names the second fault of two.
-    "uid 4294967295 is no user",
+    "uid 4294967295 is not a valid user ID",
     "No valid name found for local host",
     // The reference names the colon.
     "Can't store key \"\"",

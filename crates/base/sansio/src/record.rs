@@ -79,7 +79,7 @@ impl fmt::Display for RecordError {
         match self {
             Self::Elided => write!(f, "its payload was not recorded"),
             Self::Malformed(why) => write!(f, "{why}"),
-            Self::UnknownKind(kind) => write!(f, "this version knows no input \"{kind}\""),
+            Self::UnknownKind(kind) => write!(f, "unknown input type \"{kind}\""),
         }
     }
 }

@@ -19,7 +19,7 @@ pub struct Malformed {
 
 impl fmt::Display for Malformed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "malformed at byte {}: wanted {}", self.at, self.wanted)
+        write!(f, "malformed at byte {}: expected {}", self.at, self.wanted)
     }
 }
 
@@ -99,7 +99,7 @@ impl<'a> Reader<'a> {
 
     /// Checks that nothing is left over.
     pub fn end(&self) -> Result<(), Malformed> {
-        if self.remaining() == 0 { Ok(()) } else { Err(self.refuse("the end")) }
+        if self.remaining() == 0 { Ok(()) } else { Err(self.refuse("the end of the data")) }
     }
 }
 

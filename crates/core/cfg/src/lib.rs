@@ -152,7 +152,7 @@ impl Cfg {
             }
             Err(why) => {
                 self.dropped += 1;
-                self.log(Level::Warning, format!("cfg message of {from} dropped: {why}"));
+                self.log(Level::Warning, format!("Dropping a cfg message from {from}: {why}"));
             }
         }
     }

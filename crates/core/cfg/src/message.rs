@@ -59,7 +59,7 @@ impl Message {
             SHUTDOWN => Ok(Self::Shutdown),
             RELOAD => Ok(Self::Reload { asker: Conn(view.u64(24, "a client")?) }),
             CRYPTO => Ok(Self::Crypto { phase: view.u32(16, "a phase")? }),
-            _ => Err(Malformed { at: 0, wanted: "a message of cfg" }),
+            _ => Err(Malformed { at: 0, wanted: "a known cfg message type" }),
         }
     }
 

@@ -58,7 +58,10 @@ impl Cfg {
             return;
         }
         if let Err(why) = self.serve(now, conn, frame.id, &View::request(&frame.body)) {
-            self.log(Level::Warning, format!("request {} of a cfg client: {why}", frame.id));
+            self.log(
+                Level::Warning,
+                format!("Invalid request {} from a cfg client: {why}", frame.id),
+            );
             self.answer(conn, 0, Status::InvalidParam);
         }
     }

@@ -142,7 +142,8 @@ impl Cpg {
             return;
         }
         if !self.knows(sender.0, group) {
-            let text = format!("{} has no process in cpg group {group}: message dropped", sender.0);
+            let text =
+                format!("Dropping a cpg message: {} has no process in group {group}", sender.0);
             return self.log(Level::Warning, text);
         }
         for conn in hearers {

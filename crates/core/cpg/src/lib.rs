@@ -145,7 +145,7 @@ impl Cpg {
             Ok(Message::Mcast { .. } | Message::DownList { .. } | Message::DownListOld) => {}
             Err(why) => {
                 self.dropped += 1;
-                self.log(Level::Warning, format!("cpg message of {from} dropped: {why}"));
+                self.log(Level::Warning, format!("Dropping a cpg message from {from}: {why}"));
             }
         }
     }

@@ -142,7 +142,7 @@ impl Message {
             PARTIAL_MCAST => part(&view).map(Self::from),
             DOWNLIST => down_list(&view),
             DOWNLIST_OLD => Ok(Self::DownListOld),
-            _ => Err(Malformed { at: 0, wanted: "a message of cpg" }),
+            _ => Err(Malformed { at: 0, wanted: "a known cpg message type" }),
         }
     }
 

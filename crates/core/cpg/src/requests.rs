@@ -59,7 +59,10 @@ impl Cpg {
         let view = View::request(&frame.body);
         let served = self.serve(conn, frame.id, &view);
         if let Err(why) = served {
-            self.log(Level::Warning, format!("request {} of a cpg client: {why}", frame.id));
+            self.log(
+                Level::Warning,
+                format!("Invalid request {} from a cpg client: {why}", frame.id),
+            );
             if frame.id != MCAST {
                 self.answer(conn, 0, Status::InvalidParam);
             }
@@ -156,7 +159,10 @@ impl Cpg {
 
     fn mcast(&mut self, conn: Conn, view: &View<'_>) -> Result<(), Malformed> {
         if self.try_mcast(conn, view)? != Status::Ok {
-            self.log(Level::Error, "a cpg client sends without a group: dropped".into());
+            self.log(
+                Level::Error,
+                "Dropping a cpg message: the client has not joined a group".into(),
+            );
         }
         Ok(())
     }

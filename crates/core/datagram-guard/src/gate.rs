@@ -58,22 +58,27 @@ impl fmt::Display for Why {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NotAuthenticated => {
-                "not authenticated: no secauth or crypto_hash is set there, or somebody forges"
+                "not authenticated: the sender has no secauth or crypto_hash, or the datagram is \
+                 forged"
             }
             Self::InvalidDigest => {
-                "invalid digest: authkey, crypto_hash or crypto_cipher differ there, or somebody \
-                 tampers"
+                "invalid digest: the sender has a different authkey, crypto_hash or \
+                 crypto_cipher, or the datagram was modified"
             }
-            Self::Malformed => "authenticated, but malformed: another version runs there",
-            Self::Repeated => "repeated: the network doubles datagrams, or somebody replays them",
+            Self::Malformed => {
+                "authenticated, but malformed: the sender may run an incompatible version"
+            }
+            Self::Repeated => {
+                "repeated: the network duplicated the datagram, or it is a replay attack"
+            }
             Self::EarlierLife => {
-                "from an earlier life of its sender: somebody replays it, or the clock there was \
-                 set back and its state directory lost"
+                "sent before the sender's last restart: it is a replay attack, or the sender's \
+                 clock was set back and its state directory was lost"
             }
             Self::Own => {
-                "with this node's own number: another node has it, too, or somebody replays"
+                "the sender has this node's ID: two nodes share a nodeid, or it is a replay attack"
             }
-            Self::TooManySenders => "from a node beyond the number that is remembered",
+            Self::TooManySenders => "too many senders: the limit is 1024 node IDs",
         })
     }
 }

@@ -26,14 +26,16 @@ impl Life {
     /// The stored bytes are no start, or one that nothing can follow.
     pub fn begin(sender: Node, stored: Option<&[u8]>, clock: u64) -> Result<Self, String> {
         let last = stored.map(|bytes| {
-            let bytes = bytes.try_into().map_err(|_| format!("{} bytes, not 8", bytes.len()))?;
+            let bytes = bytes
+                .try_into()
+                .map_err(|_| format!("it has {} bytes instead of 8", bytes.len()))?;
             Ok::<u64, String>(u64::from_le_bytes(bytes))
         });
         let after = match last.transpose()? {
             None => 0,
             Some(_) if mutant::active("CRYPT-6/remove") => 0,
             Some(last) if mutant::active("CRYPT-6/weaken") => last,
-            Some(last) => last.checked_add(1).ok_or("no start can follow this one")?,
+            Some(last) => last.checked_add(1).ok_or("the stored value is out of range")?,
         };
         Ok(Self { sender, start: clock.max(after) })
     }

@@ -95,7 +95,10 @@ impl Membership {
     /// The reference's cluster is of one byte order, and so is this one.
     fn deliver(&mut self, now: Now, delivery: &totem::Delivery) {
         if delivery.swapped {
-            let text = format!("a message of {} has the other byte order: dropped", delivery.from);
+            let text = format!(
+                "Dropping a message from {}: big-endian nodes are not supported",
+                delivery.from
+            );
             return self.log("TOTEM", Level::Warning, text);
         }
         let group = match delivery.group {
@@ -174,7 +177,7 @@ impl Membership {
         }
         let safe = guarantee == Guarantee::Safe;
         if let Err(why) = self.totem.submit(now, (to, class, safe), Bytes::from(bytes)) {
-            self.log("TOTEM", Level::Error, format!("a message of the services is lost: {why}"));
+            self.log("TOTEM", Level::Error, format!("Cannot send a service message: {why}"));
         }
     }
 
@@ -226,7 +229,11 @@ impl Membership {
                 self.map.version.received(&mut self.map.store, self.me, from, &message);
             }
             Err(why) => {
-                self.log("CMAP", Level::Warning, format!("message of {from} dropped: {why}"));
+                self.log(
+                    "CMAP",
+                    Level::Warning,
+                    format!("Dropping a cmap message from {from}: {why}"),
+                );
             }
         }
     }

@@ -285,7 +285,7 @@ impl Membership {
 
     fn accepted(&mut self, now: Now, conn: Conn, name: &str, pid: u32) {
         let Some(service) = Service::named(name) else {
-            let why = format!("there is no service {name}");
+            let why = format!("unknown service {name}");
             return self.out.push_back(Output::Close { conn, why });
         };
         self.counts.accepted(conn, service, pid);

@@ -35,12 +35,13 @@ impl Membership {
             return;
         }
         let Some(manager) = self.config.service_manager.clone() else {
-            let text = "service pacemaker with ver: 0 asks for pacemakerd to be started, but nothing \
-                        here starts services: start it by hand, and say ver: 1";
+            let text = "Cannot start Pacemaker for 'service pacemaker' with 'ver: 0': no service \
+                        manager was found. Start pacemakerd manually and set 'ver: 1'";
             return self.log("MAIN", Level::Error, text);
         };
         let text = format!(
-            "starting Pacemaker by {} unless it runs, as service pacemaker with ver: 0 asks for",
+            "Starting Pacemaker with {} unless it is running, because 'service pacemaker' has \
+             'ver: 0'",
             manager.program
         );
         self.log("MAIN", Level::Notice, text);
@@ -56,8 +57,8 @@ impl Membership {
         let Some(manager) = self.config.service_manager.clone() else { return false };
         self.stopping = true;
         let text = format!(
-            "stopping Pacemaker by {} before leaving the cluster, as service pacemaker with ver: 0 \
-             asks for; asked again, this node leaves at once",
+            "Stopping Pacemaker with {} before leaving the cluster, because 'service pacemaker' \
+             has 'ver: 0'. A second stop request makes this node leave immediately",
             manager.program
         );
         self.log("MAIN", Level::Notice, text);
@@ -89,9 +90,9 @@ impl Membership {
         let is_start = child == STARTING;
         if let Some(why) = failure(event) {
             let text = if is_start {
-                format!("Pacemaker was not started: {why}; start pacemakerd by hand")
+                format!("Cannot start Pacemaker: {why}. Start pacemakerd manually")
             } else {
-                format!("Pacemaker was not stopped: {why}; leaving the cluster all the same")
+                format!("Cannot stop Pacemaker: {why}. Leaving the cluster anyway")
             };
             self.log("MAIN", Level::Error, text);
         }
@@ -111,7 +112,7 @@ fn failure(event: &ChildEvent) -> Option<String> {
         }
         ChildEvent::SpawnFailed { errno, .. } => Some(format!("system error {errno}")),
         ChildEvent::NoSecret { why } => Some(why.clone()),
-        ChildEvent::Signalled { signal, .. } => Some(format!("signal {signal}")),
-        ChildEvent::TimedOut { .. } => Some("it took too long".to_owned()),
+        ChildEvent::Signalled { signal, .. } => Some(format!("killed by signal {signal}")),
+        ChildEvent::TimedOut { .. } => Some("timed out".to_owned()),
     }
 }

@@ -89,9 +89,9 @@ impl Reading {
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
         if r.u8("a format")? != FORMAT {
-            return Err(r.refuse("a reading of this version"));
+            return Err(r.refuse("a supported configuration format"));
         }
-        let keys_differ = r.u8("whether keys differ")? != 0;
+        let keys_differ = r.u8("a flag")? != 0;
         let main = text(&mut r)?;
         let uidgid = list(&mut r, text)?;
         let service = list(&mut r, text)?;
@@ -159,7 +159,7 @@ fn host(r: &mut Reader<'_>) -> Result<Host, Malformed> {
     let nodename = name(r)?;
     let interfaces = list(r, |r| {
         let (address, prefix_len) = (address(r)?, r.u8("a prefix")?);
-        let is_named = r.u8("whether it has a name")? != 0;
+        let is_named = r.u8("a flag")? != 0;
         let name = Some(name(r)?).filter(|_| is_named);
         Ok(Interface { address, prefix_len, name })
     })?;
@@ -167,7 +167,7 @@ fn host(r: &mut Reader<'_>) -> Result<Host, Malformed> {
     let numbers = |r: &mut Reader<'_>| -> Result<BTreeMap<String, u32>, Malformed> {
         Ok(list(r, |r| Ok((name(r)?, r.u32("a number")?)))?.into_iter().collect())
     };
-    let is_managed = r.u8("whether something starts services")? != 0;
+    let is_managed = r.u8("a flag")? != 0;
     let program = name(r)?;
     let (users, groups) = (numbers(r)?, numbers(r)?);
     Ok(Host {

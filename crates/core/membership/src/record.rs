@@ -27,11 +27,11 @@ impl Setup {
     /// The bytes are something else.
     pub fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
         let mut r = Reader::new(bytes);
-        let reading = Reading::decode(r.blob(bytes.len(), "a reading")?)?;
+        let reading = Reading::decode(r.blob(bytes.len(), "a configuration")?)?;
         let seed = r.u64("a seed")?;
         let datagram_overhead = r.u32("an overhead")?;
         let mut stored = || -> Result<Option<Vec<u8>>, Malformed> {
-            let is_there = r.u8("whether a file is there")? != 0;
+            let is_there = r.u8("a flag")? != 0;
             let bytes = r.blob(STORED_MAX, "a stored file")?.to_vec();
             Ok(is_there.then_some(bytes))
         };

@@ -65,7 +65,7 @@ impl Membership {
         match settings.logging() {
             Ok(_) => self.out.push_back(Output::SetLogs(settings.encode())),
             Err(why) => {
-                let text = format!("the logs stay as they are: {why}");
+                let text = format!("Keeping the previous logging settings: {why}");
                 self.log("MAIN", Level::Error, text);
             }
         }
@@ -76,7 +76,10 @@ impl Membership {
         let new = match self.config.live(&self.map.running()) {
             Ok(new) => new,
             Err(refused) => {
-                let text = format!("{}: going on as before", refused.reference_text());
+                let text = format!(
+                    "Keeping the previous totem and quorum settings: {}",
+                    refused.reference_text()
+                );
                 return self.log("TOTEM", Level::Error, text);
             }
         };

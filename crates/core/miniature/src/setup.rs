@@ -38,7 +38,7 @@ impl ring::Config {
             let address = r.text(MAX_TEXT, "an address")?.parse();
             nodes.insert(node, address.map_err(|_| r.refuse("an address with a port"))?);
         }
-        let is_stored = r.u8("whether a state was stored")? != 0;
+        let is_stored = r.u8("a flag")? != 0;
         let stored = r.blob(MAX_STORED, "a stored state")?.to_vec();
         r.end()?;
         Ok(Self { node, epoch, nodes, stored: is_stored.then_some(stored) })

@@ -119,7 +119,7 @@ impl Services {
             Some(_) => {}
             None => {
                 self.dropped += 1;
-                let text = format!("malformed message of {from} dropped");
+                let text = format!("Dropping a malformed service message from {from}");
                 self.out.push_back(Output::Log { part: PART, level: Level::Warning, text });
             }
         }

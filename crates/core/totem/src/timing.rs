@@ -131,12 +131,15 @@ impl Timing {
             return bad("consensus", format!("shorter than join ({} ms)", self.join_ms));
         }
         if self.token_warning_percent > 100 {
-            return bad("token_warning", "more than 100 per cent".into());
+            return bad("token_warning", "must not exceed 100 percent".into());
         }
         let counts = [("window_size", self.window_size), ("max_messages", self.max_messages)];
         for (option, value) in counts {
             if value == 0 || value > LARGEST_BURST / 2 {
-                return bad(option, format!("{value} is not from 1 to {}", LARGEST_BURST / 2));
+                return bad(
+                    option,
+                    format!("{value} is not in the range 1 to {}", LARGEST_BURST / 2),
+                );
             }
         }
         Ok(())

@@ -204,7 +204,7 @@ impl VoteQuorum {
         }
         quorate = quorate || self.master_wins();
         if quorate && !self.quorate && self.awaits_disk() {
-            let text = format!("quorate as soon as {FILE} is on disk");
+            let text = format!("Waiting for {FILE} to be written before becoming quorate");
             return self.log(Level::Notice, text);
         }
         self.install(quorate);

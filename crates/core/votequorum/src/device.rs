@@ -121,7 +121,10 @@ impl VoteQuorum {
             name.clone_into(&mut self.device.name);
         }
         if self.device.name != name {
-            let text = format!("quorum device {name} refused: {} is there", self.device.name);
+            let text = format!(
+                "Refusing quorum device {name}: device {} is already registered",
+                self.device.name
+            );
             self.log(Level::Warning, text);
             return self.answer(conn, Status::Exist);
         }

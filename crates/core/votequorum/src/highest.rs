@@ -34,8 +34,8 @@ impl VoteQuorum {
         }
         self.own_mut().expected_votes = theirs;
         let text = format!(
-            "node {from} has seen {theirs} votes together, this node {mine}: expecting {theirs}; \
-             corosync-quorumtool -e lowers it where nodes have gone for good"
+            "Raising expected votes from {mine} to {theirs}, the most that node {from} has seen. \
+             If nodes were removed permanently, lower the number with corosync-quorumtool -e"
         );
         self.log(Level::Notice, text);
     }
@@ -77,8 +77,8 @@ impl VoteQuorum {
         self.timers.arm_if_idle(Timer::Rewrite, now.mono + RETRY);
         if !std::mem::replace(&mut self.is_unkept, !sansio::mutant::active("VQ-13/weaken")) {
             let text = format!(
-                "cannot write {FILE}: this node does not become quorate before the disk of the \
-                 state directory is mended, or a quorum section gives expected_votes"
+                "Cannot write {FILE}, so this node cannot become quorate. Repair the disk of the \
+                 state directory, or set quorum.expected_votes"
             );
             self.log(Level::Error, text);
         }
@@ -94,11 +94,12 @@ impl VoteQuorum {
     pub(crate) fn say_highest_seen(&mut self) {
         let expected = self.own().expected_votes;
         let text = format!(
-            "no quorum section in a configuration of 1.x: votequorum is on and expects {expected} votes, \
-             the most that this node or a member of its ring has ever seen, at least {LEAST} (kept in \
-             {FILE}, lowered only by corosync-quorumtool -e), and waits for all of them after a start; \
-             nodes that are cut apart at their very first start cannot know of each other and may act on \
-             both sides: set expected_votes in a quorum section"
+            "No quorum section in this Corosync 1.x configuration: using votequorum with \
+             wait_for_all and {expected} expected votes. This is the most that any member has \
+             seen, and at least {LEAST}; it is stored in {FILE} and lowered only by \
+             corosync-quorumtool -e. If the network is split when the nodes start for the first \
+             time, both partitions can become quorate. Set expected_votes in a quorum section to \
+             prevent this"
         );
         self.log(Level::Warning, text);
     }

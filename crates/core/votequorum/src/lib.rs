@@ -247,7 +247,7 @@ impl VoteQuorum {
             Ok(resolved) => self.apply(resolved),
             Err(why) => {
                 self.config = running;
-                self.log(Level::Critical, format!("{why}; going on as before"));
+                self.log(Level::Critical, format!("{why}; keeping the previous quorum settings"));
             }
         }
         let own = *self.own();
@@ -282,8 +282,8 @@ impl VoteQuorum {
             self.highest_seen_written(now, written);
         } else if !written {
             let text = format!(
-                "cannot write {FILE}: after a restart of all nodes a minority may \
-                                count as quorate; check the disk of the state directory"
+                "Cannot write {FILE}: a minority may become quorate after all nodes restart. \
+                 Check the disk of the state directory"
             );
             self.log(Level::Warning, text);
         }
@@ -363,7 +363,7 @@ impl VoteQuorum {
         };
         if !taken {
             self.dropped += 1;
-            self.log(Level::Warning, format!("votequorum message of {from} dropped"));
+            self.log(Level::Warning, format!("Dropping an invalid votequorum message from {from}"));
         }
     }
 

@@ -113,7 +113,7 @@ impl Message {
                 old: view.text(16, DEVICE_NAME, "a device's name")?.into(),
                 new: view.text(16 + DEVICE_NAME, DEVICE_NAME, "a device's name")?.into(),
             }),
-            _ => Err(Malformed { at: 0, wanted: "a message of votequorum" }),
+            _ => Err(Malformed { at: 0, wanted: "a known votequorum message type" }),
         }
     }
 

@@ -57,7 +57,7 @@ impl VoteQuorum {
             Ok(Some(status)) => self.answer(conn, status),
             Ok(None) => {}
             Err(why) => {
-                let text = format!("request {} of a votequorum client: {why}", frame.id);
+                let text = format!("Invalid request {} from a votequorum client: {why}", frame.id);
                 self.log(Level::Warning, text);
                 self.answer(conn, Status::InvalidParam);
             }

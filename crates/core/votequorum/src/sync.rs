@@ -116,7 +116,8 @@ impl VoteQuorum {
         if self.quorate {
             self.quorate = false;
             self.own_mut().flags &= !flags::QUORATE;
-            let text = "not quorate until a ring has formed: this process stood still";
+            let text = "Quorum lost until a new membership forms: this process was paused for \
+                        longer than the token timeout";
             self.log(Level::Warning, text.into());
             self.tell_decision();
         }

@@ -50,26 +50,26 @@ impl fmt::Display for KeyError {
         match self {
             Self::Unreadable(path, why) => write!(
                 f,
-                "Could not open {}: {why}; copy the key from another node or make one with \
+                "Could not open {}: {why}; copy the key from another node or create one with \
                  corosync-keygen",
                 path.display()
             ),
             Self::Writable(path, mode) => write!(
                 f,
-                "the key {} can be written by others (mode {:04o}): anybody could have replaced \
-                 it; make it anew, then chmod 0400",
+                "the key {} can be written by other users (mode {:04o}) and may have been \
+                 replaced; create a new key for all nodes, with mode 0400",
                 path.display(),
                 mode & 0o7777
             ),
             Self::Owner(path, uid) => write!(
                 f,
-                "the key {0} belongs to user ID {uid}, who could replace it: chown root {0}",
+                "the key {0} belongs to user ID {uid}, who could replace it; run chown root {0}",
                 path.display()
             ),
-            Self::NoFile(path) => write!(f, "the key {} is no regular file", path.display()),
+            Self::NoFile(path) => write!(f, "the key {} is not a regular file", path.display()),
             Self::Short(path, len) => write!(
                 f,
-                "Could only read {} bits of minimum {} bits from {}; make a key with \
+                "Could only read {} bits of minimum {} bits from {}; create a key with \
                  corosync-keygen",
                 len * 8,
                 MIN_LEN * 8,
@@ -77,7 +77,7 @@ impl fmt::Display for KeyError {
             ),
             Self::Uniform(path) => write!(
                 f,
-                "the key {} is one byte repeated; make one with corosync-keygen",
+                "the key {} is one byte repeated; create a key with corosync-keygen",
                 path.display()
             ),
         }
@@ -135,8 +135,9 @@ impl Authkey {
         // With room to spare: growing would leave copies behind.
         let mut bytes = Zeroizing::new(Vec::with_capacity(2 * MAX_LEN));
         file.take(MAX_LEN as u64).read_to_end(&mut bytes).map_err(unreadable)?;
-        let warning = (mode & 0o004 != 0)
-            .then(|| format!("anybody can read the key {0}: chmod 0400 {0}", path.display()));
+        let warning = (mode & 0o004 != 0).then(|| {
+            format!("the key {0} is readable by all users; run chmod 0400 {0}", path.display())
+        });
         Ok(Loaded { key: Self::judge(path, &bytes)?, warning })
     }
 

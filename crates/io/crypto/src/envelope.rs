@@ -158,7 +158,7 @@ impl Envelope {
             return Some((stamp, r.take(r.remaining(), "a payload").ok()?.to_vec()));
         }
         let mut iv = [0; BLOCK];
-        iv.copy_from_slice(r.take(BLOCK, "a vector").ok()?);
+        iv.copy_from_slice(r.take(BLOCK, "an initialization vector").ok()?);
         let sealed = r.take(r.remaining(), "a payload").ok()?;
         Some((stamp, self.keyed.decrypt(iv, sealed)?))
     }

@@ -134,7 +134,10 @@ impl<R: Send + 'static> Children<R> {
     pub(crate) fn spawn(&mut self, spawn: Spawn) {
         let child = spawn.child;
         let refused = if self.running.contains_key(&child) {
-            tracing::error!("Child {} was asked for twice: the second is not started", child.0);
+            tracing::error!(
+                "Not starting child {}: a child with this ID is already running",
+                child.0
+            );
             Some(libc::EEXIST)
         } else if !spawn.program.starts_with('/') {
             Some(libc::EINVAL)
@@ -517,7 +520,7 @@ impl Running {
             }
             (_, Ok(status)) => ended(status, said),
             (_, Err(error)) => {
-                tracing::error!("{} ended, but not its status: {error}", self.manner.program);
+                tracing::error!("Cannot get the exit status of {}: {error}", self.manner.program);
                 let errno = error.raw_os_error().unwrap_or(libc::ECHILD);
                 ChildEvent::SpawnFailed { errno, found: true }
             }

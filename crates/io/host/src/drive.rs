@@ -193,10 +193,10 @@ impl<D: Daemon> Drive<D> {
                 Asked::DumpRecording => self.dump_recording(),
                 Asked::Quit if self.supervises => self.feed(Input::Process(ProcessEvent::Panic)),
                 Asked::Stop if self.progress.stopping && self.supervises => {
-                    tracing::info!("Asked to stop again: under way");
+                    tracing::info!("Shutdown is already in progress");
                 }
                 Asked::Stop | Asked::Quit if self.progress.stopping => {
-                    tracing::warn!("Asked to stop a second time: ending at once");
+                    tracing::warn!("Received a second stop request: exiting immediately");
                     self.progress.exit = Some(EXIT_SECOND_STOP);
                 }
                 Asked::Stop | Asked::Quit => {
@@ -248,7 +248,7 @@ impl<D: Daemon> Drive<D> {
         self.run_due(now);
         if self.core.pause_limit().is_some_and(|limit| gap > limit) {
             let ms = u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
-            tracing::warn!("This process stood still for {ms} ms");
+            tracing::warn!("This process was not scheduled for {ms} ms");
             self.handle(now, Input::Paused { ms });
         }
         now
@@ -355,7 +355,7 @@ impl<D: Daemon> Drive<D> {
         match &mut self.recorder {
             Some(recorder) => recorder.wake(),
             None => {
-                tracing::info!("There is no recording to keep: SYSTOLE_RECORDING names no folder");
+                tracing::info!("No flight recording to flush: SYSTOLE_RECORDING is not set");
             }
         }
     }
@@ -364,7 +364,7 @@ impl<D: Daemon> Drive<D> {
         if let Some(set_logs) = &self.set_logs
             && let Err(why) = set_logs(&self.logs, settings)
         {
-            tracing::error!("The logs stay as they are: {why}");
+            tracing::error!("Keeping the previous logging settings: {why}");
         }
     }
 
@@ -379,7 +379,10 @@ impl<D: Daemon> Drive<D> {
     fn read_config(&self) {
         let (read, inbox, logs) = (self.read_config.clone(), self.inbox.clone(), self.logs.clone());
         let work = move || {
-            let read = read.map_or_else(|| Err("nobody reads it".into()), |read| read(&logs));
+            let read = read.map_or_else(
+                || Err("this daemon does not support reloading".into()),
+                |read| read(&logs),
+            );
             // Nobody listens any more when the daemon ends.
             let _ = inbox.send(Input::ConfigRead(read));
         };
@@ -523,7 +526,7 @@ impl Timer {
             None => self.timer.unset(),
         };
         if let Err(errno) = done {
-            tracing::error!("The timer cannot be set: {errno}");
+            tracing::error!("Cannot set the event loop's timer: {errno}");
         }
     }
 

@@ -334,7 +334,9 @@ impl<R: Send + 'static> Lanes<R> {
         let end = Instant::now() + patience;
         while threads.iter().any(|thread| !thread.is_finished()) {
             if Instant::now() >= end {
-                tracing::error!("The disk did not answer in {patience:?}: files are as they were");
+                tracing::error!(
+                    "Disk writes did not complete within {patience:?}: exiting without them"
+                );
                 return;
             }
             std::thread::sleep(Duration::from_millis(2));

@@ -217,7 +217,10 @@ impl Ipc {
     /// Begins to connect; `Connected` or `Closed` follows.
     pub(crate) fn connect(&mut self, conn: Conn, service: String) {
         if self.clients.contains_key(&conn) {
-            tracing::error!("Connection {} to {service} was asked for twice", conn.0);
+            tracing::error!(
+                "Not opening connection {} to {service}: this ID is already in use",
+                conn.0
+            );
             return;
         }
         let options = self.options.clone();
@@ -237,7 +240,7 @@ impl Ipc {
         }
         let Some(Client::Connected(client)) = self.clients.get_mut(&conn) else { return };
         if frame.channel != Channel::Request {
-            tracing::error!("Connection {} is a client's: it sends requests only", conn.0);
+            tracing::error!("Cannot send a response or event on client connection {}", conn.0);
             return;
         }
         match client.send_request(frame.id, &frame.body) {
@@ -284,7 +287,7 @@ impl Ipc {
     pub(crate) async fn finish(&mut self, patience: Duration) {
         for server in &mut self.servers {
             for conn in server.connections().collect::<Vec<_>>() {
-                server.close(conn, "the daemon ends");
+                server.close(conn, "the daemon is exiting");
             }
         }
         let closing = async {

@@ -48,7 +48,7 @@ impl<J: Job> Jobs<J> {
             .entry(name)
             .or_insert_with(|| Kind { running: None, waiting: VecDeque::new() });
         if kind.waiting.len() >= WAITING_MAX {
-            self.fail(id, format!("{WAITING_MAX} jobs \"{name}\" wait already"));
+            self.fail(id, format!("the limit of {WAITING_MAX} queued \"{name}\" jobs is reached"));
             return;
         }
         if let Some((_, flag)) = &kind.running {
@@ -112,7 +112,7 @@ impl<J: Job> Jobs<J> {
         let thread = std::thread::Builder::new().name(format!("job-{name}"));
         let thread = thread.stack_size(STACK_BYTES);
         if let Err(error) = thread.spawn(work) {
-            self.fail(id, format!("no thread for it: {error}"));
+            self.fail(id, format!("cannot start a thread: {error}"));
         }
     }
 

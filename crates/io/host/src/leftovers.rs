@@ -206,8 +206,8 @@ impl Entry {
             if said.is_none_or(|said| said.elapsed() >= SAY) && begun.elapsed() >= SAY {
                 said = Some(Instant::now());
                 tracing::error!(
-                    "{} is still running in process group {} though it was killed {} s ago: \
-                     waiting for it, as {} may not be acted on before",
+                    "{} is still running in process group {} although it was killed {} s ago. \
+                     Waiting for it to exit, because no action on {} is safe until then",
                     self.name,
                     self.group,
                     begun.elapsed().as_secs(),
@@ -218,8 +218,8 @@ impl Entry {
         }
         if ended > 0 {
             tracing::warn!(
-                "Ended what an earlier life of this daemon has left of {}: {ended} processes of \
-                 group {}",
+                "Killed the processes that a previous run of this daemon left behind for {}: \
+                 {ended} in process group {}",
                 self.name,
                 self.group
             );
@@ -259,7 +259,7 @@ fn send(pid: i32, started: u64, signal: Signal) {
         && let Err(why) = sys::pidfd_signal(process.as_fd(), signal as i32)
         && why.raw_os_error() != Some(libc::ESRCH)
     {
-        tracing::error!("Process {pid} cannot be ended: {why}");
+        tracing::error!("Cannot signal process {pid}: {why}");
     }
 }
 

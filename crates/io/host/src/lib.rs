@@ -303,11 +303,15 @@ fn version(version: &str) -> String {
 /// better said once than with every write.
 fn check_state_folder(config: &Config) -> Result<(), String> {
     let Some(folder) = &config.state_folder else { return Ok(()) };
-    let remedy = "make it, or name another";
+    let remedy = "create the directory or configure another one";
     match std::fs::metadata(folder) {
         Ok(meta) if meta.is_dir() => Ok(()),
-        Ok(_) => Err(format!("the state directory {} is none: {remedy}", folder.display())),
-        Err(why) => Err(format!("the state directory {}: {why}: {remedy}", folder.display())),
+        Ok(_) => {
+            Err(format!("the state directory {} is not a directory; {remedy}", folder.display()))
+        }
+        Err(why) => {
+            Err(format!("cannot access the state directory {}: {why}; {remedy}", folder.display()))
+        }
     }
 }
 
@@ -356,8 +360,9 @@ impl Process {
         let exits = config.exits;
         let refused = |why: String| (exits.cannot_start, why);
         sys::default_sigchld();
-        let baseline =
-            Baseline::capture().map_err(|e| refused(format!("cannot look at itself: {e}")))?;
+        let baseline = Baseline::capture().map_err(|e| {
+            refused(format!("cannot read the process's scheduling settings and limits: {e}"))
+        })?;
         raise_descriptor_limit();
         let pid_file = config.pid_file.as_deref().map(PidFile::take).transpose();
         let pid_file = pid_file.map_err(|refusal| {
@@ -375,7 +380,7 @@ impl Process {
         check_state_folder(config).map_err(refused)?;
         let origin = Arc::new(origin(config));
         let logs = Logs::start(&config.logs, &origin);
-        let logs = logs.map_err(|e| refused(format!("cannot log: {e}")))?;
+        let logs = logs.map_err(|e| refused(format!("cannot start logging: {e}")))?;
         logs.install();
         log_panics(logs.clone());
         for refusal in refusals {

@@ -57,7 +57,7 @@ impl Dog {
             }
         };
         if let Err(error) = done {
-            tracing::warn!("The watchdog: {error}");
+            tracing::warn!("Watchdog device error: {error}");
         }
     }
 
@@ -73,10 +73,12 @@ impl Dog {
         match sys::set_watchdog_timeout(device.as_fd(), timeout_s) {
             Ok(taken) if taken == timeout_s => Ok(()),
             Ok(taken) => {
-                tracing::warn!("The watchdog waits {taken} seconds, not {timeout_s}");
+                tracing::warn!(
+                    "The watchdog device uses a timeout of {taken} seconds instead of {timeout_s}"
+                );
                 Ok(())
             }
-            Err(errno) => Err(io::Error::other(format!("its time cannot be set: {errno}"))),
+            Err(errno) => Err(io::Error::other(format!("cannot set the timeout: {errno}"))),
         }
     }
 
@@ -109,7 +111,7 @@ pub(crate) fn flush() {
     };
     let started = std::thread::Builder::new().name("sync".into()).spawn(sync);
     if started.is_err() || waits.recv_timeout(FLUSH).is_err() {
-        tracing::warn!("The disks have not taken all that was written");
+        tracing::warn!("Could not flush all data to disk in time");
     }
 }
 
@@ -125,11 +127,11 @@ pub(crate) fn reset(how: Reset) {
     if let Some(key) = key.filter(|_| owns_machine())
         && let Err(error) = std::fs::write(EMERGENCY_KEYS, key)
     {
-        tracing::warn!("{EMERGENCY_KEYS}: {error}");
+        tracing::warn!("Cannot write to {EMERGENCY_KEYS}: {error}");
     }
     // It comes back only when the kernel refuses.
     let Err(errno) = reboot(mode);
-    tracing::error!("The machine does not end ({how:?}): {errno}");
+    tracing::error!("Cannot reboot or power off this node ({how:?}): {errno}");
 }
 
 #[cfg(test)]

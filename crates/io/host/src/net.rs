@@ -118,7 +118,9 @@ impl Links {
                     }
                     // Tried again at the next look.
                     Err(why) => {
-                        tracing::warn!("The network is there, but: {why}");
+                        tracing::warn!(
+                            "The network interface is up, but cannot be used yet: {why}"
+                        );
                         None
                     }
                 }
@@ -178,7 +180,7 @@ impl Links {
             None if self.missing.is_some() => self.lost += 1,
             None => {
                 self.lost += 1;
-                tracing::error!("There is no link {} to send by", link.0);
+                tracing::error!("Cannot send on link {}: no such link", link.0);
             }
         }
     }

@@ -52,7 +52,7 @@ impl Notifier {
             State::Stopping => "STOPPING=1\n".to_string(),
         };
         if let Err(error) = socket.send_to_addr(text.as_bytes(), to) {
-            tracing::warn!("The service manager was not told {state:?}: {error}");
+            tracing::warn!("Cannot notify the service manager of state {state:?}: {error}");
         }
     }
 }

@@ -95,7 +95,7 @@ impl Persister {
         }
         if !thread.is_finished() {
             tracing::error!(
-                "The disk did not answer in {patience:?}: the last files are not written"
+                "State file writes did not complete within {patience:?}: exiting without them"
             );
         }
     }

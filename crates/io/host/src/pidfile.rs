@@ -36,7 +36,7 @@ impl std::fmt::Display for Refusal {
                 write!(f, "Another instance is already running: pid {pid} holds {path}")
             }
             Self::Foreign { path } => {
-                write!(f, "{} is not a plain file of its own: remove it", path.display())
+                write!(f, "pid file {} is a link or not a regular file; remove it", path.display())
             }
             Self::System { path, error } => write!(f, "pid file {}: {error}", path.display()),
         }

@@ -186,13 +186,13 @@ pub enum Refusal {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let remedy = "the package creates it; by hand: systemd-sysusers or";
+        let remedy = "the package normally creates it; run systemd-sysusers or";
         match self {
             Self::NoUser(name) => {
-                write!(f, "there is no user \"{name}\" ({remedy} useradd -r -g haclient {name})")
+                write!(f, "user \"{name}\" does not exist ({remedy} useradd -r -g haclient {name})")
             }
             Self::NoGroup(name) => {
-                write!(f, "there is no group \"{name}\" ({remedy} groupadd -r {name})")
+                write!(f, "group \"{name}\" does not exist ({remedy} groupadd -r {name})")
             }
             Self::System(step, error) => write!(f, "cannot {step}: {error}"),
         }
@@ -225,7 +225,7 @@ impl Privileges {
             prctl::set_no_new_privs().map_err(system("forbid new privileges"))?;
         }
         // Last: a change of ids resets it.
-        prctl::set_dumpable(self.dumpable).map_err(system("set whether memory may be dumped"))
+        prctl::set_dumpable(self.dumpable).map_err(system("set the dumpable flag"))
     }
 
     fn set_user_and_capabilities(&self, uid: Option<Uid>) -> Result<(), Refusal> {
@@ -268,12 +268,12 @@ fn limit_bounding(kept: &[Capability]) -> Result<(), Refusal> {
 }
 
 fn find_user(name: &str) -> Result<Uid, Refusal> {
-    let found = User::from_name(name).map_err(|e| Refusal::System("look the user up", e.into()))?;
+    let found = User::from_name(name).map_err(|e| Refusal::System("look up the user", e.into()))?;
     found.map(|user| user.uid).ok_or_else(|| Refusal::NoUser(name.into()))
 }
 
 fn find_group(name: &str) -> Result<Gid, Refusal> {
     let found =
-        Group::from_name(name).map_err(|e| Refusal::System("look the group up", e.into()))?;
+        Group::from_name(name).map_err(|e| Refusal::System("look up the group", e.into()))?;
     found.map(|group| group.gid).ok_or_else(|| Refusal::NoGroup(name.into()))
 }

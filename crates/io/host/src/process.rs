@@ -77,7 +77,7 @@ impl<R: Send + 'static> Processes<R> {
         let Some(handle) = held.get(&process) else { return };
         match sys::pidfd_signal(handle.as_fd(), signal) {
             Err(error) if error.raw_os_error() != Some(libc::ESRCH) => {
-                tracing::error!("Signal {signal} could not be sent: {error}");
+                tracing::error!("Cannot send signal {signal}: {error}");
             }
             _ => {}
         }
@@ -92,7 +92,9 @@ impl<R: Send + 'static> Processes<R> {
         };
         let thread = std::thread::Builder::new().name("start".into()).spawn(fork);
         let started = match thread {
-            Ok(_) => started.await.unwrap_or_else(|_| Err(io::Error::other("its thread died"))),
+            Ok(_) => started.await.unwrap_or_else(|_| {
+                Err(io::Error::other("the thread that starts the process failed"))
+            }),
             Err(error) => Err(error),
         };
         let opened = started.and_then(|child| Ok((sys::pidfd_open(child.id())?, child)));
@@ -133,7 +135,7 @@ impl<R: Send + 'static> Processes<R> {
             Ok(watched) => {
                 let _ = watched.readable().await;
             }
-            Err(error) => tracing::error!("The end of process {pid} will not be seen: {error}"),
+            Err(error) => tracing::error!("Cannot watch for the exit of process {pid}: {error}"),
         }
         held().remove(&process);
     }

@@ -67,26 +67,30 @@ impl Realtime {
             }
         };
         if self.root_cgroup == RootCgroup::Yes {
-            note("Move to the root control group", self.leave_cgroup(), "root is needed");
+            note("Cannot move to the root control group", self.leave_cgroup(), "root is needed");
         }
         if let Some(score) = self.oom_score_adj {
             let set = fs::write("/proc/self/oom_score_adj", score.to_string());
-            note("Set the OOM score", set, "CAP_SYS_RESOURCE is needed to lower it");
+            note("Cannot set the OOM score", set, "CAP_SYS_RESOURCE is needed to lower it");
         }
         let mut is_realtime = false;
         if let Some(priority) = self.round_robin {
             let scheduled = self.schedule(priority);
             is_realtime = scheduled.is_ok();
-            note("Real-time scheduling", scheduled, "CAP_SYS_NICE or LimitRTPRIO= is needed");
+            note(
+                "Cannot use real-time scheduling",
+                scheduled,
+                "CAP_SYS_NICE or LimitRTPRIO= is needed",
+            );
         }
         if let Some(nice) = self.nice.filter(|_| !is_realtime) {
-            let what = format!("Set the nice value {nice}");
+            let what = format!("Cannot set the nice value {nice}");
             note(&what, sys::set_nice(nice), "CAP_SYS_NICE or LimitNICE= is needed");
         }
         if self.lock_memory {
             let all = MlockAllFlags::MCL_CURRENT | MlockAllFlags::MCL_FUTURE;
             let locked = mlockall(all).map_err(io::Error::from);
-            note("Lock memory", locked, "CAP_IPC_LOCK or LimitMEMLOCK=infinity is needed");
+            note("Cannot lock memory", locked, "CAP_IPC_LOCK or LimitMEMLOCK=infinity is needed");
         }
         refusals
     }
@@ -147,7 +151,10 @@ mod tests {
         let wish = Realtime { round_robin: Some(100), nice: Some(19), ..Realtime::default() };
         let thread = std::thread::spawn(move || (wish.apply(), sys::nice()));
         let (refusals, nice) = thread.join().unwrap();
-        assert!(refusals.len() == 1 && refusals[0].starts_with("Real-time"), "{refusals:?}");
+        assert!(
+            refusals.len() == 1 && refusals[0].starts_with("Cannot use real-time"),
+            "{refusals:?}"
+        );
         assert_eq!(nice, 19);
     }
 

@@ -21,7 +21,7 @@ pub fn read(file: &str) -> Result<Vec<u8>, String> {
     let sign = format!("{file}.sign");
     let wanted = first_line(&sign)?;
     if !hex(&Md5::digest(&value)).as_bytes().eq_ignore_ascii_case(&wanted) {
-        return Err(format!("{sign} is not the digest of {file}: set the secret again"));
+        return Err(format!("the checksum in {sign} does not match {file}: set the secret again"));
     }
     Ok(value)
 }

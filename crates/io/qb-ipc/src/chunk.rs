@@ -42,9 +42,9 @@ pub enum ChunkError {
 impl fmt::Display for ChunkError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Outside => f.write_str("cursor outside of the ring"),
-            Self::NotCommitted(state) => write!(f, "chunk with state {state:#x}"),
-            Self::TooLong(len) => write!(f, "chunk of {len} bytes"),
+            Self::Outside => f.write_str("a cursor is outside the ring buffer"),
+            Self::NotCommitted(state) => write!(f, "a chunk has the invalid state {state:#x}"),
+            Self::TooLong(len) => write!(f, "a chunk of {len} bytes is too long"),
         }
     }
 }

@@ -159,7 +159,8 @@ fn directory_flags() -> OFlag {
 pub(crate) fn open_given(root: &Path, name: &str, len: usize, server: u32) -> io::Result<File> {
     let refuse =
         |why: &str| io::Error::new(io::ErrorKind::PermissionDenied, format!("{name}: {why}"));
-    let parts = components(root, name).ok_or_else(|| refuse("not a name in the shared folder"))?;
+    let parts = components(root, name)
+        .ok_or_else(|| refuse("not a path in the shared memory directory"))?;
     let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
     let mut folder = open(root, flags, Mode::empty())?;
     let (file, folders) = parts.split_last().ok_or_else(|| refuse("empty"))?;
@@ -176,7 +177,7 @@ pub(crate) fn open_given(root: &Path, name: &str, len: usize, server: u32) -> io
         return Err(refuse("linked more than once"));
     }
     if ![0, server, nix::unistd::geteuid().as_raw()].contains(&stat.st_uid) {
-        return Err(refuse("owned by a stranger"));
+        return Err(refuse("owned by an unexpected user"));
     }
     if usize::try_from(stat.st_size).is_ok_and(|size| size >= len) {
         return Ok(File::from(fd));
@@ -220,10 +221,10 @@ pub(crate) fn clear_socket(path: &Path) -> io::Result<()> {
     };
     let refuse = |kind, why: &str| Err(io::Error::new(kind, format!("{}: {why}", path.display())));
     if !std::os::unix::fs::FileTypeExt::is_socket(&meta.file_type()) {
-        return refuse(io::ErrorKind::AlreadyExists, "there is something that is not a socket");
+        return refuse(io::ErrorKind::AlreadyExists, "exists and is not a socket");
     }
     match std::os::unix::net::UnixStream::connect(path) {
-        Ok(_) => refuse(io::ErrorKind::AddrInUse, "another process serves this name"),
+        Ok(_) => refuse(io::ErrorKind::AddrInUse, "another process is listening on this socket"),
         Err(e) if e.kind() == io::ErrorKind::ConnectionRefused => fs::remove_file(path),
         Err(e) => Err(e),
     }

@@ -59,15 +59,15 @@ impl fmt::Display for Error {
             Self::Refused(errno) => {
                 write!(f, "the server refused: {}", io::Error::from_raw_os_error(*errno))
             }
-            Self::NotAuthentic(why) => write!(f, "the server is not authentic: {why}"),
+            Self::NotAuthentic(why) => write!(f, "the server is not trusted: {why}"),
             Self::Disconnected(why) => write!(f, "disconnected: {why}"),
-            Self::Reset => f.write_str("the server ended before it answered"),
-            Self::Again => f.write_str("the server takes no requests now"),
+            Self::Reset => f.write_str("the server reset the connection before it replied"),
+            Self::Again => f.write_str("the server is not accepting requests at the moment"),
             Self::TimedOut => f.write_str("timed out"),
             Self::TooLong { len, max } => {
-                write!(f, "a message of {len} bytes is longer than the {max} that fit")
+                write!(f, "a message of {len} bytes exceeds the limit of {max} bytes")
             }
-            Self::Malformed(what) => write!(f, "the server broke the protocol: {what}"),
+            Self::Malformed(what) => write!(f, "protocol error from the server: {what}"),
             Self::Io(e) => write!(f, "{e}"),
         }
     }
@@ -80,7 +80,7 @@ impl From<io::Error> for Error {
         match e.raw_os_error() {
             Some(libc::EAGAIN | libc::ENOBUFS) => Self::Again,
             Some(libc::ECONNREFUSED | libc::ENOENT) => {
-                Self::Disconnected("the daemon does not run".into())
+                Self::Disconnected("the daemon is not running".into())
             }
             Some(libc::ECONNRESET | libc::EPIPE | libc::ENOTCONN) => {
                 Self::Disconnected(e.to_string())

@@ -116,7 +116,7 @@ pub fn decode_connection_request(bytes: &[u8]) -> Result<ConnectionRequest, Malf
     let mut r = Reader::new(bytes);
     expect(&mut r, ID_AUTHENTICATE, "the id of a connection request")?;
     expect(&mut r, REQUEST_SIZE_FIELD, "the size of a connection request")?;
-    let max_msg_size = r.u32("the longest message")?;
+    let max_msg_size = r.u32("the maximum message size")?;
     r.take(4, "padding")?;
     r.end()?;
     Ok(ConnectionRequest { max_msg_size })
@@ -131,7 +131,7 @@ pub fn decode_connection_response(bytes: &[u8]) -> Result<ConnectionResponse, Ma
     let mut response =
         ConnectionResponse { error: field(&mut r, "an error")?, ..ConnectionResponse::default() };
     response.kind = r.i32("a connection type")?;
-    response.max_msg_size = r.u32("the longest message")?;
+    response.max_msg_size = r.u32("the maximum message size")?;
     response.cookie = r.u64("a cookie")?;
     if response.error != 0 {
         r.take(3 * NAME_SIZE, "three names")?;
@@ -208,7 +208,7 @@ pub(crate) fn text_field(field: &[u8]) -> Option<&str> {
 
 fn name(r: &mut Reader<'_>) -> Result<String, Malformed> {
     let field = r.take(NAME_SIZE, "a name")?;
-    text_field(field).map(str::to_string).ok_or(r.refuse("a name that ends"))
+    text_field(field).map(str::to_string).ok_or(r.refuse("a NUL-terminated name"))
 }
 
 /// A 32-bit field on its eight bytes.

@@ -69,12 +69,12 @@ fn check(name: &str) -> io::Result<()> {
     if plain && name.len() <= NAME_MAX {
         return Ok(());
     }
-    Err(io::Error::new(io::ErrorKind::InvalidInput, format!("not a service name: {name:?}")))
+    Err(io::Error::new(io::ErrorKind::InvalidInput, format!("invalid service name {name:?}")))
 }
 
 fn padded(name: &str) -> io::Result<SocketAddr> {
     if name.len() > NAME_MAX {
-        let text = format!("longer than {NAME_MAX} bytes: {name:?}");
+        let text = format!("socket name {name:?} is longer than {NAME_MAX} bytes");
         return Err(io::Error::new(io::ErrorKind::InvalidInput, text));
     }
     let mut bytes = [0; SUN_PATH - 1];

@@ -121,7 +121,11 @@ impl Ring {
     }
 
     fn check_torn(&self) -> Result<(), Broken> {
-        if self.torn() { Err(Broken("its files were truncated".into())) } else { Ok(()) }
+        if self.torn() {
+            Err(Broken("the ring buffer's files were truncated".into()))
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -143,7 +147,10 @@ impl RingWriter {
         let len: usize = parts.iter().map(|part| part.len()).sum();
         let read = ring.word(READ).load(Ordering::Acquire);
         if read >= ring.words {
-            return Err(Broken(format!("read cursor {read} of {}", ring.words)));
+            return Err(Broken(format!(
+                "read cursor {read} is outside the ring buffer of {} words",
+                ring.words
+            )));
         }
         let queued = read == self.cursor && ring.semaphore().value() > 0;
         if !chunk::fits(ring.words, self.cursor, read, queued, len as u64) {
@@ -163,7 +170,7 @@ impl RingWriter {
         ring.word(WRITE).store(self.cursor, Ordering::Relaxed);
         ring.state(start).store(COMMITTED, Ordering::Release);
         if !ring.semaphore().post() {
-            return Err(Broken("its semaphore is at the limit".into()));
+            return Err(Broken("the ring buffer's semaphore overflowed".into()));
         }
         ring.check_torn()?;
         Ok(true)

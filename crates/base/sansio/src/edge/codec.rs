@@ -270,13 +270,13 @@ pub fn restore<R>(
             errno: r.i32("an error number")?,
         },
         "files-done" => {
-            let id = FilesId(r.u64("a program of steps")?);
+            let id = FilesId(r.u64("a file request ID")?);
             let count = r.u32("a number of answers")?;
             let found = (0..count).map(|_| read_found(&mut r)).collect::<Result<_, _>>()?;
             Input::FilesDone { id, outcome: Ok(found) }
         }
         "files-failed" => {
-            let id = FilesId(r.u64("a program of steps")?);
+            let id = FilesId(r.u64("a file request ID")?);
             Input::FilesDone { id, outcome: Err(read_files_failed(&mut r)?) }
         }
         "job-done" => Input::JobDone {
@@ -295,7 +295,7 @@ pub fn restore<R>(
         }),
         "unit" => Input::Unit { id: UnitId(r.u64("a call")?), answer: read_unit_answer(&mut r)? },
         "process" => Input::Process(read_process(&mut r)?),
-        "links" => Input::Links { up: r.u8("whether it is up")? != 0, why: read_text(&mut r)? },
+        "links" => Input::Links { up: r.u8("a flag")? != 0, why: read_text(&mut r)? },
         "reload" => Input::Reload,
         "stop" => Input::Stop,
         other => return Err(RecordError::UnknownKind(other.to_string())),
@@ -317,7 +317,7 @@ fn read_process(r: &mut Reader<'_>) -> Result<ProcessEvent, Malformed> {
         3 => ProcessEvent::Signalled {
             process,
             signal: r.i32("a signal")?,
-            dumped: r.u8("whether it dumped")? != 0,
+            dumped: r.u8("a flag")? != 0,
         },
         4 => ProcessEvent::Gone { process },
         5 => {
@@ -330,12 +330,12 @@ fn read_process(r: &mut Reader<'_>) -> Result<ProcessEvent, Malformed> {
 }
 
 fn read_unit_answer(r: &mut Reader<'_>) -> Result<UnitAnswer, Malformed> {
-    Ok(match r.u8("an answer about a unit")? {
+    Ok(match r.u8("a unit reply type")? {
         0 => UnitAnswer::State(UnitState {
             load: read_text(r)?,
             active: read_text(r)?,
             kind: read_text(r)?,
-            has_job: r.u8("whether it has a job")? != 0,
+            has_job: r.u8("a flag")? != 0,
             description: read_text(r)?,
         }),
         1 => UnitAnswer::Accepted,
@@ -344,7 +344,7 @@ fn read_unit_answer(r: &mut Reader<'_>) -> Result<UnitAnswer, Malformed> {
         4 => UnitAnswer::Refused(UnitRefusal::NoSuchUnit(read_text(r)?)),
         5 => UnitAnswer::Refused(UnitRefusal::Other(read_text(r)?)),
         6 => UnitAnswer::Refused(UnitRefusal::NoName(read_text(r)?)),
-        _ => return Err(r.refuse("an answer about a unit, 0 to 6")),
+        _ => return Err(r.refuse("a unit reply type from 0 to 6")),
     })
 }
 
@@ -376,7 +376,7 @@ fn read_address(r: &mut Reader<'_>) -> Result<SocketAddr, Malformed> {
 }
 
 fn read_found(r: &mut Reader<'_>) -> Result<FileFound, Malformed> {
-    Ok(match r.u8("what a file step found")? {
+    Ok(match r.u8("a file result type")? {
         0 => FileFound::Content(None),
         1 => FileFound::Content(Some(r.blob(MAX_FILE, "a file's content")?.to_vec())),
         2 => {
@@ -393,7 +393,7 @@ fn read_listing(r: &mut Reader<'_>) -> Result<Listing, Malformed> {
         name: r.text(MAX_FIELD, "a file's name")?.to_string(),
         len: r.u64("a length")?,
         ctime_ns: r.i64("a time")?,
-        usable: r.u8("whether it is usable")? != 0,
+        usable: r.u8("a flag")? != 0,
     })
 }
 
@@ -429,7 +429,7 @@ fn read_child_event(r: &mut Reader<'_>) -> Result<ChildEvent, Malformed> {
     Ok(match r.u8("a child's event")? {
         0 => ChildEvent::SpawnFailed {
             errno: r.i32("an error number")?,
-            found: r.u8("whether it is there")? != 0,
+            found: r.u8("a flag")? != 0,
         },
         1 => ChildEvent::Exited { code: r.i32("an exit status")?, said: read_said(r)? },
         2 => ChildEvent::Signalled { signal: r.i32("a signal")?, said: read_said(r)? },

@@ -58,8 +58,8 @@ fn version_0_starts_it_when_the_ring_has_formed() {
         ("/usr/bin/systemctl", "start pacemaker.service".into())
     );
     assert!(spawn.timeout_ms <= 120_000);
-    assert!(node.logged("starting Pacemaker by /usr/bin/systemctl"));
-    assert!(node.logged("set expected_votes in a quorum section"));
+    assert!(node.logged("Starting Pacemaker with /usr/bin/systemctl"));
+    assert!(node.logged("Set expected_votes in a quorum section"));
     let node = started(LEGACY, Some("/usr/sbin/service"));
     assert_eq!(node.spawned()[0].args, ["pacemaker", "start"]);
 }
@@ -86,10 +86,10 @@ fn what_fails_is_said() {
     node.input(Input::Child { child: Child(1), event });
     assert!(
         node.logged(
-            "Pacemaker was not started: exit status 5 no such unit; start pacemakerd by hand"
+            "Cannot start Pacemaker: exit status 5 no such unit. Start pacemakerd manually"
         )
     );
-    assert!(started(LEGACY, None).logged("nothing here starts services"));
+    assert!(started(LEGACY, None).logged("no service manager was found"));
 }
 
 #[test]

@@ -121,7 +121,7 @@ impl Keeper {
         self.log(Level::Info, text);
         let unsure = task != Task::Stop && self.agent.known == Status::Failed;
         if std::mem::take(&mut self.agent.stop_next) || unsure {
-            self.stop_resource("its last call failed or was overtaken");
+            self.stop_resource("its last action failed or was superseded");
         }
         if self.agent.is_idle() {
             let status = self.agent.status();
@@ -129,7 +129,7 @@ impl Keeper {
             self.timers.arm_if_idle(Timer::Retry, now + RETRY);
         }
         if self.stopping {
-            self.stop_resource("the node leaves the cluster");
+            self.stop_resource("the node is leaving the cluster");
             self.leave_if_stopped(now);
         }
     }

@@ -168,7 +168,7 @@ fn decide(board: &Board) -> Decision {
         return Decision::Wait("no quorum");
     }
     if !board.is_complete() {
-        return Decision::Wait("not every member has said how its resource stands");
+        return Decision::Wait("not every member has reported its resource status");
     }
     let failed = board.status.iter().filter(|(_, status)| **status == Status::Failed);
     let failed: BTreeSet<Node> = failed.map(|(node, _)| *node).collect();
@@ -178,7 +178,7 @@ fn decide(board: &Board) -> Decision {
     }
     match board.holders().collect::<Vec<_>>().as_slice() {
         [] => place(board),
-        [_] => Decision::Wait("the resource has its place"),
+        [_] => Decision::Wait("the resource is already placed"),
         [_, rest @ ..] => Decision::Clear(rest[0]),
     }
 }

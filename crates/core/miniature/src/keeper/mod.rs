@@ -183,7 +183,7 @@ impl Keeper {
             _ => Ok(()),
         };
         if let Err(why) = result {
-            self.log(Level::Error, format!("message of the ring's service: {why}"));
+            self.log(Level::Error, format!("Invalid message from the ring daemon: {why}"));
         }
     }
 
@@ -228,7 +228,7 @@ impl Keeper {
         let message = match Message::decode(&event.bytes) {
             Ok(message) => message,
             Err(why) => {
-                let text = format!("message of {}: {why}", event.sender);
+                let text = format!("Invalid message from {}: {why}", event.sender);
                 return self.log(Level::Error, text);
             }
         };
@@ -381,7 +381,7 @@ impl Keeper {
 
     fn stop(&mut self, now: Mono) {
         self.stopping = true;
-        self.stop_resource("the node leaves the cluster");
+        self.stop_resource("the node is leaving the cluster");
         self.leave_if_stopped(now);
     }
 
@@ -430,7 +430,7 @@ impl Core for Keeper {
             Input::Child { child, event } => self.child(mono, child, &event),
             Input::JobDone { id, outcome } => self.planned(mono, id, outcome),
             Input::JobFailed { id, why } => {
-                self.log(Level::Warning, format!("A decision was not made ({why}): asking again"));
+                self.log(Level::Warning, format!("Scheduling failed ({why}): retrying"));
                 self.planning.finish(id, 0);
                 self.timers.arm_if_idle(Timer::Retry, mono + RETRY);
             }

@@ -12,8 +12,8 @@ use crate::ipc;
 
 const REASONS: &[&str] = &[
     "no quorum",
-    "not every member has said how its resource stands",
-    "the resource has its place",
+    "not every member has reported its resource status",
+    "the resource is already placed",
     "every member is leaving",
 ];
 

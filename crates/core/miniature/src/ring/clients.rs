@@ -46,7 +46,7 @@ impl Ring {
                 self.respond(conn, TRACK, 0, Vec::new());
                 let missed = self.phase.view().is_some_and(|view| view.delivered > 0);
                 if missed && frame.body == FROM_START {
-                    self.gather(now, "a client came late that must see a ring from its start");
+                    self.gather(now, "a new client must receive a ring's messages from the start");
                 } else {
                     self.tell_view_to(conn);
                 }
@@ -56,7 +56,7 @@ impl Ring {
                 Err(errno) => self.respond(conn, MCAST, errno, Vec::new()),
             },
             other => {
-                self.log(Level::Warning, format!("a client sent request {other}, which is none"));
+                self.log(Level::Warning, format!("A client sent the unknown request {other}"));
                 self.respond(conn, other, EINVAL, Vec::new());
             }
         }
@@ -94,7 +94,7 @@ impl Ring {
     /// half of what happened: it is dropped and may come back.
     pub(super) fn drop_client(&mut self, conn: Conn) {
         if self.clients.tracking.remove(&conn).is_some() {
-            let why = "it does not read its events".to_string();
+            let why = "the client is not reading its events".to_string();
             self.out.push(Output::Close { conn, why });
         }
     }

@@ -83,7 +83,7 @@ impl Ring {
         match &self.phase {
             Phase::Gather { .. } => self.propose_if_lowest(now),
             Phase::Propose { ring, .. } => {
-                let why = format!("not all accepted ring {ring} in time");
+                let why = format!("not all members accepted ring {ring} in time");
                 self.gather(now, &why);
             }
             Phase::Promise { ring, .. } => {
@@ -306,7 +306,8 @@ impl Ring {
         let mut others = view.heard_at.iter().filter(|(node, _)| **node != self.node);
         let silent = others.find(|(_, at)| now - **at >= LOST);
         if let Some((node, _)) = silent {
-            let (node, why) = (*node, format!("not heard in the ring for {} ms", LOST.as_millis()));
+            let (node, why) =
+                (*node, format!("no heartbeat in this ring for {} ms", LOST.as_millis()));
             self.lost(now, node, &why);
         }
     }

@@ -199,7 +199,7 @@ impl Ring {
     fn beat_received(&mut self, now: Mono, sender: Node, epoch: u64, beat: &Beat) {
         if beat.leaving {
             self.peers.remove(&sender);
-            return self.lost(now, sender, "it leaves");
+            return self.lost(now, sender, "it is shutting down");
         }
         let restarted = self.peers.get(&sender).is_some_and(|peer| peer.epoch != epoch);
         let hears_me = beat.heard.contains(&self.node);
@@ -283,7 +283,7 @@ impl Core for Ring {
             Input::PersistFailed { id, errno } => self.persist_failed(mono, id, errno),
             Input::Paused { ms } => {
                 self.peers.clear();
-                self.gather(mono, &format!("the process stood still for {ms} ms"));
+                self.gather(mono, &format!("the process was paused for {ms} ms"));
             }
             Input::Stop => self.stop(),
             Input::Connected { .. }

@@ -48,7 +48,7 @@ impl fmt::Display for SubmitError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Full => "the queue of outgoing messages is full",
-            Self::TooLong => "the message is longer than the maximum",
+            Self::TooLong => "the message exceeds the maximum size",
             Self::Stopped => "this node has left the ring",
         })
     }

@@ -188,7 +188,7 @@ fn check_content(message: &[u8], header: &Source<'_>) -> Result<(), Malformed> {
     }
     let inner = Source::new(content)?;
     if inner.kind != MCAST || inner.encapsulated == ENCAPSULATED {
-        return Err(Malformed { at: MCAST_LEN, wanted: "an ordered message inside" });
+        return Err(Malformed { at: MCAST_LEN, wanted: "an encapsulated ordered message" });
     }
     check_frame(content.get(MCAST_LEN..).unwrap_or_default(), inner.swapped)
 }
@@ -196,14 +196,18 @@ fn check_content(message: &[u8], header: &Source<'_>) -> Result<(), Malformed> {
 /// Whether a frame is as long as the lengths of its messages say.
 fn check_frame(frame: &[u8], swapped: bool) -> Result<(), Malformed> {
     let mut r = Reader::new(frame);
-    r.take(6, "the head of a frame")?;
+    r.take(6, "a frame header")?;
     let order = |value: u16| usize::from(if swapped { value.swap_bytes() } else { value });
     let count = order(r.u16("number of messages")?);
     let mut len = 0;
     for _ in 0..count {
         len += order(r.u16("length of a message")?);
     }
-    if len == r.remaining() { Ok(()) } else { Err(r.refuse("messages as long as the frame")) }
+    if len == r.remaining() {
+        Ok(())
+    } else {
+        Err(r.refuse("message lengths that match the frame"))
+    }
 }
 
 /// Where a message of this node stands.
@@ -274,7 +278,7 @@ impl<'a> Source<'a> {
         let swapped = match reader.u16("magic")? {
             MAGIC => false,
             other if other == MAGIC.swap_bytes() => true,
-            _ => return Err(Malformed { at: 0, wanted: "the magic" }),
+            _ => return Err(Malformed { at: 0, wanted: "the magic number" }),
         };
         if reader.u8("version")? != VERSION {
             return Err(Malformed { at: 2, wanted: "version 3" });
@@ -309,7 +313,7 @@ impl<'a> Source<'a> {
         let value = self.reader.u64("ring sequence")?;
         let value = if self.swapped { value.swap_bytes() } else { value };
         let bounded = value <= MAX_RING_SEQ;
-        if bounded { Ok(value) } else { Err(self.reader.refuse("a possible ring sequence")) }
+        if bounded { Ok(value) } else { Err(self.reader.refuse("a valid ring sequence")) }
     }
 
     fn ring(&mut self) -> Result<RingId, Malformed> {

@@ -138,7 +138,7 @@ impl Circulation {
         source: &mut impl Source,
     ) -> Visit {
         if token.seq.wrapping_sub(window.aru) >= SPAN {
-            st.drop_message("a token whose sequence is out of this ring's window");
+            st.drop_message("the token's sequence is outside this ring's window");
             return Visit::Refused;
         }
         self.mend(&mut token, members, window);

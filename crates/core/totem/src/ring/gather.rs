@@ -37,23 +37,23 @@ pub(crate) enum Cause {
 impl Cause {
     fn text(self) -> &'static str {
         match self {
-            Self::ConsensusTimeout => "some nodes did not agree in time",
+            Self::ConsensusTimeout => "the consensus timeout expired",
             Self::TokenLostInOperational => "the token was lost",
-            Self::ConsensusTimeoutExpired => "an agreed membership was not formed in time",
+            Self::ConsensusTimeoutExpired => "no commit token arrived after consensus",
             Self::TokenLostInCommit => "the commit token was lost",
             Self::TokenLostInRecovery => "the token was lost in recovery",
-            Self::FailedToReceive => "this node fails to receive",
+            Self::FailedToReceive => "this node failed to receive messages",
             Self::ForeignMessage | Self::ForeignMessageWhileGathering => {
-                "another ring was heard sending"
+                "a message from another ring arrived"
             }
             Self::Merge | Self::MergeWhileGathering => "another ring was detected",
-            Self::Join => "a join changed the membership",
-            Self::JoinInOperational => "a join came in",
-            Self::JoinInCommit => "a member of the coming ring gathers again",
-            Self::JoinInRecovery => "a member of the new ring gathers again",
+            Self::Join => "a join message changed the proposed membership",
+            Self::JoinInOperational => "a join message arrived",
+            Self::JoinInCommit => "a join message arrived in COMMIT state",
+            Self::JoinInRecovery => "a join message arrived in RECOVERY state",
             Self::InterfaceChange => "the interface came up or went down",
-            Self::Paused => "the process stood still",
-            Self::Reconfigured => "the node list changed",
+            Self::Paused => "the process was paused",
+            Self::Reconfigured => "the nodelist changed",
         }
     }
 }
@@ -261,7 +261,7 @@ impl Gather {
             lists.failed.extend(&join.failed_list);
         }
         if lists.procs.len() > MAX_NODES || lists.failed.len() > MAX_NODES {
-            st.drop_message("a join with more nodes than a cluster has");
+            st.drop_message("the join message exceeds the limit of 384 nodes");
             return false;
         }
         std::mem::replace(&mut self.lists, lists) != self.lists
@@ -280,7 +280,7 @@ impl Gather {
         if members.first() != Some(&st.me) {
             return Phase::Gather(self);
         }
-        st.log(Level::Debug, "all agree, and this node is the representative");
+        st.log(Level::Debug, "consensus reached: creating the commit token as the representative");
         let token = Commit::create(st, members);
         Commit::enter(st, now, self.old, self.lists, token)
     }
@@ -307,7 +307,7 @@ impl Gather {
             return Phase::Gather(self);
         }
         if token.members[0] != token.ring.rep || token.filled == 0 {
-            st.drop_message("a commit token that is not of its representative");
+            st.drop_message("the commit token did not start at its representative");
             return Phase::Gather(self);
         }
         if !st.reserve.covers(token.ring.seq) {

@@ -162,7 +162,7 @@ impl Totem {
         };
         count(&mut self.st.stats, &message);
         if !own && !is_believable(&self.st, &message) {
-            return self.st.drop_message("its sender is this node or not in the node list");
+            return self.st.drop_message("the sender is this node or is not in the nodelist");
         }
         self.dispatch(now, |phase, st, now| phase.message(st, now, message));
     }

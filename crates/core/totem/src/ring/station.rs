@@ -213,7 +213,7 @@ impl Station {
         let body = mcast.content();
         let taken = self.assembler.receive(mcast.sender, &body, mcast.swapped, &mut deliver);
         if let Err(why) = taken {
-            self.drop_message(format_args!("frame of {}: {why}", mcast.sender));
+            self.drop_message(format_args!("frame from {}: {why}", mcast.sender));
         }
         if of_sync && self.assembler.syncing {
             self.paused = true;

@@ -226,7 +226,7 @@ impl<'a> Entries<'a> {
     /// Starts behind the magic.
     pub fn of(bytes: &'a [u8]) -> Result<Self, Damage> {
         if !bytes.starts_with(MAGIC) {
-            let what = "this is no recording (its first bytes are others)".to_string();
+            let what = "not a flight recording (wrong magic number)".to_string();
             return Err(Damage { at: 0, what });
         }
         Ok(Self { bytes, at: MAGIC.len(), done: false })
@@ -239,18 +239,18 @@ impl<'a> Entries<'a> {
     fn read(&mut self) -> Result<Kind, Damage> {
         let mut rest = &self.bytes[self.at..];
         let len = prost::encoding::decode_varint(&mut rest);
-        let len = len.map_err(|_| self.damage("a length is cut off or too long"))?;
+        let len = len.map_err(|_| self.damage("an entry's length is truncated or invalid"))?;
         let len = usize::try_from(len).ok().filter(|len| *len <= ENTRY_MAX);
-        let len = len.ok_or_else(|| self.damage("an entry claims more than 64 MiB"))?;
+        let len = len.ok_or_else(|| self.damage("an entry exceeds the limit of 64 MiB"))?;
         let body = rest.get(..len);
         let body =
-            body.ok_or_else(|| self.damage(format!("an entry of {len} bytes is cut off")))?;
-        let sum = rest.get(len..len + 4).ok_or_else(|| self.damage("a checksum is cut off"))?;
+            body.ok_or_else(|| self.damage(format!("an entry of {len} bytes is truncated")))?;
+        let sum = rest.get(len..len + 4).ok_or_else(|| self.damage("a checksum is truncated"))?;
         if sum != crc32(body).to_le_bytes() {
-            return Err(self.damage("an entry does not fit its checksum"));
+            return Err(self.damage("an entry does not match its checksum"));
         }
         let entry = Entry::decode(body).map_err(|why| self.damage(why.to_string()))?;
-        let kind = entry.kind.ok_or_else(|| self.damage("an entry of a kind unknown here"))?;
+        let kind = entry.kind.ok_or_else(|| self.damage("an entry has an unknown type"))?;
         self.at = self.bytes.len() - (rest.len() - len - 4);
         Ok(kind)
     }

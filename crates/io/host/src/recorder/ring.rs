@@ -35,7 +35,7 @@ pub(crate) fn ring(bytes: usize) -> (Producer, Consumer) {
     let words: Box<[AtomicU64]> =
         (0..bytes.div_ceil(WORD).max(16)).map(|_| AtomicU64::new(0)).collect();
     if let Err(error) = sys::lock_memory(&words) {
-        tracing::debug!("The recorder's ring can be swapped out: {error}");
+        tracing::debug!("Cannot lock the flight recorder's buffer in memory: {error}");
     }
     let ring = Arc::new(Ring { words, head: AtomicUsize::new(0), tail: AtomicUsize::new(0) });
     (Producer(ring.clone()), Consumer { ring, next: 0 })

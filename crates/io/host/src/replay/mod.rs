@@ -118,7 +118,10 @@ impl<D: Daemon> Player<D> {
             self.life = continues.then_some(life);
         }
         if let Some(damage) = &segment.damage {
-            self.lose_core(&format!("{name}: {damage}; what follows cannot be replayed"), tell);
+            self.lose_core(
+                &format!("{name}: {damage}; the rest of the segment cannot be replayed"),
+                tell,
+            );
         }
     }
 
@@ -143,7 +146,7 @@ impl<D: Daemon> Player<D> {
                 let reason = match (header.after_loss, header.snapshot_missing.as_str()) {
                     (true, _) => "it follows lost records and has no snapshot".to_string(),
                     (false, "") => {
-                        "it begins in the middle of a life and has no snapshot".to_string()
+                        "it does not begin at the daemon's start and has no snapshot".to_string()
                     }
                     (false, why) => format!("its snapshot is missing: {why}"),
                 };
@@ -158,7 +161,10 @@ impl<D: Daemon> Player<D> {
                 self.collect(0, tell);
             }
             Err(why) => {
-                self.miss(&format!("{name}: no core from the setup in its header: {why}"), tell);
+                self.miss(
+                    &format!("{name}: cannot create the core from the recorded setup: {why}"),
+                    tell,
+                );
             }
         }
     }
@@ -198,7 +204,10 @@ impl<D: Daemon> Player<D> {
         if core.snapshot().as_deref() == Some(state) {
             self.report.snapshots_verified += 1;
         } else {
-            self.differ(&format!("{name}: the core's state is not the recorded snapshot"), tell);
+            self.differ(
+                &format!("{name}: the core's state differs from the recorded snapshot"),
+                tell,
+            );
         }
     }
 
@@ -228,7 +237,8 @@ impl<D: Daemon> Player<D> {
         if due != Some(Mono(deadline.due)) {
             let wanted = due.map_or("none".to_string(), |due| due.to_string());
             let text = format!(
-                "record {number}: the recorded core wanted to be woken at {}, this one wants {wanted}",
+                "record {number}: the recorded deadline is {}, but the replayed deadline is \
+                 {wanted}",
                 Mono(deadline.due)
             );
             return self.differ(&text, tell);
@@ -242,7 +252,7 @@ impl<D: Daemon> Player<D> {
         if handled {
             return self.collect(number, tell);
         }
-        self.lose_core(&format!("record {number}: the core panics"), tell);
+        self.lose_core(&format!("record {number}: the core panicked"), tell);
     }
 
     /// Drains the core and keeps the digest for comparison.
@@ -269,9 +279,11 @@ impl<D: Daemon> Player<D> {
         }
         let (recorded, count) = (outputs.count, digest.count);
         let text = if recorded == count {
-            format!("record {number}: {count} outputs, but others than recorded")
+            format!(
+                "record {number}: the content of the {count} outputs differs from the recording"
+            )
         } else {
-            format!("record {number}: {count} outputs, recorded were {recorded}")
+            format!("record {number}: {count} outputs, but the recording has {recorded}")
         };
         self.differ(&text, tell);
     }

@@ -40,7 +40,7 @@ impl fmt::Display for ReadError {
         match self {
             Self::System(error) => write!(f, "{error}"),
             Self::Damage(damage) => write!(f, "{damage}"),
-            Self::TooLong(len) => write!(f, "{len} bytes are more than a segment can have"),
+            Self::TooLong(len) => write!(f, "the file is too large for a segment ({len} bytes)"),
         }
     }
 }
@@ -73,7 +73,7 @@ pub fn segments(path: &Path) -> io::Result<Vec<PathBuf>> {
 pub fn read(path: &Path) -> Result<Segment, ReadError> {
     if !fs::metadata(path)?.is_file() {
         // Opening a pipe would wait for whoever writes to it.
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "this is no plain file").into());
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "not a regular file").into());
     }
     let mut bytes = Vec::new();
     let file = File::open(path)?;
@@ -87,7 +87,7 @@ pub fn read(path: &Path) -> Result<Segment, ReadError> {
         Some(Ok(Kind::Header(header))) => header,
         Some(Err(damage)) => return Err(damage.into()),
         Some(Ok(_)) | None => {
-            let what = "its first entry is no header".to_string();
+            let what = "the first entry is not a header".to_string();
             return Err(Damage { at: crate::recorder::format::MAGIC.len(), what }.into());
         }
     };

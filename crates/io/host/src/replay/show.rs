@@ -94,8 +94,8 @@ fn body(kind: &str, bytes: &[u8]) -> String {
         Input::Machine(machine) => format!("{machine:?}"),
         Input::Unit { id, answer } => format!("{}: {answer:?}", id.0),
         Input::Process(event) => format!("{event:?}"),
-        Input::Links { up: true, .. } => "the network is there".to_string(),
-        Input::Links { why, .. } => format!("the network is gone: {why}"),
+        Input::Links { up: true, .. } => "the network is up".to_string(),
+        Input::Links { why, .. } => format!("the network is down: {why}"),
         Input::Reload | Input::Stop => String::new(),
     }
 }

@@ -81,5 +81,8 @@ fn a_missing_user_ends_the_start_with_the_remedy() {
     let output = command.stderr(Stdio::piped()).output().expect("it starts");
     assert_eq!(output.status.code(), Some(1));
     let text = String::from_utf8_lossy(&output.stderr);
-    assert!(text.contains("no user \"no-such-user\"") && text.contains("useradd"), "{text}");
+    assert!(
+        text.contains("user \"no-such-user\" does not exist") && text.contains("useradd"),
+        "{text}"
+    );
 }

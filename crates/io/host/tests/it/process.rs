@@ -23,7 +23,7 @@ fn sigterm_and_sigint_are_a_stop() {
 fn a_state_directory_that_is_not_there_is_refused_at_the_start() {
     let scratch = Scratch::new();
     std::fs::write(scratch.path().join("file"), "x").expect("a file");
-    for (folder, why) in [("nowhere", "No such file"), ("file", "is none")] {
+    for (folder, why) in [("nowhere", "No such file"), ("file", "is not a directory")] {
         let argument = format!("state={}", scratch.at(folder));
         let refused = command(&[&argument]).stderr(Stdio::piped()).output().expect("it starts");
         let text = String::from_utf8_lossy(&refused.stderr).into_owned();
@@ -132,7 +132,7 @@ fn a_panic_of_the_core_is_logged_and_recorded() {
     let report = crate::recording::play(&scratch.path().join("rec"), 0);
     assert!(report.is_same(), "{report:?}");
     assert_eq!(report.missing.len(), 1, "{report:?}");
-    assert!(report.missing[0].contains("the core panics"), "{report:?}");
+    assert!(report.missing[0].contains("the core panicked"), "{report:?}");
 }
 
 #[test]

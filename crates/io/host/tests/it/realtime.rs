@@ -28,7 +28,8 @@ fn a_refusal_is_a_warning_or_the_end() {
     assert_eq!(daemon.ask("hello"), "hello");
     until("a line about it", || {
         let text = std::fs::read_to_string(&log).ok()?;
-        text.contains("Move to the root control group: no control groups are mounted").then_some(())
+        text.contains("Cannot move to the root control group: no control groups are mounted")
+            .then_some(())
     });
     let output =
         command(&[&wish, "required=1"]).stderr(Stdio::piped()).output().expect("it starts");

@@ -76,7 +76,7 @@ fn another_core_is_found_out() {
     assert_eq!(report.differences.len(), 1, "{report:?}");
     let more = Setup { period_ms: 5, lines: 2, ..Setup::default() };
     let report = replay(&files, |now, _| Ok(Tester::new(now, more.clone())), |_| {});
-    assert!(report.differences[0].contains("2 outputs, recorded were 1"), "{report:?}");
+    assert!(report.differences[0].contains("2 outputs, but the recording has 1"), "{report:?}");
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn without_snapshots_a_middle_says_what_it_lacks() {
     assert!(whole.is_same() && whole.missing.is_empty() && whole.inputs > 200, "{whole:?}");
     let part = play(&folder, 1);
     assert_eq!(part.inputs, 0);
-    assert!(part.missing[0].contains("begins in the middle of a life"), "{part:?}");
+    assert!(part.missing[0].contains("does not begin at the daemon's start"), "{part:?}");
 }
 
 #[test]

@@ -287,7 +287,7 @@ impl AsyncClient {
                 Ok(()) => self.awaiting += 1,
                 Err(Error::Again) => break,
                 Err(Error::TooLong { len, max }) => {
-                    tracing::warn!(len, max, "a request that waited is too long");
+                    tracing::warn!(len, max, "Dropping a queued IPC request that is too long");
                 }
                 Err(_) => {
                     self.hung_up = true;

@@ -46,7 +46,7 @@ impl Connecting {
         let stream = UnixStream::connect_addr(&address)?;
         stream.set_nonblocking(true)?;
         let listener = syscall::peer_credentials(&stream)?;
-        verify(options, listener, "is listened on by")?;
+        verify(options, listener, "listening socket belongs to")?;
         syscall::set_pass_credentials(&stream, true)?;
         let least = u32::try_from(CONNECTION_RESPONSE_SIZE).unwrap_or(u32::MAX);
         let request = ConnectionRequest { max_msg_size: options.max_msg_size.max(least) };
@@ -63,7 +63,9 @@ impl Connecting {
         while self.len < self.answer.len() {
             match syscall::receive(&self.stream, &mut self.answer[self.len..]) {
                 Ok(got) if got.len == 0 => {
-                    return Err(Error::Disconnected("the server hung up on us".into()));
+                    return Err(Error::Disconnected(
+                        "the server closed the connection during the handshake".into(),
+                    ));
                 }
                 Ok(got) => {
                     self.len += got.len;
@@ -81,7 +83,7 @@ impl Connecting {
     /// Checks the answer and its sender, and opens the channels it names.
     pub(super) fn finish(self, options: &ConnectOptions) -> Result<Link, Error> {
         let server = self.sender.unwrap_or(self.listener);
-        verify(options, server, "is served by")?;
+        verify(options, server, "handshake reply came from")?;
         syscall::set_pass_credentials(&self.stream, false)?;
         let response = decode_connection_response(&self.answer)?;
         if response.error != 0 {
@@ -89,7 +91,8 @@ impl Connecting {
         }
         let least = CONNECTION_RESPONSE_SIZE;
         if (response.max_msg_size as usize) < least {
-            let text = format!("messages of {} bytes at most", response.max_msg_size);
+            let text =
+                format!("its message size limit of {} bytes is too small", response.max_msg_size);
             return Err(Error::Malformed(text));
         }
         let root = &options.shared_folder;
@@ -113,5 +116,5 @@ fn verify(options: &ConnectOptions, who: Credentials, how: &str) -> Result<(), E
         return Ok(());
     }
     let Credentials { pid, uid, gid } = who;
-    Err(Error::NotAuthentic(format!("it {how} pid {pid} uid {uid} gid {gid}")))
+    Err(Error::NotAuthentic(format!("its {how} pid {pid} uid {uid} gid {gid}")))
 }

@@ -159,7 +159,7 @@ impl Link {
     }
 
     fn hung_up(&mut self) -> Error {
-        let why = self.over.get_or_insert_with(|| "the server hung up".into());
+        let why = self.over.get_or_insert_with(|| "the server closed the connection".into());
         Error::Disconnected(why.clone())
     }
 

@@ -36,7 +36,7 @@ fn a_refusal_carries_no_names() {
 fn a_name_without_an_end_is_malformed() {
     let mut bytes = encode_connection_response(&ConnectionResponse::default());
     bytes[40..40 + 4096].fill(b'x');
-    assert_eq!(decode_connection_response(&bytes).unwrap_err().wanted, "a name that ends");
+    assert_eq!(decode_connection_response(&bytes).unwrap_err().wanted, "a NUL-terminated name");
 }
 
 #[test]

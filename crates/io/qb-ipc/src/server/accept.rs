@@ -103,7 +103,7 @@ impl Server {
     fn say_refused(&self, peer: &Peer, refusal: Refusal) {
         let service = &self.config.service;
         if refusal == Refusal::NOT_READY {
-            tracing::debug!("{service}: {peer} is told to try again");
+            tracing::debug!("{service} is not ready: asking {peer} to retry");
         } else {
             let sansio::edge::Credentials { uid, gid, .. } = peer.credentials;
             tracing::warn!("Denied connection attempt from {uid}:{gid} to {service} ({peer})");

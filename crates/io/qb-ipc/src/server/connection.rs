@@ -36,7 +36,7 @@ impl std::fmt::Display for SendError {
         f.write_str(match self {
             Self::Gone => "the connection is gone",
             Self::TooLong => "the message is too long for the connection",
-            Self::Overrun => "the client does not read what it is sent",
+            Self::Overrun => "the client is not reading its messages",
         })
     }
 }
@@ -129,20 +129,20 @@ impl Connection {
     pub(super) fn take(&mut self) -> Taken {
         match self.channels.try_receive(self.max_msg_size) {
             Ok(None) => Taken::Nothing,
-            Ok(Some((ID_DISCONNECT, _))) => Taken::End("the client said goodbye".into()),
+            Ok(Some((ID_DISCONNECT, _))) => Taken::End("the client disconnected".into()),
             Ok(Some((id, body))) if id >= 0 => {
                 self.stats.requests += 1;
                 self.stats.bytes_received += (REQUEST_HEADER_SIZE + body.len()) as u64;
                 Taken::Request(Frame { channel: Channel::Request, id, error: 0, body })
             }
-            Ok(Some((id, _))) => self.invalid(&format!("message id {id}")),
+            Ok(Some((id, _))) => self.invalid(&format!("invalid message ID {id}")),
             Err(Broken(what)) => self.invalid(&what),
         }
     }
 
     fn invalid(&mut self, what: &str) -> Taken {
         self.stats.invalid_requests += 1;
-        Taken::End(format!("the client broke the protocol: {what}"))
+        Taken::End(format!("protocol error from the client: {what}"))
     }
 
     /// Sends a message, or queues it behind those that wait.
@@ -190,7 +190,10 @@ impl Connection {
                         self.sent(channel, len).map_err(|e| Broken(e.to_string()))?;
                     }
                     Sent::TooLong => {
-                        tracing::warn!(len = message.body.len(), "a message is too long");
+                        tracing::warn!(
+                            len = message.body.len(),
+                            "Dropping a queued IPC message that is too long"
+                        );
                     }
                 }
                 progress = true;

@@ -56,7 +56,9 @@ impl Handshake {
     pub(super) fn advance(&mut self) -> Step {
         while self.len < CONNECTION_REQUEST_SIZE {
             match syscall::receive(&self.stream, &mut self.bytes[self.len..]) {
-                Ok(got) if got.len == 0 => return Step::Failed("the client hung up".into()),
+                Ok(got) if got.len == 0 => {
+                    return Step::Failed("the client closed the connection".into());
+                }
                 Ok(got) => {
                     self.len += got.len;
                     self.sender = self.sender.or(got.sender.filter(|c| !is_unknown(*c)));
@@ -71,7 +73,7 @@ impl Handshake {
                 let sender = self.sender.unwrap_or(self.maker);
                 Step::Asked(Asked { request, sender })
             }
-            Err(e) => Step::Failed(format!("no connection request: {e}")),
+            Err(e) => Step::Failed(format!("invalid connection request: {e}")),
         }
     }
 
@@ -148,5 +150,5 @@ fn answer(stream: &UnixStream, response: &ConnectionResponse) -> io::Result<()> 
     if sent == bytes.len() {
         return Ok(());
     }
-    Err(io::Error::new(io::ErrorKind::WriteZero, "the answer did not fit the client's socket"))
+    Err(io::Error::new(io::ErrorKind::WriteZero, "the handshake reply was only partly sent"))
 }

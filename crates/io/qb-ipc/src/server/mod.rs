@@ -124,8 +124,11 @@ impl Server {
     pub fn listen(config: ServerConfig, rule: Rule) -> io::Result<Self> {
         match directory::reap(&config.shared_folder) {
             Ok(0) => {}
-            Ok(count) => tracing::info!(count, "removed folders of dead servers"),
-            Err(e) => tracing::warn!(folder = %config.shared_folder.display(), "{e}"),
+            Ok(count) => tracing::info!(count, "Removed stale IPC directories"),
+            Err(e) => {
+                let directory = config.shared_folder.display();
+                tracing::warn!("Cannot remove stale IPC directories in {directory}: {e}");
+            }
         }
         let address = config.naming.service(&config.service)?;
         let path = config.naming.path(&config.service);
@@ -269,7 +272,7 @@ impl Server {
                 Err(SendError::Overrun)
             }
             Err(SendError::Gone) => {
-                self.end(conn, "the client is gone or has damaged its channels".into());
+                self.end(conn, "the client exited or corrupted its IPC buffers".into());
                 Err(SendError::Gone)
             }
         }
@@ -291,7 +294,7 @@ impl Server {
                     }
                     self.watch_stalled(conn);
                 }
-                Err(_) => self.end(conn, "the client is gone or has damaged its channels".into()),
+                Err(_) => self.end(conn, "the client exited or corrupted its IPC buffers".into()),
             }
         }
     }
@@ -421,13 +424,13 @@ impl Server {
             pid = credentials.pid,
             uid = credentials.uid,
             queued,
-            "dropping client {} of {}: it does not read what it is sent (the limits are \
+            "dropping client {} of {}: it is not reading its messages (the limits are \
              {queue_messages} queued messages and {queue_bytes} bytes per client, and \
              {queue_bytes_of_all} bytes per service)",
             credentials.pid,
             self.config.service,
         );
-        self.end(conn, "the client does not read what it is sent".into());
+        self.end(conn, "the client is not reading its messages".into());
     }
 
     /// Removes a connection at once.

@@ -175,7 +175,7 @@ impl Server {
             left.push(super::Event::Request { conn, frame });
         }
         self.ready.extend(left);
-        self.end(conn, "the client hung up".into());
+        self.end(conn, "the client closed the connection".into());
     }
 
     /// Waits for the earliest deadline. `true` if one has passed and was handled.
@@ -214,7 +214,7 @@ impl Server {
             if let Some((why, until)) = closing
                 && until <= now
             {
-                self.end(conn, format!("{why} (and the client did not read what was left)"));
+                self.end(conn, format!("{why} (the client did not read its remaining messages)"));
             }
         }
         self.retry_after =

@@ -250,7 +250,9 @@ fn cut(claimed: i32, header: usize, arrived: usize, body: &mut Vec<u8>) -> Resul
             body.truncate(size - header);
             Ok(())
         }
-        _ => Err(Broken(format!("a message of {arrived} bytes claims {claimed}"))),
+        _ => Err(Broken(format!(
+            "a message of {arrived} bytes has the size {claimed} in its header"
+        ))),
     }
 }
 

@@ -61,7 +61,7 @@ impl ShmServer {
         let mut body = Vec::new();
         let Some(len) = self.request.try_read(max, &mut head, &mut body)? else { return Ok(None) };
         if len < REQUEST_HEADER_SIZE {
-            return Err(Broken(format!("a request of {len} bytes")));
+            return Err(Broken(format!("a request of {len} bytes is too short")));
         }
         let header = message::decode_request_header(&head).map_err(|e| Broken(e.to_string()))?;
         cut(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
@@ -132,7 +132,7 @@ impl ShmClient {
         let ring = &self.request.ring;
         match ring.references().load(Ordering::Acquire) {
             2 => Ok(ring.flow_control().load(Ordering::Acquire)),
-            _ => Err(Error::Disconnected("the server has left".into())),
+            _ => Err(Error::Disconnected("the server released the ring buffer".into())),
         }
     }
 
@@ -154,7 +154,7 @@ impl ShmClient {
         let mut head = [0; RESPONSE_HEADER_SIZE];
         let Some(len) = ring.try_read(max, &mut head, body)? else { return Ok(None) };
         if len < RESPONSE_HEADER_SIZE {
-            return Err(Error::Malformed(format!("a response of {len} bytes")));
+            return Err(Error::Malformed(format!("a response of {len} bytes is too short")));
         }
         let header = message::decode_response_header(&head)?;
         cut(header.size, RESPONSE_HEADER_SIZE, len, body)?;
@@ -187,8 +187,10 @@ fn data_name(header: &File, data_size: usize) -> Result<String, Error> {
     header.read_exact_at(&mut bytes, 0)?;
     let claimed = Ring::claimed_words(&bytes) as usize * 4;
     if claimed != data_size {
-        return Err(Error::Malformed(format!("a ring of {claimed} bytes, not {data_size}")));
+        return Err(Error::Malformed(format!(
+            "a ring buffer has {claimed} bytes instead of {data_size}"
+        )));
     }
     let name = message::text_field(Ring::data_path(&bytes));
-    name.map(str::to_string).ok_or_else(|| Error::Malformed("a ring without a name".into()))
+    name.map(str::to_string).ok_or_else(|| Error::Malformed("a ring buffer has no name".into()))
 }

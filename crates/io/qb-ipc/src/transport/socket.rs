@@ -144,7 +144,7 @@ impl SocketServer {
         };
         self.control.count(Channel::Request, -1);
         if len < REQUEST_HEADER_SIZE {
-            return Err(Broken(format!("a request of {len} bytes")));
+            return Err(Broken(format!("a request of {len} bytes is too short")));
         }
         let header = message::decode_request_header(&head).map_err(|e| Broken(e.to_string()))?;
         cut(header.size, REQUEST_HEADER_SIZE, len, &mut body)?;
@@ -159,7 +159,7 @@ impl SocketServer {
     ) -> Result<Sent, Broken> {
         let socket = if channel == Channel::Event { &mut self.event } else { &mut self.response };
         let sent = socket.try_send(header, body, self.max_msg_size);
-        let sent = sent.map_err(|e| Broken(format!("its socket is gone: {e}")))?;
+        let sent = sent.map_err(|e| Broken(format!("socket error: {e}")))?;
         if sent == Sent::Yes {
             self.control.count(channel, 1);
         }
@@ -233,7 +233,7 @@ impl SocketClient {
         };
         self.control.count(channel, -1);
         if len < RESPONSE_HEADER_SIZE {
-            return Err(Error::Malformed(format!("a response of {len} bytes")));
+            return Err(Error::Malformed(format!("a response of {len} bytes is too short")));
         }
         let header = message::decode_response_header(&head)?;
         cut(header.size, RESPONSE_HEADER_SIZE, len, body)?;
@@ -258,14 +258,17 @@ fn receive(
         });
         match got {
             Ok(got) if got.sender.is_none_or(|c| c.uid != sender) => {
-                tracing::warn!(sender = ?got.sender, "a stranger's datagram is dropped");
+                tracing::warn!(
+                    sender = ?got.sender,
+                    "Dropping an IPC datagram from an unauthorized user"
+                );
             }
             Ok(got) if got.truncated => {
-                return Err(Broken(format!("a message of more than {max} bytes")));
+                return Err(Broken(format!("a message exceeds the limit of {max} bytes")));
             }
             Ok(got) => return Ok(Some(got.len)),
             Err(e) if matches!(e.raw_os_error(), Some(libc::EAGAIN | libc::EINTR)) => break,
-            Err(e) => return Err(Broken(format!("its socket is gone: {e}"))),
+            Err(e) => return Err(Broken(format!("socket error: {e}"))),
         }
     }
     Ok(None)

@@ -239,10 +239,10 @@ fn requests_with_impossible_sizes_and_ids() {
     }
     service.wait_closed(count);
     for why in service.closed() {
-        assert!(why.starts_with("the client broke the protocol: "), "{why}");
+        assert!(why.starts_with("protocol error from the client: "), "{why}");
     }
     Raw::connect(&name, 12328).message(-3, 16, 16);
-    assert_eq!(service.wait_closed(count + 1), "the client said goodbye");
+    assert_eq!(service.wait_closed(count + 1), "the client disconnected");
     good.check();
 }
 
@@ -307,7 +307,7 @@ fn a_client_that_never_reads_is_dropped_with_one_line() {
                 break;
             }
         }
-        assert_eq!(service.wait_closed(1), "the client does not read what it is sent");
+        assert_eq!(service.wait_closed(1), "the client is not reading its messages");
         // What is still on its way to all clients is not for the next one.
         service.stats();
         service.wait_for(|entry| matches!(entry, Log::Blocked(_)));
@@ -345,7 +345,7 @@ fn many_clients_that_never_read_stay_within_what_all_may_take() {
             break;
         }
     }
-    assert_eq!(service.wait_closed(1), "the client does not read what it is sent");
+    assert_eq!(service.wait_closed(1), "the client is not reading its messages");
     deaf.clear();
 }
 
