@@ -10,17 +10,19 @@ use sansio::edge::{FileStep, Output};
 pub(crate) struct Digest {
     pub(crate) count: u64,
     pub(crate) hash: u64,
+    /// Whether an output had a text for the log, which the hash leaves out.
+    pub(crate) has_log_text: bool,
 }
 
 impl Default for Digest {
     fn default() -> Self {
-        Self { count: 0, hash: 0x9e37_79b9_7f4a_7c15 }
+        Self { count: 0, hash: 0x9e37_79b9_7f4a_7c15, has_log_text: false }
     }
 }
 
 impl Digest {
-    /// Adds an output with all its fields. The frequent ones with bytes in them
-    /// go without the detour over text.
+    /// Adds an output with all its fields except texts for the log, so that rewording a message
+    /// does not invalidate recordings. The frequent outputs with bytes in them are not formatted.
     pub(crate) fn add<J: Debug>(&mut self, output: &Output<J>) {
         self.count += 1;
         match output {
@@ -38,6 +40,14 @@ impl Digest {
                 self.bytes(bytes);
             }
             Output::Files { id, lane, steps } => self.files(id.0, lane.0, steps),
+            Output::Log { part, level, .. } => {
+                self.has_log_text = true;
+                self.text(format_args!("log {part} {level:?}"));
+            }
+            Output::Close { conn, .. } => {
+                self.has_log_text = true;
+                self.text(format_args!("close {}", conn.0));
+            }
             other => self.text(format_args!("{other:?}")),
         }
     }
@@ -90,17 +100,30 @@ impl Write for Digest {
 
 #[cfg(test)]
 mod tests {
-    use sansio::edge::{Link, PersistId};
+    use sansio::edge::{Conn, Level, Link, PersistId};
 
     use super::*;
 
+    fn of(outputs: &[Output<u8>]) -> Digest {
+        let mut digest = Digest::default();
+        outputs.iter().for_each(|output| digest.add(output));
+        digest
+    }
+
+    #[test]
+    fn only_the_wording_of_log_texts_is_left_out() {
+        let log = |part, level, text: &str| of(&[Output::Log { part, level, text: text.into() }]);
+        assert_eq!(log("MAIN", Level::Error, "old"), log("MAIN", Level::Error, "new"));
+        assert_ne!(log("MAIN", Level::Error, "old"), log("MAIN", Level::Notice, "old"));
+        assert_ne!(log("MAIN", Level::Error, "old"), log("TOTEM", Level::Error, "old"));
+        let close = |conn, why: &str| of(&[Output::Close { conn: Conn(conn), why: why.into() }]);
+        assert_eq!(close(1, "old"), close(1, "new"));
+        assert_ne!(close(1, "old"), close(2, "old"));
+        assert!(close(1, "old").has_log_text && !of(&[Output::Ready]).has_log_text);
+    }
+
     #[test]
     fn every_field_counts() {
-        let of = |outputs: &[Output<u8>]| {
-            let mut digest = Digest::default();
-            outputs.iter().for_each(|output| digest.add(output));
-            digest
-        };
         let send = |port, bytes: &[u8]| Output::Send {
             link: Link(0),
             to: ([127, 0, 0, 1], port).into(),

@@ -90,6 +90,10 @@ pub struct Header {
     /// Whether records between the segment before and this one are lost.
     #[prost(bool, tag = "12")]
     pub after_loss: bool,
+    /// Whether [`Outputs::digest`] leaves out texts for the log. Where it includes them, it depends
+    /// on the wording of the version that made the recording.
+    #[prost(bool, tag = "13")]
+    pub digests_omit_log_text: bool,
 }
 
 /// The time of an input, as the core was told it.

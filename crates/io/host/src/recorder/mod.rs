@@ -233,6 +233,7 @@ impl Recorder {
             has_snapshot: snapshot.is_some(),
             snapshot_missing,
             after_loss: lost.is_some(),
+            digests_omit_log_text: true,
             ..self.header.clone()
         };
         let needed = snapshot.as_ref().map_or(0, Vec::len) + header.setup.len() + 4096;

@@ -5,6 +5,7 @@
 //! to be had, or inputs are missing, replay says so and goes on at the next
 //! segment that has one. After each record the digest of the outputs is
 //! compared with the recorded one, and at each snapshot the core's own with it.
+//! The wording of log lines is not compared.
 
 mod read;
 mod show;
@@ -65,8 +66,13 @@ pub fn replay<D: Daemon>(
     make: impl Fn(Now, &[u8]) -> Result<D, String>,
     mut tell: impl FnMut(Step<'_, D::Output>),
 ) -> Report {
-    let mut player =
-        Player { core: None, pending: Pending::None, life: None, report: Report::default() };
+    let mut player = Player {
+        core: None,
+        pending: Pending::None,
+        life: None,
+        digests_omit_log_text: false,
+        report: Report::default(),
+    };
     for path in paths {
         match read(path) {
             Ok(segment) => player.play(&segment, &make, &mut tell),
@@ -81,6 +87,8 @@ struct Player<D: Daemon> {
     pending: Pending,
     /// The life that the core is in, when the next segment can go on with it.
     life: Option<Life>,
+    /// From the header of the current segment.
+    digests_omit_log_text: bool,
     report: Report,
 }
 
@@ -108,6 +116,7 @@ impl<D: Daemon> Player<D> {
     ) {
         let name = segment.path.display().to_string();
         let header = &segment.header;
+        self.digests_omit_log_text = header.digests_omit_log_text;
         self.begin(&name, header, make, tell);
         let next = header.segment.saturating_add(1);
         let life = Life { pid: header.pid, started_wall: header.started_wall, next };
@@ -278,6 +287,11 @@ impl<D: Daemon> Player<D> {
             return;
         }
         let (recorded, count) = (outputs.count, digest.count);
+        // A digest that includes log texts cannot be reproduced with other wording. Only the number
+        // of such a record's outputs is checked, and it does not count as verified.
+        if recorded == count && digest.has_log_text && !self.digests_omit_log_text {
+            return;
+        }
         let text = if recorded == count {
             format!(
                 "record {number}: the content of the {count} outputs differs from the recording"
