@@ -248,7 +248,7 @@ impl<D: Daemon> Drive<D> {
         self.run_due(now);
         if self.core.pause_limit().is_some_and(|limit| gap > limit) {
             let ms = u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
-            tracing::warn!("This process was not scheduled for {ms} ms");
+            tracing::warn!("This process was paused for {ms} ms");
             self.handle(now, Input::Paused { ms });
         }
         now
