@@ -34,7 +34,7 @@ pub(crate) const TOTEM_U32: [&str; 30] = [
     "netmtu",
 ];
 
-const TOTEM_OTHER: [&str; 19] = [
+pub(crate) const TOTEM_OTHER: [&str; 19] = [
     "block_unlisted_ips",
     "cancel_token_hold_on_retransmit",
     "clear_node_high_bit",
@@ -56,7 +56,7 @@ const TOTEM_OTHER: [&str; 19] = [
     "vsftype",
 ];
 
-const QUORUM: [&str; 13] = [
+pub(crate) const QUORUM: [&str; 13] = [
     "allow_downscale",
     "auto_tie_breaker",
     "auto_tie_breaker_node",
@@ -72,7 +72,7 @@ const QUORUM: [&str; 13] = [
     "wait_for_all",
 ];
 
-const LOGGING: [&str; 15] = [
+pub(crate) const LOGGING: [&str; 16] = [
     "blackbox",
     "debug",
     "fileline",
@@ -88,9 +88,10 @@ const LOGGING: [&str; 15] = [
     "to_file",
     "to_logfile",
     "to_stderr",
+    "to_syslog",
 ];
 
-const SYSTEM: [&str; 6] = [
+pub(crate) const SYSTEM: [&str; 6] = [
     "allow_knet_handle_fallback",
     "move_to_root_cgroup",
     "priority",
@@ -99,7 +100,9 @@ const SYSTEM: [&str; 6] = [
     "state_dir",
 ];
 
-const NOZZLE: [&str; 4] = ["ipaddr", "ipprefix", "macaddr", "name"];
+pub(crate) const NODE: [&str; 3] = ["name", "nodeid", "quorum_votes"];
+
+pub(crate) const NOZZLE: [&str; 4] = ["ipaddr", "ipprefix", "macaddr", "name"];
 
 /// Sections of 1.x and of other programs, whose keys are kept without a word.
 const ELSEWHERE: [&str; 7] =
@@ -120,14 +123,14 @@ pub(crate) fn is_known(path: &str) -> bool {
 
 /// Whether a key of a logging section is one that somebody reads.
 pub(crate) fn is_logging(key: &str) -> bool {
-    LOGGING.contains(&key) || key == "to_syslog"
+    LOGGING.contains(&key)
 }
 
 /// Whether a key of a node is one that somebody reads.
 pub(crate) fn is_node(key: &str) -> bool {
     let link = key.strip_prefix("ring").and_then(|rest| rest.strip_suffix("_addr"));
     let is_address = link.is_some_and(|link| link.parse::<u32>().is_ok());
-    is_address || ["name", "nodeid", "quorum_votes"].contains(&key)
+    is_address || NODE.contains(&key)
 }
 
 fn is_totem(key: &str) -> bool {

@@ -404,4 +404,6 @@ fn integer(key: &str, text: &[u8], kind: Type) -> Result<Value, Reason> {
 }
 
 #[cfg(test)]
+mod manual_tests;
+#[cfg(test)]
 mod tests;

@@ -18,7 +18,7 @@ pub(super) struct Interface {
     members: Vec<(Value, u32)>,
 }
 
-const NUMBERS: [(&str, Type); 7] = [
+pub(super) const NUMBERS: [(&str, Type); 7] = [
     ("mcastport", Type::U16),
     ("ttl", Type::U8),
     ("knet_link_priority", Type::U8),
@@ -27,7 +27,7 @@ const NUMBERS: [(&str, Type); 7] = [
     ("knet_ping_precision", Type::U32),
     ("knet_pong_count", Type::U32),
 ];
-const TEXTS: [&str; 4] = ["bindnetaddr", "mcastaddr", "broadcast", "knet_transport"];
+pub(super) const TEXTS: [&str; 4] = ["bindnetaddr", "mcastaddr", "broadcast", "knet_transport"];
 
 impl Interface {
     pub(super) fn begin(&mut self) {

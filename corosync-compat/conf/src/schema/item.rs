@@ -21,6 +21,13 @@ const QUORUM_U8: [&str; 6] = [
     "wait_for_all",
 ];
 
+pub(super) const DEVICE_NUMBERS: [(&str, Type); 4] = [
+    ("master_wins", Type::U8),
+    ("sync_timeout", Type::U32),
+    ("timeout", Type::U32),
+    ("votes", Type::U32),
+];
+
 /// Keys with a closed set of values, and what is said about others.
 const CHOICES: [(&str, &[&str], &str); 9] = [
     ("totem.ip_version", &["ipv4", "ipv6", "ipv6-4", "ipv4-6"], "Invalid ip_version type"),
@@ -147,11 +154,10 @@ fn number_type(section: Section, path: &str, key: &str) -> Option<Type> {
         Section::Totem if path == "totem.config_version" => Some(Type::U64),
         Section::Quorum if QUORUM_U32.contains(&below("quorum.")) => Some(Type::U32),
         Section::Quorum if QUORUM_U8.contains(&below("quorum.")) => Some(Type::U8),
-        Section::Device => match below("quorum.device.") {
-            "timeout" | "sync_timeout" | "votes" => Some(Type::U32),
-            "master_wins" => Some(Type::U8),
-            _ => None,
-        },
+        Section::Device => {
+            let name = below("quorum.device.");
+            DEVICE_NUMBERS.into_iter().find(|(known, _)| *known == name).map(|(_, kind)| kind)
+        }
         Section::Resources if key == "watchdog_timeout" => Some(Type::U32),
         Section::ResourcesPolled if key == "poll_period" => Some(Type::U64),
         _ => None,
