@@ -21,6 +21,13 @@ const QUORUM_U8: [&str; 6] = [
     "wait_for_all",
 ];
 
+pub(super) const DEVICE_NUMBERS: [(&str, Type); 4] = [
+    ("master_wins", Type::U8),
+    ("sync_timeout", Type::U32),
+    ("timeout", Type::U32),
+    ("votes", Type::U32),
+];
+
 /// Keys with a closed set of values, and what is said about others.
 const CHOICES: [(&str, &[&str], &str); 9] = [
     ("totem.ip_version", &["ipv4", "ipv6", "ipv6-4", "ipv4-6"], "Invalid ip_version type"),
@@ -130,7 +137,7 @@ impl Reader<'_> {
         let name = String::from_utf8_lossy(value);
         let number = integer("", value, Type::U32).ok().and_then(|v| v.as_u32());
         if number == Some(NOBODY) {
-            return Err(format!("{key} {name} is no {what}"));
+            return Err(format!("{key} {name} is not a valid {what} ID"));
         }
         let number = number.or_else(|| known.get(name.as_ref()).copied()).ok_or_else(|| {
             format!("The '{name}' {what} is not found in {place}, please read the documentation.")
@@ -147,11 +154,10 @@ fn number_type(section: Section, path: &str, key: &str) -> Option<Type> {
         Section::Totem if path == "totem.config_version" => Some(Type::U64),
         Section::Quorum if QUORUM_U32.contains(&below("quorum.")) => Some(Type::U32),
         Section::Quorum if QUORUM_U8.contains(&below("quorum.")) => Some(Type::U8),
-        Section::Device => match below("quorum.device.") {
-            "timeout" | "sync_timeout" | "votes" => Some(Type::U32),
-            "master_wins" => Some(Type::U8),
-            _ => None,
-        },
+        Section::Device => {
+            let name = below("quorum.device.");
+            DEVICE_NUMBERS.into_iter().find(|(known, _)| *known == name).map(|(_, kind)| kind)
+        }
         Section::Resources if key == "watchdog_timeout" => Some(Type::U32),
         Section::ResourcesPolled if key == "poll_period" => Some(Type::U64),
         _ => None,

@@ -5,6 +5,7 @@
 //! to be had, or inputs are missing, replay says so and goes on at the next
 //! segment that has one. After each record the digest of the outputs is
 //! compared with the recorded one, and at each snapshot the core's own with it.
+//! The wording of log lines is not compared.
 
 mod read;
 mod show;
@@ -65,8 +66,13 @@ pub fn replay<D: Daemon>(
     make: impl Fn(Now, &[u8]) -> Result<D, String>,
     mut tell: impl FnMut(Step<'_, D::Output>),
 ) -> Report {
-    let mut player =
-        Player { core: None, pending: Pending::None, life: None, report: Report::default() };
+    let mut player = Player {
+        core: None,
+        pending: Pending::None,
+        life: None,
+        digests_omit_log_text: false,
+        report: Report::default(),
+    };
     for path in paths {
         match read(path) {
             Ok(segment) => player.play(&segment, &make, &mut tell),
@@ -81,6 +87,8 @@ struct Player<D: Daemon> {
     pending: Pending,
     /// The life that the core is in, when the next segment can go on with it.
     life: Option<Life>,
+    /// From the header of the current segment.
+    digests_omit_log_text: bool,
     report: Report,
 }
 
@@ -108,6 +116,7 @@ impl<D: Daemon> Player<D> {
     ) {
         let name = segment.path.display().to_string();
         let header = &segment.header;
+        self.digests_omit_log_text = header.digests_omit_log_text;
         self.begin(&name, header, make, tell);
         let next = header.segment.saturating_add(1);
         let life = Life { pid: header.pid, started_wall: header.started_wall, next };
@@ -118,7 +127,10 @@ impl<D: Daemon> Player<D> {
             self.life = continues.then_some(life);
         }
         if let Some(damage) = &segment.damage {
-            self.lose_core(&format!("{name}: {damage}; what follows cannot be replayed"), tell);
+            self.lose_core(
+                &format!("{name}: {damage}; the rest of the segment cannot be replayed"),
+                tell,
+            );
         }
     }
 
@@ -143,7 +155,7 @@ impl<D: Daemon> Player<D> {
                 let reason = match (header.after_loss, header.snapshot_missing.as_str()) {
                     (true, _) => "it follows lost records and has no snapshot".to_string(),
                     (false, "") => {
-                        "it begins in the middle of a life and has no snapshot".to_string()
+                        "it does not begin at the daemon's start and has no snapshot".to_string()
                     }
                     (false, why) => format!("its snapshot is missing: {why}"),
                 };
@@ -158,7 +170,10 @@ impl<D: Daemon> Player<D> {
                 self.collect(0, tell);
             }
             Err(why) => {
-                self.miss(&format!("{name}: no core from the setup in its header: {why}"), tell);
+                self.miss(
+                    &format!("{name}: cannot create the core from the recorded setup: {why}"),
+                    tell,
+                );
             }
         }
     }
@@ -198,7 +213,10 @@ impl<D: Daemon> Player<D> {
         if core.snapshot().as_deref() == Some(state) {
             self.report.snapshots_verified += 1;
         } else {
-            self.differ(&format!("{name}: the core's state is not the recorded snapshot"), tell);
+            self.differ(
+                &format!("{name}: the core's state differs from the recorded snapshot"),
+                tell,
+            );
         }
     }
 
@@ -228,7 +246,8 @@ impl<D: Daemon> Player<D> {
         if due != Some(Mono(deadline.due)) {
             let wanted = due.map_or("none".to_string(), |due| due.to_string());
             let text = format!(
-                "record {number}: the recorded core wanted to be woken at {}, this one wants {wanted}",
+                "record {number}: the recorded deadline is {}, but the replayed deadline is \
+                 {wanted}",
                 Mono(deadline.due)
             );
             return self.differ(&text, tell);
@@ -242,7 +261,7 @@ impl<D: Daemon> Player<D> {
         if handled {
             return self.collect(number, tell);
         }
-        self.lose_core(&format!("record {number}: the core panics"), tell);
+        self.lose_core(&format!("record {number}: the core panicked"), tell);
     }
 
     /// Drains the core and keeps the digest for comparison.
@@ -268,10 +287,17 @@ impl<D: Daemon> Player<D> {
             return;
         }
         let (recorded, count) = (outputs.count, digest.count);
+        // A digest that includes log texts cannot be reproduced with other wording. Only the number
+        // of such a record's outputs is checked, and it does not count as verified.
+        if recorded == count && digest.has_log_text && !self.digests_omit_log_text {
+            return;
+        }
         let text = if recorded == count {
-            format!("record {number}: {count} outputs, but others than recorded")
+            format!(
+                "record {number}: the content of the {count} outputs differs from the recording"
+            )
         } else {
-            format!("record {number}: {count} outputs, recorded were {recorded}")
+            format!("record {number}: {count} outputs, but the recording has {recorded}")
         };
         self.differ(&text, tell);
     }
