@@ -56,10 +56,10 @@ fn without_a_key_that_can_be_used_nothing_starts() {
         ("missing", "Could not open /etc/corosync/authkey: No such file"),
         ("short", "Could only read 1016 bits of minimum 1024 bits from /etc/corosync/authkey"),
         ("uniform", "the key /etc/corosync/authkey is one byte repeated"),
-        ("writable", "can be written by others (mode 0402)"),
-        ("group", "can be written by others (mode 0420)"),
-        ("owner", "could replace it: chown root /etc/corosync/authkey"),
-        ("fifo", "is no regular file"),
+        ("writable", "can be written by other users (mode 0402)"),
+        ("group", "can be written by other users (mode 0420)"),
+        ("owner", "could replace it; run chown root /etc/corosync/authkey"),
+        ("fifo", "is not a regular file"),
     ] {
         let part = part(&text, heading);
         assert!(part.contains(words), "{heading}: {part}");
@@ -130,7 +130,7 @@ fn a_node_with_a_key_shows_what_it_refuses_and_keeps_its_lives_apart() {
     let refused = part(&text, "refused");
     assert!(refused.contains("stats.crypto.not_authenticated (u64) = "), "{refused}");
     assert!(refused.contains("\n8\n"), "{refused}");
-    assert!(refused.contains("anybody can read the key"), "{refused}");
+    assert!(refused.contains("is readable by all users"), "{refused}");
     assert!(refused.contains("from 10.9.9.1: not authenticated"), "{refused}");
     assert!(refused.contains("mode 600") && refused.contains("a later life"), "{refused}");
     let damaged = part(&text, "damaged");
@@ -148,7 +148,7 @@ fn knet_is_refused_with_the_line_that_says_so() {
     );
     for (heading, line) in [("said", 4), ("implied", 2)] {
         let part = part(&text, heading);
-        let place = format!("not built yet (/etc/corosync/corosync.conf:{line})");
+        let place = format!("'transport: udp' on all nodes (/etc/corosync/corosync.conf:{line})");
         assert!(part.contains(&place), "{heading}: {part}");
         assert!(part.contains("test 8\n") && part.contains("start 8\n"), "{heading}: {part}");
     }

@@ -51,7 +51,7 @@ fn a_timer_out_of_bounds_changes_nothing() {
     "#;
     let text = printed(&in_namespaces(OURS, session));
     assert!(text.starts_with("runtime.config.totem.token (u32) = 3000\n"), "{text}");
-    assert!(text.contains("going on as before"), "{text}");
+    assert!(text.contains("Keeping the previous totem and quorum settings"), "{text}");
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn logging_follows_the_map_and_the_file() {
         corosync-cfgtool -R >/dev/null
         wait_until grep -q "Config reload requested by node 1" /run/cfg && echo "own file"
         grep -q "CFG" /run/second || echo "nowhere else"
-        wait_until grep -q "MAIN.*the logs stay as they are.*logging.debug = unheard-of" /run/second && echo "said"
+        wait_until grep -q "MAIN.*Keeping the previous logging settings.*logging.debug = unheard-of" /run/second && echo "said"
         sed -i 's, logfile: .*, logfile: /run/third\n    debug: on,' /etc/corosync/corosync.conf
         corosync-cfgtool -R >/dev/null
         corosync-cmapctl -s runtime.force_gather str yes

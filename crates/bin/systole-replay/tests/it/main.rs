@@ -119,7 +119,7 @@ fn run_drives_the_core_and_finds_differences() {
     let (code, out, _) = run(&["run", "--core", "mini-ring"], &recording.0);
     // The first outputs of a ring are missing in this recording.
     assert_eq!(code, Some(1), "{out}");
-    assert!(out.contains("-> Observe(RingUp)") && out.contains("recorded were 0"), "{out}");
+    assert!(out.contains("-> Observe(RingUp)") && out.contains("recording has 0"), "{out}");
     let wrong = Deadline { number: 1, at: Some(time(9)), due: time(9).mono };
     recording.write(0, vec![Kind::Header(header), Kind::Deadline(wrong)]);
     assert_eq!(run(&["run", "--core", "mini-ring"], &recording.0).0, Some(1));
