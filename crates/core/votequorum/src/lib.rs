@@ -413,7 +413,7 @@ impl VoteQuorum {
             self.device.votes = 0;
         }
         self.device.votes = resolved.device_votes.unwrap_or(self.device.votes);
-        let expected = self.expected_at_least();
+        let expected = self.expected_at_least(resolved.listed_votes);
         let listed = self.config.nodes.map(|nodes| (nodes.own_votes, resolved.listed_votes));
         let votes = listed.map_or(self.config.votes.unwrap_or(1), |(own, _)| own);
         let own = self.own_mut();
@@ -430,12 +430,16 @@ impl VoteQuorum {
     }
 
     /// What is expected of the whole cluster; 0: what the nodelist says.
-    fn expected_at_least(&self) -> u32 {
+    fn expected_at_least(&self, listed_votes: u32) -> u32 {
         let configured = self.config.expected_votes.unwrap_or(0);
         if self.config.highest_seen {
             return self.expect_highest_seen();
         }
-        if self.tracks() { configured.max(self.tracked) } else { configured }
+        if !self.tracks() || self.tracked == 0 {
+            return configured;
+        }
+        // [VQ-6] A number that was stored before nodes were added must not lower the quorum.
+        self.tracked.max(if configured == 0 { listed_votes } else { configured })
     }
 
     fn publish_configuration(&mut self) {

@@ -193,6 +193,19 @@ fn expected_votes_survive_a_restart() {
 }
 
 #[test]
+fn stored_expected_votes_do_not_override_a_longer_nodelist() {
+    let mut model = Model::new(5, Config { expected_votes_tracking: true, ..equal(5) });
+    for node in [1, 2] {
+        // Written while the cluster had three nodes.
+        let member = model.members.get_mut(&ha_types::Node(node)).expect("a member");
+        member.files.push(vec![3, 0, 0, 0]);
+        model.boot(node);
+    }
+    model.become_rings(&[&[1, 2], &[3, 4, 5]]);
+    assert_eq!(model.quorate(), [3, 4, 5]);
+}
+
+#[test]
 fn what_is_not_on_disk_does_not_count() {
     let config = Config { expected_votes_tracking: true, ..equal(3) };
     let mut model = Model::new(0, config);
