@@ -26,7 +26,7 @@ pub fn is_privileged(user: &str) -> bool {
     user.is_empty() || PRIVILEGED.contains(&user)
 }
 
-fn is_enabled(doc: &Document) -> bool {
+pub(crate) fn is_enabled(doc: &Document) -> bool {
     let Some(options) = doc.root().child("configuration").and_then(|c| c.child("crm_config"))
     else {
         return false;

@@ -30,7 +30,7 @@ pub use access::Access;
 pub use config::{is_privileged, needed};
 pub use denied::{Act, Denied};
 pub use patch::{ReadablePatch, readable_patch};
-pub use rules::Acl;
+pub use rules::{Acl, complaints};
 
 #[cfg(test)]
 mod tests;

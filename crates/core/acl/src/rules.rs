@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use ha_xml::xpath::{Pattern, XPath};
 use ha_xml::{Document, NodeRef};
 
+use crate::config::is_enabled;
+
 /// Permissions of one user; with more he has none.
 const MOST_RULES: usize = 16_384;
 
@@ -49,6 +51,26 @@ pub struct Acl {
     complaints: Vec<String>,
 }
 
+/// Describes the permissions and role references that are assigned to a user or group but cannot
+/// be used, one sentence each. The list is empty while `enable-acl` is off.
+///
+/// Each role is read once, however many users have it. A user who exceeds the limit on the number
+/// of permissions only through shared roles may therefore go unreported.
+pub fn complaints(doc: &Document) -> Vec<String> {
+    let Some(acls) = only_acls(doc).filter(|_| is_enabled(doc)) else { return Vec::new() };
+    let roles = roles(acls);
+    let mut unpacked = BTreeSet::new();
+    let mut complaints = Vec::new();
+    for entry in acls.elements() {
+        if matches!(entry.name(), "acl_target" | "acl_user" | "acl_group") {
+            let mut acl = Acl::empty("");
+            acl.unpack(entry, &roles, &mut unpacked);
+            complaints.append(&mut acl.complaints);
+        }
+    }
+    complaints
+}
+
 impl Acl {
     /// Collects what the document gives a user, who is a member of these groups
     /// (of the operating system, those that list him).
@@ -58,14 +80,7 @@ impl Acl {
     /// `acl_permission`) and in the one before (`acl_user`, `role_ref`,
     /// permissions as elements `read`, `write`, `deny`).
     pub fn of(doc: &Document, user: &str, groups: &[String]) -> Self {
-        let mut acl = Self {
-            user: user.into(),
-            rules: Vec::new(),
-            too_many: false,
-            expression_bytes: 0,
-            has_any: false,
-            complaints: Vec::new(),
-        };
+        let mut acl = Self::empty(user);
         let Some(acls) = only_acls(doc) else { return acl };
         let roles = roles(acls);
         let mut unpacked = BTreeSet::new();
@@ -88,9 +103,15 @@ impl Acl {
         &self.user
     }
 
-    /// What could not be used of his permissions, one sentence each.
-    pub fn complaints(&self) -> &[String] {
-        &self.complaints
+    fn empty(user: &str) -> Self {
+        Self {
+            user: user.into(),
+            rules: Vec::new(),
+            too_many: false,
+            expression_bytes: 0,
+            has_any: false,
+            complaints: Vec::new(),
+        }
     }
 
     /// The entry and the roles that it names, each role once: permissions do
@@ -161,7 +182,7 @@ impl Acl {
 
     fn exceed(&mut self, why: &str) {
         if !self.too_many {
-            self.complaints.push(format!("{why}; user {:?} is denied all access", self.user));
+            self.complaints.push(format!("{why}; the affected users are denied all access"));
         }
         self.too_many = true;
     }

@@ -1,6 +1,6 @@
-//! Warns about settings of the CIB that this daemon does not act on [BASED-22].
+//! Warns about settings of the CIB that this daemon does not act on [BASED-22], [BASED-24].
 
-use ha_xml::NodeRef;
+use ha_xml::{Document, NodeRef};
 use sansio::edge::Level;
 
 use crate::Based;
@@ -9,10 +9,14 @@ use crate::Based;
 /// satisfies any `cluster-ipc-limit` up to it.
 pub const DAEMON_BACKLOG: usize = 1 << 20;
 
+/// The most ACL errors that are logged individually.
+const ACL_WARNINGS_MAX: usize = 100;
+
 impl Based {
     /// Logs each warning that did not apply to the previous CIB.
     pub(crate) fn warn_about_unserved_settings(&mut self) {
-        let warnings = warnings(self.cib.document().root());
+        let mut warnings = warnings(self.cib.document().root());
+        warnings.extend(acl_warnings(self.cib.document()));
         let previous = std::mem::replace(&mut self.unserved, warnings.clone());
         for text in warnings.into_iter().filter(|text| !previous.contains(text)) {
             self.log(Level::Warning, text);
@@ -43,4 +47,13 @@ fn warnings(cib: NodeRef<'_>) -> Vec<String> {
         }
     }
     warnings
+}
+
+fn acl_warnings(cib: &Document) -> Vec<String> {
+    let mut complaints = acl::complaints(cib);
+    if complaints.len() > ACL_WARNINGS_MAX {
+        complaints.truncate(ACL_WARNINGS_MAX);
+        complaints.push(format!("only the first {ACL_WARNINGS_MAX} errors are logged"));
+    }
+    complaints.iter().map(|what| format!("Invalid ACL configuration: {what}")).collect()
 }

@@ -89,7 +89,7 @@ fn targets_groups_and_roles_add_up() {
     assert_eq!(labels(&doc, "alice", &["users", "admins"]), [p1, p2]);
     assert_eq!(labels(&doc, "bob", &["admins"]), [p2]);
     assert_eq!(labels(&doc, "x", &[]), [""; 0]);
-    let complaints = Acl::of(&doc, "alice", &[]).complaints().to_vec();
+    let complaints = crate::complaints(&doc);
     assert_eq!(complaints, ["acl_target \"alice\" names role \"nowhere\", which does not exist"]);
 }
 
@@ -116,7 +116,7 @@ fn what_cannot_be_used_is_told() {
          <acl_permission xpath='/cib'/>\
          <acl_permission id='p4' kind='read' reference=\"it's\"/></acl_role>");
     let acl = Acl::of(&doc, "alice", &[]);
-    let complaints = acl.complaints().join("\n");
+    let complaints = crate::complaints(&doc).join("\n");
     for (number, part) in [
         "acl_permission \"p1\" of acl_role \"r\" is ignored: invalid XPath \"//a[\": ",
         "acl_permission \"p2\" of acl_role \"r\" has no xpath, object-type or reference",
@@ -160,5 +160,15 @@ fn a_long_deny_is_enforced_and_one_beyond_a_limit_denies_everything() {
     let deep = format!("{}//nothing{}", "(".repeat(200), ")".repeat(200));
     let doc = alices(&format!("write /cib\ndeny {deep}"));
     assert!(super::judged(&doc, change).is_err());
-    assert!(super::alice(&doc).complaints()[0].contains("the limit of 128 levels"));
+    assert!(crate::complaints(&doc)[0].contains("the limit of 128 levels"));
+}
+
+#[test]
+fn a_shared_role_is_reported_once_and_only_while_acls_are_enabled() {
+    let mut doc = cib("<acl_group id='staff'><role id='r'/></acl_group>\
+         <acl_target id='bob'><role id='r'/></acl_target>\
+         <acl_role id='r'><acl_permission id='p' kind='deny' xpath='//a['/></acl_role>");
+    assert_eq!(crate::complaints(&doc).len(), 1);
+    super::set(&mut doc, "o-acl", "value", "false");
+    assert!(crate::complaints(&doc).is_empty());
 }

@@ -1,6 +1,7 @@
 //! What administrators find in the log.
 
-use super::kit::{Kit, PROPERTY, ROOT, SYNC, request};
+use super::clients::RESTRICTED;
+use super::kit::{Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};
 
 #[test]
 fn configuration_changes_are_logged_as_diffs() {
@@ -32,4 +33,27 @@ fn settings_that_are_not_served_get_one_warning() {
     assert!(kit.logged("instead of cluster-ipc-limit=many") && !kit.logged("Not listening"));
     let restarted = Kit::on(kit.based.cib().document(), |_| {});
     assert!(restarted.logged("Not listening on remote-clear-port=9998"));
+}
+
+#[test]
+fn an_ignored_permission_gets_one_warning() {
+    const WARNING: &str = "Invalid ACL configuration: acl_permission \"bad-1\" of acl_role \
+                           \"bad\" is ignored: invalid XPath";
+    let cib = ha_xml::Document::parse(RESTRICTED.as_bytes()).expect("XML");
+    let mut kit = Kit::on(&cib, |_| {});
+    assert!(!kit.logged("Invalid ACL"));
+    let conn = kit.connect("cib_rw", ROOT);
+    let role = r#"<acl_role id="bad">
+        <acl_permission id="bad-1" kind="deny" xpath="//a["/></acl_role>"#;
+    let group = r#"<acl_group id="staff"><role id="bad"/></acl_group>"#;
+    let user = r#"<acl_target id="newcomer"><role id="bad"/></acl_target>"#;
+    for (element, warns) in [(role, false), (group, true), (user, false)] {
+        let got = kit.ask(conn, &request("cib_create", SYNC, "cib_section=\"acls\"", element));
+        assert_eq!((code(&got), kit.logged(WARNING)), (Some(0), warns), "{element}");
+    }
+    // As upstream does, the daemon keeps serving a user who has the invalid permission.
+    let member = kit.connect("cib_rw", MEMBER);
+    assert_eq!(code(&kit.ask(member, &request("cib_query", SYNC, "", ""))), Some(0));
+    assert!(!kit.logged("Invalid ACL"));
+    assert!(Kit::on(kit.based.cib().document(), |_| {}).logged(WARNING));
 }
