@@ -308,7 +308,8 @@ fn print_addresses(node: u32) -> Result<(), Exit> {
     Ok(())
 }
 
-/// A refused shutdown is said and, as ever, no failure.
+/// A refused shutdown is a failure. With `force`, an error leaves the status at 0, as upstream's
+/// does: corosync.service runs that form as `ExecStop`, and systemd would mark the unit as failed.
 fn shutdown(force: bool) -> Result<(), Exit> {
     let mut cfg = open_cfg()?;
     print("Shutting down corosync\n");
@@ -325,6 +326,9 @@ fn shutdown(force: bool) -> Result<(), Exit> {
     }
     if let Err(e) = result {
         say(format!("Could not shutdown (error = {})\n", e.code()));
+        if !force {
+            return Err(Exit::Failure);
+        }
     }
     Ok(())
 }

@@ -70,9 +70,12 @@ fn groups_are_listed_alike() {
 fn an_objection_holds_a_shutdown_back_unless_forced() {
     let mut node = alone(VOTEQUORUM);
     let client = Client::start(&node, "");
-    let vetoed = same(&node, "corosync-cfgtool -H");
-    assert_eq!(vetoed.stderr, "Could not shutdown (error = 10)\n");
-    assert_eq!(vetoed.status, Some(0));
+    let [theirs, ours] = [Whose::Debian, Whose::Ours]
+        .map(|whose| Did::of(&node.run(whose, User::Root, "corosync-cfgtool -H", "")));
+    assert_eq!(theirs.stderr, "Could not shutdown (error = 10)\n");
+    // Upstream reports success although the daemon keeps running.
+    assert_eq!(theirs.status, Some(0));
+    assert_eq!(ours, Did { status: Some(1), ..theirs });
     let forced = Did::of(&node.run(Whose::Ours, User::Root, "corosync-cfgtool -H --force", ""));
     assert_eq!((forced.stderr.as_str(), forced.status), ("", Some(0)));
     node.await_end();
