@@ -191,8 +191,21 @@ fn a_file_is_loaded_alike() {
         assert_eq!(ours, theirs, "{name}");
         assert_eq!(same(&node, "corosync-cmapctl test."), left, "{name}");
     }
-    same(&node, "corosync-cmapctl -p /nonexistent");
     same_as(&node, User::Stranger, "corosync-cmapctl -p /etc/corosync/good", "");
+}
+
+/// Upstream exits with 0 in both cases.
+#[test]
+fn a_file_that_cannot_be_read_is_a_failure() {
+    let node = alone();
+    let load = |whose: Whose, path: &str| {
+        Did::of(&node.run(whose, User::Root, &format!("corosync-cmapctl -p {path}"), ""))
+    };
+    let theirs = load(Whose::Debian, "/nonexistent");
+    assert_eq!(load(Whose::Ours, "/nonexistent"), Did { status: Some(1), ..theirs });
+    let directory = load(Whose::Ours, "/etc/corosync");
+    assert_eq!(directory.stderr, "Could not read file: Is a directory\n");
+    assert_eq!(directory.status, Some(1));
 }
 
 /// Lines of a list whose value did not change between two calls must be the

@@ -23,23 +23,19 @@ enum Order<'a> {
     Set(Option<&'a [u8]>, Option<(&'a [u8], &'a [u8])>),
 }
 
-/// Reads `name` line by line and does at once what each says. A file that
-/// cannot be read is said, and no failure.
+/// Reads `name` line by line and applies each line at once. A file that cannot be read is a
+/// failure, although upstream exits with 0.
 pub(super) fn load(cmap: &mut Cmap, name: &[u8]) -> Result<(), Exit> {
-    let file = match File::open(Path::new(std::ffi::OsStr::from_bytes(name))) {
-        Ok(file) => file,
-        Err(e) => {
-            say(format!("Couldn't open file.: {}\n", system_text(&e)));
-            return Ok(());
-        }
-    };
+    let file = File::open(Path::new(std::ffi::OsStr::from_bytes(name)))
+        .map_err(|e| fail(format!("Couldn't open file.: {}\n", system_text(&e))))?;
     let mut lines = BufReader::new(file);
     let mut line = Vec::new();
     loop {
         line.clear();
         match lines.by_ref().take(LINE_MAX).read_until(b'\n', &mut line) {
-            Ok(0) | Err(_) => return Ok(()),
+            Ok(0) => return Ok(()),
             Ok(_) => obey(cmap, &parse(&line))?,
+            Err(e) => return Err(fail(format!("Could not read file: {}\n", system_text(&e)))),
         }
     }
 }
