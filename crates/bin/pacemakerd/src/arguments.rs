@@ -9,11 +9,11 @@ const OPTIONS: &[Opt] = &[
     Opt::new("standby", 's', "Start this node in standby mode"),
     Opt::new("shutdown", 'S', "Shut down Pacemaker on this node and wait up to 30 minutes for it"),
     Opt::new("features", 'F', "Print the version, feature set and build features, and exit"),
-    Opt::long_only("output-as", "Print the output of --features as text (default) or xml")
+    Opt::long_only("output-as", "Select the format: text (default), xml (for --features) or none")
         .takes("FORMAT"),
     Opt::long_only(
         "output-to",
-        "Write the output of --features to FILE (default: -, standard output)",
+        "Write the output of --features or --version to FILE (default: -, standard output)",
     )
     .takes("FILE"),
     Opt::new("foreground", 'f', "Has no effect: pacemakerd always runs in the foreground"),
@@ -44,10 +44,19 @@ pub(crate) struct Run {
     pub(crate) standby: bool,
 }
 
+/// The value of `--output-as`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Format {
+    #[default]
+    Text,
+    Xml,
+    None,
+}
+
 /// Where what is printed goes, and how.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Output {
-    pub(crate) xml: bool,
+    pub(crate) format: Format,
     /// To this file, not to standard output.
     pub(crate) file: Option<String>,
     /// The command line, which XML repeats.
@@ -58,7 +67,7 @@ pub(crate) struct Output {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
     Help,
-    Version,
+    Version(Output),
     Features(Output),
     ShutDown,
     Run(Run),
@@ -79,7 +88,7 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Com
             "features" => features = true,
             "shutdown" => shutdown = true,
             "version" => version = true,
-            "output-as" => output.xml = is_xml(&value.string()?)?,
+            "output-as" => output.format = parse_format(&value.string()?)?,
             "output-to" => output.file = Some(value.string()?).filter(|file| file != "-"),
             "help" | "help-all" | "help-output" => return Ok(Command::Help),
             // The remaining options have no effect.
@@ -88,16 +97,17 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Com
     }
     Ok(match (features, version, shutdown) {
         (true, ..) => Command::Features(output),
-        (_, true, _) => Command::Version,
+        (_, true, _) => Command::Version(output),
         (.., true) => Command::ShutDown,
         _ => Command::Run(run),
     })
 }
 
-fn is_xml(form: &str) -> Result<bool, Error> {
-    match form {
-        "text" | "none" => Ok(false),
-        "xml" => Ok(true),
+fn parse_format(name: &str) -> Result<Format, Error> {
+    match name {
+        "text" => Ok(Format::Text),
+        "xml" => Ok(Format::Xml),
+        "none" => Ok(Format::None),
         other => Err(format!("Error creating output format {other}").into()),
     }
 }
@@ -118,10 +128,10 @@ mod tests {
         assert_eq!(parsed("-f -p /run/x.pid -VV"), run(2, false));
         assert_eq!(parsed("--standby --pid-file=/x --foreground"), run(0, true));
         assert_eq!(parsed("-S"), Ok(Command::ShutDown));
-        assert_eq!(parsed("-$"), Ok(Command::Version));
+        assert!(matches!(parsed("-$"), Ok(Command::Version(_))));
         assert_eq!(parsed("--help-all"), Ok(Command::Help));
         let request = "pacemakerd -F --output-as=xml --output-to=/x".to_owned();
-        let output = Output { xml: true, file: Some("/x".into()), request };
+        let output = Output { format: Format::Xml, file: Some("/x".into()), request };
         assert_eq!(parsed("-F --output-as=xml --output-to=/x"), Ok(Command::Features(output)));
         for line in ["--bogus", "word", "--output-as=html -F", "-p"] {
             assert!(parsed(line).is_err(), "{line}");

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use ha_xml::{Document, EditError, Form};
 
-use crate::arguments::Output;
+use crate::arguments::{Format, Output};
 
 /// The version of Pacemaker in whose place this one stands.
 pub(crate) const VERSION: &str = "2.1.9";
@@ -16,9 +16,9 @@ const FEATURES: &[&str] = &["cibsecrets", "corosync-ge-2", "monotonic", "ncurses
 
 const CANNOT_CREATE: u8 = 73;
 
-/// What `--version` prints.
-pub(crate) fn version() -> String {
-    format!("Pacemaker {VERSION} ({})\n", build())
+/// Prints what `--version` asks for.
+pub(crate) fn show_version(output: &Output) -> ExitCode {
+    emit(output, &format!("Pacemaker {VERSION} ({})\n", build()))
 }
 
 fn build() -> String {
@@ -27,7 +27,15 @@ fn build() -> String {
 
 /// Prints what `--features` asks for.
 pub(crate) fn show(output: &Output) -> ExitCode {
-    let text = if output.xml { xml(&output.request).unwrap_or_default() } else { text() };
+    match output.format {
+        Format::Xml => emit(output, &xml(&output.request).unwrap_or_default()),
+        Format::Text | Format::None => emit(output, &text()),
+    }
+}
+
+/// With the format `none`, an output file is created but stays empty, as upstream's does.
+fn emit(output: &Output, text: &str) -> ExitCode {
+    let text = if output.format == Format::None { "" } else { text };
     let Some(file) = &output.file else {
         print!("{text}");
         return ExitCode::SUCCESS;

@@ -39,10 +39,7 @@ fn main() -> ExitCode {
             print!("{}", arguments::help());
             ExitCode::SUCCESS
         }
-        Ok(Command::Version) => {
-            print!("{}", features::version());
-            ExitCode::SUCCESS
-        }
+        Ok(Command::Version(output)) => features::show_version(&output),
         Ok(Command::Features(output)) => features::show(&output),
         Ok(Command::ShutDown) => request::shut_down(),
         Ok(Command::Run(run)) => serve(run),

@@ -23,6 +23,14 @@ fn what_is_printed_and_its_status() {
     assert!(text(&unknown.stderr).starts_with("pacemakerd: "));
 }
 
+#[test]
+fn the_format_none_prints_nothing() {
+    for option in ["--features", "--version"] {
+        let output = pacemakerd(&[option, "--output-as=none"]);
+        assert!(output.status.success() && output.stdout.is_empty(), "{option}: {output:?}");
+    }
+}
+
 /// As Debian's: without a cluster there is nobody to ask.
 #[test]
 fn a_shutdown_of_nobody_is_a_lost_connection() {
