@@ -23,9 +23,10 @@ impl Operation {
     }
 }
 
-/// [FENCE-9] Who can know how an operation has ended: its owner; of an owner that was fenced, who
-/// has done it; and who was to see to what this node has handed on. A node that says of itself
-/// that it has lost its power has not.
+/// [FENCE-9] Whether a peer may report an operation's final result: the owner may, and so may the
+/// peer to which this node forwarded the request. If the owner is also the target, any other peer
+/// may, because only the owner knows which one it asked. The target cannot report that it was
+/// fenced.
 fn may_end(from: &str, known: Option<&Operation>, verdict: &Verdict, message: &Message) -> bool {
     let attr = |name: &str| message.with(name).and_then(|node| node.attr(name));
     let is_it = |name: Option<&str>| name.is_some_and(|name| name.eq_ignore_ascii_case(from));
