@@ -43,12 +43,13 @@ pub(crate) enum Answer {
     None(String),
 }
 
-/// Whether a connection failed because the server answered that it has no memory for it. Every
-/// connection needs files in `/dev/shm`. `why` is the driver's text for the failure.
+/// Whether a connection failed for lack of memory. Every connection needs files in `/dev/shm`.
+/// `why` is the driver's text for the failure, which ends with the errno. A shortage on our side
+/// counts too, because it is no evidence of a hang and killing the daemon would not cure it.
 pub fn is_refused_for_memory(why: &str) -> bool {
     const ENOMEM: &str = "(os error 12)";
     const ENOSPC: &str = "(os error 28)";
-    why.starts_with("the server refused: ") && (why.ends_with(ENOSPC) || why.ends_with(ENOMEM))
+    why.ends_with(ENOSPC) || why.ends_with(ENOMEM)
 }
 
 /// The questions that are open.

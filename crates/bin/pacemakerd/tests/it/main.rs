@@ -50,4 +50,7 @@ fn the_core_recognizes_a_refusal_for_lack_of_memory() {
     };
     assert!(is_recognized(Errno::ENOSPC) && is_recognized(Errno::ENOMEM));
     assert!(!is_recognized(Errno::EACCES) && !is_recognized(Errno::EAGAIN));
+    let local = qb_ipc::Error::Io(std::io::Error::from_raw_os_error(Errno::ENOMEM as i32));
+    assert!(supervisor::is_refused_for_memory(&local.to_string()));
+    assert!(!supervisor::is_refused_for_memory(&qb_ipc::Error::TimedOut.to_string()));
 }
