@@ -39,8 +39,9 @@ impl Fencer {
     /// Who does not read what is sent would cost memory without end.
     pub(super) fn blocked(&mut self, conn: Conn) {
         if self.sessions.contains_key(&conn) {
-            let why = format!("client {} is not reading its messages", self.label(conn));
-            self.log(Level::Warning, format!("Evicting: {why}"));
+            let label = self.label(conn);
+            let why = "it is not reading its messages".to_owned();
+            self.log(Level::Warning, format!("Evicting client {label}: {why}"));
             self.out.push(Output::Close { conn, why });
         }
     }

@@ -147,9 +147,10 @@ fn what_is_no_xml_is_refused() {
 fn who_does_not_read_is_left() {
     let mut talk = Talk::new();
     talk.fencer.handle(NOW, Input::Blocked(MEMBER));
-    let closes = std::iter::from_fn(|| talk.fencer.poll_output())
-        .any(|output| matches!(output, Output::Close { conn: MEMBER, .. }));
-    assert!(closes);
+    let outputs: Vec<_> = std::iter::from_fn(|| talk.fencer.poll_output()).collect();
+    assert!(outputs.iter().any(|output| matches!(output, Output::Close { conn: MEMBER, .. })));
+    let line = "Evicting client (unknown): it is not reading its messages";
+    assert!(outputs.iter().any(|o| matches!(o, Output::Log { text, .. } if text == line)));
 }
 
 #[test]
