@@ -47,8 +47,10 @@ fn an_ignored_permission_gets_one_warning() {
         <acl_permission id="bad-1" kind="deny" xpath="//a["/></acl_role>"#;
     let group = r#"<acl_group id="staff"><role id="bad"/></acl_group>"#;
     let user = r#"<acl_target id="newcomer"><role id="bad"/></acl_target>"#;
-    for (element, warns) in [(role, false), (group, true), (user, false)] {
-        let got = kit.ask(conn, &request("cib_create", SYNC, "cib_section=\"acls\"", element));
+    for (op, element, warns) in
+        [("cib_create", role, false), ("cib_modify", group, true), ("cib_create", user, false)]
+    {
+        let got = kit.ask(conn, &request(op, SYNC, "cib_section=\"acls\"", element));
         assert_eq!((code(&got), kit.logged(WARNING)), (Some(0), warns), "{element}");
     }
     // As upstream does, the daemon keeps serving a user who has the invalid permission.
