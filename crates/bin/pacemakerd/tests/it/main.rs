@@ -23,6 +23,14 @@ fn what_is_printed_and_its_status() {
     assert!(text(&unknown.stderr).starts_with("pacemakerd: "));
 }
 
+#[test]
+fn the_format_none_prints_nothing() {
+    for option in ["--features", "--version"] {
+        let output = pacemakerd(&[option, "--output-as=none"]);
+        assert!(output.status.success() && output.stdout.is_empty(), "{option}: {output:?}");
+    }
+}
+
 /// As Debian's: without a cluster there is nobody to ask.
 #[test]
 fn a_shutdown_of_nobody_is_a_lost_connection() {
@@ -42,4 +50,7 @@ fn the_core_recognizes_a_refusal_for_lack_of_memory() {
     };
     assert!(is_recognized(Errno::ENOSPC) && is_recognized(Errno::ENOMEM));
     assert!(!is_recognized(Errno::EACCES) && !is_recognized(Errno::EAGAIN));
+    let local = qb_ipc::Error::Io(std::io::Error::from_raw_os_error(Errno::ENOMEM as i32));
+    assert!(supervisor::is_refused_for_memory(&local.to_string()));
+    assert!(!supervisor::is_refused_for_memory(&qb_ipc::Error::TimedOut.to_string()));
 }
