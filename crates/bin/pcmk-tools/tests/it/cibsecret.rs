@@ -20,8 +20,8 @@ crm_resource)
     case "$*" in
     *-W) [ -e /tmp/no-resource ] && { echo "Resource 'db' not found"; exit 105; }; echo running ;;
     *-g*) cat /tmp/value 2>/dev/null ;;
-    *-d*) rm -f /tmp/value ;;
-    *-p*) echo "$6" >/tmp/value ;;
+    *-d*) [ ! -e /tmp/read-only ] && rm -f /tmp/value ;;
+    *-p*) [ ! -e /tmp/read-only ] && echo "$6" >/tmp/value ;;
     esac ;;
 esac
 "#;
@@ -82,7 +82,8 @@ const LINES: &[&str] = &[
     "cibsecret set db passwd third",
     "touch /tmp/down-n2",
     "cibsecret set db passwd fourth",
-    "cibsecret delete db passwd",
+    // Without -C, Debian's script leaves the placeholder in the CIB and ours does not.
+    "cibsecret -C delete db passwd",
     "cibsecret sync",
     "rm /tmp/down-n2",
     "touch /tmp/unreachable",
@@ -106,31 +107,34 @@ const LINES: &[&str] = &[
 ];
 
 /// What is done around each line, in a place of its own.
-fn script() -> String {
+fn script(lines: &[&str]) -> String {
     let mut text = "mount --make-rprivate / || exit\n\
         for folder in /run /var/lib/pacemaker; do mount -t tmpfs room $folder || exit; done\n\
         cp -aL \"${0%/*}\" /run/bin && mount -t tmpfs room /tmp || exit\n\
         printf 'n1\\nn2\\n' >/tmp/nodes\n\
         bash -c 'exec -a /usr/lib/pacemaker/pacemaker-controld sleep 1000' & controller=$!\n\
         until ps -ef | grep -q '[p]acemaker-controld'; do sleep 0.01; done\n\
-        show() {\n echo \"ends with $1\"; cat /tmp/calls 2>/dev/null; rm -f /tmp/calls\n\
+        show() {\n echo \"ends with $1\"; $2 /tmp/calls 2>/dev/null; rm -f /tmp/calls\n\
         cat /tmp/value 2>/dev/null | sed 's/^/CIB /'\n\
         find /var/lib/pacemaker -printf '%m %p\\n' | sort\n\
         grep -r . /var/lib/pacemaker | sort\n}\n"
         .to_owned();
-    for line in LINES {
+    for line in lines {
         let (line, quiet) = match line.strip_prefix('@') {
             Some(line) => (line, " >/dev/null 2>&1"),
             None => (*line, " </dev/null 2>&1"),
         };
         let quiet = if line.contains('|') { " 2>&1" } else { quiet };
         let shown = line.replace('\'', "\"");
-        text.push_str(&format!("echo '> {shown}'\n{line}{quiet}\nshow $?\n"));
+        // These commands make the same calls as Debian's script, but change the CIB first.
+        let removes = line.contains(" unstash ") || line.contains(" delete ");
+        let list_calls = if removes { "sort" } else { "cat" };
+        text.push_str(&format!("echo '> {shown}'\n{line}{quiet}\nshow $? {list_calls}\n"));
     }
     text
 }
 
-fn played(program: &str) -> String {
+fn played(program: &str, lines: &[&str]) -> String {
     let folder = Folder::new().expect("a folder");
     let bin = folder.path();
     for name in ["crm_node", "crmadmin", "ping", "ssh", "scp", "crm_resource"] {
@@ -142,7 +146,7 @@ fn played(program: &str) -> String {
     let mut command = Command::new("unshare");
     command.args(["--net", "--mount", "--pid", "--ipc", "--fork", "--kill-child", "--mount-proc"]);
     // From a file: a command line with the script in it would look like the controller's.
-    std::fs::write(bin.join("script"), script()).expect("written");
+    std::fs::write(bin.join("script"), script(lines)).expect("written");
     command.arg("bash").arg(bin.join("script"));
     // The script copies its directory to /run/bin before it hides /tmp.
     command.env_clear().env("PATH", "/run/bin:/usr/sbin:/usr/bin:/sbin:/bin");
@@ -153,8 +157,8 @@ fn played(program: &str) -> String {
 
 #[test]
 fn files_calls_and_words_are_the_same() {
-    let theirs = played("/usr/sbin/cibsecret");
-    let ours = played(env!("CARGO_BIN_EXE_pcmk-tools"));
+    let theirs = played("/usr/sbin/cibsecret", LINES);
+    let ours = played(crate::OURS, LINES);
     assert!(theirs.contains("600 /var/lib/pacemaker/lrm/secrets/db/passwd.sign"), "{theirs}");
     let mut played = "";
     for (their, our) in theirs.lines().zip(ours.lines()) {
@@ -189,5 +193,35 @@ fn names_that_lead_out_of_the_folder_are_refused() {
         let (code, said) = ours(&[names[0], names[1], "secret"]);
         assert_eq!(code, Some(64), "{names:?}: {said}");
         assert!(said.starts_with("ERROR: '") && said.lines().count() == 1, "{names:?}: {said}");
+    }
+}
+
+/// How the transcript shows the file of the secret that [`after_set`] stores.
+const STORED: &str = "/secrets/db/passwd:geheim\n";
+
+/// Stores a secret with our tool and runs `lines`. Returns the transcript of the last line.
+fn after_set(lines: &[&str]) -> String {
+    let mut all = vec!["cibsecret set db passwd geheim"];
+    all.extend_from_slice(lines);
+    let transcript = played(crate::OURS, &all);
+    transcript.rsplit("\n> ").next().unwrap_or_default().to_owned()
+}
+
+#[test]
+fn the_cib_is_changed_even_if_the_other_nodes_are_not() {
+    for fault in ["touch /tmp/down-n2", "touch /tmp/unreachable"] {
+        let last = after_set(&[fault, "cibsecret unstash db passwd"]);
+        assert!(last.contains("ends with 1\n") && last.contains("\nCIB geheim\n"), "{last}");
+        let last = after_set(&[fault, "cibsecret delete db passwd"]);
+        assert!(last.contains("ends with 1\n") && !last.contains("\nCIB "), "{last}");
+    }
+}
+
+#[test]
+fn the_secret_stays_if_the_cib_cannot_be_changed() {
+    for command in ["cibsecret unstash db passwd", "cibsecret delete db passwd"] {
+        let last = after_set(&["touch /tmp/read-only", command]);
+        assert!(last.contains("ends with 1\n") && last.contains("\nCIB lrm://\n"), "{last}");
+        assert!(last.contains(STORED) && !last.contains("\nssh "), "{last}");
     }
 }

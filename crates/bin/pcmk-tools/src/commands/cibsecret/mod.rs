@@ -8,7 +8,8 @@
 //!
 //! The CIB is asked and changed by `crm_resource`; it gets a secret only when one
 //! goes back to the CIB. Files, messages and exit statuses are those of the script
-//! of Pacemaker 2.1.5.
+//! of Pacemaker 2.1.5. Unlike the script, this removes the files only when the CIB has stopped
+//! referring to them.
 
 mod peers;
 
@@ -301,18 +302,19 @@ impl Secret<'_> {
         if !self.is_secret(&self.in_cib()) {
             warn(&format!("{of} not set as secret, but we have local value so proceeding anyway"));
         }
-        self.forget(false)?;
-        self.set_in_cib(&kept)
+        // The files hold the only copy of the value until the CIB has it.
+        self.set_in_cib(&kept)?;
+        self.forget(false)
     }
 
     fn delete(&self) -> Done {
         self.check_names()?;
         self.check_resource()?;
-        self.forget(true)?;
-        if self.alone {
-            return Ok(());
+        // A placeholder without its file would make the resource's actions fail.
+        if !self.alone {
+            status(crm_resource(&["-r", self.rsc, "-d", self.parameter]))?;
         }
-        status(crm_resource(&["-r", self.rsc, "-d", self.parameter]))
+        self.forget(true)
     }
 
     /// A name is a name of a file here: it must stay below the folder.
