@@ -225,3 +225,13 @@ fn the_secret_stays_if_the_cib_cannot_be_changed() {
         assert!(last.contains(STORED) && !last.contains("\nssh "), "{last}");
     }
 }
+
+#[test]
+fn a_value_that_the_cib_would_alter_is_not_unstashed() {
+    for byte in ["033", "377"] {
+        let edit = format!("printf 'a\\{byte}' >/var/lib/pacemaker/lrm/secrets/db/passwd");
+        let last = after_set(&[edit.as_str(), "cibsecret unstash db passwd"]);
+        assert!(last.contains("ends with 65\n") && last.contains("\nCIB lrm://\n"), "{last}");
+        assert!(last.contains("600 /var/lib/pacemaker/lrm/secrets/db/passwd\n"), "{last}");
+    }
+}

@@ -294,11 +294,18 @@ impl Secret<'_> {
         }
         self.check_names()?;
         let of = format!("resource {} parameter {}", self.rsc, self.parameter);
-        let kept = String::from_utf8_lossy(&self.kept()).into_owned();
+        let bytes = self.kept();
+        let kept = crate::xml::storable(&String::from_utf8_lossy(&bytes));
         if kept.is_empty() {
             return Err(End::new(ExitCode::NOSUCH, format!("nothing to unstash for {of}")).into());
         }
         self.check_resource()?;
+        if kept.as_bytes() != bytes.as_slice() {
+            let why = format!(
+                "cannot unstash {of}: the CIB cannot hold control characters or invalid UTF-8"
+            );
+            return Err(End::new(ExitCode::DATAERR, why).into());
+        }
         if !self.is_secret(&self.in_cib()) {
             warn(&format!("{of} not set as secret, but we have local value so proceeding anyway"));
         }
