@@ -235,3 +235,11 @@ fn a_value_that_the_cib_would_alter_is_not_unstashed() {
         assert!(last.contains("600 /var/lib/pacemaker/lrm/secrets/db/passwd\n"), "{last}");
     }
 }
+
+#[test]
+fn a_full_disk_leaves_the_old_secret() {
+    let shrink = "mount -o remount,size=128k /var/lib/pacemaker";
+    let last = after_set(&[shrink, "cibsecret set db passwd $(printf %0130000d 1)"]);
+    assert!(last.contains("ends with 1\n") && last.contains(STORED), "{last}");
+    assert!(!last.contains("/.new-"), "{last}");
+}

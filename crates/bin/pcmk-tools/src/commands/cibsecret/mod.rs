@@ -389,13 +389,30 @@ impl Secret<'_> {
             .recursive(true)
             .mode(0o700)
             .create(Path::new(FOLDER).join(self.rsc))
-            .and_then(|()| write(&self.file(), value))
-            .and_then(|()| write(&self.digest_file(), &md5_hex(value.as_bytes())));
+            .and_then(|()| self.replace_files(value));
         if let Err(why) = written {
             print_error(&format!("cibsecret: {}: {why}\n", self.file().display()));
             return Err(Failed::Status(1));
         }
         self.remote.sync_one(&self.file(), false)
+    }
+
+    /// Writes both files under temporary names first, so that a full disk leaves the old secret.
+    fn replace_files(&self, value: &str) -> std::io::Result<()> {
+        let temporary = |suffix: &str| {
+            Path::new(FOLDER).join(self.rsc).join(format!(".new-{}{suffix}", std::process::id()))
+        };
+        let (secret, digest) = (temporary(""), temporary(".sign"));
+        let replaced = write(&secret, value)
+            .and_then(|()| write(&digest, &md5_hex(value.as_bytes())))
+            .and_then(|()| fs::rename(&secret, self.file()))
+            .and_then(|()| fs::rename(&digest, self.digest_file()));
+        if replaced.is_err() {
+            // The caller reports the first error, and these files may not exist.
+            let _ = fs::remove_file(&secret);
+            let _ = fs::remove_file(&digest);
+        }
+        replaced
     }
 
     /// Removes the files, here and on the other nodes; as a deletion or as part of
