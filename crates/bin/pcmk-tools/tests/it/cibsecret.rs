@@ -243,3 +243,11 @@ fn a_full_disk_leaves_the_old_secret() {
     assert!(last.contains("ends with 1\n") && last.contains(STORED), "{last}");
     assert!(!last.contains("/.new-"), "{last}");
 }
+
+#[test]
+fn a_secret_that_cannot_be_removed_is_an_error() {
+    let protect = "mount -o remount,ro /var/lib/pacemaker";
+    let last = after_set(&[protect, "cibsecret delete db passwd"]);
+    assert!(last.contains("ends with 1\n") && last.contains(STORED), "{last}");
+    assert!(!last.contains("\nscp "), "{last}");
+}

@@ -422,6 +422,7 @@ impl Secret<'_> {
             match fs::remove_file(&file) {
                 Err(why) if why.kind() != std::io::ErrorKind::NotFound => {
                     print_error(&format!("cibsecret: {}: {why}\n", file.display()));
+                    return Err(Failed::Status(1));
                 }
                 _ => {}
             }
