@@ -270,18 +270,33 @@ pub(crate) fn crm_standby(_called: &str, args: &[String]) -> ExitCode {
         }
     }
     let at = |lifetime: &str| [passed.clone(), vec![long("lifetime", lifetime)]].concat();
-    let silent = [at("forever"), vec![long("output-as", "none")]].concat();
+    let probe = |lifetime: &str| {
+        attribute(&[at(lifetime), vec!["--query".to_owned(), long("output-as", "none")]].concat())
+    };
     match command {
         _ if value_of("lifetime").is_some() => attribute(&passed),
         "update" => attribute(&at("forever")),
         "delete" => {
-            attribute(&at("forever"));
-            attribute(&at("reboot"));
-            ExitCode::OK
+            let (permanent, transient) = (attribute(&at("forever")), attribute(&at("reboot")));
+            standby_deletion_status(permanent, transient, || probe("reboot") == ExitCode::NOSUCH)
         }
-        _ if attribute(&silent) == ExitCode::OK => attribute(&at("forever")),
+        _ if probe("forever") == ExitCode::OK => attribute(&at("forever")),
         _ => attribute(&[at("reboot"), vec![long("default", "off")]].concat()),
     }
+}
+
+/// The first failure of the two deletions. The attribute manager refuses a user who may write only
+/// the configuration even if there is no transient setting, but then standby has ended anyway.
+fn standby_deletion_status(
+    permanent: ExitCode,
+    transient: ExitCode,
+    transient_is_unset: impl FnOnce() -> bool,
+) -> ExitCode {
+    if permanent != ExitCode::OK {
+        return permanent;
+    }
+    let is_moot = transient == ExitCode::INSUFFICIENT_PRIV && transient_is_unset();
+    if is_moot { ExitCode::OK } else { transient }
 }
 
 /// The local node's name, empty when nobody knows it.
@@ -503,6 +518,14 @@ fn units(text: &str, known: &[(char, u64)]) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_refusal_counts_only_if_there_is_a_transient_setting() {
+        let (ok, refused) = (ExitCode::OK, ExitCode::INSUFFICIENT_PRIV);
+        assert_eq!(standby_deletion_status(ok, refused, || true), ok);
+        assert_eq!(standby_deletion_status(ok, refused, || false), refused);
+        assert_eq!(standby_deletion_status(refused, ok, || true), refused);
+    }
 
     #[test]
     fn intervals_of_the_scripts() {

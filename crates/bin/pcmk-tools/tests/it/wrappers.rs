@@ -60,3 +60,13 @@ fn lines_of_the_scripts() {
     }
     assert!(different.is_empty(), "{different}");
 }
+
+/// Debian's script exits with 0 here.
+#[test]
+fn a_failed_standby_deletion_is_an_error() {
+    let mut both = Both::new();
+    both.set("CIB_file", "cib.xml");
+    both.put("cib.xml", CIB);
+    let did = both.0[0].run("crm_standby", &words("-N nobody -D"), "");
+    assert_eq!(did.code, Some(105), "{did:?}");
+}
