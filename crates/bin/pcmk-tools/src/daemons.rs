@@ -15,6 +15,8 @@ pub(crate) const ECONNRESET: ReturnCode = ReturnCode(104);
 const EAGAIN: ReturnCode = ReturnCode(11);
 const EACCES: ReturnCode = ReturnCode(13);
 const ETIME: ReturnCode = ReturnCode(62);
+const EINVAL: ReturnCode = ReturnCode(22);
+const EPROTO: ReturnCode = ReturnCode(71);
 
 /// An attribute of a node that lasts until the node leaves the cluster.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +35,23 @@ pub(crate) struct Transient<'a> {
     pub(crate) wait: Option<&'a str>,
 }
 
+/// Why a request to the attribute manager failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AttrdError {
+    /// It is not running, or did not reply.
+    Unavailable(ReturnCode),
+    /// It replied that it refused the request, or that the sync point timed out.
+    Reported(ReturnCode),
+}
+
+impl AttrdError {
+    pub(crate) fn code(self) -> ReturnCode {
+        match self {
+            Self::Unavailable(code) | Self::Reported(code) => code,
+        }
+    }
+}
+
 /// What `--wait=UNTIL` asks of the attribute manager.
 ///
 /// # Errors
@@ -48,8 +67,8 @@ pub(crate) fn sync_point(until: &str) -> Result<Option<&str>, &'static str> {
 /// Tells the attribute manager a value.
 ///
 /// # Errors
-/// It cannot be reached.
-pub(crate) fn set_transient(tool: &str, attribute: Transient<'_>) -> Result<(), ReturnCode> {
+/// See [`AttrdError`].
+pub(crate) fn set_transient(tool: &str, attribute: Transient<'_>) -> Result<(), AttrdError> {
     let name = if attribute.is_pattern { "attr_regex" } else { "attr_name" };
     let is_remote = if attribute.is_remote { "1" } else { "0" };
     let message = message(
@@ -71,10 +90,14 @@ pub(crate) fn set_transient(tool: &str, attribute: Transient<'_>) -> Result<(), 
     send_to_attrd(&message)
 }
 
-fn send_to_attrd(message: &str) -> Result<(), ReturnCode> {
-    let mut attrd = Client::connect("attrd").map_err(|why| unreachable(&why))?;
-    let ack = attrd.request(message.as_bytes(), Some(WAIT)).map_err(|why| code(&why))?;
-    Document::parse(&ack.text).map_or(Ok(()), |ack| check_attrd_ack(&ack))
+fn send_to_attrd(message: &str) -> Result<(), AttrdError> {
+    let attrd = Client::connect("attrd");
+    let mut attrd = attrd.map_err(|why| AttrdError::Unavailable(unreachable(&why)))?;
+    let ack = attrd.request(message.as_bytes(), Some(WAIT));
+    let ack = ack.map_err(|why| AttrdError::Unavailable(code(&why)))?;
+    Document::parse(&ack.text)
+        .map_or(Ok(()), |ack| check_attrd_ack(&ack))
+        .map_err(AttrdError::Reported)
 }
 
 /// Turns the attribute manager's acknowledgement into a result.
@@ -87,6 +110,9 @@ pub(crate) fn check_attrd_ack(ack: &Document) -> Result<(), ReturnCode> {
         Some(ExitCode::TIMEOUT) => Err(ETIME),
         Some(ExitCode::DISCONNECT) => Err(ENOTCONN),
         Some(ExitCode::TEMPFAIL) => Err(EAGAIN),
+        Some(ExitCode::PROTOCOL) => Err(EPROTO),
+        // A request with a sync point was invalid, for example because of its pattern.
+        Some(ExitCode::NOSUCH) => Err(EINVAL),
         _ => Ok(()),
     }
 }
@@ -119,7 +145,7 @@ pub(crate) fn clear_failures(tool: &str, failures: Failures<'_>) -> Result<(), R
             ("attr_is_remote", Some(if failures.is_remote { "1" } else { "0" })),
         ],
     );
-    send_to_attrd(&message)
+    send_to_attrd(&message).map_err(AttrdError::code)
 }
 
 /// The name of this node, of the controller.

@@ -326,6 +326,7 @@ mod tests {
             crate::daemons::check_attrd_ack(&ack).map_err(ReturnCode::exit)
         };
         assert_eq!([exit(0), exit(112)], [Ok(()), Ok(())]);
+        assert!(exit(76).is_err() && exit(105).is_err());
         assert_eq!(
             [exit(4), exit(124)],
             [Err(ExitCode::INSUFFICIENT_PRIV), Err(ExitCode::TIMEOUT)]

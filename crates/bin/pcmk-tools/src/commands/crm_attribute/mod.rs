@@ -3,6 +3,8 @@
 //!
 //! Options, messages and exit statuses are those of Pacemaker 2.1.5, with what 2.1.9 has more.
 
+mod transient;
+
 use cib_client::CallOptions;
 use ha_types::codes::{ExitCode, ReturnCode};
 use posix_regex::Regex;
@@ -11,7 +13,7 @@ use crate::arguments::{Opt, Parsed};
 use crate::attributes::{self, ENOTUNIQ, ENXIO, Pair, Trouble, Wanted};
 use crate::cib_source::{CibSource, Place};
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
-use crate::daemons::{self, Transient};
+use crate::daemons;
 use crate::nodes;
 use crate::option_lists::{self, Topic};
 use crate::output::Output;
@@ -317,7 +319,7 @@ fn act(asked: &Asked, output: &mut Output) -> Result<(), End> {
     if asked.name.is_some() && asked.pattern.is_some() && asked.action != Action::Query {
         return Err(usage("Error: --name and --pattern cannot be used at the same time"));
     }
-    let done = match by_manager(asked, node.as_ref(), wait, output) {
+    let done = match transient::send(asked, node.as_ref(), wait, output)? {
         true => Ok(()),
         false => carry_out(asked, node.as_ref(), &mut cib, output),
     };
@@ -359,47 +361,6 @@ fn node(asked: &Asked, cib: &mut CibSource) -> Result<(String, nodes::Node), End
 fn local_name() -> String {
     let name = nix::sys::utsname::uname();
     name.map_or_else(|_| String::new(), |name| name.nodename().to_string_lossy().into_owned())
-}
-
-/// Transient attributes of the running cluster are set by their manager; when
-/// it cannot be reached, in the CIB all the same.
-fn by_manager(
-    asked: &Asked,
-    node: Option<&(String, nodes::Node)>,
-    wait: Option<&str>,
-    output: &mut Output,
-) -> bool {
-    let in_file = Place::of_environment() != Place::Live;
-    let value = match &asked.action {
-        Action::Query | Action::List(_) => return false,
-        Action::Delete => None,
-        Action::Update(value) => Some(value.as_str()),
-    };
-    let name = asked.pattern.as_deref().or(asked.name.as_deref());
-    let (Some(name), Some((uname, node)), true, false) =
-        (name, node, asked.is_transient(), in_file)
-    else {
-        return false;
-    };
-    let attribute = Transient {
-        node: Some(node.name.as_deref().unwrap_or(uname)),
-        is_remote: node.is_remote,
-        name,
-        is_pattern: asked.pattern.is_some(),
-        value,
-        set: if value.is_some() { asked.set.as_deref() } else { None },
-        set_kind: asked.set_kind,
-        wait,
-    };
-    match daemons::set_transient("crm_attribute", attribute) {
-        Ok(()) => true,
-        Err(code) => {
-            let (value, text, number) = (value.unwrap_or("(null)"), code.text(), code.0);
-            let why = format!("crm_attribute: Could not update {name}={value}: {text} ({number})");
-            output.error(&why);
-            false
-        }
-    }
 }
 
 fn carry_out(
