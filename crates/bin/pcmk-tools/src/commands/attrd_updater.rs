@@ -11,6 +11,7 @@ use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
 use crate::enquiry::ask_attributes;
 use crate::nodes;
 use crate::output::Output;
+use crate::print::print_error;
 use crate::xml::Element;
 
 const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
@@ -223,6 +224,18 @@ fn carry_out(asked: &Asked, output: &mut Output) -> Result<(), End> {
     };
     if let Some(letter) = letter.filter(|_| asked.delay.is_none()) {
         output.info(&format!("Warning: '{letter}' command given without required --delay"));
+    }
+    let is_invalid = |delay: &&str| ha_time::interval::milliseconds(delay).is_none();
+    if let Some(delay) = asked.delay.as_deref().filter(is_invalid) {
+        let why = format!("Invalid --delay '{delay}' (use a duration such as 5s or 500ms)");
+        if asked.command == Command::Delay {
+            return Err((ExitCode::USAGE, why));
+        }
+        // The ping and ifspeed agents return the status of -B from their start action, and start
+        // with an invalid delay under Pacemaker.
+        if asked.command == Command::Both {
+            print_error(&format!("attrd_updater: Warning: {why}; the update will be ignored\n"));
+        }
     }
     tell(asked).map_err(|code| {
         let or_null = |text: &Option<String>| text.clone().unwrap_or_else(|| "(null)".to_owned());

@@ -38,6 +38,19 @@ fn without_a_manager() {
     assert!(different.is_empty(), "{different}");
 }
 
+#[test]
+fn an_invalid_delay_is_reported() {
+    let both = Both::new();
+    let run = |line: &str| both.0[0].run("attrd_updater", &words(line), "");
+    let did = run("-n x -Y -d soon");
+    assert!(did.code == Some(64) && did.err.contains("Invalid --delay 'soon'"), "{did:?}");
+    // Agents depend on this status, so it stays that of the request.
+    let (valid, invalid) = (run("-n x -B 5 -d 1s"), run("-n x -B 5 -d soon"));
+    assert_eq!(invalid.code, valid.code);
+    assert!(invalid.err.contains("Warning: Invalid --delay 'soon'"), "{invalid:?}");
+    assert!(!valid.err.contains("--delay"), "{valid:?}");
+}
+
 /// Debian's manager beside a place's daemon.
 struct Manager(Child);
 
