@@ -2,7 +2,7 @@
 
 use xml_compare::random::Rng;
 
-use crate::beside::Both;
+use crate::beside::{Both, words};
 use crate::crm_attribute::on_fresh_files;
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0">
@@ -98,7 +98,6 @@ const LINES: &[&str] = &[
     "-v 1",
     "-v 1 -t ta",
     "-t ta -s -v 1",
-    "-t ta -s -S x",
     "-t ta -D foo",
     "-t ta -D foo -D standby -S x -v y",
     "-t ta -D nothing",
@@ -140,6 +139,15 @@ fn every_option() {
     both.set("TZ", "Asia/Kathmandu");
     let different = on_fresh_files(&both, "crm_ticket", CIB, &["-L".to_owned()]);
     assert!(different.is_empty(), "{different}");
+}
+
+/// Debian's tool prints `(null)` in place of the name.
+#[test]
+fn a_missing_value_names_its_attribute() {
+    let [ours, theirs] = both().each(|place| place.run("crm_ticket", &words("-t ta -s -S x"), ""));
+    assert_eq!(ours.err, "crm_ticket: Must supply attribute value with -v for -S x\n");
+    assert_eq!(ours.code, theirs.code);
+    assert_eq!(ours.files["cib.xml"], CIB);
 }
 
 /// Names and attributes in such a number that the reference's tables grow.

@@ -49,8 +49,8 @@ pub(super) fn change(
         let what = format!("Must supply attribute name with -S for -v {value}");
         return Err(End::usage(what));
     }
-    if asked.name.is_some() {
-        return Err(End::usage("Must supply attribute value with -v for -S (null)"));
+    if let Some(attribute) = &asked.name {
+        return Err(End::usage(format!("Must supply attribute value with -v for -S {attribute}")));
     }
     if !asked.force && !is_harmless(asked, name, output) {
         return Err(End::new(ExitCode::INSUFFICIENT_PRIV, "Ticket modification not allowed"));
