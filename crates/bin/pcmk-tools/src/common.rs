@@ -20,6 +20,7 @@ const AUTHOR: &str = "the Systole project, after Pacemaker";
 
 const HELP: &[Opt] = &[
     Opt::new("help", 'h', "Print the main options and the names of the option groups"),
+    Opt::new("help", '?', ""),
     Opt::long_only("help-all", "Print all options"),
 ];
 

@@ -17,6 +17,7 @@ mod crm_verify;
 mod decides;
 mod edited_input;
 mod fixtures;
+mod help;
 mod iso8601;
 mod journal;
 mod live;
