@@ -24,10 +24,8 @@ const HELP: &[Opt] = &[
     Opt::long_only("help-all", "Print all options"),
 ];
 
-const GENERAL: &[Opt] = &[
-    Opt::new("version", '$', "Print the version and exit"),
-    Opt::new("verbose", 'V', "Print more detail; may be repeated"),
-];
+/// The help of `--verbose` in a tool that has nothing more to print.
+pub(crate) const VERBOSE_IGNORED: &str = "Accepted for compatibility; has no effect";
 
 const OUTPUT: &[Opt] = &[
     Opt::long_only("output-as", "Set the output format: text (default), xml or none")
@@ -61,6 +59,8 @@ pub(crate) struct Tool<'a> {
     pub(crate) arguments: &'static str,
     /// One line about it.
     pub(crate) summary: &'static str,
+    /// The help of `--verbose`, which every tool accepts.
+    pub(crate) verbose_help: &'static str,
     /// Groups of options.
     pub(crate) groups: &'static [Group],
     /// Its other options.
@@ -120,10 +120,11 @@ impl Tool<'_> {
     fn given(&self, args: &[String]) -> Result<Parsed, ExitCode> {
         let helps: Vec<Opt> =
             self.groups.iter().map(|group| Opt::long_only(group.help, "")).collect();
+        let general = self.general();
         // A tool may have a letter of its own for what another has for its help.
         let mut known = vec![self.options];
         known.extend(self.groups.iter().map(|group| group.options));
-        known.extend([HELP, GENERAL, &helps]);
+        known.extend([HELP, general.as_slice(), helps.as_slice()]);
         parse(args, &known).map_err(|why| self.fail(ExitCode::USAGE, &why))
     }
 
@@ -158,10 +159,17 @@ impl Tool<'_> {
             }
         }
         if general {
-            let options = [self.unshadowed(GENERAL), self.options.to_vec()].concat();
+            let options = [self.unshadowed(&self.general()), self.options.to_vec()].concat();
             text.push_str(&section("Application Options", &options));
         }
         Some(text)
+    }
+
+    fn general(&self) -> [Opt; 2] {
+        [
+            Opt::new("version", '$', "Print the version and exit"),
+            Opt::new("verbose", 'V', self.verbose_help),
+        ]
     }
 
     /// The common options, without the letters that this tool uses for options of its own.
@@ -219,6 +227,7 @@ mod tests {
             name: "t",
             arguments: "",
             summary: "",
+            verbose_help: VERBOSE_IGNORED,
             groups: GROUPS,
             options: LAST,
         };

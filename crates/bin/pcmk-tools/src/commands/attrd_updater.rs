@@ -7,7 +7,7 @@ use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
+use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::enquiry::ask_attributes;
 use crate::nodes;
 use crate::output::Output;
@@ -140,6 +140,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "attrd_updater",
         arguments: "",
         summary: "query and change transient node attributes",
+        verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, REQUIRED, COMMANDS, ADDITIONAL, DEPRECATED],
         options: &[],
     };

@@ -9,7 +9,7 @@ use ha_xml::patchset::{self, AttrOrder, Check, PatchError};
 use ha_xml::{Document, EditError, Form};
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, Tool};
+use crate::common::{Group, Tool, VERBOSE_IGNORED};
 use crate::input::Origin;
 use crate::level;
 use crate::print::{print, print_error};
@@ -66,6 +66,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_diff",
         arguments: "",
         summary: "compare two XML configurations, or apply a patchset to one",
+        verbose_help: VERBOSE_IGNORED,
         groups: GROUPS,
         options: &[],
     };

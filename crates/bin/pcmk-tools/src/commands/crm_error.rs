@@ -50,6 +50,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_error",
         arguments: "[--] [CODE...]",
         summary: "describe Pacemaker return codes and exit statuses",
+        verbose_help: "Begin each line with the code",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };

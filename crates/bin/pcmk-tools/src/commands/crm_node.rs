@@ -13,7 +13,7 @@ use ha_xml::Document;
 use crate::arguments::Opt;
 use crate::attributes::search;
 use crate::cib_source::CibSource;
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
+use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::enquiry::{Silence, Whom, ask, ask_attributes, tell, tell_fencer};
 use crate::output::Output;
 use crate::xml::Element;
@@ -69,6 +69,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: NAME,
         arguments: "",
         summary: "show node names, membership and quorum, or remove a node",
+        verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };

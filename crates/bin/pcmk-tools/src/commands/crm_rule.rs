@@ -50,6 +50,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_rule",
         arguments: "",
         summary: "check whether date-based rules are in effect",
+        verbose_help: "Print why the --xml-text input cannot be parsed",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };

@@ -79,6 +79,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_verify",
         arguments: "",
         summary: "check a cluster configuration for errors",
+        verbose_help: "Print the errors found; repeat to add warnings and notices",
         groups: GROUPS,
         options: &[Opt {
             long: "quiet",

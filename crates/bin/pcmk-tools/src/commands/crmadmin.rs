@@ -12,7 +12,7 @@ use ha_xml::NodeRef;
 use crate::arguments::Opt;
 use crate::attributes::{ENXIO, search};
 use crate::cib_source::CibSource;
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
+use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::enquiry::{Silence, Whom, ask};
 use crate::output::Output;
 use crate::xml::Element;
@@ -97,6 +97,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: NAME,
         arguments: "",
         summary: "show the DC, the nodes and the state of the daemons",
+        verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, COMMANDS, ADDITIONAL],
         options: OPTIONS,
     };

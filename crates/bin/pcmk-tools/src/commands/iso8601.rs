@@ -67,6 +67,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "iso8601",
         arguments: "",
         summary: "parse and print ISO 8601 dates, durations and periods",
+        verbose_help: "Print why a value is invalid",
         groups: &[OUTPUT_GROUP],
         options: OPTIONS,
     };

@@ -27,3 +27,15 @@ fn a_question_mark_prints_the_help() {
         assert_eq!(short.stdout, long.stdout, "{tool}");
     }
 }
+
+#[test]
+fn the_help_says_where_verbose_has_no_effect() {
+    let ignoring =
+        ["attrd_updater", "crm_attribute", "crm_diff", "crm_node", "crm_ticket", "crmadmin"];
+    for tool in TOOLS {
+        let help = String::from_utf8(run(OURS, tool, &["--help"]).stdout).expect("UTF-8");
+        let line = help.lines().find(|line| line.starts_with("  -V, --verbose  "));
+        let line = line.unwrap_or_else(|| panic!("{help}"));
+        assert_eq!(line.contains("has no effect"), ignoring.contains(&tool), "{tool}: {line}");
+    }
+}

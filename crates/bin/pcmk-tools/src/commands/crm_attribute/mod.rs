@@ -12,7 +12,7 @@ use posix_regex::Regex;
 use crate::arguments::{Opt, Parsed};
 use crate::attributes::{self, ENOTUNIQ, ENXIO, Pair, Trouble, Wanted};
 use crate::cib_source::{CibSource, Place};
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
+use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::daemons;
 use crate::nodes;
 use crate::option_lists::{self, Topic};
@@ -188,6 +188,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_attribute",
         arguments: "",
         summary: "query and change cluster options and node attributes",
+        verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, SELECTIONS, COMMANDS, ADDITIONAL, DEPRECATED],
         options: OPTIONS,
     };

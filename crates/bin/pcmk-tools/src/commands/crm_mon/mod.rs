@@ -41,6 +41,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_mon",
         arguments: "",
         summary: "show the status of the cluster's nodes and resources",
+        verbose_help: "Print errors found in the CIB, except in the console; repeat for more",
         groups: GROUPS,
         options: MAIN,
     };

@@ -69,6 +69,8 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_resource",
         arguments: "",
         summary: "query, configure, move and clean up cluster resources",
+        verbose_help: "Print errors found in the CIB, and run agents with debug output; repeat \
+                       for more",
         groups: options::GROUPS,
         options: options::MAIN,
     };

@@ -37,6 +37,8 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_simulate",
         arguments: "",
         summary: "predict the cluster's actions without executing them",
+        verbose_help: "Print errors found in the CIB, and number the actions in the DOT graph; \
+                       repeat for more",
         groups: GROUPS,
         options: OPTIONS,
     };

@@ -14,7 +14,7 @@ use ha_xml::{Document, NodeRef};
 use crate::arguments::{Opt, Parsed};
 use crate::attributes::{ENXIO, search};
 use crate::cib_source::CibSource;
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
+use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::input;
 use crate::output::Output;
 use crate::tables::Table;
@@ -157,6 +157,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "crm_ticket",
         arguments: "",
         summary: "show and change the tickets of a multi-site cluster",
+        verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, QUERIES, COMMANDS, ADVANCED, ADDITIONAL, DEPRECATED],
         options: &[],
     };

@@ -182,6 +182,7 @@ pub(super) fn tool(called: &str) -> Tool<'_> {
         name: "stonith_admin",
         arguments: "",
         summary: "fence nodes, manage fence devices and show the fencing history",
+        verbose_help: "With --history, print all events",
         groups: &[OUTPUT, DEFINITION, QUERIES, FENCING, ADDITIONAL],
         options: OWN,
     }
