@@ -1,7 +1,7 @@
 //! What all tools have in common: help, version, and the options of output.
 
 use crate::arguments::{Opt, Parsed, parse};
-use crate::output::Output;
+use crate::output::{Output, Render};
 use crate::print::{print, print_error};
 use crate::xml::Element;
 use cli_help::section;
@@ -88,12 +88,24 @@ impl Tool<'_> {
     /// # Errors
     /// The tool has ended, with this status.
     pub(crate) fn start(&self, args: &[String]) -> Result<Started, ExitCode> {
+        self.start_with_html(args, None)
+    }
+
+    /// As [`Tool::start`], and accepts `--output-as=html` if `html` can render it.
+    ///
+    /// # Errors
+    /// The tool has finished with this exit status.
+    pub(crate) fn start_with_html(
+        &self,
+        args: &[String],
+        html: Option<Render>,
+    ) -> Result<Started, ExitCode> {
         let given = self.given(args)?;
         if let Some(help) = self.help(&given) {
             print(&help);
             return Err(ExitCode::OK);
         }
-        let output = self.output(&given, args)?;
+        let output = self.output(&given, args, html)?;
         if given.has("version") {
             return Err(version(output));
         }
@@ -134,10 +146,19 @@ impl Tool<'_> {
         code
     }
 
-    fn output(&self, given: &Parsed, args: &[String]) -> Result<Output, ExitCode> {
+    fn output(
+        &self,
+        given: &Parsed,
+        args: &[String],
+        html: Option<Render>,
+    ) -> Result<Output, ExitCode> {
         let (format, target) = (given.value("output-as"), given.value("output-to"));
-        Output::open(format, target, request(self.called, args))
-            .map_err(|why| self.fail(ExitCode::ERROR, &why))
+        let wants_html = format.is_some_and(|name| name.eq_ignore_ascii_case("html"));
+        let opened = match html {
+            Some(render) if wants_html => Output::open_html(target, render),
+            _ => Output::open(format, target, request(self.called, args)),
+        };
+        opened.map_err(|why| self.fail(ExitCode::ERROR, &why))
     }
 
     fn help(&self, given: &Parsed) -> Option<String> {

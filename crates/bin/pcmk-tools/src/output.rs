@@ -31,6 +31,9 @@ pub(crate) enum Format {
     Text,
     /// One document for programs.
     Xml,
+    /// A page that the tool renders from the elements of the XML result. Only
+    /// [`Output::open_html`] selects it.
+    Html,
     /// Nothing: the exit status says it.
     None,
 }
@@ -51,6 +54,7 @@ impl Format {
         match self {
             Self::Text => "text",
             Self::Xml => "xml",
+            Self::Html => "html",
             Self::None => "none",
         }
     }
@@ -98,11 +102,15 @@ pub(crate) fn of_system(error: &std::io::Error) -> String {
     ha_types::codes::ReturnCode(error.raw_os_error().unwrap_or_default()).text()
 }
 
+/// Turns the root element of a complete result into the text of a document.
+pub(crate) type Render = fn(&Element) -> String;
+
 /// See the module's header.
 pub(crate) struct Output {
     format: Format,
     target: Target,
     root: Element,
+    render: Render,
     errors: Vec<Element>,
     quiet: bool,
     /// The first error that kept a result from being written.
@@ -127,6 +135,16 @@ impl Output {
         Ok(Self::new(format, target, request))
     }
 
+    /// Opens the output of a tool that offers HTML.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub(crate) fn open_html(target: Option<&str>, render: Render) -> Result<Self, String> {
+        let target = Target::open(target)
+            .map_err(|why| format!("Error creating output format html: {why}"))?;
+        Ok(Self { render, ..Self::new(Format::Html, target, String::new()) })
+    }
+
     /// `request` is the command line.
     pub(crate) fn new(format: Format, target: Target, request: String) -> Self {
         let is_newer = format == Format::Xml && api_is_newer();
@@ -136,6 +154,7 @@ impl Output {
             format,
             target,
             root: root.with("request", request),
+            render: |root| root.print(0),
             errors: Vec::new(),
             quiet: false,
             write_error: None,
@@ -170,7 +189,7 @@ impl Output {
         match (self.format, status) {
             (Format::Text, executor::ExecStatus::Done) => self.info(text),
             (Format::Text, _) => self.error(text),
-            (Format::Xml | Format::None, _) => {}
+            (Format::Xml | Format::Html | Format::None, _) => {}
         }
     }
 
@@ -196,7 +215,7 @@ impl Output {
     /// What went wrong: on standard error, in XML beside the exit status.
     pub(crate) fn error(&mut self, text: &str) {
         match self.format {
-            Format::Xml => self.errors.push(Element::new("error").text(text)),
+            Format::Xml | Format::Html => self.errors.push(Element::new("error").text(text)),
             Format::Text => print_error(&format!("{text}\n")),
             Format::None => {}
         }
@@ -204,16 +223,16 @@ impl Output {
 
     /// An element for programs.
     pub(crate) fn element(&mut self, element: Element) {
-        if self.format == Format::Xml {
+        if self.is_document() {
             let root = std::mem::replace(&mut self.root, Element::new(""));
             self.root = root.child(element);
         }
     }
 
-    /// Prints the XML document, if that is the format, and returns the exit status: `code`, or
+    /// Prints the document, if the format has one, and returns the exit status: `code`, or
     /// an I/O error in place of success if the results could not be written.
     pub(crate) fn finish(mut self, code: ExitCode) -> ExitCode {
-        if self.format == Format::Xml {
+        if self.is_document() {
             let document = self.document(code);
             self.write(&document);
         }
@@ -222,7 +241,7 @@ impl Output {
         if code == ExitCode::OK { ExitCode::IOERR } else { code }
     }
 
-    /// Completes the XML document with the exit status and the errors, and returns its text.
+    /// Completes the document with the exit status and the errors, and returns its text.
     pub(crate) fn document(&mut self, code: ExitCode) -> String {
         let status = Element::new("status").with("code", code.0.to_string());
         let mut status = status.with("message", code.text());
@@ -232,7 +251,12 @@ impl Output {
             status = status.child(errors);
         }
         self.element(status);
-        self.root.print(0)
+        (self.render)(&self.root)
+    }
+
+    /// Whether elements are collected and printed at the end.
+    fn is_document(&self) -> bool {
+        matches!(self.format, Format::Xml | Format::Html)
     }
 
     fn write(&mut self, text: &str) {

@@ -88,6 +88,28 @@ impl Element {
         Self { is_cdata: true, ..self.text(text) }
     }
 
+    pub(crate) fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The names and values of the attributes, in order.
+    pub(crate) fn attrs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.attributes.iter().map(|(name, value)| (&**name, value.as_str()))
+    }
+
+    pub(crate) fn attr(&self, name: &str) -> Option<&str> {
+        self.attrs().find(|(known, _)| *known == name).map(|(_, value)| value)
+    }
+
+    pub(crate) fn children(&self) -> &[Self] {
+        &self.children
+    }
+
+    /// The element's own text, without that of its children.
+    pub(crate) fn content(&self) -> &str {
+        &self.text
+    }
+
     /// As text, each line with its newline.
     pub(crate) fn print(&self, level: usize) -> String {
         let indent = "  ".repeat(level);

@@ -39,3 +39,17 @@ fn the_help_says_where_verbose_has_no_effect() {
         assert_eq!(line.contains("has no effect"), ignoring.contains(&tool), "{tool}: {line}");
     }
 }
+
+#[test]
+fn html_is_a_format_only_where_the_tool_renders_it() {
+    let version = |formats: &[&str]| {
+        let mut args = vec!["--version"];
+        args.extend_from_slice(formats);
+        String::from_utf8(run(OURS, "stonith_admin", &args).stdout).expect("UTF-8")
+    };
+    let page = version(&["--output-as", "HTML"]);
+    assert!(page.starts_with("<!DOCTYPE html>") && page.contains("<div>Pacemaker "), "{page}");
+    let text = version(&["--output-as=html", "--output-as=text"]);
+    assert!(text.starts_with("Pacemaker "), "{text}");
+    assert_eq!(run(OURS, "crm_error", &["--output-as=html"]).status.code(), Some(1));
+}

@@ -1,111 +1,89 @@
-//! `--output-as=html`. The command produces its XML result, which is then rendered as a page.
-
-use ha_types::codes::ExitCode;
-use ha_xml::{Document, NodeRef, ParseOptions, TextMode};
+//! `--output-as=html`: a page rendered from the elements of the command's result.
 
 use super::client::escaped;
-use crate::output::Target;
-use crate::print::print_error;
+use crate::xml::Element;
 
-/// The arguments with the format `xml` in place of `html`, if they select HTML.
-pub(super) fn as_xml_request(args: &[String]) -> Option<Vec<String>> {
-    let mut changed = args.to_vec();
-    for (at, arg) in changed.iter_mut().enumerate() {
-        if arg.eq_ignore_ascii_case("--output-as=html") {
-            *arg = "--output-as=xml".to_owned();
-        } else if arg.eq_ignore_ascii_case("html") && at > 0 && args[at - 1] == "--output-as" {
-            *arg = "xml".to_owned();
-        }
-    }
-    (changed != args).then_some(changed)
-}
-
-/// Writes the page for an XML result to `--output-to`, and returns the exit status.
-pub(super) fn finish(xml: &str, target: Option<&str>, code: ExitCode) -> ExitCode {
-    let write = || -> Result<(), String> {
-        let text = page(xml)?;
-        Target::open(target)?.write(&text).map_err(|why| why.to_string())
-    };
-    let Err(why) = write() else { return code };
-    print_error(&format!("Could not write the output: {why}\n"));
-    if code == ExitCode::OK { ExitCode::IOERR } else { code }
-}
-
-fn page(xml: &str) -> Result<String, String> {
-    let options = ParseOptions { text: TextMode::Keep, ..ParseOptions::default() };
-    let result = Document::parse_with(xml.as_bytes(), options).map_err(|why| why.to_string())?;
-    let body: String = result.root().elements().map(section).collect();
-    Ok(format!(
+pub(super) fn page(result: &Element) -> String {
+    let body: String = result.children().iter().map(section).collect();
+    format!(
         "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<title>stonith_admin</title>\n\
          <meta charset=\"utf-8\">\n</head>\n<body>\n{body}</body>\n</html>\n"
-    ))
+    )
 }
 
-fn section(node: NodeRef<'_>) -> String {
-    let attr = |name: &str| escaped(node.attr(name).unwrap_or_default());
-    match node.name() {
+fn section(element: &Element) -> String {
+    let attr = |name: &str| escaped(element.attr(name).unwrap_or_default());
+    match element.name() {
         "list" => {
             let mut title = attr("name");
             if let Some(first) = title.get_mut(..1) {
                 first.make_ascii_uppercase();
             }
-            format!("<h2>{title}</h2>\n{}", list(node))
+            format!("<h2>{title}</h2>\n{}", list(element))
         }
         "last-fenced" => {
             format!("<div>Node {} last fenced at: {}</div>\n", attr("target"), attr("when"))
         }
         "validate" => {
             let how = if attr("valid") == "true" { "succeeded" } else { "failed" };
-            format!("<div>Validation of {} {how}</div>\n{}", attr("agent"), preformatted(node))
+            // Its child is the command, whose children are the agent's stdout and stderr.
+            let streams = element.children().iter().flat_map(Element::children);
+            let streams: String = streams.map(preformatted).collect();
+            format!("<div>Validation of {} {how}</div>\n{streams}", attr("agent"))
         }
-        "status" => node.child("errors").map(list).unwrap_or_default(),
-        _ => preformatted(node),
+        "version" => format!("<div>{} {}</div>\n", attr("program"), attr("version")),
+        // Its only child is the list of errors, if there are any.
+        "status" => element.children().iter().map(list).collect(),
+        _ => preformatted(element),
     }
 }
 
-fn list(node: NodeRef<'_>) -> String {
-    let items: Vec<String> = node.elements().map(item).collect();
-    format!("<ul>\n{}</ul>\n", items.concat())
+fn list(element: &Element) -> String {
+    let items: String = element.children().iter().map(item).collect();
+    format!("<ul>\n{items}</ul>\n")
 }
 
-fn item(node: NodeRef<'_>) -> String {
-    let class = node.attr("name").map(|name| format!(" class=\"{}\"", escaped(name)));
-    let text = if node.is("fence_event") {
-        let fields: Vec<String> = node.attrs().map(|a| format!("{}={}", a.name, a.value)).collect();
+fn item(element: &Element) -> String {
+    let class = element.attr("name").map(|name| format!(" class=\"{}\"", escaped(name)));
+    let text = if element.name() == "fence_event" {
+        let fields: Vec<String> =
+            element.attrs().map(|(name, value)| format!("{name}={value}")).collect();
         fields.join(", ")
     } else {
-        node.text()
+        element.content().to_owned()
     };
     format!("<li{}>{}</li>\n", class.unwrap_or_default(), escaped(&text))
 }
 
-fn preformatted(node: NodeRef<'_>) -> String {
-    let lines: Vec<String> = node.text().trim().lines().map(escaped).collect();
+fn preformatted(element: &Element) -> String {
+    let lines: Vec<String> = element.content().trim().lines().map(escaped).collect();
     format!("<pre>{}</pre>\n", lines.join("\n"))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use ha_types::codes::ExitCode;
 
-    #[test]
-    fn only_the_format_is_replaced() {
-        let request = |line: &str| {
-            let args: Vec<String> = line.split(' ').map(str::to_owned).collect();
-            as_xml_request(&args).map(|args| args.join(" "))
-        };
-        assert_eq!(request("-L --output-as=html").as_deref(), Some("-L --output-as=xml"));
-        assert_eq!(request("--output-as html -F html").as_deref(), Some("--output-as xml -F html"));
-        assert_eq!(request("-F html"), None);
-    }
+    use super::*;
+    use crate::output::Output;
 
     #[test]
     fn lists_and_errors_are_rendered_and_escaped() {
-        let xml = "<result><list name='fence devices'><item name='device'>a&lt;b</item></list>\
-                   <status><errors><error>no fencer</error></errors></status></result>";
-        let text = page(xml).expect("XML");
+        let mut output = Output::open_html(None, page).expect("standard output");
+        let device = Element::new("item").with("name", "device").text("a<b");
+        output.element(Element::new("list").with("name", "fence devices").child(device));
+        output.error("no fencer");
+        let text = output.document(ExitCode::ERROR);
         let body = "<h2>Fence devices</h2>\n<ul>\n<li class=\"device\">a&lt;b</li>\n</ul>\n\
                     <ul>\n<li>no fencer</li>\n</ul>\n</body>";
         assert!(text.contains(body), "{text}");
+    }
+
+    #[test]
+    fn an_agents_output_may_hold_characters_that_xml_cannot() {
+        let stream = Element::new("output").text("\u{1}no <ip>\n");
+        let validate = Element::new("validate").with("agent", "fence_x").with("valid", "false");
+        let text = section(&validate.child(Element::new("command").child(stream)));
+        assert_eq!(text, "<div>Validation of fence_x failed</div>\n<pre>no &lt;ip&gt;</pre>\n");
     }
 }

@@ -19,14 +19,13 @@ use options::{Action, Asked};
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = options::tool(called);
-    let xml_request = html::as_xml_request(args);
-    let mut started = match tool.start(xml_request.as_deref().unwrap_or(args)) {
+    let mut started = match tool.start_with_html(args, Some(html::page)) {
         Ok(started) => started,
         Err(ended) => return ended,
     };
     let asked = match options::read(&started.given, started.verbosity()) {
         Ok(asked) => asked,
-        Err(why) if started.output.is_xml() && xml_request.is_none() => {
+        Err(why) if started.output.is_xml() => {
             started.output.error(&why);
             return started.output.finish(ExitCode::USAGE);
         }
@@ -34,10 +33,6 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     };
     started.output.set_quiet(asked.quiet);
     let code = act(&asked, &mut started.output);
-    if xml_request.is_some() {
-        let xml = started.output.document(code);
-        return html::finish(&xml, started.given.value("output-to"), code);
-    }
     started.output.finish(code)
 }
 
