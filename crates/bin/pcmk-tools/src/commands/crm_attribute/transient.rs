@@ -44,8 +44,8 @@ pub(super) fn send(
     }
 }
 
-/// Like Pacemaker, the tool continues with the CIB if the attribute manager is unavailable. One that
-/// replied is running and would overwrite a direct change, so its error is final.
+/// Like Pacemaker, the tool continues with the CIB if the attribute manager is unavailable. One
+/// that replied is running and would overwrite a direct change, so its error is final.
 fn report(
     error: AttrdError,
     name: &str,
