@@ -1,7 +1,7 @@
 //! What all tools have in common: help, version, and the options of output.
 
 use crate::arguments::{Opt, Parsed, parse};
-use crate::output::Output;
+use crate::output::{Output, Render};
 use crate::print::{print, print_error};
 use crate::xml::Element;
 use cli_help::section;
@@ -20,13 +20,12 @@ const AUTHOR: &str = "the Systole project, after Pacemaker";
 
 const HELP: &[Opt] = &[
     Opt::new("help", 'h', "Print the main options and the names of the option groups"),
+    Opt::new("help", '?', ""),
     Opt::long_only("help-all", "Print all options"),
 ];
 
-const GENERAL: &[Opt] = &[
-    Opt::new("version", '$', "Print the version and exit"),
-    Opt::new("verbose", 'V', "Print more detail; may be repeated"),
-];
+/// The help of `--verbose` in a tool that has nothing more to print.
+pub(crate) const VERBOSE_IGNORED: &str = "Accepted for compatibility; has no effect";
 
 const OUTPUT: &[Opt] = &[
     Opt::long_only("output-as", "Set the output format: text (default), xml or none")
@@ -60,6 +59,8 @@ pub(crate) struct Tool<'a> {
     pub(crate) arguments: &'static str,
     /// One line about it.
     pub(crate) summary: &'static str,
+    /// The help of `--verbose`, which every tool accepts.
+    pub(crate) verbose_help: &'static str,
     /// Groups of options.
     pub(crate) groups: &'static [Group],
     /// Its other options.
@@ -87,12 +88,24 @@ impl Tool<'_> {
     /// # Errors
     /// The tool has ended, with this status.
     pub(crate) fn start(&self, args: &[String]) -> Result<Started, ExitCode> {
+        self.start_with_html(args, None)
+    }
+
+    /// As [`Tool::start`], and accepts `--output-as=html` if `html` can render it.
+    ///
+    /// # Errors
+    /// The tool has finished with this exit status.
+    pub(crate) fn start_with_html(
+        &self,
+        args: &[String],
+        html: Option<Render>,
+    ) -> Result<Started, ExitCode> {
         let given = self.given(args)?;
         if let Some(help) = self.help(&given) {
             print(&help);
             return Err(ExitCode::OK);
         }
-        let output = self.output(&given, args)?;
+        let output = self.output(&given, args, html)?;
         if given.has("version") {
             return Err(version(output));
         }
@@ -119,10 +132,11 @@ impl Tool<'_> {
     fn given(&self, args: &[String]) -> Result<Parsed, ExitCode> {
         let helps: Vec<Opt> =
             self.groups.iter().map(|group| Opt::long_only(group.help, "")).collect();
+        let general = self.general();
         // A tool may have a letter of its own for what another has for its help.
         let mut known = vec![self.options];
         known.extend(self.groups.iter().map(|group| group.options));
-        known.extend([HELP, GENERAL, &helps]);
+        known.extend([HELP, general.as_slice(), helps.as_slice()]);
         parse(args, &known).map_err(|why| self.fail(ExitCode::USAGE, &why))
     }
 
@@ -132,10 +146,19 @@ impl Tool<'_> {
         code
     }
 
-    fn output(&self, given: &Parsed, args: &[String]) -> Result<Output, ExitCode> {
+    fn output(
+        &self,
+        given: &Parsed,
+        args: &[String],
+        html: Option<Render>,
+    ) -> Result<Output, ExitCode> {
         let (format, target) = (given.value("output-as"), given.value("output-to"));
-        Output::open(format, target, request(self.called, args))
-            .map_err(|why| self.fail(ExitCode::ERROR, &why))
+        let wants_html = format.is_some_and(|name| name.eq_ignore_ascii_case("html"));
+        let opened = match html {
+            Some(render) if wants_html => Output::open_html(target, render),
+            _ => Output::open(format, target, request(self.called, args)),
+        };
+        opened.map_err(|why| self.fail(ExitCode::ERROR, &why))
     }
 
     fn help(&self, given: &Parsed) -> Option<String> {
@@ -157,10 +180,17 @@ impl Tool<'_> {
             }
         }
         if general {
-            let options = [self.unshadowed(GENERAL), self.options.to_vec()].concat();
+            let options = [self.unshadowed(&self.general()), self.options.to_vec()].concat();
             text.push_str(&section("Application Options", &options));
         }
         Some(text)
+    }
+
+    fn general(&self) -> [Opt; 2] {
+        [
+            Opt::new("version", '$', "Print the version and exit"),
+            Opt::new("verbose", 'V', self.verbose_help),
+        ]
     }
 
     /// The common options, without the letters that this tool uses for options of its own.
@@ -218,6 +248,7 @@ mod tests {
             name: "t",
             arguments: "",
             summary: "",
+            verbose_help: VERBOSE_IGNORED,
             groups: GROUPS,
             options: LAST,
         };

@@ -7,10 +7,11 @@ use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
+use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::enquiry::ask_attributes;
 use crate::nodes;
 use crate::output::Output;
+use crate::print::print_error;
 use crate::xml::Element;
 
 const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
@@ -139,6 +140,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         name: "attrd_updater",
         arguments: "",
         summary: "query and change transient node attributes",
+        verbose_help: VERBOSE_IGNORED,
         groups: &[OUTPUT_GROUP, REQUIRED, COMMANDS, ADDITIONAL, DEPRECATED],
         options: &[],
     };
@@ -223,6 +225,18 @@ fn carry_out(asked: &Asked, output: &mut Output) -> Result<(), End> {
     };
     if let Some(letter) = letter.filter(|_| asked.delay.is_none()) {
         output.info(&format!("Warning: '{letter}' command given without required --delay"));
+    }
+    let is_invalid = |delay: &&str| ha_time::interval::milliseconds(delay).is_none();
+    if let Some(delay) = asked.delay.as_deref().filter(is_invalid) {
+        let why = format!("Invalid --delay '{delay}' (use a duration such as 5s or 500ms)");
+        if asked.command == Command::Delay {
+            return Err((ExitCode::USAGE, why));
+        }
+        // The ping and ifspeed agents return the status of -B from their start action, and start
+        // with an invalid delay under Pacemaker.
+        if asked.command == Command::Both {
+            print_error(&format!("attrd_updater: Warning: {why}; the update will be ignored\n"));
+        }
     }
     tell(asked).map_err(|code| {
         let or_null = |text: &Option<String>| text.clone().unwrap_or_else(|| "(null)".to_owned());
@@ -326,6 +340,7 @@ mod tests {
             crate::daemons::check_attrd_ack(&ack).map_err(ReturnCode::exit)
         };
         assert_eq!([exit(0), exit(112)], [Ok(()), Ok(())]);
+        assert!(exit(76).is_err() && exit(105).is_err());
         assert_eq!(
             [exit(4), exit(124)],
             [Err(ExitCode::INSUFFICIENT_PRIV), Err(ExitCode::TIMEOUT)]

@@ -8,7 +8,8 @@
 //!
 //! The CIB is asked and changed by `crm_resource`; it gets a secret only when one
 //! goes back to the CIB. Files, messages and exit statuses are those of the script
-//! of Pacemaker 2.1.5.
+//! of Pacemaker 2.1.5. Unlike the script, this removes the files only when the CIB has stopped
+//! referring to them.
 
 mod peers;
 
@@ -293,26 +294,34 @@ impl Secret<'_> {
         }
         self.check_names()?;
         let of = format!("resource {} parameter {}", self.rsc, self.parameter);
-        let kept = String::from_utf8_lossy(&self.kept()).into_owned();
+        let bytes = self.kept();
+        let kept = crate::xml::storable(&String::from_utf8_lossy(&bytes));
         if kept.is_empty() {
             return Err(End::new(ExitCode::NOSUCH, format!("nothing to unstash for {of}")).into());
         }
         self.check_resource()?;
+        if kept.as_bytes() != bytes.as_slice() {
+            let why = format!(
+                "cannot unstash {of}: the CIB cannot hold control characters or invalid UTF-8"
+            );
+            return Err(End::new(ExitCode::DATAERR, why).into());
+        }
         if !self.is_secret(&self.in_cib()) {
             warn(&format!("{of} not set as secret, but we have local value so proceeding anyway"));
         }
-        self.forget(false)?;
-        self.set_in_cib(&kept)
+        // The files hold the only copy of the value until the CIB has it.
+        self.set_in_cib(&kept)?;
+        self.forget(false)
     }
 
     fn delete(&self) -> Done {
         self.check_names()?;
         self.check_resource()?;
-        self.forget(true)?;
-        if self.alone {
-            return Ok(());
+        // A placeholder without its file would make the resource's actions fail.
+        if !self.alone {
+            status(crm_resource(&["-r", self.rsc, "-d", self.parameter]))?;
         }
-        status(crm_resource(&["-r", self.rsc, "-d", self.parameter]))
+        self.forget(true)
     }
 
     /// A name is a name of a file here: it must stay below the folder.
@@ -380,13 +389,30 @@ impl Secret<'_> {
             .recursive(true)
             .mode(0o700)
             .create(Path::new(FOLDER).join(self.rsc))
-            .and_then(|()| write(&self.file(), value))
-            .and_then(|()| write(&self.digest_file(), &md5_hex(value.as_bytes())));
+            .and_then(|()| self.replace_files(value));
         if let Err(why) = written {
             print_error(&format!("cibsecret: {}: {why}\n", self.file().display()));
             return Err(Failed::Status(1));
         }
         self.remote.sync_one(&self.file(), false)
+    }
+
+    /// Writes both files under temporary names first, so that a full disk leaves the old secret.
+    fn replace_files(&self, value: &str) -> std::io::Result<()> {
+        let temporary = |suffix: &str| {
+            Path::new(FOLDER).join(self.rsc).join(format!(".new-{}{suffix}", std::process::id()))
+        };
+        let (secret, digest) = (temporary(""), temporary(".sign"));
+        let replaced = write(&secret, value)
+            .and_then(|()| write(&digest, &md5_hex(value.as_bytes())))
+            .and_then(|()| fs::rename(&secret, self.file()))
+            .and_then(|()| fs::rename(&digest, self.digest_file()));
+        if replaced.is_err() {
+            // The caller reports the first error, and these files may not exist.
+            let _ = fs::remove_file(&secret);
+            let _ = fs::remove_file(&digest);
+        }
+        replaced
     }
 
     /// Removes the files, here and on the other nodes; as a deletion or as part of
@@ -396,6 +422,7 @@ impl Secret<'_> {
             match fs::remove_file(&file) {
                 Err(why) if why.kind() != std::io::ErrorKind::NotFound => {
                     print_error(&format!("cibsecret: {}: {why}\n", file.display()));
+                    return Err(Failed::Status(1));
                 }
                 _ => {}
             }
