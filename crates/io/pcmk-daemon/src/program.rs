@@ -31,7 +31,7 @@ pub const LOGFILE_OPTION: Opt =
 
 /// The options that control how a [`Word`] is printed.
 pub const OUTPUT_OPTIONS: &[Opt] = &[
-    Opt::long_only("output-as", "Accept text, xml or none; the output is the same for each")
+    Opt::long_only("output-as", "Print nothing with none; text and xml give the same output")
         .takes("FORMAT"),
     Opt::long_only("output-to", "Write the command's output to FILE (default: -, standard output)")
         .takes("FILE"),
@@ -134,6 +134,7 @@ impl Program {
         let mut given = Arguments::default();
         let mut words: Vec<String> = Vec::new();
         let mut file: Option<String> = None;
+        let (mut version, mut silent) = (false, false);
         while let Some(argument) = reader.next_argument()? {
             let (opt, value) = match argument {
                 Arg::Option(opt, value) => (opt, value),
@@ -145,22 +146,26 @@ impl Program {
             };
             match (opt.long, value) {
                 ("help", _) => return Ok(Request::Print(self.help(), None)),
-                ("version", _) => return Ok(Request::Print(crate::version(), None)),
+                ("version", _) => version = true,
                 ("verbose", _) => given.logs.verbosity += 1,
                 ("quiet", _) => {}
                 ("logfile", Some(path)) => given.logs.log_files.push(path.string()?),
-                ("output-as", Some(format)) => check_format(&format.string()?)?,
+                ("output-as", Some(format)) => silent = is_silent(&format.string()?)?,
                 ("output-to", Some(path)) => file = Some(path.string()?),
                 other => given.own.push(other),
             }
         }
-        let Some(first) = words.first() else { return Ok(Request::Serve(given)) };
-        match self.word(OsStr::new(first)) {
-            Some(word) if words.len() == 1 || !self.single_word => {
-                Ok(Request::Print((word.text)(), file.filter(|file| file != "-")))
+        let text = if version {
+            crate::version()
+        } else {
+            let Some(first) = words.first() else { return Ok(Request::Serve(given)) };
+            match self.word(OsStr::new(first)) {
+                Some(word) if words.len() == 1 || !self.single_word => (word.text)(),
+                _ => return Err("Unsupported extra command line parameters".into()),
             }
-            _ => Err("Unsupported extra command line parameters".into()),
-        }
+        };
+        let text = if silent { String::new() } else { text };
+        Ok(Request::Print(text, file.filter(|file| file != "-")))
     }
 
     /// What `--help` prints.
@@ -185,9 +190,11 @@ impl Program {
     }
 }
 
-fn check_format(format: &str) -> Result<(), Error> {
+/// Whether this value of `--output-as` suppresses the output.
+fn is_silent(format: &str) -> Result<bool, Error> {
     match format {
-        "text" | "xml" | "none" => Ok(()),
+        "text" | "xml" => Ok(false),
+        "none" => Ok(true),
         _ => Err(format!("Error creating output format {format}").into()),
     }
 }
@@ -225,6 +232,9 @@ mod tests {
         assert_eq!(parsed("metadata"), printed("<x/>", None));
         assert_eq!(parsed("--output-as xml METADATA --output-to -"), printed("<x/>", None));
         assert_eq!(parsed("metadata --output-to=/x"), printed("<x/>", Some("/x")));
+        for line in ["metadata --output-as=none", "--version --output-as=none"] {
+            assert_eq!(parsed(line), printed("", None), "{line}");
+        }
         for line in ["--version", "-$"] {
             assert_eq!(parsed(line), printed(&crate::version(), None), "{line}");
         }

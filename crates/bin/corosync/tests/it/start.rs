@@ -122,15 +122,33 @@ fn the_init_script_starts_reports_and_stops() {
     let lines: Vec<&str> = text.lines().collect();
     let expected = [
         "status 3",
-        "corosync runs already (pid N)",
+        "corosync is already running (pid N)",
         "status 0",
-        "corosync runs (pid N)",
+        "corosync is running (pid N)",
         "status 0",
         "status 3",
         "usage 2",
         "status 1",
     ];
     assert_eq!(lines, expected, "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
+fn the_init_script_passes_on_the_configuration_file() {
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/corosync.init");
+    let session = format!(
+        r#"
+        set -e
+        mount --bind "$DAEMON" /usr/sbin/corosync
+        mount -t tmpfs none /etc/default
+        mv /etc/corosync/corosync.conf /run/other.conf
+        echo COROSYNC_MAIN_CONFIG_FILE=/run/other.conf >/etc/default/corosync
+        sh {script} start
+        sh {script} stop
+        "#
+    );
+    let output = before_start(OURS, &session);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// Where the names of nodes are known to no file, and the server of names does

@@ -33,6 +33,28 @@ fn run_agents_without_resource_agents() {
     }
 }
 
+/// Upstream's sample compares the option only with `st_notify_fence`.
+#[test]
+fn the_snmp_sample_selects_fencing_events_by_action() {
+    let sends = |tasks: &str| {
+        let mut command = Command::new("sh");
+        command.arg(Side::Ours.alerts().join("alert_snmp.sh.sample")).envs([
+            ("CRM_alert_version", "2.1.9"),
+            ("CRM_alert_recipient", "manager"),
+            ("CRM_alert_kind", "fencing"),
+            ("CRM_alert_task", "st_notify_fence"),
+            ("CRM_alert_desc", "Operation reboot of n2 by n1 for admin@n1: OK (ref=1)"),
+            ("SNMP_PERSISTENT_DIR", "/nonexistent"),
+            // The sample prints the failure of this program, which shows that it was run.
+            ("trap_binary", "false"),
+            ("trap_fencing_tasks", tasks),
+        ]);
+        command.output().expect("it runs").stdout.starts_with(b"false exited with status 1")
+    };
+    assert!(sends("reboot") && sends("off,reboot") && sends("st_notify_fence") && sends("all"));
+    assert!(!sends("off,on"));
+}
+
 #[test]
 fn agents_stand_alone() {
     isolated(run_agents_without_resource_agents);
