@@ -181,7 +181,7 @@ mod tests {
         let mut r = Reader::new(&[1, 0]);
         assert_eq!(r.u8("version"), Ok(1));
         assert_eq!(r.u32("length"), Err(Malformed { at: 1, wanted: "length" }));
-        assert_eq!(r.end(), Err(Malformed { at: 1, wanted: "the end" }));
+        assert_eq!(r.end(), Err(Malformed { at: 1, wanted: "the end of the data" }));
         let mut r = Reader::new(&[0xff; 8]);
         assert_eq!(r.blob(16, "name"), Err(Malformed { at: 0, wanted: "name" }));
         assert_eq!(

@@ -107,7 +107,7 @@ impl Controller {
     pub(crate) fn client_is_slow(&mut self, conn: Conn) {
         if self.clients.closed(conn).is_some() {
             let why = "it is not reading its messages";
-            self.log(Level::Warning, format!("Evicting a client: {why}"));
+            self.log(Level::Warning, format!("Evicting a client because {why}"));
             self.out.push(Output::Close { conn, why: why.into() });
         }
     }

@@ -21,7 +21,7 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
     assert_eq!(kit.join_of(3), Join::Confirmed);
     kit.core.roster.entry(3).limit = Some(cib::Level::LOWEST);
     kit.hears(2, &wish);
-    assert_eq!(refused(&kit, "n3 speaks 3.16.1 at most"), 1);
+    assert_eq!(refused(&kit, "n3 supports only feature set 3.16.1"), 1);
     assert_eq!(kit.count("cib_shm", &written), writes);
 
     kit.core.roster.entry(3).limit = Some(cib::Level::HIGHEST);

@@ -183,7 +183,7 @@ fn connections_to_remote_nodes_are_not_here_and_harm_nobody() {
     let mut bench = Bench::new();
     for (task, more, ends) in [
         ("monitor", "probe", "r_last_0 monitor 0:7"),
-        ("start", "", "r_last_failure_0 start 7:5 exit-reason=This node's"),
+        ("start", "", "r_last_failure_0 start 7:5 exit-reason=Systole does not support"),
         ("stop", "", "r_last_0 stop 0:0"),
     ] {
         let expected = if more.is_empty() { 0 } else { 7 };
