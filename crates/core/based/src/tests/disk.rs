@@ -440,7 +440,9 @@ fn a_file_that_the_schema_refuses_stays_as_it_is() {
     kit.folder.put("cib.xml", text.as_bytes());
     let mut kit = Kit::in_folder(kit.folder, |config| config.files.writes = true);
     assert!(kit.logged("cannot be used"));
-    assert!(kit.logged("CIB does not validate: schema ") && kit.logged("nonsense"));
+    assert!(
+        kit.logged("CIB does not validate: validation against schema ") && kit.logged("nonsense")
+    );
     let conn = kit.connect("cib_rw", ROOT);
     assert_eq!(code(&kit.ask(conn, &property("a"))), Some(-203));
     kit.input(Input::Stop);

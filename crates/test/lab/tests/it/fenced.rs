@@ -124,12 +124,12 @@ tests! {
 /// The plugin's device is started, monitored and used to fence.
 fn plugin_runs(mix: Option<&str>) {
     let (lab, _machine) = fencers(mix);
-    let patience = Duration::from_secs(120);
+    let timeout = Duration::from_secs(120);
     let create = ["cibadmin", "-C", "-o", "resources", "--xml-text", PLUGIN];
-    wait_for("a configuration", patience, || lab.run_in(1, &create).is_ok());
+    wait_for("a configuration", timeout, || lab.run_in(1, &create).is_ok());
     let monitor = "//lrm_rsc_op[@id='plugin_monitor_2000'][@rc-code='0']";
     let query = ["cibadmin", "-Q", "--xpath", monitor];
-    wait_for("a successful monitor", patience, || lab.run_in(1, &query).is_ok());
+    wait_for("a successful monitor", timeout, || lab.run_in(1, &query).is_ok());
     lab.run_in(1, &["stonith_admin", "--reboot", "x1", "--timeout", "60"]).unwrap();
     let history = lab.run_in(1, &["stonith_admin", "--history", "x1"]).unwrap();
     assert!(history.contains("reboot of x1 successful"), "{history}");
@@ -174,19 +174,19 @@ fn keys(mix: &str) -> BTreeSet<String> {
     let said = || fs::read_to_string(base.join("share/keys.log")).unwrap_or_default();
     let times = |line: &str| said().lines().filter(|known| *known == line).count();
     let write = ["cibadmin", "-R", "-o", "resources", "--xml-text", KEYS];
-    let patience = Duration::from_secs(120);
-    wait_for("a configuration", patience, || lab.run_in(1, &write).is_ok());
+    let timeout = Duration::from_secs(120);
+    wait_for("a configuration", timeout, || lab.run_in(1, &write).is_ok());
     for node in 1..=3 {
-        wait_for(&format!("n{node} to have its key; {}", said()), patience, || {
+        wait_for(&format!("n{node} to have its key; {}", said()), timeout, || {
             times(&format!("n{node} registers n{node}")) > 0
         });
     }
-    wait_for("the service", patience, || said().contains("writes"));
+    wait_for("the service", timeout, || said().contains("writes"));
     let before = times("n3 registers n3");
     lab.order(&["kill", "3"]).unwrap();
-    wait_for("n3 to lose its key", patience, || times("n3 loses its key") > 0);
+    wait_for("n3 to lose its key", timeout, || times("n3 loses its key") > 0);
     lab.order(&["boot", "3"]).unwrap();
-    wait_for("n3 to have its key again", patience, || times("n3 registers n3") > before);
+    wait_for("n3 to have its key again", timeout, || times("n3 registers n3") > before);
     said().lines().filter(|line| !line.ends_with("writes with a key")).map(str::to_owned).collect()
 }
 
