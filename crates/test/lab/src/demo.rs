@@ -251,7 +251,6 @@ const REASONS: &[&str] = &[
     "Actions: Recover",
     "Actions: Start",
     "Requesting fencing (reboot)",
-    "New Configured Resource",
     "state is now lost",
 ];
 

@@ -157,7 +157,7 @@ fn a_stop_of_corosync_stops_pacemaker_first() {
     wait_for("the end of corosync", PATIENCE, || !runs("corosync"));
     assert!(!runs("pacemakerd") && !runs("pacemaker-controld"));
     wait_for("n1 offline", PATIENCE, || status().contains("OFFLINE: [ n1 ]"));
-    let fenced = lab.run_in(2, &["stonith_admin", "--history", "n1"]).unwrap_or_default();
-    assert!(!status().contains("UNCLEAN") && !fenced.contains("was able to"), "{fenced}");
+    let fenced = lab.run_in(2, &["stonith_admin", "--history", "n1"]).unwrap();
+    assert!(!status().contains("UNCLEAN") && !fenced.contains(" of n1 "), "{fenced}");
     lab.run_in(1, &["true"]).expect("n1 has kept its power");
 }
