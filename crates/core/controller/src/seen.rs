@@ -100,6 +100,7 @@ impl Controller {
         for state in states {
             correct(&mut input, state.root());
         }
+        drop_unfinished_shutdowns(&mut input);
         if !quorate && options(now, cib).freezes {
             believe_no_doubts(&mut input);
         }
@@ -214,6 +215,22 @@ fn correct(input: &mut Document, state: NodeRef<'_>) {
 /// Whether the CIB has a node as a member, by either feature set.
 pub(crate) fn is_member(state: NodeRef<'_>) -> bool {
     state.attr("in_ccm").is_some_and(|since| since != "false" && since != "0")
+}
+
+/// [CTRL-34] The scheduler does not fence a node that has the attribute `shutdown`. The attribute is
+/// deleted when the controller is lost, but that can miss it: a late write brings it back, and a
+/// CIB that has not been synchronized yet has it in a `node_state` without a name.
+fn drop_unfinished_shutdowns(input: &mut Document) {
+    let states = input.root().child("status").into_iter().flat_map(NodeRef::elements);
+    let lost = states.filter(|state| {
+        state.attr("expected") == Some("member") && !(is_member(*state) && has_controller(*state))
+    });
+    let attributes = lost.filter_map(|state| state.child("transient_attributes"));
+    let pairs = attributes.flat_map(NodeRef::descendants);
+    let requests = pairs.filter(|pair| pair.attr("name") == Some("shutdown")).map(NodeRef::id);
+    for request in requests.collect::<Vec<_>>() {
+        set(input, request, "value", "0");
+    }
 }
 
 /// [CTRL-51] A probe that finds a resource active has two entries, and only `_last_0` says which
@@ -366,6 +383,27 @@ pub(crate) mod tests {
                     .expect("XML");
             believe_no_doubts(&mut cib);
             assert_eq!(cib.root().descendants().find_map(|entry| entry.attr("rc-code")), Some(now));
+        }
+    }
+
+    #[test]
+    fn a_shutdown_request_does_not_protect_a_lost_node_from_fencing() {
+        for (state, value) in [
+            ("in_ccm='0' crmd='0' expected='member'", "0"),
+            ("in_ccm='5' crmd='0' expected='member'", "0"),
+            ("in_ccm='5' crmd='5' expected='member'", "99"),
+            ("in_ccm='0' crmd='0' expected='down'", "99"),
+            ("in_ccm='true' remote_node='true'", "99"),
+        ] {
+            let cib = format!(
+                "<cib><status><node_state {state}><transient_attributes><instance_attributes>\
+                 <nvpair name='shutdown' value='99'/></instance_attributes></transient_attributes>\
+                 </node_state></status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            drop_unfinished_shutdowns(&mut cib);
+            let found = cib.root().descendants().find_map(|pair| pair.attr("value"));
+            assert_eq!(found, Some(value), "{state}");
         }
     }
 

@@ -60,6 +60,13 @@ fn two_dcs_without_quorum_do_not_take_each_other_for_down() {
     assert_eq!(campaign(&Cluster, 14_000_116, Extent::Seeds(1), None, |_| {}).failed, []);
 }
 
+/// The DC lost power during its shutdown, before the only other node had its CIB. That node kept
+/// the DC's `shutdown` attribute and did not fence it.
+#[test]
+fn a_dc_that_is_lost_during_its_shutdown_is_fenced() {
+    assert_eq!(campaign(&Cluster, 15_002_221, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
 #[test]
 fn members_with_bad_disks_stay_in_the_cluster() {
     for seed in [7, 18, 29] {
