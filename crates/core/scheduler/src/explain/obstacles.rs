@@ -1,6 +1,7 @@
 //! Finds and words the causes that keep a resource off nodes, or keep an action from running.
 
-use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sched_model::reasons::Cause;
 use sched_model::text::INFINITY;
@@ -201,6 +202,29 @@ impl Plan {
             }
         }
         None
+    }
+
+    /// The cause for a start that waits for itself through the actions of other resources. The
+    /// scheduler does not notice such a loop, and the transition never gets past it.
+    pub(super) fn ordering_loop(&self, rsc: RscIdx, start: ActionIdx) -> Option<Cause> {
+        // Maps each action that the start waits for to the one through which it was reached.
+        let mut waiter: BTreeMap<ActionIdx, ActionIdx> = BTreeMap::new();
+        let mut next = vec![start];
+        while let Some(then) = next.pop() {
+            for related in self.actions[then].before.iter().filter(|related| related.in_graph) {
+                if let Entry::Vacant(entry) = waiter.entry(related.action) {
+                    entry.insert(then);
+                    next.push(related.action);
+                }
+            }
+        }
+        let first = waiter.get(&start).copied();
+        let cycle = std::iter::successors(first, |at| waiter.get(at).copied());
+        let mut cycle = cycle.take_while(|at| *at != start);
+        let other = cycle.find_map(|at| self.foreign_action(rsc, at))?;
+        let text = format!("its start and {other} wait for each other in an ordering loop");
+        let remedy = "Remove or reverse an order constraint in the loop.";
+        Some(Cause::new("order", text).with_remedy(remedy))
     }
 
     /// Names a fencing, or an action that changes the state of a resource other than `rsc` and

@@ -210,6 +210,13 @@ impl Plan {
             }
             return Verdict::new("will be stopped", cause);
         }
+        let start = self.required(rsc, "start");
+        if let Some(cause) = start.and_then(|start| self.ordering_loop(rsc, start)) {
+            if from.is_empty() {
+                return Verdict::new(format!("cannot start on {name}"), cause);
+            }
+            return Verdict::new("cannot be moved or restarted", cause);
+        }
         if from.is_empty() && resource.next_role == Role::Stopped && !self.quorate {
             return Verdict::new(format!("cannot start on {name}"), causes::no_quorum());
         }

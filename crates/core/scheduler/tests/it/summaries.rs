@@ -372,3 +372,18 @@ fn a_failed_stop_is_the_cause_of_fencing() {
         ]
     );
 }
+
+#[test]
+fn order_constraints_that_form_a_loop() {
+    let small = web(1)
+        .primitive("db", &[], "")
+        .constraint(r#"<rsc_order id="o1" first="db" then="web"/>"#)
+        .constraint(r#"<rsc_order id="o2" first="web" then="db"/>"#);
+    let lines = text(&small, "web");
+    assert_eq!(
+        lines[0],
+        "web is stopped and cannot start on one: its start and the start of db wait for each \
+         other in an ordering loop."
+    );
+    assert_eq!(lines[lines.len() - 1], "Remove or reverse an order constraint in the loop.");
+}
