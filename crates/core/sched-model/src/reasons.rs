@@ -483,7 +483,7 @@ fn result_text(entry: &Entry) -> String {
 /// What to do about a failed operation before cleaning it up.
 fn repair(entry: &Entry) -> &'static str {
     match (entry.status, entry.rc) {
-        (Some(Status::TIMEOUT), _) => "Fix the delay or raise the operation's timeout",
+        (Some(Status::TIMEOUT), _) => "Find out why the operation was slow, or raise its timeout",
         (Some(Status::NOT_INSTALLED), _) | (_, Some(ocf::NOT_INSTALLED)) => {
             "Install the agent and the software that it needs"
         }

@@ -4,6 +4,7 @@ use super::entry::Look;
 use crate::cluster::Cluster;
 use crate::history::{EntryId, ocf};
 use crate::ids::RscIdx;
+use crate::reasons::Cause;
 use crate::role::{OnFail, Role};
 use crate::text::INFINITY;
 
@@ -49,6 +50,13 @@ impl Cluster {
             self[rsc].next_role = fail_role;
         }
         if fail_role == Role::Stopped {
+            if strategy == OnFail::Stop {
+                self.because(|cluster| {
+                    let failure = cluster.cause_of_entry(look.entry, rsc, look.node);
+                    let text = format!("{}, and on-fail for that operation is stop", failure.text);
+                    Cause { text, ..failure }
+                });
+            }
             self.ban_everywhere(rsc);
         }
     }

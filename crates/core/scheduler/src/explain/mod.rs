@@ -338,7 +338,14 @@ impl Plan {
     /// must unfence it, or a guest's container is restarted.
     fn fenced_itself(&self, node: NodeIdx, at: ActionIdx) -> Cause {
         let why = self.actions[at].reason.as_deref();
-        let text = why.map_or_else(|| causes::unavailable(self, node).text, str::to_owned);
+        let is_unseen = self[node].unseen && !self[node].is_remote();
+        let text = match why {
+            Some("node is unclean") if is_unseen => {
+                "it has not been seen since the cluster started (startup-fencing)".to_owned()
+            }
+            Some(why) => why.to_owned(),
+            None => causes::unavailable(self, node).text,
+        };
         Cause::new("fencing", text).at(self, node)
     }
 

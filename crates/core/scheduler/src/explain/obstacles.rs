@@ -11,6 +11,9 @@ use super::NodeReport;
 use crate::placement::causes;
 use crate::plan::{Colocation, Plan};
 
+/// The kind of a cause that only says that a resource follows another one to its node.
+pub(super) const FOLLOWS: &str = "follows";
+
 /// Why a resource cannot use some nodes.
 #[derive(Default)]
 pub(super) struct Exclusions {
@@ -60,6 +63,8 @@ impl Plan {
                 main.push(cause);
             }
         }
+        // That other instances occupy the other nodes is normal, so it is not the first cause.
+        main.sort_by_key(is_instance_limit);
         // That a dependent cannot use an unavailable node either is not worth a line.
         found.retain(|obstacle| {
             obstacle.cause.colocation.is_none()
@@ -147,7 +152,8 @@ impl Plan {
         } else if needs_promoted && self.state(primary, false) != Role::Promoted {
             "but no instance will be promoted"
         } else {
-            return cause(format!("it {must} {with}, which rules out {nodes}"));
+            let text = format!("it {must} {with}, which rules out {nodes}");
+            return Cause::new(FOLLOWS, text).with_remedy(ask_about(&self[primary].def.id));
         };
         cause(format!("it {must} {with}, {lack}")).with_remedy(ask_about(&self[primary].def.id))
     }
@@ -247,6 +253,11 @@ impl Plan {
         let names: Vec<String> = nodes.iter().map(|node| self[*node].name.to_string()).collect();
         list(&names)
     }
+}
+
+/// Whether a cause says that nodes already have as many instances of a clone as they may.
+pub(super) fn is_instance_limit(cause: &Cause) -> bool {
+    cause.kind == "instances" && cause.takes_nodes
 }
 
 /// The noun for a task that changes a role, or for the event that completes it.

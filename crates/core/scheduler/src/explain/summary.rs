@@ -5,7 +5,7 @@ use sched_model::role::NoQuorum;
 use sched_model::text::readable_score;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx};
 
-use super::obstacles::{Exclusions, list, task_noun};
+use super::obstacles::{Exclusions, FOLLOWS, is_instance_limit, list, task_noun};
 use super::{FenceReport, NodeReport, ResourceReport};
 use crate::placement::causes;
 use crate::plan::Plan;
@@ -54,9 +54,19 @@ impl FenceReport {
             return Summary { answer, details: Vec::new(), next_step: NO_ACTION.to_owned() };
         }
         let remedy = self.causes.iter().find_map(|cause| cause.remedy.clone());
+        let (mut details, mut active) = (Vec::new(), Vec::new());
+        for text in texts {
+            match text.strip_suffix(" is thought to be active there") {
+                Some(id) => active.push(id.to_owned()),
+                None => details.push(format!("In addition, {}", fencing_reason(&text))),
+            }
+        }
+        if !active.is_empty() {
+            details.push(format!("It may still be running {}", list(&active)));
+        }
         Summary {
-            answer: format!("Node {node} will be fenced ({task}): {why}."),
-            details: texts.map(|text| format!("In addition, {text}")).collect(),
+            answer: format!("Node {node} will be fenced ({task}): {}.", fencing_reason(&why)),
+            details,
             next_step: remedy.unwrap_or_else(|| {
                 format!("To see the result, run `stonith_admin --history {node}`.")
             }),
@@ -79,7 +89,7 @@ impl Plan {
         let (id, state, clauses) = (&report.id, self.present_state(rsc), clauses.join("; "));
         let answer = format!("{id} {state} and {outcome}: {clauses}{more}.");
 
-        let further = rest.iter().chain(&why.others);
+        let further = rest.iter().chain(&why.others).filter(|cause| !answer.contains(&cause.text));
         let mut details: Vec<String> =
             further.map(|cause| format!("In addition, {}", cause.text)).collect();
         if is_placed {
@@ -101,8 +111,12 @@ impl Plan {
             }
             remedies.extend(failure.remedy.clone());
         }
+        let lacks_node =
+            stated.iter().all(|cause| cause.kind == "node" || is_instance_limit(cause));
         let next_step = if !remedies.is_empty() {
             distinct(remedies.into_iter()).join(" ")
+        } else if report.to.is_none() && lacks_node {
+            "To run it, make another node available.".to_owned()
         } else if (report.to.is_none() || report.cannot_start) && !self.is_removed(rsc) {
             format!("To review its constraints, run `crm_resource -A -r {}`.", self[rsc].def.id)
         } else {
@@ -180,7 +194,7 @@ impl Plan {
         };
         if let Some(cause) = disabled.or(refusal) {
             why.main.append(&mut why.others);
-            why.main.retain(|other| other.text != cause.text);
+            why.main.retain(|other| other.text != cause.text && other.kind != FOLLOWS);
             why.others = std::mem::replace(&mut why.main, vec![cause]);
         } else if !self.options.symmetric && nodes.len() < self.node_order.len() {
             why.main.push(opt_in("any other node"));
@@ -420,6 +434,14 @@ fn contributions(node: &NodeReport) -> Vec<(&str, i32)> {
     }
     sums.retain(|sum| sum.1 != 0);
     sums
+}
+
+/// Words a reason for fencing whose text in the log is not self-explanatory.
+fn fencing_reason(reason: &str) -> &str {
+    match reason {
+        "deadman ticket was lost" => "a resource on it lost its ticket (loss-policy=fence)",
+        other => other,
+    }
 }
 
 /// Words the reason of an action, such as "required db start".

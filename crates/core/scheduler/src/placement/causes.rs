@@ -255,9 +255,15 @@ impl Plan {
             Some(id) => {
                 Cause::new("colocation", format!("colocation constraint {id} ({pair})")).from(id)
             }
-            None => Cause::new("together", format!("the implicit colocation of {pair}"))
-                .of(self, colocation.dependent)
-                .of(self, colocation.primary),
+            None => {
+                let parent = dependent.parent.filter(|parent| primary.parent == Some(*parent));
+                let text = match parent.filter(|parent| self[*parent].as_group().is_some()) {
+                    Some(group) => format!("group {} ({pair})", self[group].def.id),
+                    None => format!("the implicit colocation of {pair}"),
+                };
+                let cause = Cause::new("together", text);
+                cause.of(self, colocation.dependent).of(self, colocation.primary)
+            }
         };
         Cause { colocation: Some(index), ..cause }
     }
@@ -275,12 +281,18 @@ impl Plan {
         };
         let source = self.document.node(source);
         let id = source.attr("id").unwrap_or_default();
+        // A rule on a node attribute, such as ping's, usually reacts to a fault as intended.
+        let expressions = source.descendants().filter(|element| element.is("expression"));
+        let mut attributes = expressions.filter_map(|expression| expression.attr("attribute"));
+        let attribute = attributes.find(|name| !name.starts_with('#'));
         let remedy = |constraint: &str| {
             if constraint.starts_with("cli-ban-") || constraint.starts_with("cli-prefer-") {
                 let rsc = &self[location.rsc].def.id;
                 format!("To undo the move or ban, run `crm_resource --clear -r {rsc}`.")
+            } else if let Some(name) = attribute {
+                format!("Check the node attribute {name} with `crm_mon -1 -A`, or change the rule.")
             } else {
-                format!("To lift the restriction, change or remove {constraint}.")
+                "To lift the restriction, change or remove the location constraint.".to_owned()
             }
         };
         if !source.is("rule") {

@@ -107,7 +107,7 @@ fn a_start_that_timed_out() {
         text(&small, "web"),
         [
             "web is stopped and cannot start on any node: its start on one timed out.",
-            "Fix the delay or raise the operation's timeout, then run \
+            "Find out why the operation was slow, or raise its timeout, then run \
              `crm_resource --cleanup -r web`.",
         ]
     );
@@ -289,8 +289,8 @@ fn a_clone_instance_without_a_node() {
     assert_eq!(
         text(&Small::of(2).resource(&clone).attribute(1, "standby", "on"), "web:1"),
         [
-            "web:1 is stopped and cannot start on any node: c has reached its instance limit on \
-             one; two is in standby.",
+            "web:1 is stopped and cannot start on any node: two is in standby; c has reached its \
+             instance limit on one.",
             "To use two again, run `crm_standby -N two --delete`.",
         ]
     );
@@ -343,7 +343,7 @@ fn a_lost_node_is_fenced_before_its_resource_moves() {
         lines(explanation.fencing[0].summary()),
         [
             "Node one will be fenced (reboot): peer is no longer part of the cluster.",
-            "In addition, web is thought to be active there",
+            "It may still be running web",
             "To see the result, run `stonith_admin --history one`.",
         ]
     );
@@ -386,4 +386,29 @@ fn order_constraints_that_form_a_loop() {
          other in an ordering loop."
     );
     assert_eq!(lines[lines.len() - 1], "Remove or reverse an order constraint in the loop.");
+}
+
+#[test]
+fn a_rule_points_to_the_node_attribute_that_it_tests() {
+    let rule = r#"<rsc_location id="l" rsc="web"><rule id="r" score="-INFINITY">
+        <expression id="e" attribute="pingd" operation="not_defined"/></rule></rsc_location>"#;
+    assert_eq!(
+        text(&web(1).constraint(rule), "web"),
+        [
+            "web is stopped and cannot start on any node: rule r of location constraint l bans it \
+             from one.",
+            "Check the node attribute pingd with `crm_mon -1 -A`, or change the rule.",
+        ]
+    );
+}
+
+#[test]
+fn on_fail_stop_is_named() {
+    let start = r#"<operations><op id="s" name="start" interval="0" on-fail="stop"/></operations>"#;
+    let small = Small::of(2).primitive("web", &[], start).history(0, failed_start(0, 1));
+    assert_eq!(
+        text(&small, "web")[0],
+        "web is stopped and cannot start on any node: its start on one returned \"error\", and \
+         on-fail for that operation is stop."
+    );
 }
