@@ -322,6 +322,13 @@ fn why_a_resource_stays_stopped_is_explained() {
     let why = said("crm_resource", "--why -r web --explain", "in.xml");
     assert!(why.starts_with("Resource web is not running\n"), "{why}");
     assert!(why.contains("location constraint keep-away bans it from n1."), "{why}");
+    assert_eq!(said("crm_resource", "-r web --explain", "in.xml"), why);
+    let cloned = cib("").replace("<primitive", "<clone id=\"c\"><primitive");
+    let cloned = cloned.replace("</resources>", "</clone></resources>");
+    let cloned = cloned.replace("</nodes>", "<node id=\"2\" uname=\"n2\"/></nodes>");
+    std::fs::write(folder.path().join("clone.xml"), cloned).expect("a file");
+    let all = said("crm_resource", "-r web --explain", "clone.xml");
+    assert!(all.contains("* web:0 is ") && all.contains("* web:1 is "), "{all}");
     let shown = said("crm_mon", "-1 --explain", "in.xml");
     assert!(shown.contains("\nExplanation:\n  * web is stopped") && shown.contains("keep-away"));
     let shown = said("crm_mon", "--output-as=xml --explain", "in.xml");

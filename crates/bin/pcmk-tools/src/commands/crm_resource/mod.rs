@@ -271,7 +271,7 @@ fn of_cluster(
         "get-parameter" => show::parameter(on, asked, output),
         "get-property" => show::property(on, asked, output),
         "locate" => show::locate(on, asked, output),
-        "why" => reasons::why(on, asked.explain, output),
+        "why" => reasons::why(on, asked, output),
         "digests" => configured::digests(on, overrides, output),
         "set-parameter" => change::set(on, asked, output),
         "delete-parameter" => change::delete(on, asked, output),

@@ -183,7 +183,7 @@ const ADDITIONAL: &[Opt] = &[
     flag(
         "explain",
         None,
-        "With --why, also show the scheduler's reasons for its placement decisions",
+        "Explain the scheduler's decision for --resource, or for all resources; implies --why",
     ),
     flag(
         "recursive",
@@ -391,6 +391,13 @@ pub(super) fn read(parsed: &Parsed) -> Result<Asked, String> {
     for (name, value) in &parsed.options {
         asked.take(name, value)?;
     }
+    if asked.explain {
+        let why = Command::Cluster { option: "why", of_resource: false };
+        if asked.command != why && asked.command != Command::default() {
+            return Err("--explain cannot be used with a command other than --why".to_owned());
+        }
+        asked.command = why;
+    }
     Ok(asked)
 }
 
@@ -515,6 +522,13 @@ mod tests {
         for bad in ["a", "=b", "a=", ""] {
             assert!(asked(&[("option", bad)]).is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn explain_implies_why() {
+        let line = asked(&[("explain", "")]).expect("good");
+        assert_eq!(line.command, Command::Cluster { option: "why", of_resource: false });
+        assert!(asked(&[("locate", ""), ("explain", "")]).is_err());
     }
 
     #[test]

@@ -176,7 +176,7 @@ fn item(text: String) -> Entry {
 }
 
 /// `--why`
-pub(super) fn why(scene: &Scene, explains: bool, output: &mut Output) -> Result<ExitCode, End> {
+pub(super) fn why(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
     let cluster = &scene.cluster;
     let is_running = |rsc: RscIdx| !cluster.locations(rsc, Whence::Current).is_empty();
     let runs = |rsc: RscIdx| if is_running(rsc) { "running" } else { "not running" };
@@ -220,8 +220,8 @@ pub(super) fn why(scene: &Scene, explains: bool, output: &mut Output) -> Result<
         }
     }
     output.element(reason);
-    if explains {
-        return explain(scene, output);
+    if asked.explain {
+        return explain(scene, asked, output);
     }
     point_to_explain(scene, output);
     Ok(ExitCode::OK)
@@ -248,10 +248,13 @@ fn point_to_explain(scene: &Scene, output: &mut Output) {
 }
 
 /// What the scheduler makes of the resource, or of all, and from what.
-fn explain(scene: &Scene, output: &mut Output) -> Result<ExitCode, End> {
+fn explain(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<ExitCode, End> {
     let cluster = &scene.cluster;
+    // Without an instance number, the name of a cloned resource means all of its instances.
+    let is_instance = asked.resource.as_deref().is_some_and(|name| name.contains(':'));
     let wanted = match scene.rsc {
-        Some(rsc) => Wanted::Only(vec![cluster[rsc].id.to_string()]),
+        Some(rsc) if is_instance => Wanted::Only(vec![cluster[rsc].id.to_string()]),
+        Some(rsc) => Wanted::Only(vec![cluster[rsc].shown_id().to_owned()]),
         None => Wanted::All,
     };
     let told = crate::explain::of_cib(&cluster.document, super::scene::view(), &wanted);
