@@ -16,7 +16,7 @@ use cib_client::{Call, CallOptions, Channel, Client, Reply};
 use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::Document;
 
-use crate::print::print_error;
+use crate::print::{NO_CLUSTER, hint, print_error};
 use file::FileCib;
 
 pub(crate) use shadow::{ACTIVE, path as shadow_path};
@@ -186,9 +186,15 @@ impl CibSource {
 /// # Errors
 /// The code of the failure, and what the tool is to say.
 pub(crate) fn whole(tool: &'static str) -> Result<Document, (ReturnCode, String)> {
-    match CibSource::at(&Place::of_environment(), tool) {
+    let place = Place::of_environment();
+    match CibSource::at(&place, tool) {
         Ok(cib) => whole_of(cib),
-        Err(_) => Err(no_answer(ReturnCode::NO_INPUT)),
+        Err(_) => {
+            if place == Place::Live {
+                hint(NO_CLUSTER);
+            }
+            Err(no_answer(ReturnCode::NO_INPUT))
+        }
     }
 }
 

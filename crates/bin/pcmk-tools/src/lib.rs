@@ -54,6 +54,12 @@ pub fn main() -> ExitCode {
     match commands::find(name) {
         Some(run) => {
             let code = run(&called, &args);
+            if code == ha_types::codes::ExitCode::DISCONNECT {
+                print::hint(print::NO_CLUSTER);
+            }
+            if code != ha_types::codes::ExitCode::OK {
+                print::print_hint();
+            }
             // A truncated backup or patch must not look like a complete one.
             let Some(why) = print::lost_output() else { return ExitCode::from(code.status()) };
             print::print_error(&format!(

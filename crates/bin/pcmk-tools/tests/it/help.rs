@@ -53,3 +53,21 @@ fn html_is_a_format_only_where_the_tool_renders_it() {
     assert!(text.starts_with("Pacemaker "), "{text}");
     assert_eq!(run(OURS, "crm_error", &["--output-as=html"]).status.code(), Some(1));
 }
+
+#[test]
+fn a_hint_follows_an_error_only_on_a_terminal() {
+    const HINT: &str = "--update requires --name";
+    let folder = crate::beside::Place::new(crate::beside::Side::Ours);
+    let empty = String::from_utf8(run(OURS, "cibadmin", &["--empty"]).stdout).expect("UTF-8");
+    folder.put("in.xml", &empty);
+    let on_terminal = |line: &str| {
+        let mut script = std::process::Command::new("script");
+        script.args(["-qec", &format!("\"$TOOLS\" crm_attribute {line}"), "/dev/null"]);
+        script.env("SHELL", "/bin/sh").env("TOOLS", OURS);
+        script.env("CIB_file", folder.path().join("in.xml"));
+        String::from_utf8_lossy(&script.output().expect("script(1) runs").stdout).into_owned()
+    };
+    assert!(on_terminal("-v 1").trim_end().ends_with(HINT));
+    let piped = on_terminal("-v 1 2>&1 | cat");
+    assert!(piped.contains("crm_attribute: ") && !piped.contains(HINT), "{piped}");
+}

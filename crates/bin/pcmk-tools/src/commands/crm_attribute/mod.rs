@@ -17,6 +17,7 @@ use crate::daemons;
 use crate::nodes;
 use crate::option_lists::{self, Topic};
 use crate::output::Output;
+use crate::print::hint;
 use crate::xml::Element;
 
 const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
@@ -291,8 +292,25 @@ fn usage(message: &str) -> End {
     (ExitCode::USAGE, message.to_owned())
 }
 
+/// A mistake in the command line for which Pacemaker's message gives only an error code.
+fn likely_mistake(asked: &Asked) -> Option<&'static str> {
+    let sections = ["crm_config", "nodes", "status", "rsc_defaults", "op_defaults", "tickets"];
+    if !sections.iter().any(|name| asked.section().eq_ignore_ascii_case(name)) {
+        return Some(
+            "--lifetime takes reboot or forever, and --type takes crm_config, nodes, status, \
+             rsc_defaults, op_defaults or tickets",
+        );
+    }
+    let is_unnamed = asked.name.is_none() && asked.id.is_none() && asked.pattern.is_none();
+    let is_update = matches!(asked.action, Action::Update(_));
+    (is_update && is_unnamed && !asked.promotion).then_some("--update requires --name")
+}
+
 fn act(asked: &Asked, output: &mut Output) -> Result<(), End> {
     output.set_quiet(asked.quiet);
+    if let Some(text) = likely_mistake(asked) {
+        hint(text);
+    }
     let wait = daemons::sync_point(asked.wait.as_deref().unwrap_or("no")).map_err(usage)?;
     if asked.promotion && asked.name.is_none() {
         return Err(usage(
