@@ -101,7 +101,7 @@ pub(crate) fn metadata() -> String {
         parameter(&mut text, name, (kind, default), &format!("{prefix}{short}"), long);
     }
     for action in ACTIONS {
-        let instead = format!("{ADVANCED}Agent action to run instead of '{action}'");
+        let instead = format!("{ADVANCED}Agent action that implements '{action}'");
         let long = format!(
             "Set this if the agent has another name for '{action}', or should do something else \
              in its place."

@@ -80,7 +80,7 @@ pub(super) const OPTIONS: &[Known] = &[
          CIB that their ACL roles allow. If false, every member of the haclient group has full \
          access."),
     Known::new("symmetric-cluster", "boolean", Some("true"),
-        "Whether resources may run on any node by default",
+        "Whether a resource may use nodes that no location constraint mentions",
         "If false, a resource runs only on nodes that a location constraint allows."),
     Known::new("maintenance-mode", "boolean", Some("false"),
         "Whether all resources are in maintenance mode",
@@ -172,26 +172,26 @@ pub(super) const OPTIONS: &[Known] = &[
         "Whether to stop all resources",
         "If true, the cluster stops every managed resource and starts none."),
     Known::new("stop-orphan-resources", "boolean", Some("true"),
-        "Whether to stop resources that were removed from the configuration",
-        "If false, they keep running unmanaged."),
+        "Whether deleting an active resource from the CIB stops it",
+        "If false, it keeps running unmanaged."),
     Known::new("stop-orphan-actions", "boolean", Some("true"),
-        "Whether to cancel recurring operations that were removed from the configuration",
-        "If false, they keep running until their resource stops."),
+        "Whether deleting a recurring operation from the CIB cancels it",
+        "If false, it keeps running until its resource stops."),
     Known::new("remove-after-stop", "boolean", Some("false"),
         "Whether to delete a resource from the executor after it stops",
         "Deprecated. Leave it false: true discards the resource's history on the node after \
          every stop.")
         .used(Use::Deprecated),
     Known::new("pe-error-series-max", "integer", Some("-1"),
-        "Number of scheduler inputs with errors to keep",
+        "How many inputs the scheduler keeps of runs that logged errors",
         "The DC saves them as /var/lib/pacemaker/pengine/pe-error-N.bz2. 0 saves none, and -1 \
          keeps all."),
     Known::new("pe-warn-series-max", "integer", Some("5000"),
-        "Number of scheduler inputs with warnings to keep",
+        "How many inputs the scheduler keeps of runs that logged warnings",
         "The DC saves them as /var/lib/pacemaker/pengine/pe-warn-N.bz2. 0 saves none, and -1 \
          keeps all."),
     Known::new("pe-input-series-max", "integer", Some("4000"),
-        "Number of scheduler inputs without errors or warnings to keep",
+        "How many inputs the scheduler keeps of runs that logged no problem",
         "The DC saves them as /var/lib/pacemaker/pengine/pe-input-N.bz2. 0 saves none, and -1 \
          keeps all."),
     Known::new("node-health-strategy", "select", Some("none"),

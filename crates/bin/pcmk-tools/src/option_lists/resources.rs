@@ -39,7 +39,7 @@ pub(super) const FENCING: &[Known] = &[
         "The limit applies to each node that uses the device. -1 means no limit. The cluster \
          fences several nodes at once only if concurrent-fencing is true."),
     Known::new("pcmk_reboot_action", "string", Some("reboot"),
-        "Agent action to run instead of 'reboot'",
+        "Agent action that implements 'reboot'",
         "Set this if the agent has another name for 'reboot', or should do something else in its \
          place.")
         .used(Use::Advanced),
@@ -54,7 +54,7 @@ pub(super) const FENCING: &[Known] = &[
          has used 70% or more of its timeout.")
         .used(Use::Advanced),
     Known::new("pcmk_off_action", "string", Some("off"),
-        "Agent action to run instead of 'off'",
+        "Agent action that implements 'off'",
         "Set this if the agent has another name for 'off', or should do something else in its \
          place.")
         .used(Use::Advanced),
@@ -69,7 +69,7 @@ pub(super) const FENCING: &[Known] = &[
          has used 70% or more of its timeout.")
         .used(Use::Advanced),
     Known::new("pcmk_on_action", "string", Some("on"),
-        "Agent action to run instead of 'on'",
+        "Agent action that implements 'on'",
         "Set this if the agent has another name for 'on', or should do something else in its \
          place.")
         .used(Use::Advanced),
@@ -84,7 +84,7 @@ pub(super) const FENCING: &[Known] = &[
          has used 70% or more of its timeout.")
         .used(Use::Advanced),
     Known::new("pcmk_list_action", "string", Some("list"),
-        "Agent action to run instead of 'list'",
+        "Agent action that implements 'list'",
         "Set this if the agent has another name for 'list', or should do something else in its \
          place.")
         .used(Use::Advanced),
@@ -99,7 +99,7 @@ pub(super) const FENCING: &[Known] = &[
          has used 70% or more of its timeout.")
         .used(Use::Advanced),
     Known::new("pcmk_monitor_action", "string", Some("monitor"),
-        "Agent action to run instead of 'monitor'",
+        "Agent action that implements 'monitor'",
         "Set this if the agent has another name for 'monitor', or should do something else in \
          its place.")
         .used(Use::Advanced),
@@ -114,7 +114,7 @@ pub(super) const FENCING: &[Known] = &[
          has used 70% or more of its timeout.")
         .used(Use::Advanced),
     Known::new("pcmk_status_action", "string", Some("status"),
-        "Agent action to run instead of 'status'",
+        "Agent action that implements 'status'",
         "Set this if the agent has another name for 'status', or should do something else in its \
          place.")
         .used(Use::Advanced),

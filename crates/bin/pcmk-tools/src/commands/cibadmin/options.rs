@@ -31,7 +31,7 @@ const COMMANDS: &[Opt] = &[
     ),
     flag("query", 'Q', "Print the CIB, or the part that --scope or --xpath selects"),
     flag("erase", 'E', "Erase the whole CIB (requires --force)"),
-    flag("bump", 'B', "Increase the CIB's epoch by 1"),
+    flag("bump", 'B', "Increment epoch without changing the configuration"),
     flag("create", 'C', "Add the input element to the CIB; fail if it already exists"),
     flag(
         "modify",
