@@ -168,7 +168,8 @@ impl Tool<'_> {
             return None;
         }
         let name = self.name;
-        let mut text = format!("Usage:\n  {name} [OPTION?] {}\n\n", self.arguments);
+        let usage = format!("{name} [OPTION...] {}", self.arguments);
+        let mut text = format!("Usage:\n  {}\n\n", usage.trim_end());
         text.push_str(&format!("{name} - {}\n", self.summary));
         if general {
             let groups: Vec<Opt> = self.groups.iter().map(Group::help).collect();

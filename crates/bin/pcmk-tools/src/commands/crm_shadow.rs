@@ -82,13 +82,13 @@ const OUTPUT: &[Opt] = &[
         long: "output-as",
         short: None,
         value: Value::Needed("FORMAT"),
-        help: "Output format: text (default), xml or none",
+        help: "Set the output format: text (default), xml or none",
     },
     Opt {
         long: "output-to",
         short: None,
         value: Value::Needed("FILE"),
-        help: "Write the output to this file (default: - for standard output)",
+        help: "Write the output to this file (default: -, standard output)",
     },
 ];
 

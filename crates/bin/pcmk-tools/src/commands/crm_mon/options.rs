@@ -24,13 +24,13 @@ const OUTPUT: &[Opt] = &[
         "output-as",
         None,
         "FORMAT",
-        "Output format: console (default on a terminal), text, html, xml or none",
+        "Set the output format: console (default on a terminal), text, html, xml or none",
     ),
     with(
         "output-to",
         None,
         "DEST",
-        "Write the output to the file DEST, or to standard output if DEST is \"-\" (the default)",
+        "Write the output to the file DEST (default: -, standard output)",
     ),
     flag(
         "html-cgi",

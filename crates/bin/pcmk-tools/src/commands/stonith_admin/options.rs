@@ -20,20 +20,19 @@ const OUTPUT: Group = Group {
             long: "output-as",
             short: None,
             value: Some("FORMAT"),
-            help: "Output format: text (default), html, xml or none",
+            help: "Set the output format: text (default), html, xml or none",
         },
         Opt {
             long: "output-to",
             short: None,
             value: Some("DEST"),
-            help: "Write the output to the file DEST, or to standard output if DEST is \"-\" \
-                   (the default)",
+            help: "Write the output to the file DEST (default: -, standard output)",
         },
         Opt {
             long: "text-fancy",
             short: None,
             value: None,
-            help: "Add titles and bullets to lists in text output",
+            help: "Add headings and bullets to lists in text output",
         },
     ],
 };
