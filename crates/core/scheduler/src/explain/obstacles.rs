@@ -1,6 +1,7 @@
 //! Finds and words the causes that keep a resource off nodes, or keep an action from running.
 
-use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sched_model::reasons::Cause;
 use sched_model::text::INFINITY;
@@ -9,6 +10,9 @@ use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, Rsc
 use super::NodeReport;
 use crate::placement::causes;
 use crate::plan::{Colocation, Plan};
+
+/// The kind of a cause that only says that a resource follows another one to its node.
+pub(super) const FOLLOWS: &str = "follows";
 
 /// Why a resource cannot use some nodes.
 #[derive(Default)]
@@ -59,6 +63,8 @@ impl Plan {
                 main.push(cause);
             }
         }
+        // That other instances occupy the other nodes is normal, so it is not the first cause.
+        main.sort_by_key(is_instance_limit);
         // That a dependent cannot use an unavailable node either is not worth a line.
         found.retain(|obstacle| {
             obstacle.cause.colocation.is_none()
@@ -146,7 +152,8 @@ impl Plan {
         } else if needs_promoted && self.state(primary, false) != Role::Promoted {
             "but no instance will be promoted"
         } else {
-            return cause(format!("it {must} {with}, which rules out {nodes}"));
+            let text = format!("it {must} {with}, which rules out {nodes}");
+            return Cause::new(FOLLOWS, text).with_remedy(ask_about(&self[primary].def.id));
         };
         cause(format!("it {must} {with}, {lack}")).with_remedy(ask_about(&self[primary].def.id))
     }
@@ -203,6 +210,29 @@ impl Plan {
         None
     }
 
+    /// The cause for a start that waits for itself through the actions of other resources. The
+    /// scheduler does not notice such a loop, and the transition never gets past it.
+    pub(super) fn ordering_loop(&self, rsc: RscIdx, start: ActionIdx) -> Option<Cause> {
+        // Maps each action that the start waits for to the one through which it was reached.
+        let mut waiter: BTreeMap<ActionIdx, ActionIdx> = BTreeMap::new();
+        let mut next = vec![start];
+        while let Some(then) = next.pop() {
+            for related in self.actions[then].before.iter().filter(|related| related.in_graph) {
+                if let Entry::Vacant(entry) = waiter.entry(related.action) {
+                    entry.insert(then);
+                    next.push(related.action);
+                }
+            }
+        }
+        let first = waiter.get(&start).copied();
+        let cycle = std::iter::successors(first, |at| waiter.get(at).copied());
+        let mut cycle = cycle.take_while(|at| *at != start);
+        let other = cycle.find_map(|at| self.foreign_action(rsc, at))?;
+        let text = format!("its start and {other} wait for each other in an ordering loop");
+        let remedy = "Remove or reverse an order constraint in the loop.";
+        Some(Cause::new("order", text).with_remedy(remedy))
+    }
+
     /// Names a fencing, or an action that changes the state of a resource other than `rsc` and
     /// those that contain it. Probes and internal events have no name.
     pub(super) fn foreign_action(&self, rsc: RscIdx, at: ActionIdx) -> Option<String> {
@@ -223,6 +253,11 @@ impl Plan {
         let names: Vec<String> = nodes.iter().map(|node| self[*node].name.to_string()).collect();
         list(&names)
     }
+}
+
+/// Whether a cause says that nodes already have as many instances of a clone as they may.
+pub(super) fn is_instance_limit(cause: &Cause) -> bool {
+    cause.kind == "instances" && cause.takes_nodes
 }
 
 /// The noun for a task that changes a role, or for the event that completes it.
