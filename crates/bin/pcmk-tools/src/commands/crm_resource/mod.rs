@@ -89,6 +89,9 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         // The reference fails before it knows of a format.
         Err(why) => return tool.fail(ExitCode::USAGE, &why),
     };
+    if asked.explain && asked.command != options::WHY {
+        print_error("crm_resource: --explain has no effect with a command other than --why\n");
+    }
     output.set_quiet(asked.quiet);
     let overrides = match check(&asked, &given.rest, args) {
         Ok(overrides) => overrides,

@@ -382,6 +382,9 @@ pub(super) struct Asked {
     pub(super) xml_file: Option<String>,
 }
 
+/// The only command that `--explain` applies to.
+pub(super) const WHY: Command = Command::Cluster { option: "why", of_resource: false };
+
 /// Reads the options in their order: of commands the last one counts.
 ///
 /// # Errors
@@ -391,12 +394,9 @@ pub(super) fn read(parsed: &Parsed) -> Result<Asked, String> {
     for (name, value) in &parsed.options {
         asked.take(name, value)?;
     }
-    if asked.explain {
-        let why = Command::Cluster { option: "why", of_resource: false };
-        if asked.command != why && asked.command != Command::default() {
-            return Err("--explain cannot be used with a command other than --why".to_owned());
-        }
-        asked.command = why;
+    let lists = parsed.options.iter().any(|(name, _)| *name == "list");
+    if asked.explain && asked.command == Command::default() && !lists {
+        asked.command = WHY;
     }
     Ok(asked)
 }
@@ -525,10 +525,12 @@ mod tests {
     }
 
     #[test]
-    fn explain_implies_why() {
+    fn explain_implies_why_unless_a_command_is_given() {
         let line = asked(&[("explain", "")]).expect("good");
-        assert_eq!(line.command, Command::Cluster { option: "why", of_resource: false });
-        assert!(asked(&[("locate", ""), ("explain", "")]).is_err());
+        assert_eq!(line.command, WHY);
+        for command in ["list", "locate"] {
+            assert_ne!(asked(&[(command, ""), ("explain", "")]).expect("good").command, WHY);
+        }
     }
 
     #[test]
