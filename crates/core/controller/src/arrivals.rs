@@ -75,11 +75,13 @@ fn unheard(input: &Document) -> Vec<Unheard> {
                 .is_some_and(|source| departure.attr("on_node") == Some(source))
         };
         // A departure stays in the history, long after the resource has found another place.
-        (!there.elements().any(is_heard) && !runs_on_a_member(input, name)).then(|| Unheard {
-            resource: there.id(),
-            name: name.to_owned(),
-            target: target.to_owned(),
-            key: departure.attr("transition-key").unwrap_or_default().to_owned(),
+        (!there.elements().any(is_heard) && !runs_on_a_member(input.root(), name)).then(|| {
+            Unheard {
+                resource: there.id(),
+                name: name.to_owned(),
+                target: target.to_owned(),
+                key: departure.attr("transition-key").unwrap_or_default().to_owned(),
+            }
         })
     });
     unheard.collect()

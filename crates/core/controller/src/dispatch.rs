@@ -76,6 +76,12 @@ impl<'a> Dispatcher<'a> {
         })
     }
 
+    /// [CTRL-54] The graph holds back only the starts of resources that seem stopped.
+    fn may_start(&self, action: &Action) -> bool {
+        let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "start");
+        resource.is_none_or(|resource| !self.unattended.holds_start_of(&resource.id))
+    }
+
     /// [CTRL-39] What a probe finds has to be stopped before the node goes; the graph lets it go
     /// as soon as all has stopped that is known.
     fn may_go(&self, action: &Action) -> bool {
@@ -109,7 +115,10 @@ impl Executor for Dispatcher<'_> {
         let limit = |node: &str| self.load.job_limit(node);
         let is_known = self.may_be_promoted(action) || mutant::active("CTRL-37/remove");
         let may_go = self.may_go(action) || mutant::active("CTRL-39/remove");
-        is_known && may_go && self.jobs.allow(action, limit, graph.settings.migration_limit())
+        is_known
+            && may_go
+            && self.may_start(action)
+            && self.jobs.allow(action, limit, graph.settings.migration_limit())
     }
 
     /// [CTRL-28] What fences is waited for, whatever it says of itself.

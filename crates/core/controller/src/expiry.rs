@@ -9,7 +9,7 @@ use sansio::mutant;
 use sched_model::key::{key_of_magic, parse_transition_key};
 
 use crate::note::set;
-use crate::seen::{leaves_doubt, resources};
+use crate::seen::resources;
 
 /// Gives the current time to the entries of the scheduler's input that must not expire yet.
 pub(crate) fn postpone(input: &mut Document, now_s: i64) {
@@ -56,6 +56,17 @@ fn is_failed_action(entry: NodeRef<'_>) -> bool {
         _ => {
             entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0")) && leaves_doubt(entry)
         }
+    }
+}
+
+/// Whether the failure may have left the resource active. A recurring monitor changes nothing, and
+/// some results of a probe mean that the agent cannot run on the node.
+fn leaves_doubt(entry: NodeRef<'_>) -> bool {
+    let is = |name: &str, value: &str| entry.attr(name) == Some(value);
+    let cannot_run = entry.attr("rc-code").is_some_and(|rc| matches!(rc.parse(), Ok(2..=7)));
+    match entry.attr("operation") {
+        Some("monitor") => is("interval", "0") && !cannot_run,
+        _ => true,
     }
 }
 

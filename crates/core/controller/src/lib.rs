@@ -115,6 +115,8 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-52/weaken",
     "CTRL-53/remove",
     "CTRL-53/weaken",
+    "CTRL-54/remove",
+    "CTRL-54/weaken",
 ];
 
 #[cfg(test)]

@@ -127,6 +127,8 @@ pub(crate) struct Promotions {
     known: BTreeSet<String>,
     /// The names of those members.
     nodes: Vec<String>,
+    /// Resources that seem active only because a probe failed, while `any` holds.
+    doubtful: BTreeSet<String>,
 }
 
 impl Promotions {
@@ -147,7 +149,15 @@ impl Promotions {
             found.any |= is_unknown;
             found.known.extend(ids);
         }
+        if found.any {
+            found.doubtful = only_failed_probes(cib);
+        }
         found
+    }
+
+    /// Whether this resource must not start, because it may be running on an unknown member.
+    pub(crate) fn holds_start_of(&self, resource: &str) -> bool {
+        self.doubtful.contains(resource)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -157,9 +167,10 @@ impl Promotions {
     /// Why a transition may have ended before all was done, and what helps.
     pub(crate) fn advice(&self) -> Option<String> {
         let nodes = self.nodes.join(", ");
+        let held = if self.doubtful.is_empty() { "Promotions" } else { "Starts and promotions" };
         let text = format!(
-            "Promotions wait for {nodes}: a cluster member that has not joined the DC may be \
-             running a promoted instance. Start or upgrade Pacemaker there, or fence the node"
+            "{held} wait for {nodes}: a cluster member that has not joined the DC may be \
+             running these resources. Start or upgrade Pacemaker there, or fence the node"
         );
         (!self.is_empty()).then_some(text)
     }
@@ -168,6 +179,22 @@ impl Promotions {
     pub(crate) fn may_include(&self, clone: &str) -> bool {
         self.any || self.known.contains(clone)
     }
+}
+
+/// [CTRL-54] The resources whose last action on some node is a failed probe, and that run on no
+/// member. The scheduler recovers them without waiting for a member that it cannot probe.
+fn only_failed_probes(cib: NodeRef<'_>) -> BTreeSet<String> {
+    let is_last = |entry: &NodeRef<'_>| entry.xml_id().is_some_and(|id| id.ends_with("_last_0"));
+    let is_doubtful = |entry: NodeRef<'_>| {
+        let is_missed = mutant::active("CTRL-54/weaken") && entry.attr("rc-code") != Some("1");
+        is_failed_probe(entry) && !is_missed && !mutant::active("CTRL-54/remove")
+    };
+    let states = cib.child("status").into_iter().flat_map(NodeRef::elements);
+    let failed = states
+        .flat_map(resources_of)
+        .filter(|resource| resource.elements().filter(is_last).any(is_doubtful));
+    let names = failed.filter_map(NodeRef::xml_id).filter(|name| !runs_on_a_member(cib, name));
+    names.map(str::to_owned).collect()
 }
 
 /// Whether a member has no controller, or one that has not joined.
@@ -274,7 +301,7 @@ fn believe_no_doubts(input: &mut Document) {
             for probe in resource.elements().filter(|entry| is_failed_probe(*entry)) {
                 if !leaves {
                     readings.push((probe.id(), ocf::NOT_RUNNING));
-                } else if !runs_on_a_member(input, resource.xml_id().unwrap_or_default()) {
+                } else if !runs_on_a_member(input.root(), resource.xml_id().unwrap_or_default()) {
                     readings.push((probe.id(), ocf::NOT_CONFIGURED));
                 }
             }
@@ -287,9 +314,13 @@ fn believe_no_doubts(input: &mut Document) {
 }
 
 fn is_failed_probe(entry: NodeRef<'_>) -> bool {
-    let is_probe = entry.attr("operation") == Some("monitor") && leaves_doubt(entry);
-    let is_failure =
-        !matches!(entry.attr("rc-code"), Some("0" | "8" | "9" | "190" | "191" | "193"));
+    let is_probe =
+        entry.attr("operation") == Some("monitor") && entry.attr("interval") == Some("0");
+    // The scheduler takes 2 and 5 for "not running", and starts nothing after 6.
+    let is_failure = !matches!(
+        entry.attr("rc-code"),
+        Some("0" | "2" | "5" | "6" | "7" | "8" | "9" | "190" | "191" | "193")
+    );
     let is_missed = mutant::active("CTRL-45/weaken") && entry.attr("rc-code") != Some("1");
     is_probe && is_failure && !is_missed && !mutant::active("CTRL-45/remove")
 }
@@ -302,8 +333,8 @@ fn wants_to_leave(state: NodeRef<'_>) -> bool {
 }
 
 /// Whether the last that was done to a resource on some member has left it running there.
-pub(crate) fn runs_on_a_member(input: &Document, name: &str) -> bool {
-    let states = input.root().child("status").into_iter().flat_map(NodeRef::elements);
+pub(crate) fn runs_on_a_member(cib: NodeRef<'_>, name: &str) -> bool {
+    let states = cib.child("status").into_iter().flat_map(NodeRef::elements);
     let known = states.filter(|state| is_member(*state)).flat_map(resources_of);
     // What has no number is under way, or its result was lost.
     let call = |entry: &NodeRef<'_>| {
@@ -317,16 +348,6 @@ pub(crate) fn runs_on_a_member(input: &Document, name: &str) -> bool {
         !matches!(entry.attr("operation"), Some("stop" | "migrate_to"))
             && matches!(entry.attr("rc-code"), Some("0" | "8"))
     })
-}
-
-/// Recurring monitors change nothing, and of some probes the agent says that it runs nothing.
-pub(crate) fn leaves_doubt(entry: NodeRef<'_>) -> bool {
-    let is = |name: &str, value: &str| entry.attr(name) == Some(value);
-    let cannot_run = entry.attr("rc-code").is_some_and(|rc| matches!(rc.parse(), Ok(2..=7)));
-    match entry.attr("operation") {
-        Some("monitor") => is("interval", "0") && !cannot_run,
-        _ => true,
-    }
 }
 
 /// What each node's resources have gone through.
@@ -350,6 +371,7 @@ pub(crate) mod tests {
         for (operation, interval, rc, now) in [
             ("monitor", 0, "1", "7"),
             ("monitor", 0, "198", "7"),
+            ("monitor", 0, "4", "7"),
             ("monitor", 0, "193", "193"),
             ("monitor", 0, "191", "191"),
             ("monitor", 0, "0", "0"),

@@ -1,8 +1,8 @@
-//! A DC without quorum, and a node that its CIB shows as down.
+//! Nodes that may be running resources although the DC's CIB does not show it.
 
 use ha_xml::Document;
 
-use super::kit::Kit;
+use super::kit::{Kit, action, plan};
 
 /// The nodes that the DC marks for fencing, if node 3 has left and is expected as given.
 fn marked(kit: &Kit, options: &[(&str, &str)], n3_expected: &str) -> Vec<String> {
@@ -40,4 +40,29 @@ pub(super) fn a_dc_that_ignores_quorum_fences_a_down_node_that_it_never_saw() {
     assert_eq!(marked(&kit, &[ignore, ("startup-fencing", "false")], "member"), [""; 0]);
     kit.core.is_down(4);
     assert_eq!(marked(&kit, &[ignore], "member"), [""; 0], "node 4 is fenced only once");
+}
+
+#[test]
+pub(super) fn a_failed_probe_starts_nothing_while_a_member_is_unknown() {
+    let history = |id: u32, rc: u32| {
+        format!(
+            "<node_state id='{id}' uname='n{id}' in_ccm='5' crmd='5' join='member'><lrm>\
+             <lrm_resources><lrm_resource id='web'><lrm_rsc_op id='web_last_0' call-id='3' \
+             operation='monitor' interval='0' rc-code='{rc}'/></lrm_resource></lrm_resources>\
+             </lrm></node_state>"
+        )
+    };
+    let unknown = "<node_state id='2' uname='n2' in_ccm='5' crmd='0' join='down'/>";
+    for (states, task, begins) in [
+        (history(3, 1) + unknown, "start", false),
+        (history(3, 198) + unknown, "start", false),
+        (history(3, 1) + unknown, "stop", true),
+        (history(3, 1) + &history(2, 7), "start", true),
+        (history(3, 1) + &history(1, 0) + unknown, "start", true),
+    ] {
+        let mut kit = Kit::decides();
+        kit.states = states;
+        kit.plan(&plan(50, &action(1, task, "id=\"web\"", 3, "")));
+        assert_eq!(kit.is_under_way(1), begins, "{task}: {}", kit.states);
+    }
 }

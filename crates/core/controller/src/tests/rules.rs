@@ -564,7 +564,8 @@ fn every_mutant_is_found() {
         a_node_leaves_when_its_actions_have_ended_and_are_written,
         without_its_executor_or_cib_a_controller_begins_anew,
     ];
-    let elsewhere: [fn(); 7] = [
+    let elsewhere: [fn(); 8] = [
+        super::partition::a_failed_probe_starts_nothing_while_a_member_is_unknown,
         super::partition::a_dc_that_ignores_quorum_fences_a_down_node_that_it_never_saw,
         crate::watchdog::tests::a_watchdog_is_faster_than_who_relies_on_it,
         crate::arrivals::tests::what_arrives_is_not_started_elsewhere,

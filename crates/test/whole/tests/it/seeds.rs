@@ -67,6 +67,12 @@ fn a_dc_that_is_lost_during_its_shutdown_is_fenced() {
     assert_eq!(campaign(&Cluster, 15_002_221, Extent::Seeds(1), None, |_| {}).failed, []);
 }
 
+/// A probe failed, and the DC recovered the resource while it ran on a member without a controller.
+#[test]
+fn a_failed_probe_does_not_start_what_an_unknown_member_runs() {
+    assert_eq!(campaign(&Cluster, 16_001_693, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
 #[test]
 fn members_with_bad_disks_stay_in_the_cluster() {
     for seed in [7, 18, 29] {
