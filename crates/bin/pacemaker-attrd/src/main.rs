@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use attrs::{Attrs, Config, Patterns, SERVICE};
+use attrd::{Attrs, Config, Patterns, SERVICE};
 use cib::Level;
 use election::ProcessorTime;
 use host::privileges::{Capabilities, Role};
@@ -85,7 +85,7 @@ fn config(now: Now, stand_alone: bool, user: ClusterUser) -> Config {
     let feature_limit = pcmk_daemon::feature_limit()
         .map_or(Level::HIGHEST, |limit| Level::parse(&limit).min(Level::HIGHEST));
     Config {
-        cluster: cluster::Config {
+        cluster: cpg_client::Config {
             kind: Some(Kind::ATTRD),
             pid: std::process::id(),
             host_name,

@@ -53,9 +53,9 @@ fn random() -> Result<[u8; 16], String> {
     Ok(random)
 }
 
-fn cluster() -> cluster::Config {
+fn cluster() -> cpg_client::Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    cluster::Config {
+    cpg_client::Config {
         kind: Some(Kind::CIB),
         pid: std::process::id(),
         host_name,

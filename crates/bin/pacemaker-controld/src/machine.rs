@@ -23,7 +23,7 @@ impl election::ProcessorTime for ThisMachine {
     }
 }
 
-impl controller::Machine for ThisMachine {
+impl controld::Machine for ThisMachine {
     fn processors(&self) -> u32 {
         // The load average covers the whole machine, whatever this process's affinity or quota.
         let online = sysconf(SysconfVar::_NPROCESSORS_ONLN).ok().flatten();
@@ -74,7 +74,7 @@ fn time_of(pid: u32, name: &str) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
-    use controller::Machine;
+    use controld::Machine;
     use election::ProcessorTime;
 
     use super::*;

@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use cib::Level as Feature;
-use controller::{Config, Controller};
+use controld::{Config, Controller};
 use host::privileges::Role;
 use host::{Made, Service};
 use machine::ThisMachine;
@@ -60,12 +60,12 @@ fn serve(given: &Arguments) -> ExitCode {
         pcmk_daemon::start(Role::Controld, &environment, &given.logs);
     process.recorder = pcmk_daemon::recorder();
     process.exits.cannot_start = FATAL;
-    if pcmk_ipc::Client::connect(controller::SERVICE).is_ok() {
+    if pcmk_ipc::Client::connect(controld::SERVICE).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
         host::say_once(&process, "main", &[(Level::Error, &why)]);
         return ExitCode::SUCCESS;
     }
-    let user = match (pcmk_ipc::service(controller::SERVICE), ClusterUser::find()) {
+    let user = match (pcmk_ipc::service(controld::SERVICE), ClusterUser::find()) {
         (Ok((config, rule)), Ok(user)) => {
             process.services.push(Service { config, rule, waits_for_ready: true });
             user
@@ -77,7 +77,7 @@ fn serve(given: &Arguments) -> ExitCode {
         }
     };
     // Without it only the wreck of a lost scheduler is not kept.
-    let folder = std::path::Path::new(controller::FOLDER);
+    let folder = std::path::Path::new(controld::FOLDER);
     process.state_folder = folder.is_dir().then(|| folder.to_owned());
     process.connect = pcmk_ipc::connect_options(user);
     host::run(process, move |now, _| {
@@ -98,7 +98,7 @@ fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> Result
         .map_or(Feature::HIGHEST, |limit| Feature::parse(&limit).min(Feature::HIGHEST));
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     Ok(Config {
-        cluster: cluster::Config {
+        cluster: cpg_client::Config {
             kind: Some(Kind::CRMD),
             pid: std::process::id(),
             host_name,

@@ -13,8 +13,8 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use executor::Executor;
-use executor::standard::Places;
+use execd::Executor;
+use execd::standard::Places;
 use host::privileges::Role;
 use host::{Made, Service};
 use pcmk_daemon::{Arguments, Environment, Started};
@@ -47,7 +47,7 @@ fn serve(given: &Arguments) -> ExitCode {
             "Could not create resource agent temporary directory {AGENTS_STATE}: {why}"
         ));
     }
-    let user = match (pcmk_ipc::service(executor::SERVICE), ClusterUser::find()) {
+    let user = match (pcmk_ipc::service(execd::SERVICE), ClusterUser::find()) {
         (Ok((config, rule)), Ok(user)) => {
             process.services.push(Service { config, rule, waits_for_ready: true });
             user
@@ -77,12 +77,12 @@ fn serve(given: &Arguments) -> ExitCode {
     })
 }
 
-fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> executor::Config {
+fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> execd::Config {
     let text = |name: &str, default: &str| {
         std::env::var(name).ok().filter(|value| !value.is_empty()).unwrap_or(default.into())
     };
     let ocf_root = "/usr/lib/ocf".to_owned();
-    executor::Config {
+    execd::Config {
         places: Places {
             ocf_path: text("OCF_RA_PATH", &format!("{ocf_root}/resource.d")),
             ocf_root,

@@ -13,8 +13,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use arguments::Run;
-use fencer::Fencer;
-use fencer::engine::Settings;
+use fenced::Fencer;
+use fenced::engine::Settings;
 use host::privileges::Role;
 use host::{Made, Service};
 use messages::Kind;
@@ -42,12 +42,12 @@ fn serve(given: &Arguments) -> ExitCode {
     let Started { config: mut process, warnings } =
         pcmk_daemon::start(Role::Fenced, &environment, &given.logs);
     process.recorder = pcmk_daemon::recorder();
-    if pcmk_ipc::Client::connect(fencer::SERVICE).is_ok() {
+    if pcmk_ipc::Client::connect(fenced::SERVICE).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
         host::say_once(&process, "main", &[(Level::Error, &why)]);
         return ExitCode::SUCCESS;
     }
-    let made = pcmk_ipc::service(fencer::SERVICE)
+    let made = pcmk_ipc::service(fenced::SERVICE)
         .and_then(|(service, rule)| Ok((service, rule, ClusterUser::find()?, seed()?)));
     let (user, seed) = match made {
         Ok((config, rule, user, seed)) => {
@@ -63,7 +63,7 @@ fn serve(given: &Arguments) -> ExitCode {
     process.exits.cannot_start = exit::FATAL;
     process.connect = pcmk_ipc::connect_options(user);
     let panic_action = PanicAction::parse(environment.option("panic_action"));
-    let config = fencer::Config {
+    let config = fenced::Config {
         cluster: (!run.stand_alone).then(|| cluster(run)),
         with_cib: !run.stand_alone && !run.without_cib,
         codec: pcmk_ipc::codec(),
@@ -114,9 +114,9 @@ fn seed() -> Result<u64, String> {
     Ok(u64::from_le_bytes(random))
 }
 
-fn cluster(run: Run) -> cluster::Config {
+fn cluster(run: Run) -> cpg_client::Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    cluster::Config {
+    cpg_client::Config {
         kind: Some(Kind::STONITH_NG),
         pid: std::process::id(),
         host_name,

@@ -185,9 +185,9 @@ impl Output {
     }
 
     /// How an agent's action ended: what was not executed is no result, but talk.
-    pub(crate) fn operation(&mut self, text: &str, status: executor::ExecStatus) {
+    pub(crate) fn operation(&mut self, text: &str, status: execd::ExecStatus) {
         match (self.format, status) {
-            (Format::Text, executor::ExecStatus::Done) => self.info(text),
+            (Format::Text, execd::ExecStatus::Done) => self.info(text),
             (Format::Text, _) => self.error(text),
             (Format::Xml | Format::Html | Format::None, _) => {}
         }

@@ -4,14 +4,14 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Write;
 
-use cluster::{Cluster, Event, Routed, SendError};
+use cpg_client::{Cluster, Event, Routed, SendError};
 use messages::{Destination, Kind, PeerEvent, State};
 use sansio::edge::{self, Daemon, Input, Level, Output};
 use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
 
 /// What to do.
 pub(crate) struct Setup {
-    pub(crate) cluster: cluster::Config,
+    pub(crate) cluster: cpg_client::Config,
     pub(crate) out: Option<File>,
     pub(crate) send: usize,
     pub(crate) size: usize,
@@ -21,7 +21,7 @@ pub(crate) struct Setup {
 
 impl Default for Setup {
     fn default() -> Self {
-        let cluster = cluster::Config {
+        let cluster = cpg_client::Config {
             kind: Some(Kind::CIB),
             pid: 0,
             host_name: String::new(),

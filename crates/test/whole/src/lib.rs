@@ -23,15 +23,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use attrs::Attrs;
+use attrd::Attrs;
 use based::Based;
 use cib::Level;
-use controller::Controller;
+use controld::Controller;
 use crm_ipc::{Codec, Users};
-use executor::Executor;
-use executor::standard::Places;
-use fencer::Fencer;
-use fencer::engine::Settings;
+use execd::Executor;
+use execd::standard::Places;
+use fenced::Fencer;
+use fenced::engine::Settings;
 use messages::Kind;
 use observe::Node;
 use sansio::edge::{Reset, Spawn};
@@ -56,11 +56,11 @@ const DAEMONS: &[DaemonSpec] = &[
         datagrams: true,
     },
     DaemonSpec { name: "pacemaker-based", services: &based::SERVICES, datagrams: false },
-    DaemonSpec { name: "pacemaker-fenced", services: &[fencer::SERVICE], datagrams: false },
-    DaemonSpec { name: "pacemaker-execd", services: &[executor::SERVICE], datagrams: false },
-    DaemonSpec { name: "pacemaker-attrd", services: &[attrs::SERVICE], datagrams: false },
+    DaemonSpec { name: "pacemaker-fenced", services: &[fenced::SERVICE], datagrams: false },
+    DaemonSpec { name: "pacemaker-execd", services: &[execd::SERVICE], datagrams: false },
+    DaemonSpec { name: "pacemaker-attrd", services: &[attrd::SERVICE], datagrams: false },
     DaemonSpec { name: "pacemaker-schedulerd", services: &[schedulerd::SERVICE], datagrams: false },
-    DaemonSpec { name: CONTROLLER, services: &[controller::SERVICE], datagrams: false },
+    DaemonSpec { name: CONTROLLER, services: &[controld::SERVICE], datagrams: false },
     DaemonSpec { name: CLIENT, services: &[], datagrams: false },
 ];
 
@@ -128,7 +128,7 @@ impl Users for Root {
 /// Patterns are plain names here.
 struct Names;
 
-impl attrs::Patterns for Names {
+impl attrd::Patterns for Names {
     fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
         Ok(names.iter().map(|name| *name == pattern).collect())
     }
@@ -144,7 +144,7 @@ impl election::ProcessorTime for Idle {
     }
 }
 
-impl controller::Machine for Idle {
+impl controld::Machine for Idle {
     fn processors(&self) -> u32 {
         2
     }
@@ -168,8 +168,8 @@ impl Whole {
         self.shape.limits.get(index).copied().unwrap_or(Level::HIGHEST)
     }
 
-    fn cluster(boot: &Boot<'_>, kind: Kind) -> cluster::Config {
-        cluster::Config {
+    fn cluster(boot: &Boot<'_>, kind: Kind) -> cpg_client::Config {
+        cpg_client::Config {
             kind: Some(kind),
             pid: pid(boot),
             host_name: format!("n{}", boot.node.0),
@@ -203,7 +203,7 @@ impl Whole {
             ocf_root: "/usr/lib/ocf".into(),
             ..Places::default()
         };
-        let config = executor::Config {
+        let config = execd::Config {
             places,
             cluster_user: None,
             buffer: codec().buffer,
@@ -224,7 +224,7 @@ impl Whole {
             matches: |pattern, text| Some(pattern == text),
             sbd_timeout_ms: None,
         };
-        let config = fencer::Config {
+        let config = fenced::Config {
             cluster: Some(Self::cluster(boot, Kind::STONITH_NG)),
             with_cib: true,
             codec: codec(),
@@ -237,7 +237,7 @@ impl Whole {
     }
 
     fn attributes(&self, boot: &Boot<'_>) -> Attrs {
-        Attrs::new(attrs::Config {
+        Attrs::new(attrd::Config {
             cluster: Self::cluster(boot, Kind::ATTRD),
             stand_alone: false,
             codec: codec(),
@@ -251,7 +251,7 @@ impl Whole {
     }
 
     fn controller(&self, boot: &Boot<'_>) -> Controller {
-        let config = controller::Config {
+        let config = controld::Config {
             cluster: Self::cluster(boot, Kind::CRMD),
             codec: codec(),
             cluster_uid: None,

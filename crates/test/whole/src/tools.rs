@@ -25,7 +25,7 @@ impl Tools {
 
     /// Clears the history of a resource on this node, so that the resource is probed again.
     pub(crate) fn refresh(&mut self, rsc: &str) -> Output<NoJob> {
-        self.start(controller::SERVICE, vec![hello(), self.wish(rsc)])
+        self.start(controld::SERVICE, vec![hello(), self.wish(rsc)])
     }
 
     /// Sets a transient attribute of this node.
@@ -34,7 +34,7 @@ impl Tools {
             "<attrd_request t=\"attrd\" src=\"attrd_updater\" task=\"update\" \
              attr_name=\"{name}\" attr_value=\"{value}\"/>"
         );
-        self.start(attrs::SERVICE, vec![update])
+        self.start(attrd::SERVICE, vec![update])
     }
 
     fn start(&mut self, service: &str, requests: Vec<String>) -> Output<NoJob> {

@@ -104,7 +104,7 @@ fn a_log_file_that_cannot_be_opened_is_named_on_standard_error() {
 /// The init script, as far as it goes without an init.
 #[test]
 fn the_init_script_starts_reports_and_stops() {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/corosync.init");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../systemd/corosync.init");
     let session = format!(
         r#"
         mount --bind "$DAEMON" /usr/sbin/corosync
@@ -135,7 +135,7 @@ fn the_init_script_starts_reports_and_stops() {
 
 #[test]
 fn the_init_script_passes_on_the_configuration_file() {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/corosync.init");
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../systemd/corosync.init");
     let session = format!(
         r#"
         set -e

@@ -5,14 +5,14 @@
 #[path = "../../../../bin/pcmk-tools/tests/it/beside.rs"]
 #[allow(dead_code, reason = "shared with the tests of the tools on files")]
 mod beside;
-#[path = "../../../../core/cib/tests/it/documents.rs"]
+#[path = "../../../../core/pacemaker/cib/tests/it/documents.rs"]
 mod documents;
 mod lines;
 mod pairs;
-#[path = "../../../../core/cib/tests/it/reference.rs"]
+#[path = "../../../../core/pacemaker/cib/tests/it/reference.rs"]
 #[allow(dead_code, reason = "of what runs cibadmin on files, its arguments are shown")]
 mod reference;
-#[path = "../../../../core/cib/tests/it/requests.rs"]
+#[path = "../../../../core/pacemaker/cib/tests/it/requests.rs"]
 mod requests;
 mod same;
 mod shells;

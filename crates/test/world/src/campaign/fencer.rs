@@ -53,7 +53,7 @@ impl Subject for Fencer {
 
     fn mutants(&self) -> Vec<&'static str> {
         let met = |mutant: &&str| !HARDLY_MET.iter().any(|(name, _)| name == mutant);
-        fencer::MUTANTS.iter().copied().filter(met).collect()
+        fenced::MUTANTS.iter().copied().filter(met).collect()
     }
 }
 

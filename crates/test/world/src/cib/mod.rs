@@ -67,7 +67,7 @@ impl CibManager {
     }
 
     fn config(&self, boot: &Boot<'_>) -> based::Config {
-        let cluster = cluster::Config {
+        let cluster = cpg_client::Config {
             kind: Some(Kind::CIB),
             pid: pid(boot),
             host_name: format!("n{}", boot.node.0),

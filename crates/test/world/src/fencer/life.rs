@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use fencer::{Message, options};
+use fenced::{Message, options};
 use observe::Node;
 use sansio::Mono;
 

@@ -15,8 +15,8 @@ pub mod shape;
 #[cfg(test)]
 mod talks;
 
-use fencer::Engine;
-use fencer::engine::{Definition, Level, Whom};
+use fenced::Engine;
+use fenced::engine::{Definition, Level, Whom};
 use observe::Node;
 use sansio::edge::Spawn;
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 use sansio::edge::{Child, ChildEvent};
 use sansio::{Mono, Now, Wall};
 
-use fencer::engine::{Client, Definition, Nodes, Settings};
-use fencer::{Configured, Engine, Message};
+use fenced::engine::{Client, Definition, Nodes, Settings};
+use fenced::{Configured, Engine, Message};
 
 use crate::engine::Counters;
 use crate::{Keep, Trace};
@@ -448,7 +448,7 @@ impl Room {
     /// Wants a node fenced.
     pub(super) fn fence(&mut self, node: &str, target: &str, action: &str) -> String {
         let data = format!("<f st_target='{target}' st_device_action='{action}' st_timeout='20'/>");
-        self.ask(node, "st_fence", fencer::options::SELF_FENCING, &data)
+        self.ask(node, "st_fence", fenced::options::SELF_FENCING, &data)
     }
 
     /// The number of the last request.

@@ -1,6 +1,6 @@
 //! What a room of fencers is made of, drawn from a seed.
 
-use fencer::engine::Definition;
+use fenced::engine::Definition;
 use sansio::Rng;
 
 use super::device;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use fencer::engine::Definition;
-use fencer::{Message, options};
+use fenced::engine::Definition;
+use fenced::{Message, options};
 
 use super::room::{Manner, NOTICE, Room};
 use super::{device, level};
@@ -474,7 +474,7 @@ fn every_mutant_is_found() {
     ];
     let elsewhere = ["FENCE-1/", "FENCE-9/"];
     let is_here = |mutant: &&&str| !elsewhere.iter().any(|known| mutant.starts_with(known));
-    for mutant in fencer::MUTANTS.iter().filter(is_here) {
+    for mutant in fenced::MUTANTS.iter().filter(is_here) {
         sansio::mutant::set(Some(mutant));
         let found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
         sansio::mutant::set(None);

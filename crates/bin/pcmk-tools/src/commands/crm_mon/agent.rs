@@ -8,8 +8,8 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 
-use executor::ExecStatus;
-use fencer::Verdict;
+use execd::ExecStatus;
+use fenced::Verdict;
 use ha_types::codes::agent_status_text;
 use ha_xml::{Document, NodeRef};
 use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, PosixSpawnFlags, posix_spawnp};

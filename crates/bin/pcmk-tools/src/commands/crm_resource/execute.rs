@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use executor::standard::SECRET;
-use executor::standard::{Action, Agent, Standard, ended};
-use executor::{ExecStatus, Outcome, ocf};
+use execd::standard::SECRET;
+use execd::standard::{Action, Agent, Standard, ended};
+use execd::{ExecStatus, Outcome, ocf};
 use ha_types::codes::{ExitCode, agent_status_text};
 use local_agents::{Run, places, run};
 use sansio::edge::{ChildEvent, Said};

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use agent_metadata::linux_ha;
-use executor::standard::SECRET;
-use fencer::{Verdict, engine};
+use execd::standard::SECRET;
+use fenced::{Verdict, engine};
 use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use local_agents::{Installed, NoUnits, Run, run};
 use sansio::edge::{ChildEvent, Said};

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use crm_ipc::Flags;
-use fencer::engine::Definition;
-use fencer::{Message, Verdict, options as flags};
+use fenced::engine::Definition;
+use fenced::{Message, Verdict, options as flags};
 use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
 
@@ -39,9 +39,9 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn connect(name: &str) -> Result<Self, ReturnCode> {
-        let mut ipc = pcmk_ipc::Client::connect(fencer::SERVICE).map_err(|_| ENOTCONN)?;
+        let mut ipc = pcmk_ipc::Client::connect(fenced::SERVICE).map_err(|_| ENOTCONN)?;
         let mut hello = Message::new("stonith_command");
-        hello.set("t", fencer::SERVICE).set("st_op", "register").set("st_clientname", name);
+        hello.set("t", fenced::SERVICE).set("st_op", "register").set("st_clientname", name);
         let answer = ipc.request(hello.text().as_bytes(), Some(GRACE)).map_err(|_| ECOMM)?;
         let answer = Message::parse(&answer.text).map_err(|_| ReturnCode(71))?;
         let token = answer.attr("st_clientid").filter(|_| answer.attr("st_op") == Some("register"));
@@ -73,7 +73,7 @@ impl Client {
     ) -> (i32, String) {
         self.calls += 1;
         let mut command = Message::new("stonith_command");
-        command.set("t", fencer::SERVICE).set("st_op", op);
+        command.set("t", fenced::SERVICE).set("st_op", op);
         command.set("st_callid", &self.calls.to_string()).set("st_callopt", &options.to_string());
         command.set("st_timeout", &timeout_s.to_string());
         if delay_s != 0 {

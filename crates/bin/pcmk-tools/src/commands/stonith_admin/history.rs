@@ -1,6 +1,6 @@
 //! What was fenced when, and by whom.
 
-use fencer::options as flags;
+use fenced::options as flags;
 use ha_time::{Here, Style, Time};
 use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, NodeRef};

@@ -82,7 +82,7 @@ impl Subject for Cib {
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        let all = based::MUTANTS.iter().chain(cluster::MUTANTS);
+        let all = based::MUTANTS.iter().chain(cpg_client::MUTANTS);
         all.copied().filter(|mutant| !is_hardly_met(mutant)).collect()
     }
 }
@@ -123,7 +123,7 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
 }
 
 /// Mistakes that whole clusters hardly meet, and why; the rules' own tests find
-/// them (`cargo nextest run -p based -p cluster`).
+/// them (`cargo nextest run -p based -p cpg-client`).
 const HARDLY_MET: &[(&str, &str)] = &[
     ("BASED-1/remove", "no client of the campaign writes where it may only read"),
     ("BASED-1/weaken", "every client of the campaign is root"),

@@ -15,7 +15,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use cib::Level;
-use cluster::{Cluster, Event, Routed};
+use cpg_client::{Cluster, Event, Routed};
 use crm_ipc::Codec;
 use messages::Kind;
 use observe::Node;
@@ -80,7 +80,7 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn new(now: Now, setup: Setup) -> Self {
-        let cluster = cluster::Config {
+        let cluster = cpg_client::Config {
             kind: Some(Kind::CRMD),
             pid: setup.pid,
             host_name: format!("n{}", setup.node.0),

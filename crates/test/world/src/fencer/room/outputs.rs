@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fencer::engine::Deed;
-use fencer::{Engine, Message};
+use fenced::engine::Deed;
+use fenced::{Engine, Message};
 use sansio::edge::{ChildEvent, Said, Spawn};
 
 use super::{Event, LATENCY, Manner, Overheard, Room, Told, Truth};

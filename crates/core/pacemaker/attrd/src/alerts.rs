@@ -1,0 +1,238 @@
+//! Alerts: programs that are told of values when the writer writes them. The executor
+//! runs them.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+
+use alerts::{Alert, Event, Moment, Order, ZoneName, orders, unpack};
+use cib::{CallOptions, Operation};
+use cib_session::Call;
+use crm_ipc::{Codec, Flags};
+use execd::Text;
+use ha_time::{Here, Time};
+use ha_xml::{Document, NodeRef};
+use rules::{Facts, Findings};
+use sansio::edge::{Conn, Frame, Level, Output};
+use sansio::{Mono, Now};
+
+use crate::Attrs;
+use crate::table::Value;
+
+const SECTION: &str = "/cib/configuration/alerts";
+/// The protocol that executors understand.
+const PROTOCOL: &str = "1.2";
+/// Nobody else is told how it went (`lrmd_opt_notify_orig_only`).
+const ORIGINATOR_ONLY: i32 = 2;
+/// Orders that wait for the executor; more are dropped.
+const WAITING: usize = 1000;
+const ATTEMPTS: u32 = 10;
+const RETRY: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Off,
+    Connecting,
+    SigningOn,
+    Ready,
+}
+
+/// Who is to be told, and the connection to who tells them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Alerts {
+    list: Vec<Alert>,
+    pub(crate) zone_name: Option<ZoneName>,
+    /// Questions for the section of the CIB.
+    calls: BTreeSet<i32>,
+    state: State,
+    first_conn: u64,
+    conns: u64,
+    codec: Codec,
+    frames: i32,
+    attempts: u32,
+    retry_at: Option<Mono>,
+    waiting: VecDeque<Vec<u8>>,
+}
+
+impl Alerts {
+    /// With connection numbers from this one on.
+    pub(crate) fn new(codec: Codec, first_conn: u64) -> Self {
+        Self { codec, first_conn, ..Self::default() }
+    }
+
+    /// Whether a connection is the one to the executor.
+    pub(crate) fn owns(&self, conn: Conn) -> bool {
+        self.state != State::Off && conn.0 == self.first_conn + self.conns
+    }
+
+    pub(crate) fn next(&self) -> Option<Mono> {
+        self.retry_at
+    }
+
+    fn connect(&mut self) -> Output<sansio::NoJob> {
+        self.conns += 1;
+        self.state = State::Connecting;
+        let conn = Conn(self.first_conn + self.conns);
+        Output::Connect { conn, service: execd::SERVICE.to_owned() }
+    }
+
+    fn frame(&mut self, text: &[u8]) -> Result<Output<sansio::NoJob>, String> {
+        self.frames = self.frames.checked_add(1).unwrap_or(1);
+        let frame = self.codec.request(self.frames, Flags::CLIENT_RESPONSE, text);
+        let conn = Conn(self.first_conn + self.conns);
+        frame.map(|frame| Output::Frame { conn, frame }).map_err(|why| why.to_string())
+    }
+}
+
+impl Attrs {
+    /// Asks for the CIB's alerts.
+    pub(crate) fn ask_alerts(&mut self, now: Now) {
+        let options = CallOptions::XPATH.with(CallOptions::SCOPE_LOCAL);
+        let call = Call { section: Some(SECTION), options, ..Call::new(Operation::Query) };
+        self.alerts.calls.extend(self.cib.call(now, call));
+    }
+
+    /// The answer; whether it is one.
+    pub(crate) fn learn_alerts(&mut self, now: Now, call: i32, message: Option<&Document>) -> bool {
+        if !self.alerts.calls.remove(&call) {
+            return false;
+        }
+        // No answer does not say that there are none.
+        let Some(message) = message else { return true };
+        let data = message.root().child("cib_calldata");
+        let section = data.and_then(|data| data.elements().next());
+        let mut findings = Findings::default();
+        let facts = Facts::at(local(now));
+        let section = section.filter(|section| section.is("alerts"));
+        self.alerts.list = section.map(|s| unpack(s, &facts, &mut findings)).unwrap_or_default();
+        for complaint in findings.complaints {
+            self.log(Level::Warning, complaint.text);
+        }
+        true
+    }
+
+    /// The writer has written a value.
+    pub(crate) fn tell_of(&mut self, now: Now, name: &str, value: &Value) {
+        if self.alerts.list.is_empty() {
+            return;
+        }
+        let (id, current) = (self.node_id_of(value).unwrap_or(0), value.current.as_deref());
+        let event = Event::Attribute { node: &value.host, id, name, value: current };
+        let microseconds = now.wall.0.rem_euclid(1_000_000_000) / 1000;
+        let moment = Moment {
+            time: local(now),
+            microseconds: u32::try_from(microseconds).unwrap_or(0),
+            zone: &alerts::zone(local(now), self.alerts.zone_name),
+        };
+        for order in orders(&self.alerts.list, &event, &moment) {
+            self.log(Level::Info, order.log_line(&event));
+            self.order(&order);
+        }
+    }
+
+    fn order(&mut self, order: &Order) {
+        if self.alerts.waiting.len() >= WAITING || self.out.is_crowded() {
+            let text = format!(
+                "Dropping alert {}: the limit of {WAITING} alerts queued for the executor is \
+                 reached",
+                order.id
+            );
+            return self.log(Level::Warning, text);
+        }
+        self.alerts.waiting.push_back(request(order));
+        match self.alerts.state {
+            State::Off if self.alerts.retry_at.is_none() => {
+                let output = self.alerts.connect();
+                self.out.push(output);
+            }
+            State::Ready => self.send_orders(),
+            State::Off | State::Connecting | State::SigningOn => {}
+        }
+    }
+
+    fn send_orders(&mut self) {
+        while let Some(text) = self.alerts.waiting.pop_front() {
+            match self.alerts.frame(&text) {
+                Ok(output) => self.out.push(output),
+                Err(why) => self
+                    .log(Level::Error, format!("Could not send an alert to the executor: {why}")),
+            }
+        }
+    }
+
+    pub(crate) fn executor_connected(&mut self) {
+        self.alerts.state = State::SigningOn;
+        let mut text = Text::new("lrmd_command");
+        text.set("t", "lrmd").set("lrmd_op", "register").set("lrmd_clientname", "attrd");
+        text.set("lrmd_protocol_version", PROTOCOL);
+        if let Ok(output) = self.alerts.frame(&text.bytes()) {
+            self.out.push(output);
+        }
+    }
+
+    /// All that is said to us at first is whether we are signed on; later, how alerts went.
+    pub(crate) fn executor_said(&mut self, frame: &Frame) {
+        let is_response = frame.channel == sansio::edge::Channel::Response;
+        if is_response && self.alerts.state == State::SigningOn {
+            self.alerts.state = State::Ready;
+            self.alerts.attempts = 0;
+            self.send_orders();
+        }
+    }
+
+    pub(crate) fn executor_lost(&mut self, now: Now, why: &str) {
+        self.alerts.state = State::Off;
+        if self.alerts.waiting.is_empty() {
+            return;
+        }
+        self.alerts.attempts += 1;
+        if self.alerts.attempts < ATTEMPTS {
+            self.alerts.retry_at = Some(now.mono + RETRY);
+            return;
+        }
+        let count = self.alerts.waiting.len();
+        self.alerts.waiting.clear();
+        self.alerts.attempts = 0;
+        let text = format!("Dropping {count} alerts: could not connect to the executor: {why}");
+        self.log(Level::Error, text);
+    }
+
+    /// Looks for the executor again, if it is time to.
+    pub(crate) fn reach_executor(&mut self, now: Now) {
+        if self.alerts.retry_at.is_some_and(|at| at <= now.mono) {
+            self.alerts.retry_at = None;
+            let output = self.alerts.connect();
+            self.out.push(output);
+        }
+    }
+}
+
+/// Whether a patchset may change the alerts.
+pub(crate) fn touches_alerts(patch: NodeRef<'_>) -> bool {
+    patch.attr("format") != Some("2")
+        || patch.elements().filter(|change| change.is("change")).any(|change| {
+            let below = change.attr("path").is_some_and(|path| path.starts_with(SECTION));
+            below || change.elements().any(|new| new.is("alerts") || new.is("configuration"))
+        })
+}
+
+fn local(now: Now) -> Time {
+    let epoch_s = now.wall.0.div_euclid(1_000_000_000);
+    Time::at(Here { epoch_s, utc_offset_s: now.utc_offset_s })
+}
+
+fn request(order: &Order) -> Vec<u8> {
+    let timeout_ms = i32::try_from(order.timeout_ms).unwrap_or(i32::MAX);
+    let mut text = Text::new("lrmd_command");
+    text.set("t", "lrmd").set("lrmd_op", "lrmd_alert_exec");
+    text.number("lrmd_timeout", timeout_ms).number("lrmd_callopt", ORIGINATOR_ONLY);
+    let root = text.root();
+    let wrapper = text.add(root, "lrmd_calldata");
+    let data = text.add(wrapper, "lrmd_alert");
+    text.set_of(data, "lrmd_origin", "attrd");
+    text.set_of(data, "lrmd_alert_id", &order.id);
+    text.set_of(data, "lrmd_alert_path", &order.path);
+    text.set_of(data, "lrmd_timeout", &timeout_ms.to_string());
+    text.parameters(data, &order.variables);
+    text.bytes()
+}

@@ -1,0 +1,477 @@
+//! Some nodes, each with an attribute manager, a CIB for each partition, and clients.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cib::{Call, CallOptions, Cib, Level};
+use crm_ipc::{Clients, Codec, Flags, Users};
+use election::{ProcessorTime, State};
+use ha_types::Node;
+use ha_xml::{Document, Form};
+use messages::{Destination, Processes, Received};
+use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Output};
+use sansio::{Core, Mono, Now, Wall};
+
+use crate::daemon::{Attrs, Config, Patterns, SERVICE};
+
+struct Age(u64);
+
+impl ProcessorTime for Age {
+    fn user_time(&self) -> Duration {
+        Duration::from_micros(self.0)
+    }
+}
+
+/// Patterns that are the beginning of names.
+struct Prefixes;
+
+impl Patterns for Prefixes {
+    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
+        if pattern.contains('(') {
+            return Err("Unmatched (".into());
+        }
+        Ok(names.iter().map(|name| name.starts_with(pattern)).collect())
+    }
+}
+
+struct Names;
+
+impl Users for Names {
+    fn name(&self, uid: u32) -> Option<String> {
+        (uid == 0).then(|| "root".to_owned()).or_else(|| Some(format!("user{uid}")))
+    }
+}
+
+pub(super) fn name(node: u32) -> String {
+    format!("n{node}")
+}
+
+/// A node that runs.
+pub(super) struct Member {
+    pub(super) attrs: Attrs,
+    /// What the group has for it.
+    inbox: VecDeque<Received>,
+    /// What clients were told, by their connections.
+    pub(super) told: BTreeMap<u64, Vec<String>>,
+    /// Its log lines.
+    pub(super) logs: Vec<String>,
+    /// What it sent to the executor.
+    pub(super) to_executor: Vec<String>,
+    clients: Clients,
+    next_conn: u64,
+}
+
+/// All nodes. Those of a partition have one CIB.
+pub(super) struct World {
+    pub(super) ms: u64,
+    pub(super) members: BTreeMap<u32, Member>,
+    pub(super) partitions: Vec<BTreeSet<u32>>,
+    pub(super) cibs: Vec<Cib>,
+    lives: u64,
+    /// The CIB manager refuses everything.
+    pub(super) refusing: bool,
+    /// Names come after their nodes, as where corosync.conf has none.
+    pub(super) nameless: bool,
+}
+
+impl World {
+    /// All nodes together, at rest.
+    pub(super) fn new(nodes: u32) -> Self {
+        let nodes: BTreeSet<u32> = (1..=nodes).collect();
+        let cib = Cib::empty(Level::LOWEST, schema_version(), 0);
+        let mut world = Self {
+            ms: 1000,
+            members: BTreeMap::new(),
+            partitions: vec![nodes.clone()],
+            cibs: vec![cib],
+            lives: 0,
+            refusing: false,
+            nameless: false,
+        };
+        for node in nodes {
+            world.start(node);
+        }
+        world.rest();
+        world
+    }
+
+    pub(super) fn now(&self) -> Now {
+        let mono = Mono(self.ms * 1_000_000);
+        Now { mono, wall: Wall(1_700_000_000_000_000_000), utc_offset_s: 0 }
+    }
+
+    fn place(&self, node: u32) -> usize {
+        self.partitions
+            .iter()
+            .position(|part| part.contains(&node))
+            .expect("every node has a place")
+    }
+
+    /// Who runs and is with this node.
+    fn neighbours(&self, node: u32) -> Vec<u32> {
+        let part = &self.partitions[self.place(node)];
+        part.iter().copied().filter(|other| self.members.contains_key(other)).collect()
+    }
+
+    /// All who are there have had every message of before when they see a node come or
+    /// go, as the group promises.
+    pub(super) fn start(&mut self, node: u32) {
+        self.launch(node, false);
+    }
+
+    /// Kills a node's attribute manager alone: the DC leaves its attributes in the CIB.
+    pub(super) fn crash(&mut self, node: u32) {
+        self.deliver_all();
+        self.members.remove(&node);
+        for other in self.neighbours(node) {
+            self.sees(other, node, false);
+        }
+    }
+
+    pub(super) fn launch(&mut self, node: u32, respawned: bool) {
+        self.deliver_all();
+        self.lives += 1;
+        let attrs = Attrs::new(Config {
+            cluster: cpg_client::Config {
+                kind: Some(messages::Kind::ATTRD),
+                pid: node,
+                host_name: name(node),
+                quorum: false,
+                watch: false,
+                admit_gid: None,
+                reaping: true,
+                first_conn: 1,
+            },
+            stand_alone: false,
+            codec: Codec::default(),
+            cluster_uid: Some(189),
+            seed: self.lives,
+            feature_limit: Level::HIGHEST,
+            age: Arc::new(Age(1_000_000 - self.lives)),
+            patterns: Arc::new(Prefixes),
+            users: Arc::new(Names),
+        })
+        .respawned(respawned);
+        let clients = Clients::new(Codec::default(), None, 0);
+        let member = Member {
+            attrs,
+            inbox: VecDeque::new(),
+            told: BTreeMap::new(),
+            logs: Vec::new(),
+            to_executor: Vec::new(),
+            clients,
+            next_conn: 1 << 32,
+        };
+        self.members.insert(node, member);
+        self.pump(node);
+        for other in self.neighbours(node) {
+            self.sees(other, node, true);
+            if other != node {
+                self.sees(node, other, true);
+            }
+        }
+        let now = self.now();
+        if let Some(member) = self.members.get_mut(&node) {
+            member.attrs.joined(now, Node(node), name(node));
+            member.attrs.settle(now);
+        }
+        self.pump(node);
+    }
+
+    /// One node learns that another has come or gone.
+    fn sees(&mut self, node: u32, other: u32, there: bool) {
+        let now = self.now();
+        let Some(member) = self.members.get_mut(&node) else { return };
+        member.attrs.cluster.with_peers(|peers| {
+            let name = name(other);
+            let key = peers.get(other, Some(&*name).filter(|_| !self.nameless));
+            peers.set_processes(now, key, Processes::CPG, there);
+            if there {
+                peers.get(other, Some(&name));
+            }
+        });
+        member.attrs.settle(now);
+        self.pump(node);
+    }
+
+    /// A node ends; the others see it, and the DC forgets its attributes.
+    pub(super) fn kill(&mut self, node: u32) {
+        self.crash(node);
+        self.forget_in_cib(self.place(node), node);
+    }
+
+    /// Merges XML into a section of the first CIB, as another client would.
+    pub(super) fn modify_cib(&mut self, section: &str, xml: &str) {
+        let input = Document::parse(xml.as_bytes()).expect("XML");
+        let call = Call {
+            section: Some(section),
+            input: Some(input.root()),
+            options: CallOptions::CAN_CREATE,
+            ..Call::new(cib::Operation::Modify)
+        };
+        let outcome = self.cibs[0].perform(&call);
+        assert!(outcome.is_ok(), "{:?}", outcome.reason);
+    }
+
+    fn forget_in_cib(&mut self, part: usize, node: u32) {
+        let path = format!("//node_state[@id='{node}']/transient_attributes");
+        let options = CallOptions::XPATH;
+        let call = Call { section: Some(&path), options, ..Call::new(cib::Operation::Delete) };
+        assert!(self.cibs[part].perform(&call).is_ok());
+    }
+
+    /// The nodes fall into these parts. Messages that were sent before have come to all.
+    pub(super) fn part(&mut self, parts: Vec<BTreeSet<u32>>) {
+        self.deliver_all();
+        let old = std::mem::replace(&mut self.partitions, parts);
+        let cibs = self.partitions.iter().map(|part| {
+            // Of those who come together the CIB of the largest old part counts.
+            let common = |old: &BTreeSet<u32>| old.intersection(part).count();
+            let best = (0..old.len()).max_by_key(|at| (common(&old[*at]), *at)).unwrap_or(0);
+            self.cibs[best].clone()
+        });
+        self.cibs = cibs.collect();
+        let nodes: Vec<u32> = self.members.keys().copied().collect();
+        let together = |parts: &[BTreeSet<u32>], a: &u32, b: &u32| {
+            parts.iter().any(|part| part.contains(a) && part.contains(b))
+        };
+        for node in &nodes {
+            for other in &nodes {
+                let (was, is) =
+                    (together(&old, node, other), together(&self.partitions, node, other));
+                if was != is {
+                    self.sees(*node, *other, is);
+                }
+            }
+        }
+        for part in 0..self.partitions.len() {
+            let gone: Vec<u32> =
+                (1..=9).filter(|node| !self.partitions[part].contains(node)).collect();
+            gone.into_iter().for_each(|node| self.forget_in_cib(part, node));
+        }
+        // Whose CIB was replaced hears of it.
+        let notice = r#"<notify t="cib_notify" subt="cib_refresh_notify" cib_change_section="7"/>"#;
+        for node in nodes {
+            self.cib_says(node, Channel::Event, 0, notice);
+            self.pump(node);
+        }
+    }
+
+    fn cib_says(&mut self, node: u32, channel: Channel, id: i32, text: &str) {
+        let codec = Codec::default();
+        let frame = match channel {
+            Channel::Response => codec.response(id, Flags::NONE, text.as_bytes()),
+            _ => codec.event(1, Flags::NONE, text.as_bytes()),
+        };
+        let conn = Conn(1 + cpg_client::CONNS);
+        self.input(node, Input::Frame { conn, frame: frame.expect("short") });
+    }
+
+    fn input(&mut self, node: u32, input: Input<sansio::NoJob>) {
+        let now = self.now();
+        if let Some(member) = self.members.get_mut(&node) {
+            member.attrs.handle(now, input);
+        }
+    }
+
+    /// Does what a node wants done: messages go to the group, the CIB answers.
+    pub(super) fn pump(&mut self, node: u32) {
+        loop {
+            let Some(member) = self.members.get_mut(&node) else { return };
+            let sent = std::mem::take(&mut member.attrs.sent);
+            let output = member.attrs.poll_output();
+            if sent.is_empty() && output.is_none() {
+                return;
+            }
+            for (to, kind, text) in sent {
+                self.post(node, &to, kind, &text);
+            }
+            match output {
+                Some(Output::Connect { conn, .. }) if conn.0 > cpg_client::CONNS => {
+                    self.input(node, Input::Connected { conn, peer: Credentials::default() });
+                }
+                Some(Output::Frame { conn, frame }) if conn.0 >= 1 << 32 => {
+                    self.tell(node, conn, &frame);
+                }
+                Some(Output::Frame { conn, frame }) if conn.0 > 2 * cpg_client::CONNS => {
+                    self.ask_executor(node, conn, &frame);
+                }
+                Some(Output::Frame { frame, .. }) => self.ask_cib(node, &frame),
+                Some(Output::Log { text, .. }) => {
+                    self.members.get_mut(&node).expect("running").logs.push(text);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn post(&mut self, from: u32, to: &Destination, kind: messages::Kind, text: &str) {
+        for node in self.neighbours(from) {
+            let addressed = match to {
+                Destination::All => false,
+                Destination::Node { node: to, .. } if *to == node => true,
+                Destination::Node { .. } => continue,
+            };
+            if let Some(member) = self.members.get_mut(&node) {
+                member.inbox.push_back(Received {
+                    node: Node(from),
+                    pid: from,
+                    number: 0,
+                    from_kind: messages::Kind::ATTRD,
+                    name: Some(name(from)),
+                    kind,
+                    addressed,
+                    text: text.as_bytes().to_vec(),
+                });
+            }
+        }
+    }
+
+    /// A node gets its next message, if there is one.
+    pub(super) fn deliver(&mut self, node: u32) -> bool {
+        let now = self.now();
+        let Some(member) = self.members.get_mut(&node) else { return false };
+        let Some(message) = member.inbox.pop_front() else { return false };
+        member.attrs.message(now, &message);
+        member.attrs.settle(now);
+        self.pump(node);
+        true
+    }
+
+    pub(super) fn deliver_all(&mut self) {
+        let nodes: Vec<u32> = self.members.keys().copied().collect();
+        for _ in 0..10_000 {
+            if !nodes.iter().fold(false, |any, node| self.deliver(*node) | any) {
+                return;
+            }
+        }
+        panic!("they never stop talking");
+    }
+
+    /// So much time passes; deadlines are kept.
+    pub(super) fn pass(&mut self, ms: u64) {
+        self.ms += ms;
+        let now = self.now();
+        for node in self.members.keys().copied().collect::<Vec<_>>() {
+            while let Some(member) = self.members.get_mut(&node)
+                && member.attrs.poll_timeout().is_some_and(|at| at <= now.mono)
+            {
+                member.attrs.handle_timeout(now);
+                self.pump(node);
+            }
+        }
+    }
+
+    /// Until nobody has anything to say or to wait for.
+    pub(super) fn rest(&mut self) {
+        for _ in 0..40 {
+            self.deliver_all();
+            self.pass(10_000);
+        }
+        self.deliver_all();
+    }
+
+    fn ask_executor(&mut self, node: u32, conn: Conn, frame: &Frame) {
+        let read = Codec::default().read(frame).expect("readable");
+        let text = String::from_utf8(read.text).expect("UTF-8");
+        self.members.get_mut(&node).expect("running").to_executor.push(text);
+        let frame = Codec::default().response(read.id, Flags::NONE, b"<ok/>").expect("short");
+        self.input(node, Input::Frame { conn, frame });
+    }
+
+    fn ask_cib(&mut self, node: u32, frame: &Frame) {
+        let read = Codec::default().read(frame).expect("readable");
+        let request = Document::parse(&read.text).expect("XML");
+        let root = request.root();
+        let answer = match (root.name(), root.attr("cib_op")) {
+            ("cib-callback", _) => r#"<ack status="0"/>"#.to_owned(),
+            (_, Some("register")) => r#"<x cib_op="register" cib_clientid="tok"/>"#.to_owned(),
+            _ => {
+                let answer = self.perform(self.place(node), root);
+                return self.cib_says(node, Channel::Event, 0, &answer);
+            }
+        };
+        self.cib_says(node, Channel::Response, read.id, &answer);
+    }
+
+    fn perform(&mut self, part: usize, root: ha_xml::NodeRef<'_>) -> String {
+        let like = Call { user: root.attr("cib_user"), ..Call::new(cib::Operation::Query) };
+        let call = Call::of_request(root, &like).expect("an operation");
+        let (rc, data) = if self.refusing && call.operation.modifies() {
+            (-13, None)
+        } else {
+            let outcome = self.cibs[part].perform(&call);
+            (outcome.code.0, outcome.answer)
+        };
+        let data = data.map(|data| data.to_text(Form::UNFORMATTED)).unwrap_or_default();
+        let id = root.attr("cib_callid").unwrap_or_default();
+        format!(
+            r#"<cib-reply t="cib" cib_callid="{id}" cib_rc="{rc}"><cib_calldata>{data}</cib_calldata></cib-reply>"#
+        )
+    }
+
+    fn tell(&mut self, node: u32, conn: Conn, frame: &Frame) {
+        let text = Codec::default().read(frame).expect("readable").text;
+        let text = String::from_utf8(text).expect("UTF-8");
+        if let Some(member) = self.members.get_mut(&node) {
+            member.told.entry(conn.0).or_default().push(text);
+        }
+    }
+
+    /// A client of a node asks for something; its connection.
+    pub(super) fn ask_as(&mut self, node: u32, uid: u32, text: &str) -> u64 {
+        let Some(member) = self.members.get_mut(&node) else { return 0 };
+        member.next_conn += 1;
+        let conn = Conn(member.next_conn);
+        let peer = Credentials { pid: 1, uid, gid: uid };
+        member.clients.accepted(conn, SERVICE, peer, &Names);
+        let frame = Codec::default().request(1, Flags::CLIENT_RESPONSE, text.as_bytes());
+        self.input(node, Input::Accepted { conn, service: SERVICE.into(), peer });
+        self.input(node, Input::Frame { conn, frame: frame.expect("short") });
+        self.pump(node);
+        conn.0
+    }
+
+    pub(super) fn ask(&mut self, node: u32, text: &str) -> u64 {
+        self.ask_as(node, 0, text)
+    }
+
+    /// What a client was told.
+    pub(super) fn told(&self, node: u32, conn: u64) -> Vec<String> {
+        self.members[&node].told.get(&conn).cloned().unwrap_or_default()
+    }
+
+    /// What a node answers to a query.
+    pub(super) fn value(&self, node: u32, attribute: &str, host: u32) -> Option<&str> {
+        self.members[&node].attrs.table.value(attribute, &name(host))
+    }
+
+    pub(super) fn writers(&self) -> Vec<u32> {
+        let won = |member: &Member| member.attrs.writer.state() == State::Won;
+        self.members.iter().filter(|(_, member)| won(member)).map(|(node, _)| *node).collect()
+    }
+
+    /// Attributes and values in the CIB, by node.
+    pub(super) fn in_cib(&self, part: usize) -> BTreeMap<(String, String), String> {
+        let root = self.cibs[part].document().root();
+        let status = root.child("status").expect("a status");
+        let mut all = BTreeMap::new();
+        for state in status.elements() {
+            let pairs = state.descendants().filter(|node| node.is_element() && node.is("nvpair"));
+            for pair in pairs {
+                let attr = |name| pair.attr(name).unwrap_or_default().to_owned();
+                let node = state.attr("id").unwrap_or_default().to_owned();
+                assert!(
+                    all.insert((attr("name"), node), attr("value")).is_none(),
+                    "twice in the CIB"
+                );
+            }
+        }
+        all
+    }
+}
+
+fn schema_version() -> schema::Version {
+    schema::Version::new(3, 9)
+}

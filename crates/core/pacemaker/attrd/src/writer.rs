@@ -1,0 +1,161 @@
+//! Who writes to the CIB: the attribute managers elect one of them.
+
+use std::time::Duration;
+
+use election::{Election, Output, State, Verdict};
+use ha_types::Node;
+use messages::{Destination, Kind};
+use sansio::edge::Level;
+use sansio::{Mono, Now};
+
+use crate::Attrs;
+use crate::daemon::Config;
+use crate::message::{Message, number};
+
+/// How long a vote waits for answers.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The writer, as far as it is known.
+#[derive(Default)]
+pub(crate) struct Writer {
+    election: Option<Election>,
+    /// Its name; who has beaten us counts as the writer until another one shows.
+    name: Option<String>,
+}
+
+impl Writer {
+    pub(crate) fn begin(&mut self, config: &Config, node: Node, name: &str) {
+        self.election = Some(Election::new(election::Config {
+            office: "attrd",
+            name: name.to_owned(),
+            uuid: node.0.to_string(),
+            timeout: TIMEOUT,
+            age: config.age.clone(),
+        }));
+    }
+
+    pub(crate) fn state(&self) -> State {
+        self.election.as_ref().map_or(State::Open, Election::state)
+    }
+
+    /// Whether it is this node.
+    pub(crate) fn is_us(&self) -> bool {
+        self.state() == State::Won
+    }
+
+    pub(crate) fn poll_output(&mut self) -> Option<Output> {
+        self.election.as_mut()?.poll_output()
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
+        self.election.as_ref()?.poll_timeout()
+    }
+
+    pub(crate) fn handle_timeout(&mut self, now: Now) {
+        if let Some(election) = &mut self.election {
+            election.handle_timeout(now);
+        }
+    }
+
+    fn name(&self) -> &str {
+        self.name.as_deref().unwrap_or("unset")
+    }
+
+    fn is(&self, name: &str) -> bool {
+        self.name.as_deref().is_some_and(|writer| writer.eq_ignore_ascii_case(name))
+    }
+}
+
+impl Attrs {
+    pub(crate) fn election_output(&mut self, now: Now, output: Output) {
+        match output {
+            Output::Send { to, text } => {
+                let to = to.map_or(Destination::All, |name| self.node(&name));
+                self.send_text(now, to, Kind::CRMD, &text);
+            }
+            Output::Won => self.won(now),
+            Output::Log { level, text } => self.log(level, text),
+        }
+    }
+
+    /// All peers and the CIB learn what we know.
+    fn won(&mut self, now: Now) {
+        let text = format!("Recorded local node as attribute writer (was {})", self.writer.name());
+        self.log(Level::Notice, text);
+        self.writer.name = Some(self.own_name().to_owned());
+        self.tell_all_values(now, Destination::All);
+        self.write_all(now, false);
+    }
+
+    fn vote(&mut self, now: Now) {
+        if let Some(election) = &mut self.writer.election {
+            election.vote(now, self.cluster.peers(), self.level);
+        }
+    }
+
+    /// Somebody must write, and nobody is known who does.
+    pub(crate) fn elect_if_needed(&mut self, now: Now) {
+        if self.writer.name.is_none() && self.writer.state() != State::Voting && !self.leaving {
+            self.log(Level::Info, "Starting an election to determine the writer".into());
+            self.vote(now);
+        }
+    }
+
+    /// A vote, or an answer to one.
+    pub(crate) fn count_vote(&mut self, now: Now, from: &str, message: &Message) {
+        let Some(election) = &mut self.writer.election else { return };
+        let before = election.state();
+        let peers = self.cluster.peers();
+        match election.count(now, peers, self.level, from, message.root(), !self.leaving) {
+            Verdict::Better => {
+                self.writer.name = None;
+                self.vote(now);
+            }
+            Verdict::Lost => {
+                if self.writer.name.is_none() || before != State::Lost {
+                    self.log(
+                        Level::Debug,
+                        format!("Election lost, presuming {from} is writer for now"),
+                    );
+                    self.writer.name = Some(from.to_owned());
+                }
+            }
+            Verdict::Counted => election.check(peers),
+            Verdict::Nothing => {}
+        }
+    }
+
+    /// Whether a peer says that it is the writer. Two of them elect anew.
+    pub(crate) fn hear_of_writer(&mut self, now: Now, from: &str, message: &Message) -> bool {
+        if number(message.attr("attr_writer")) != Some(State::Won as i32) {
+            return false;
+        }
+        if self.writer.is_us() && !self.is_own(from) {
+            let text = format!("Detected another attribute writer ({from}), starting new election");
+            self.log(Level::Notice, text);
+            self.vote(now);
+        } else if !self.writer.is(from) {
+            let was = self.writer.name();
+            let text = format!("Recorded new attribute writer: {from} (was {was})");
+            self.log(Level::Notice, text);
+            self.writer.name = Some(from.to_owned());
+        }
+        true
+    }
+
+    /// A peer's attribute manager is gone. When it was the writer all that see it go
+    /// elect another: what it has not written must be written by somebody.
+    pub(crate) fn lose_voter(&mut self, now: Now, name: &str) {
+        let was_writer = self.writer.is(name);
+        let Some(election) = &mut self.writer.election else { return };
+        election.remove(name);
+        if was_writer {
+            election.clear_dampening();
+            self.writer.name = None;
+            self.log(Level::Notice, format!("Lost attribute writer {name}"));
+            self.elect_if_needed(now);
+        } else if election.state() == State::Voting {
+            election.check(self.cluster.peers());
+        }
+    }
+}

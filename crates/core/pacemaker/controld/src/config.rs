@@ -1,0 +1,48 @@
+//! The controller's configuration, and its queries to the machine.
+
+use std::time::Duration;
+
+use cib::Level as Feature;
+use crm_ipc::Codec;
+use election::ProcessorTime;
+
+/// What the machine is asked now and then; handed in, as a core cannot ask.
+pub trait Machine: ProcessorTime {
+    /// The source of time zone abbreviations for the timestamps of alerts.
+    fn zone_name(&self) -> Option<alerts::ZoneName> {
+        None
+    }
+    /// How many processors there are.
+    fn processors(&self) -> u32;
+    /// The load over the last minute.
+    fn load(&self) -> Option<f64>;
+    /// How much time of the processors a daemon of this name has used.
+    fn time_of(&self, daemon: &str) -> Option<Duration>;
+    /// Whether the watchdog daemon `sbd` runs.
+    fn has_sbd(&self) -> bool;
+}
+
+/// What a controller is made from.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// The conversation with the membership daemon.
+    pub cluster: cpg_client::Config,
+    /// How texts travel on local connections.
+    pub codec: Codec,
+    /// The cluster's own user.
+    pub cluster_uid: Option<u32>,
+    /// Makes the ids of clients, which grant nothing.
+    pub seed: u64,
+    /// By which transitions of this life are known; no other life has it.
+    pub uuid: String,
+    /// The highest feature set that is spoken.
+    pub feature_limit: Feature,
+    /// After which time sbd's watchdog ends this node, by the environment.
+    pub sbd_timeout: Option<String>,
+    /// In which state the node joins for the first time, by the environment:
+    /// `standby`, `online`, or as it was.
+    pub start_state: Option<String>,
+    /// How many actions this node takes at once, by the environment; else by the
+    /// cluster's option.
+    pub action_limit: Option<u32>,
+}

@@ -1,0 +1,557 @@
+//! The daemons of its node, and its peers.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cib::Level as Feature;
+use crm_ipc::{Codec, Flags, Users};
+use ha_types::Node;
+use ha_xml::Document;
+use messages::{
+    Destination, Kind, Leaving, Member, Processes, Reason, Received, State as Presence,
+};
+use sansio::edge::{ChildEvent, Conn, Credentials, Input, Output};
+use sansio::{Core, Mono, NoJob, Now, Wall};
+use transition::Next;
+
+use crate::roster::Join;
+use crate::state::{Signal, State};
+use crate::{Config, Controller, Machine};
+
+struct Root;
+
+impl Users for Root {
+    fn name(&self, uid: u32) -> Option<String> {
+        (uid == 0).then(|| "root".to_owned())
+    }
+}
+
+#[derive(Debug)]
+struct Idle;
+
+impl election::ProcessorTime for Idle {
+    fn user_time(&self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+impl Machine for Idle {
+    fn processors(&self) -> u32 {
+        2
+    }
+
+    fn load(&self) -> Option<f64> {
+        None
+    }
+
+    fn time_of(&self, _: &str) -> Option<Duration> {
+        None
+    }
+
+    fn has_sbd(&self) -> bool {
+        false
+    }
+}
+
+pub(super) const UUID: &str = "11111111-0000-4000-8000-000000000001";
+const CIB: &str = "<cib admin_epoch=\"0\" epoch=\"5\" num_updates=\"3\" crm_feature_set=\"3.19.6\" \
+     validate-with=\"pacemaker-3.9\"><configuration><crm_config/><nodes/><resources/>\
+     <constraints/></configuration><status/></cib>";
+
+const NODES: &str = "<nodes><node id='1' uname='n1'><instance_attributes id='own'>\
+     <nvpair id='rest' name='standby' value='off'/></instance_attributes></node>\
+     <node id=\"2\" uname=\"n2\"/>\
+     <node id=\"3\" uname=\"n3\"/><node id=\"far\" type=\"remote\" uname=\"far\"/></nodes>";
+
+/// Node 1 with its controller, and nodes 2 and 3.
+pub(super) struct Kit {
+    pub(super) core: Controller,
+    pub(super) now: Now,
+    conns: BTreeMap<Conn, String>,
+    /// What each service was asked, and what went to peers, in order.
+    pub(super) asked: Vec<(String, String)>,
+    /// Nodes that do not answer the one who decides.
+    pub(super) silent: BTreeSet<u32>,
+    /// The CIB manager does not answer what changes something.
+    pub(super) cib_hangs: bool,
+    /// It does not answer who asks for news.
+    pub(super) cib_is_deaf: bool,
+    /// What it answers the next times that a CIB is to go to all; then success.
+    pub(super) syncs: VecDeque<i32>,
+    held: Vec<(Conn, String)>,
+    /// A service that cannot be reached.
+    pub(super) absent: &'static str,
+    /// The scheduler does not answer.
+    pub(super) scheduler_hangs: bool,
+    /// The attribute manager does not acknowledge requests.
+    pub(super) attrd_hangs: bool,
+    /// The scheduler's next graphs; without one nothing is to be done.
+    pub(super) graphs: VecDeque<String>,
+    /// What it was asked last.
+    pub(super) reference: String,
+    pub(super) exit: Option<u8>,
+    /// States of nodes in the CIB.
+    pub(super) states: String,
+    plans: u32,
+    calls: i32,
+}
+
+fn attr(text: &str, name: &str) -> Option<String> {
+    let value = text.split(&format!(" {name}=\"")).nth(1)?;
+    Some(value.split('"').next()?.to_owned())
+}
+
+impl Kit {
+    /// A controller that has everything it needs and looks for one who decides.
+    pub(super) fn new() -> Self {
+        let mut kit = Self::begins();
+        kit.core.joined(kit.now, Node(1), "n1".into());
+        for node in 1..=3 {
+            kit.comes(node);
+        }
+        kit.core.view_changed(kit.now, true, 1);
+        kit.run();
+        assert_eq!(kit.core.state, State::Pending);
+        kit
+    }
+
+    /// One that has not heard of the cluster yet.
+    pub(super) fn begins() -> Self {
+        let config = Config {
+            cluster: cpg_client::Config {
+                kind: Some(Kind::CRMD),
+                pid: 100,
+                host_name: "n1".into(),
+                quorum: true,
+                watch: false,
+                admit_gid: None,
+                reaping: false,
+                first_conn: 1,
+            },
+            codec: Codec::default(),
+            cluster_uid: None,
+            seed: 1,
+            uuid: UUID.into(),
+            feature_limit: Feature::HIGHEST,
+            sbd_timeout: None,
+            start_state: None,
+            action_limit: None,
+        };
+        let now = Now { mono: Mono(1), wall: Wall(1_700_000_000_000_000_000), utc_offset_s: 0 };
+        let mut kit = Self {
+            core: Controller::new(config, Arc::new(Idle), Arc::new(Root)),
+            now,
+            conns: BTreeMap::new(),
+            asked: Vec::new(),
+            silent: BTreeSet::new(),
+            cib_hangs: false,
+            cib_is_deaf: false,
+            syncs: VecDeque::new(),
+            held: Vec::new(),
+            absent: "",
+            scheduler_hangs: false,
+            attrd_hangs: false,
+            graphs: VecDeque::new(),
+            reference: String::new(),
+            exit: None,
+            states: String::new(),
+            plans: 0,
+            calls: 0,
+        };
+        kit.run();
+        kit
+    }
+
+    /// One that decides and has nothing to do.
+    pub(super) fn decides() -> Self {
+        let mut kit = Self::new();
+        kit.is_elected();
+        assert_eq!(kit.core.state, State::Idle, "{:?}", kit.asked);
+        kit
+    }
+
+    /// One that follows node 2.
+    pub(super) fn follows() -> Self {
+        let mut kit = Self::new();
+        let head =
+            "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
+        kit.hears(2, &message("join_offer", head, ""));
+        kit.hears(2, &message("join_ack_nack", &format!("{head} join_ack_nack=\"true\""), ""));
+        assert_eq!(kit.core.state, State::Member);
+        kit
+    }
+
+    pub(super) fn is_elected(&mut self) {
+        self.core.state = State::Election;
+        self.core.raise(Signal::Elected);
+        self.run();
+    }
+
+    /// A node is there with its controller.
+    pub(super) fn comes(&mut self, node: u32) {
+        let now = self.now;
+        self.core.cluster.with_peers(|peers| {
+            let key = peers.get(node, Some(&format!("n{node}")));
+            peers.set_state(now, key, Presence::Member, 1);
+            peers.set_processes(now, key, Processes::CPG, true);
+        });
+        self.run();
+    }
+
+    /// A node is lost.
+    pub(super) fn goes(&mut self, node: u32) {
+        let now = self.now;
+        self.core.cluster.with_peers(|peers| {
+            let key = peers.get(node, Some(&format!("n{node}")));
+            peers.set_processes(now, key, Processes::CPG, false);
+            peers.set_state(now, key, Presence::Lost, 1);
+        });
+        self.run();
+    }
+
+    /// A node's controller ends, and the node stays.
+    pub(super) fn ends(&mut self, node: u32) {
+        let now = self.now;
+        self.core.cluster.with_peers(|peers| {
+            let key = peers.get(node, Some(&format!("n{node}")));
+            peers.set_processes(now, key, Processes::CPG, false);
+        });
+        self.run();
+        let member = Member { node: Node(node), pid: 9 };
+        self.core.said_goodbye(now, &[Leaving { member, reason: Reason::ProcessDown }]);
+        self.run();
+    }
+
+    /// Node 2 does not take action 1 of plan 50.
+    pub(super) fn declines(&mut self) {
+        let declined = format!(
+            "<lrm_rsc_op operation_key='web1_start_0' on_node='n2' op-status='9' rc-code='1' \
+             transition-key='1:50:0:{UUID}'/>"
+        );
+        let declined = ha_xml::Document::parse(declined.as_bytes()).expect("XML");
+        self.core.result(self.now, declined.root(), Some("2"));
+        self.run();
+    }
+
+    /// The scheduler is to look again, and then says this.
+    pub(super) fn plan(&mut self, graph: &str) {
+        self.graphs.push_back(graph.to_owned());
+        self.core.abort(self.now, Next::Restart, "Test", None);
+        self.run();
+    }
+
+    pub(super) fn input(&mut self, input: Input<NoJob>) {
+        self.feed(input);
+        self.run();
+    }
+
+    /// The controller has requests of its own that it handles.
+    fn feed(&mut self, input: Input<NoJob>) {
+        Core::handle(&mut self.core, self.now, input);
+    }
+
+    /// A message of a controller on a node.
+    pub(super) fn hears(&mut self, node: u32, text: &str) {
+        self.deliver(node, text);
+        self.run();
+    }
+
+    fn deliver(&mut self, node: u32, text: &str) {
+        let message = Received {
+            node: Node(node),
+            pid: 9,
+            number: 1,
+            from_kind: Kind::CRMD,
+            name: Some(format!("n{node}")),
+            kind: Kind::CRMD,
+            addressed: false,
+            text: text.as_bytes().to_vec(),
+        };
+        self.core.message(self.now, &message);
+    }
+
+    /// An event of the daemon that serves this.
+    pub(super) fn event(&mut self, service: &str, text: &str) {
+        let Some(conn) = self.conn(service) else { return };
+        let frame = Codec::default().event(1, Flags::NONE, text.as_bytes()).expect("short");
+        self.input(Input::Frame { conn, frame });
+    }
+
+    pub(super) fn conn(&self, service: &str) -> Option<Conn> {
+        self.conns.iter().rev().find(|(_, name)| *name == service).map(|(conn, _)| *conn)
+    }
+
+    /// The daemon that serves this is gone.
+    pub(super) fn loses(&mut self, service: &str) {
+        if let Some(conn) = self.conn(service) {
+            self.conns.remove(&conn);
+            self.input(Input::Closed { conn, why: "it has ended".into() });
+        }
+    }
+
+    /// The CIB manager answers what it was asked meanwhile.
+    pub(super) fn cib_answers(&mut self) {
+        self.cib_hangs = false;
+        for (conn, text) in std::mem::take(&mut self.held) {
+            self.answer_cib(conn, &text);
+        }
+        self.run();
+    }
+
+    /// The scheduler answers what it was asked last.
+    pub(super) fn scheduler_answers(&mut self, graph: &str) {
+        let reference = &self.reference;
+        let reply = format!(
+            "<create_reply_adv t=\"pengine\" subt=\"response\" reference=\"{reference}\" \
+             crm_task=\"pe_calc\" crm-tgraph-in=\"pe-input-1.bz2\"><crm_xml>{graph}</crm_xml>\
+             </create_reply_adv>"
+        );
+        self.event("pengine", &reply);
+    }
+
+    /// Lets time pass.
+    pub(super) fn pass(&mut self, seconds: u64) {
+        let end = self.now.mono + Duration::from_secs(seconds);
+        for _ in 0..100_000 {
+            let Some(due) = self.core.poll_timeout().filter(|due| *due <= end) else { break };
+            let passed = due.0.saturating_sub(self.now.mono.0);
+            self.now.mono = self.now.mono.max(due);
+            self.now.wall.0 += i64::try_from(passed).expect("short");
+            self.core.handle_timeout(self.now);
+            self.run();
+        }
+        assert!(self.core.poll_timeout().is_none_or(|due| due > end), "it arms the past");
+        self.now.mono = end;
+    }
+
+    /// How often a service, or a peer (`peer`), was asked something with all these words.
+    pub(super) fn count(&self, service: &str, words: &[&str]) -> usize {
+        let has = |(to, text): &&(String, String)| {
+            to == service && words.iter().all(|word| text.contains(word))
+        };
+        self.asked.iter().filter(has).count()
+    }
+
+    pub(super) fn join_of(&self, node: u32) -> Join {
+        self.core.roster.get(node).join
+    }
+
+    /// Whether an action of the present plan has begun and not ended.
+    pub(super) fn is_under_way(&self, id: u32) -> bool {
+        let walk = self.core.course.walk().expect("there is a plan");
+        walk.is_under_way(walk.find(id).expect("it is in the plan"))
+    }
+
+    /// Does what the controller wants until it wants nothing more.
+    pub(super) fn run(&mut self) {
+        // Whatever was changed from outside has consequences.
+        self.feed(Input::Reload);
+        for _ in 0..100_000 {
+            if let Some(output) = self.core.poll_output() {
+                self.perform(output);
+            } else if self.core.heard.is_empty() {
+                return;
+            } else {
+                let (to, text) = self.core.heard.remove(0);
+                self.spread(&to, &text);
+                self.feed(Input::Reload);
+            }
+        }
+        panic!("it never ends: {:?}", &self.asked[self.asked.len() - 5..]);
+    }
+
+    fn perform(&mut self, output: Output<NoJob>) {
+        match output {
+            Output::Connect { conn, service } if self.absent == service => {
+                self.feed(Input::Closed { conn, why: "nobody serves".into() });
+            }
+            Output::Connect { conn, service } if service != "cmap" => {
+                self.conns.insert(conn, service);
+                let peer = Credentials { pid: 1, uid: 0, gid: 0 };
+                self.feed(Input::Connected { conn, peer });
+            }
+            Output::Frame { conn, frame } => {
+                let read = Codec::default().read(&frame).expect("it is well made");
+                let text = String::from_utf8(read.text).expect("it is text");
+                let service = self.conns.get(&conn).cloned().unwrap_or_default();
+                self.asked.push((service.clone(), text.clone()));
+                self.serve(&service, conn, read.id, &text);
+            }
+            Output::Close { conn, .. } => {
+                self.conns.remove(&conn);
+            }
+            Output::Spawn(spawn) => {
+                let event = ChildEvent::SpawnFailed { errno: 2, found: false };
+                self.feed(Input::Child { child: spawn.child, event });
+            }
+            Output::Exit { code } => self.exit = Some(code),
+            Output::Log { text, .. } => self.asked.push(("log".into(), text)),
+            Output::Persist { name, .. } => self.asked.push(("disk".into(), name)),
+            _ => {}
+        }
+    }
+
+    fn respond(&mut self, conn: Conn, id: i32, text: &str) {
+        let frame = Codec::default().response(id, Flags::NONE, text.as_bytes()).expect("short");
+        self.feed(Input::Frame { conn, frame });
+    }
+
+    fn tell(&mut self, conn: Conn, text: &str) {
+        let frame = Codec::default().event(1, Flags::NONE, text.as_bytes()).expect("short");
+        self.feed(Input::Frame { conn, frame });
+    }
+
+    fn serve(&mut self, service: &str, conn: Conn, id: i32, text: &str) {
+        match service {
+            "cib_shm" => match attr(text, "cib_op").unwrap_or_default().as_str() {
+                "register" => self.respond(conn, id, "<reg cib_clientid=\"me\"/>"),
+                "cib_notify" if self.cib_is_deaf => {}
+                "cib_notify" => self.respond(conn, id, "<ack status=\"0\"/>"),
+                "cib_query" => self.answer_cib(conn, text),
+                _ if self.cib_hangs => self.held.push((conn, text.to_owned())),
+                _ => self.answer_cib(conn, text),
+            },
+            "lrmd" => {
+                let rc = match attr(text, "lrmd_op").unwrap_or_default().as_str() {
+                    "lrmd_rsc_info" => -19,
+                    "lrmd_rsc_exec" => {
+                        self.calls += 1;
+                        self.calls
+                    }
+                    _ => 0,
+                };
+                self.respond(conn, id, &format!("<lrmd_reply lrmd_rc=\"{rc}\"/>"));
+            }
+            "stonith-ng" if text.contains("register") || text.contains("st_notify") => {
+                self.respond(conn, id, "<stonith_command st_clientid=\"me\"/>");
+            }
+            "attrd" if !self.attrd_hangs => self.respond(conn, id, "<ack/>"),
+            "pengine" => {
+                self.reference = attr(text, "reference").expect("a request has one");
+                self.plans += 1;
+                if !self.scheduler_hangs {
+                    let graph = self.graphs.pop_front().unwrap_or_else(|| plan(self.plans, ""));
+                    self.scheduler_answers(&graph);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn answer_cib(&mut self, conn: Conn, text: &str) {
+        let call = attr(text, "cib_callid").expect("a request has one");
+        let whole = CIB.replace("<status/>", &format!("<status>{}</status>", self.states));
+        let data = match attr(text, "cib_op").as_deref() {
+            Some("cib_query") if text.contains("crm_config") => "<crm_config/>",
+            Some("cib_query") if text.contains("cib_section=\"nodes\"") => NODES,
+            Some("cib_query") if text.contains("@in_ccm") => &*self.states,
+            Some("cib_query") => &whole,
+            _ => "",
+        };
+        let is_sync = attr(text, "cib_op").as_deref() == Some("cib_sync");
+        let rc = if is_sync { self.syncs.pop_front().unwrap_or(0) } else { 0 };
+        let reply = format!(
+            "<cib-reply t=\"cib\" cib_callid=\"{call}\" cib_rc=\"{rc}\"><cib_calldata>{data}\
+             </cib_calldata></cib-reply>"
+        );
+        self.tell(conn, &reply);
+    }
+
+    /// What goes to all comes back, too; peers answer the one who decides.
+    fn spread(&mut self, to: &Destination, text: &str) {
+        self.asked.push(("peer".into(), text.to_owned()));
+        let to = match to {
+            Destination::All => return self.deliver(1, text),
+            Destination::Node { node, .. } => *node,
+        };
+        if to == 1 {
+            return self.deliver(1, text);
+        }
+        if self.silent.contains(&to) {
+            return;
+        }
+        let join = attr(text, "join_id").unwrap_or_default();
+        match attr(text, "crm_task").as_deref() {
+            Some("join_offer") => {
+                let request = join_request(&join, "0\" epoch=\"1\" num_updates=\"1");
+                self.deliver(to, &request);
+            }
+            Some("join_ack_nack") => self.deliver(to, &join_confirm(to, &join)),
+            _ => {}
+        }
+    }
+}
+
+/// A request of a peer.
+pub(super) fn message(task: &str, head: &str, data: &str) -> String {
+    let text = format!(
+        "<create_request_adv t=\"crmd\" version=\"3.19.6\" subt=\"request\" reference=\"r\" \
+         crm_task=\"{task}\" {head}><crm_xml>{data}</crm_xml></create_request_adv>"
+    );
+    Document::parse(text.as_bytes()).expect("it is XML");
+    text
+}
+
+/// The answer to an offer, with the version of a CIB from `admin_epoch` on.
+pub(super) fn join_request(join: &str, version: &str) -> String {
+    let tuple =
+        format!("<generation_tuple admin_epoch=\"{version}\" validate-with=\"pacemaker-3.9\"/>");
+    let head = format!(
+        "crm_sys_to=\"dc\" crm_sys_from=\"crmd\" join_id=\"{join}\" crm_feature_set=\"3.19.6\""
+    );
+    message("join_request", &head, &tuple)
+}
+
+pub(super) fn join_confirm(node: u32, join: &str) -> String {
+    let state = format!(
+        "<node_state id=\"{node}\" uname=\"n{node}\"><lrm id=\"{node}\"><lrm_resources/></lrm>\
+         </node_state>"
+    );
+    let head = format!("crm_sys_to=\"dc\" crm_sys_from=\"crmd\" join_id=\"{join}\"");
+    message("join_confirm", &head, &state)
+}
+
+/// A graph of these synapses.
+pub(super) fn plan(number: u32, synapses: &str) -> String {
+    format!(
+        "<transition_graph cluster-delay=\"60s\" stonith-timeout=\"60s\" \
+         failed-stop-offset=\"INFINITY\" failed-start-offset=\"INFINITY\" \
+         transition_id=\"{number}\">{synapses}</transition_graph>"
+    )
+}
+
+/// Fences node 3, as action 1.
+pub(super) fn fence(after: &str) -> String {
+    let action = "<crm_event id=\"1\" operation=\"stonith\" operation_key=\"stonith-n3-reboot\" \
+         on_node=\"n3\" on_node_uuid=\"3\"><attributes CRM_meta_on_node=\"n3\" \
+         CRM_meta_on_node_uuid=\"3\" CRM_meta_stonith_action=\"reboot\"/><downed><node id=\"3\"/>\
+         </downed></crm_event>";
+    synapse(1, action, after)
+}
+
+/// Starts a resource on a node, as the action of this number.
+pub(super) fn start(id: u32, node: u32, after: &str) -> String {
+    action(id, "start", &format!("id=\"web{id}\""), node, after)
+}
+
+/// Does something once to a resource, named by the attributes of its element.
+pub(super) fn action(id: u32, task: &str, resource: &str, node: u32, after: &str) -> String {
+    let action = format!(
+        "<rsc_op id=\"{id}\" operation=\"{task}\" operation_key=\"web{id}_{task}_0\" \
+         on_node=\"n{node}\" on_node_uuid=\"{node}\"><primitive {resource} class=\"ocf\" \
+         provider=\"heartbeat\" type=\"Dummy\"/><attributes CRM_meta_timeout=\"20000\" \
+         crm_feature_set=\"3.19.6\"/></rsc_op>"
+    );
+    synapse(id, &action, after)
+}
+
+fn synapse(id: u32, action: &str, after: &str) -> String {
+    let inputs: String = after
+        .split_whitespace()
+        .map(|input| format!("<trigger><rsc_op id=\"{input}\" operation_key=\"x\"/></trigger>"))
+        .collect();
+    format!(
+        "<synapse id=\"{id}\"><action_set>{action}</action_set><inputs>{inputs}</inputs></synapse>"
+    )
+}

@@ -1,0 +1,172 @@
+//! Nodes get back into the cluster, whatever came in their way.
+
+use sansio::edge::Input;
+
+use super::kit::{Kit, join_request, message, plan, start};
+use super::rules::{START, fenced, fencing, last_call};
+use crate::daemon::exit;
+use crate::roster::Join;
+use crate::state::{Signal, State};
+
+/// Node 2 has the best CIB, and the CIB manager answers so when it is to go to all.
+fn after_a_sync(rc: i32) -> Kit {
+    let mut kit = Kit::new();
+    kit.silent.insert(2);
+    kit.is_elected();
+    kit.silent.clear();
+    kit.syncs.push_back(rc);
+    kit.hears(2, &join_request(&kit.core.round.id.to_string(), "0\" epoch=\"9\" num_updates=\"1"));
+    kit.pass(2);
+    kit
+}
+
+/// The DC waits one second for a respawned controller.
+#[test]
+fn a_cib_manager_that_starts_a_moment_later_is_retried_at_once() {
+    let mut kit = Kit::begins();
+    kit.core.manager.line.connecting(sansio::edge::Conn(99));
+    kit.core.manager_closed(kit.now, "connection refused");
+    let retry = kit.core.timers.deadline(crate::daemon::Timer::Manager).expect("a retry");
+    assert_eq!(retry - kit.now.mono, std::time::Duration::from_millis(100));
+}
+
+#[test]
+fn a_cib_that_was_not_reached_keeps_nobody_out() {
+    let refusal = ["join_ack_nack=\"false\""];
+    let kit = after_a_sync(-214);
+    assert_eq!((kit.join_of(2), kit.count("peer", &refusal)), (Join::Confirmed, 0));
+    assert_eq!(kit.core.state, State::Idle);
+}
+
+#[test]
+fn who_is_back_before_the_news_of_its_fencing_joins_anew() {
+    let mut kit = fencing();
+    kit.goes(3);
+    kit.comes(3);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 0));
+    assert_eq!(kit.join_of(3), Join::Confirmed);
+    assert_eq!(kit.count("peer", &START), 0, "the plan was one for a cluster without it");
+}
+
+#[test]
+fn the_wish_of_an_earlier_life_keeps_nobody_down() {
+    let mut kit = Kit::follows();
+    assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\""]), 1);
+    assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\"", "attr_value"]), 0);
+    kit.hears(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
+    kit.pass(60);
+    assert!(kit.exit.is_some_and(|status| status != exit::FATAL), "{:?}", kit.exit);
+}
+
+#[test]
+fn who_was_not_let_go_says_no_good_bye() {
+    let mut kit = Kit::follows();
+    kit.input(Input::Stop);
+    kit.core.escalate(kit.now);
+    kit.run();
+    assert_eq!(kit.exit, Some(0), "it does not wait to be out of the group");
+}
+
+#[test]
+fn a_member_follows_no_stray_offer() {
+    let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
+    for (from, state) in [(1, State::Member), (3, State::Member), (2, State::Pending)] {
+        let mut kit = Kit::follows();
+        kit.hears(from, &message("join_offer", head, ""));
+        assert_eq!((&kit.core.state, kit.core.dc.as_deref()), (&state, Some("n2")));
+    }
+}
+
+#[test]
+fn who_declines_an_action_is_asked_to_join_anew() {
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, &start(1, 2, "")));
+    kit.asked.clear();
+    kit.declines();
+    assert_eq!(kit.count("peer", &["join_offer", "crm_host_to=\"n2\""]), 1);
+    assert_eq!(kit.core.state, State::Idle);
+}
+
+#[test]
+fn a_late_word_of_the_last_dc_keeps_no_member_idle() {
+    let mut kit = Kit::decides();
+    kit.asked.clear();
+    kit.states = "<node_state id='2' uname='n2' join='member' expected='down'/>".into();
+    kit.plan(&plan(50, ""));
+    for daemon in ["pengine", "cib_shm"] {
+        assert_eq!(kit.count(daemon, &["uname=\"n2\"", "expected=\"member\""]), 1, "{daemon}");
+    }
+}
+
+#[test]
+fn options_are_read_again_when_they_may_have_changed() {
+    for (change, reads) in [
+        ("operation='modify' path='/cib'", 0),
+        ("operation='delete' path='/cib/status/tickets'", 0),
+        ("operation='create' path='/cib/configuration'", 1),
+        ("operation='delete' path='/cib/configuration/alerts'", 1),
+        ("operation='create' path='/cib/configuration/crm_config'", 1),
+    ] {
+        let mut kit = Kit::follows();
+        kit.asked.clear();
+        let news = format!(
+            "<notify t='cib_notify' subt='cib_diff_notify' cib_rc='0'><cib_update_result>\
+             <diff format='2'><change {change}/></diff></cib_update_result></notify>"
+        );
+        kit.event("cib_shm", &news);
+        assert_eq!(kit.count("cib_shm", &["cib_query", "crm_config"]), reads, "{change}");
+    }
+}
+
+#[test]
+fn attributes_outlast_a_controller_but_not_its_node() {
+    let all = ["cib_delete", "n2", "/transient_attributes\""];
+    for mut kit in [Kit::decides(), Kit::follows()] {
+        kit.ends(2);
+        assert_eq!(kit.count("cib_shm", &all), 0);
+        assert_eq!(kit.count("cib_shm", &["cib_delete", "n2", "shutdown"]), 1);
+        kit.goes(2);
+        assert_eq!(kit.count("cib_shm", &all), 1);
+    }
+    let mut kit = Kit::decides();
+    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    kit.ends(2);
+    assert_eq!(kit.count("cib_shm", &all), 1, "who leaves takes them along");
+}
+
+#[test]
+fn a_voter_that_ends_is_not_waited_for() {
+    let mut kit = Kit::new();
+    kit.goes(3);
+    kit.core.raise(Signal::Elect("test".into()));
+    kit.run();
+    assert_eq!(kit.core.state, State::Election);
+    kit.ends(2);
+    assert!(kit.core.leading);
+}
+
+#[test]
+fn a_cib_manager_that_died_in_the_sign_on_leaves_no_debts() {
+    let mut kit = Kit::begins();
+    kit.cib_is_deaf = true;
+    kit.core.connect_manager();
+    kit.run();
+    assert!(!kit.core.manager.line.is_ready());
+    kit.loses("cib_shm");
+    kit.cib_is_deaf = false;
+    kit.asked.clear();
+    kit.pass(2);
+    assert!(kit.core.manager.line.is_ready());
+    assert_eq!(kit.count("cib_shm", &["cib_diff_notify"]), 1);
+}
+
+#[test]
+fn the_start_state_replaces_the_standby_that_is_there() {
+    let mut kit = Kit::new();
+    kit.core.config.start_state = Some("standby".into());
+    kit.is_elected();
+    assert_eq!(
+        kit.count("cib_shm", &["id=\"own\"", "id=\"rest\" name=\"standby\" value=\"true\""]),
+        1
+    );
+}

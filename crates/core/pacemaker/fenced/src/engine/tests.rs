@@ -1,0 +1,289 @@
+//! One engine as a cluster of one node, with scripted agents. The log messages that these tests
+//! expect are the ones that Pacemaker's `cts-fencing` matches.
+
+use std::time::Duration;
+
+use execd::ExecStatus;
+use sansio::Wall;
+use sansio::edge::Said;
+
+use super::*;
+use crate::configured::Configured;
+use crate::{Verdict, options};
+
+const METADATA: &str = "<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\
+    <resource-agent><longdesc>this & that</longdesc><parameters><parameter name='nodeid'/>\
+    </parameters><actions><action name='on' on_target='1'/><action name='off'/>\
+    <action name='reboot'/></actions></resource-agent>";
+
+struct Bench {
+    engine: Engine,
+    now: Now,
+    metadata: &'static str,
+    /// What agents print for all other actions.
+    stdout: &'static str,
+    log: Vec<String>,
+    /// Each agent's path and input, on one line.
+    runs: Vec<String>,
+    /// The timeout of the agent that ran last.
+    timeout_ms: u64,
+    reply: Option<Verdict>,
+}
+
+impl Bench {
+    fn new() -> Self {
+        let engine = Engine::new(Settings {
+            own: "n1".into(),
+            pid: 1,
+            alone: false,
+            environment: Vec::new(),
+            seed: 1,
+            matches: |_, _| None,
+            sbd_timeout_ms: None,
+        });
+        let now = Now { mono: Mono(0), wall: Wall(0), utc_offset_s: 0 };
+        Self {
+            engine,
+            now,
+            metadata: METADATA,
+            stdout: "",
+            log: Vec::new(),
+            runs: Vec::new(),
+            timeout_ms: 0,
+            reply: None,
+        }
+    }
+
+    /// Sends a request and advances the clock until the reply arrives.
+    fn request(&mut self, op: &str, attributes: &str, data: &str) -> Verdict {
+        let text = format!(
+            "<stonith_command st_op='{op}' st_callid='1' st_callopt='{}' {attributes}>\
+             <st_calldata>{data}</st_calldata></stonith_command>",
+            options::SELF_FENCING
+        );
+        let client = Client { id: "id".into(), name: "admin".into(), privileged: true };
+        self.engine.client(self.now, &client, &Message::parse(text.as_bytes()).expect("XML"));
+        loop {
+            while let Some(deed) = self.engine.poll() {
+                self.perform(deed);
+            }
+            if let Some(reply) = self.reply.take() {
+                return reply;
+            }
+            self.now.mono = self.engine.poll_timeout().expect("a reply or a timer");
+            self.engine.handle_timeout(self.now);
+        }
+    }
+
+    fn perform(&mut self, deed: Deed) {
+        match deed {
+            Deed::Send { text, .. } => {
+                self.engine.peer(self.now, "n1", Message::parse(text.as_bytes()).expect("XML"));
+            }
+            Deed::Answer { text, .. } => {
+                let reply = Message::parse(text.as_bytes()).expect("XML");
+                if reply.attr("t") == Some(crate::SERVICE) {
+                    self.reply = Some(Verdict::read(reply.node(reply.root())));
+                }
+            }
+            Deed::Spawn(spawn) => {
+                let input = String::from_utf8_lossy(&spawn.stdin).replace('\n', " ");
+                let is_metadata = input.contains("action=metadata");
+                let stdout = if is_metadata { self.metadata } else { self.stdout };
+                let said = Said { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
+                let code = i32::from(input.contains("mode=fail"));
+                self.runs.push(format!("{} {}", spawn.program, input.trim_end()));
+                self.timeout_ms = spawn.timeout_ms;
+                self.now.mono = self.now.mono + Duration::from_millis(100);
+                self.engine.child(self.now, spawn.child, &ChildEvent::Exited { code, said });
+            }
+            Deed::Log { text, .. } => self.log.push(text),
+            Deed::Notify { .. } | Deed::Panic => {}
+        }
+    }
+
+    fn register(&mut self, id: &str, agent: &str, parameters: &str) {
+        let device = format!(
+            "<st_device_id id='{id}' agent='{agent}'>\
+             <attributes pcmk_host_list='n1 n3' {parameters}/></st_device_id>"
+        );
+        assert!(self.request("st_device_register", "", &device).is_ok());
+    }
+
+    fn fence(&mut self, target: &str, action: &str, attributes: &str) -> Verdict {
+        let data = format!("<fence st_target='{target}' st_device_action='{action}'/>");
+        self.request("st_fence", attributes, &data)
+    }
+
+    fn assert_logged(&self, patterns: &[&str]) {
+        for pattern in patterns {
+            assert!(
+                self.log.iter().any(|line| line.contains(pattern)),
+                "{pattern}: {:#?}",
+                self.log
+            );
+        }
+    }
+
+    fn last_run(&self) -> &str {
+        self.runs.last().expect("an agent ran")
+    }
+}
+
+#[test]
+fn metadata_that_is_not_strict_xml_keeps_a_reboot() {
+    let mut bench = Bench::new();
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "reboot", "").is_ok());
+    assert_eq!(bench.last_run(), "/usr/sbin/fence_x action=reboot nodename=n3 port=n3");
+    bench.assert_logged(&["Metadata of fencing agent fence_x was repaired"]);
+}
+
+#[test]
+fn a_reboot_without_metadata_becomes_an_off_and_the_log_names_the_cause() {
+    let mut bench = Bench::new();
+    bench.metadata = "usage: fence_x <options>";
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "reboot", "").is_ok());
+    assert!(bench.last_run().contains("action=off"));
+    bench.assert_logged(&[
+        "to 'off' because the metadata of agent 'fence_x' could not be retrieved",
+    ]);
+}
+
+#[test]
+fn linux_ha_plugins_run_through_the_wrapper() {
+    for plugin in ["external/say", "ssh"] {
+        let mut bench = Bench::new();
+        bench.register("f", plugin, "hostlist='n3'");
+        assert!(bench.fence("n3", "reboot", "").is_ok());
+        let reboot = format!("action=reboot nodename=n3 hostlist=n3 plugin={plugin}");
+        let expected =
+            ["action=metadata", &reboot].map(|input| format!("/usr/sbin/fence_legacy {input}"));
+        assert_eq!(bench.runs, expected);
+    }
+}
+
+#[test]
+fn failures_that_outlast_the_timeout_are_a_timeout() {
+    let mut bench = Bench::new();
+    for id in ["a", "b", "c"] {
+        bench.register(id, "fence_x", "mode='fail'");
+    }
+    assert_eq!(bench.fence("n3", "off", "st_timeout='2'").status, Some(ExecStatus::Timeout));
+    assert_eq!(bench.timeout_ms, 1900, "a retry has the time that the first attempt left");
+    let quick = bench.fence("n3", "off", "st_timeout='60'");
+    assert_eq!((quick.status, quick.exit), (Some(ExecStatus::Done), 1));
+    bench.assert_logged(&[
+        "Total timeout set to 7s",
+        "Attempt 2 to execute fence_x (off)",
+        "Attempted to execute agent fence_x (off) the maximum number of times",
+        "Action 'off' targeting n3 on behalf of admin@n1: Error",
+    ]);
+    assert!(!bench.log.iter().any(|line| line.contains("complete")), "{:#?}", bench.log);
+}
+
+#[test]
+fn each_step_of_a_remapped_and_delayed_reboot_is_logged() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_x", "pcmk_delay_base='1'");
+    bench.register("b", "fence_x", "");
+    let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
+    assert!(bench.request("st_level_add", "", level).is_ok());
+    assert!(bench.fence("n3", "reboot", "st_timeout='120' st_delay='1'").is_ok());
+    bench.assert_logged(&[
+        "Fencing device 'b' requires actions (on) to be executed on target",
+        "Remapping multiple-device reboot targeting n3",
+        "using a for 2s | timeout=120s requested_delay=1s base=1s max=1s",
+        "Remapped 'off' targeting n3 complete, remapping to 'on'",
+        "Ignoring a 'on' failure (no capable peers) targeting n3",
+        "Ignoring b 'on' failure (no capable peers) targeting n3",
+        "Undoing remap of reboot targeting n3",
+    ]);
+}
+
+#[test]
+fn the_node_id_is_passed_without_a_cib() {
+    let mut bench = Bench::new();
+    bench.engine.set_peer_names(BTreeMap::from([(5, "n1".to_owned())]));
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n1", "off", "").is_ok());
+    assert_eq!(bench.last_run(), "/usr/sbin/fence_x action=off nodename=n1 nodeid=5 port=n1");
+    bench.assert_logged(&["Passing '5' as nodeid with fence action 'off' targeting n1"]);
+}
+
+#[test]
+fn a_device_timeout_of_zero_does_not_kill_the_agent() {
+    for (value, expected_ms) in [("0", 60_000), ("500ms", 60_000), ("PT2M", 120_000)] {
+        let mut bench = Bench::new();
+        bench.register("f", "fence_x", &format!("pcmk_off_timeout='{value}'"));
+        assert!(bench.fence("n3", "off", "st_timeout='60'").is_ok());
+        assert_eq!(bench.timeout_ms, expected_ms, "{value}");
+    }
+}
+
+#[test]
+fn the_stdout_of_an_agent_is_logged_if_it_fails() {
+    let mut bench = Bench::new();
+    bench.stdout = "login refused\n";
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "off", "").is_ok());
+    assert!(!bench.log.iter().any(|line| line.contains("login refused")));
+    bench.register("f", "fence_x", "mode='fail'");
+    assert!(!bench.fence("n3", "off", "").is_ok());
+    bench.assert_logged(&[
+        "fence_x[7] stdout: [ login refused ]",
+        "Operation 'off' [7] targeting n3 using f returned 1",
+    ]);
+}
+
+#[test]
+fn an_agent_that_was_installed_after_its_device_reboots() {
+    let mut bench = Bench::new();
+    bench.metadata = "";
+    bench.register("f", "fence_x", "");
+    bench.metadata = METADATA;
+    assert!(bench.fence("n3", "reboot", "").is_ok());
+    assert!(bench.last_run().contains("action=reboot"), "{:?}", bench.runs);
+}
+
+#[test]
+fn tolerance_and_history_cleanup_ignore_the_case_of_a_name() {
+    let mut bench = Bench::new();
+    bench.register("f", "fence_x", "");
+    assert!(bench.fence("n3", "off", "").is_ok());
+    let runs = bench.runs.len();
+    let again = "<fence st_target='N3' st_device_action='off' st_tolerance='60'/>";
+    assert!(bench.request("st_fence", "", again).is_ok());
+    assert_eq!(bench.runs.len(), runs);
+    let cleanup = Message::parse(b"<history st_target='N3'/>").expect("XML");
+    bench.engine.history(bench.now, Some("n1"), &cleanup, options::CLEANUP);
+    assert!(bench.engine.operations.is_empty());
+}
+
+#[test]
+fn a_registered_level_survives_an_unrelated_configuration_change() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_x", "");
+    bench.register("b", "fence_x", "");
+    let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
+    assert!(bench.request("st_level_add", "", level).is_ok());
+    bench.engine.configured(bench.now, Some(Configured::default()));
+    assert!(bench.fence("n3", "off", "").is_ok());
+    assert_eq!(bench.runs.iter().filter(|run| run.contains("action=off")).count(), 2);
+}
+
+#[test]
+fn the_requested_delay_applies_to_the_first_level_that_is_executed() {
+    let mut bench = Bench::new();
+    bench.register("a", "fence_x", "mode='fail'");
+    bench.register("b", "fence_x", "");
+    for (index, device) in [(2, "missing"), (3, "a"), (4, "b")] {
+        let level =
+            format!("<fencing-level id='l' index='{index}' target='n3' devices='{device}'/>");
+        assert!(bench.request("st_level_add", "", &level).is_ok());
+    }
+    assert!(bench.fence("n3", "off", "st_delay='15'").is_ok());
+    bench.assert_logged(&["Delaying 'off' action targeting n3 using a for 15s"]);
+    assert_eq!(bench.log.iter().filter(|line| line.starts_with("Delaying")).count(), 1);
+}

@@ -1,0 +1,76 @@
+//! The fencer: the part that keeps data from being written twice.
+//!
+//! It knows fence devices, asks all nodes which of theirs can fence a target, has one of
+//! them do it, and tells everybody what came of it. When in doubt it says "not fenced".
+//!
+//! ```text
+//!   clients ─▶ [Fencer] ─ owns ─▶ [Engine] ─▶ agents to start
+//!   peers   ─▶    │                  ▲
+//!   CIB     ─▶    └─ [Reading] ──────┘  devices, topology: what the configuration says
+//! ```
+//!
+//! [`Engine`] is all of the protocol and none of the transport: names of peers, texts,
+//! children and time. [`Fencer`] puts it behind the daemon's edge. Which devices this
+//! node may use is decided by the scheduler's own rules, in a job ([`Reading`]).
+//!
+//! `docs/spec/fencer.md` has the rules.
+//!
+//! Sources: `daemons/fenced` and `lib/fencing` of Pacemaker 2.1.9 and 2.1.5, and Debian's
+//! fencer as observed.
+
+mod alarms;
+mod configured;
+mod daemon;
+pub mod engine;
+mod message;
+mod record;
+mod verdict;
+
+pub use configured::{Configured, Reading};
+pub use daemon::{Config, Fencer};
+pub use engine::Engine;
+pub use message::Message;
+pub use verdict::Verdict;
+
+/// The service's name, and that of the process group.
+pub const SERVICE: &str = "stonith-ng";
+
+/// The mutations of the specification.
+pub const MUTANTS: &[&str] = &[
+    "FENCE-1/remove",
+    "FENCE-1/weaken",
+    "FENCE-2/remove",
+    "FENCE-2/weaken",
+    "FENCE-3/remove",
+    "FENCE-3/weaken",
+    "FENCE-4/remove",
+    "FENCE-4/weaken",
+    "FENCE-5/remove",
+    "FENCE-5/weaken",
+    "FENCE-6/remove",
+    "FENCE-6/weaken",
+    "FENCE-9/remove",
+    "FENCE-9/weaken",
+    "FENCE-26/remove",
+    "FENCE-26/weaken",
+];
+
+/// Options of a request (`enum stonith_call_options`).
+pub mod options {
+    /// The target may fence itself.
+    pub const SELF_FENCING: i32 = 1 << 1;
+    /// Somebody has seen that the target is off.
+    pub const CONFIRMED: i32 = 1 << 3;
+    /// Nobody waits for a reply.
+    pub const NO_REPLY: i32 = 1 << 4;
+    /// A fencing topology decides.
+    pub const TOPOLOGY: i32 = 1 << 6;
+    /// The target is the number of a node.
+    pub const NUMBER: i32 = 1 << 9;
+    /// The client waits for the response.
+    pub const SYNC: i32 = 1 << 12;
+    /// Of the history: forget.
+    pub const CLEANUP: i32 = 1 << 19;
+    /// Of the history: share with peers.
+    pub const BROADCAST: i32 = 1 << 20;
+}

@@ -1,0 +1,180 @@
+//! Forgetting resources: one after a cleanup or removal, all for a probe anew.
+
+use execd::{ExecStatus, ocf};
+use ha_types::codes::LegacyCode;
+use sansio::Now;
+use sansio::edge::Level;
+
+use crate::invoke::Held;
+use crate::op::Op;
+use crate::output::{Answer, CibCall, Output};
+use crate::resources::{Active, Asker, LocalResources};
+
+/// EINPROGRESS: an action still runs.
+const IN_PROGRESS: i32 = -115;
+/// EACCES
+const NOT_ALLOWED: i32 = -13;
+
+/// A resource that is to be forgotten.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Deletion {
+    pub(crate) rsc: String,
+    /// Who hears of it; none: nobody has asked for this one.
+    pub(crate) told: Option<(Asker, Op)>,
+}
+
+impl LocalResources {
+    /// `is_registered`: the executor knows the resource.
+    pub(crate) fn delete(&mut self, now: Now, held: &Held, is_registered: bool) {
+        let op = Op::read(held.action.root(), &held.rsc, "delete", None);
+        let deletion = Deletion { rsc: held.rsc.clone(), told: Some((held.asker.clone(), op)) };
+        if !is_registered {
+            // What does not exist is deleted.
+            self.registered.remove(&held.rsc);
+            return self.deleted(now, deletion, 0);
+        }
+        if held.asker.is_privileged() {
+            return self.unregister(deletion);
+        }
+        let Some(call) = self.history_of(&held.rsc) else {
+            return self.deleted(now, deletion, NOT_ALLOWED);
+        };
+        // Whether the access control lists let this user do it the CIB daemon says.
+        let id = self.request(call, held.asker.user.clone(), true);
+        self.writes.trials.insert(id, deletion);
+    }
+
+    fn unregister(&mut self, deletion: Deletion) {
+        let rsc = deletion.rsc.clone();
+        self.log(Level::Info, format!("Removing resource {rsc} from executor"));
+        self.registered.remove(&rsc);
+        self.link.unregister(&mut self.out, deletion);
+    }
+
+    /// The CIB daemon has said whether a history may be deleted.
+    pub(crate) fn tried(&mut self, now: Now, deletion: Deletion, rc: i32) {
+        if rc == 0 {
+            return self.unregister(deletion);
+        }
+        let Some((asker, mut op)) = deletion.told else { return };
+        let exit = if rc == NOT_ALLOWED { ocf::INSUFFICIENT_PRIV } else { ocf::UNKNOWN_ERROR };
+        op.set(exit, ExecStatus::Error, None);
+        let _ = now;
+        self.answer(&asker, &op, None);
+    }
+
+    pub(crate) fn unregistered(&mut self, now: Now, deletion: Deletion, rc: i32) {
+        let is_busy = self.active.keys().any(|(rsc, _)| *rsc == deletion.rsc);
+        match rc {
+            // The news of its end was faster than this answer.
+            IN_PROGRESS if !is_busy => self.deleted(now, deletion, 0),
+            IN_PROGRESS => {
+                let text =
+                    format!("Deletion of resource '{}' from executor is pending", deletion.rsc);
+                self.log(Level::Info, text);
+                self.deletions.push(deletion);
+            }
+            rc => self.deleted(now, deletion, rc),
+        }
+    }
+
+    /// An action under way has ended, and its resource can go.
+    pub(crate) fn finish_deletions(&mut self, now: Now, op: &Op) {
+        // The first run of a recurring action keeps the executor busy, too.
+        if op.interval_ms != 0 && !op.is_deleted {
+            return;
+        }
+        let is_at_work = |active: &Active| active.op.rsc == op.rsc && active.op.interval_ms == 0;
+        if op.interval_ms != 0 && self.active.values().any(is_at_work) {
+            return;
+        }
+        let all = std::mem::take(&mut self.deletions);
+        let (done, rest) = all.into_iter().partition(|deletion| deletion.rsc == op.rsc);
+        self.deletions = rest;
+        let done: Vec<Deletion> = done;
+        // A join since the refresh has told of the action as under way, and its end is not written.
+        if done.iter().any(|deletion| deletion.told.is_none())
+            && self.agent(&op.rsc).is_none()
+            && let Some(call) = self.history_of(&op.rsc)
+        {
+            self.request(call, None, false);
+        }
+        for deletion in done {
+            self.deleted(now, deletion, 0);
+        }
+    }
+
+    /// The executor has forgotten a resource, or could not (`rc`, negative).
+    pub(crate) fn deleted(&mut self, now: Now, deletion: Deletion, rc: i32) {
+        let Deletion { rsc, told } = deletion;
+        let user = told.as_ref().and_then(|(asker, _)| asker.user.clone());
+        if rc == 0 {
+            self.finish_late(now, |(op, _, _)| op.rsc == rsc);
+            // A resource that is there again has a history of its own.
+            if self.agent(&rsc).is_none() {
+                self.history.remove(&rsc);
+                self.active.retain(|(name, _), _| *name != rsc);
+            }
+            if told.is_some()
+                && let Some(call) = self.history_of(&rsc)
+            {
+                self.request(call, user, false);
+            }
+        } else {
+            let why = LegacyCode(rc).text();
+            self.log(Level::Warning, format!("Could not delete '{rsc}' from executor: {why}"));
+        }
+        let Some((asker, mut op)) = told else { return };
+        let host = asker.host.as_deref().unwrap_or("localhost");
+        let not = if rc == 0 { "" } else { " not" };
+        let text = format!("Notifying {} on {host} that {rsc} was{not} deleted", asker.system);
+        self.log(Level::Info, text);
+        match rc {
+            0 => op.succeed(),
+            NOT_ALLOWED => op.set(ocf::INSUFFICIENT_PRIV, ExecStatus::Error, None),
+            _ => op.set(ocf::UNKNOWN_ERROR, ExecStatus::Error, None),
+        }
+        self.answer(&asker, &op, None);
+        if !asker.is_transition() {
+            self.out.push_back(Output::Refresh);
+        }
+    }
+
+    /// Forgets all, so that the scheduler looks at each resource anew.
+    pub(crate) fn reprobe(&mut self, now: Now, asker: &Asker) {
+        // Written later, they would outlast the history that they belong to.
+        self.finish_late(now, |_| true);
+        self.log(Level::Notice, "Forcing the status of all resources to be redetected".to_owned());
+        for (rsc, record) in std::mem::take(&mut self.history) {
+            // Without its registration a remote node would be no member any more.
+            if !record.agent.is_connection() {
+                self.unregister(Deletion { rsc, told: None });
+            }
+        }
+        if let Some(name) = quoted(&self.node.name) {
+            let xpath = format!("//node_state[@uname={name}]/lrm");
+            self.request(CibCall::DeletePath { xpath, multiple: true }, None, false);
+        }
+        if !asker.is_transition() && asker.system != "pengine" {
+            self.out.push_back(Output::Tell(Answer {
+                host: asker.host.clone(),
+                system: asker.system.clone(),
+                data: None,
+            }));
+        }
+    }
+
+    /// The history of a resource on this node; none where no expression can name it.
+    fn history_of(&self, rsc: &str) -> Option<CibCall> {
+        let (node, rsc) = (quoted(&self.node.name)?, quoted(rsc)?);
+        let xpath =
+            format!("//node_state[@uname={node}]/lrm/lrm_resources/lrm_resource[@id={rsc}]");
+        Some(CibCall::DeletePath { xpath, multiple: false })
+    }
+}
+
+/// A text as XPath has it, which cannot hold both kinds of quotes.
+pub(crate) fn quoted(text: &str) -> Option<String> {
+    let quote = ['\'', '"'].into_iter().find(|quote| !text.contains(*quote))?;
+    Some(format!("{quote}{text}{quote}"))
+}

@@ -1,0 +1,252 @@
+//! An action on a resource, from the order to its end.
+
+use std::collections::BTreeMap;
+
+use execd::{Data, ExecStatus, ocf};
+use ha_time::interval::interval_ms;
+use ha_xml::NodeRef;
+use sched_model::key::{op_key, parse_transition_key};
+use sched_model::role::has_fence_params;
+
+/// What the agent is told, by name; meta-attributes begin with `CRM_meta_`.
+pub(crate) type Parameters = BTreeMap<String, String>;
+
+/// The exit status of what has not ended.
+pub(crate) const UNKNOWN: i32 = 193;
+/// What meta-attributes begin with.
+const META: &str = "CRM_meta_";
+
+/// An agent, as the executor and the CIB name it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Agent {
+    /// `ocf`, `lsb`, ...
+    pub(crate) class: String,
+    /// OCF alone has providers.
+    pub(crate) provider: Option<String>,
+    /// The agent's name.
+    pub(crate) name: String,
+}
+
+impl Agent {
+    /// From the `<primitive>` of an action; none where it does not say enough.
+    pub(crate) fn read(primitive: NodeRef<'_>) -> Option<Self> {
+        let text = |name: &str| primitive.attr(name).filter(|t| !t.is_empty()).map(str::to_owned);
+        let agent = Self { class: text("class")?, provider: text("provider"), name: text("type")? };
+        let is_whole = !agent.class.eq_ignore_ascii_case("ocf") || agent.provider.is_some();
+        is_whole.then_some(agent)
+    }
+
+    /// Whether an action's history needs to know what the agent says of its
+    /// parameters (`crm_op_needs_metadata`).
+    pub(crate) fn is_described_for(&self, action: &str) -> bool {
+        let has_parameters = ["ocf", "stonith", "nagios"];
+        let about = [
+            "start",
+            "monitor",
+            "promote",
+            "demote",
+            "reload",
+            "reload-agent",
+            "migrate_to",
+            "migrate_from",
+            "notify",
+        ];
+        has_parameters.iter().any(|class| self.class.eq_ignore_ascii_case(class))
+            && about.contains(&action)
+    }
+
+    /// The connection to a remote node, which is no agent but the controller's own.
+    pub(crate) fn is_connection(&self) -> bool {
+        self.name == "remote" && self.provider.as_deref() == Some("pacemaker")
+    }
+}
+
+impl std::fmt::Display for Agent {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.provider {
+            Some(provider) => write!(f, "{}:{provider}:{}", self.class, self.name),
+            None => write!(f, "{}:{}", self.class, self.name),
+        }
+    }
+}
+
+/// An action on a resource.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Op {
+    /// The resource.
+    pub(crate) rsc: String,
+    /// What is done.
+    pub(crate) action: String,
+    /// 0: once.
+    pub(crate) interval_ms: u32,
+    pub(crate) timeout_ms: i32,
+    pub(crate) delay_ms: i32,
+    /// The transition key; none for what no transition has asked for.
+    pub(crate) key: Option<String>,
+    pub(crate) parameters: Parameters,
+    /// The executor's number for it; -1 while it has none.
+    pub(crate) call: i32,
+    pub(crate) exit: i32,
+    /// None: it has not ended.
+    pub(crate) status: Option<ExecStatus>,
+    pub(crate) reason: Option<String>,
+    pub(crate) output: Option<String>,
+    /// When it began, in seconds since 1970.
+    pub(crate) begun_s: i64,
+    /// When its result was another one for the last time.
+    pub(crate) changed_s: i64,
+    pub(crate) exec_ms: i32,
+    pub(crate) queue_ms: i32,
+    /// Its resource is not registered any more.
+    pub(crate) is_deleted: bool,
+}
+
+impl Op {
+    /// What an action of a graph wants done. `task` is its name for the agent;
+    /// a stop gets the parameters that the resource was started with.
+    pub(crate) fn read(
+        wanted: NodeRef<'_>,
+        rsc: &str,
+        task: &str,
+        started_with: Option<&Parameters>,
+    ) -> Self {
+        let mut parameters: Parameters = Data::of(wanted).parameters().into_iter().collect();
+        parameters.remove("CRM_meta_op_target_rc");
+        let number = |name: &str| {
+            let text = parameters.get(name).map(String::as_str);
+            sched_model::text::int_at_least(text, 0)
+        };
+        let (delay_ms, mut timeout_ms) =
+            (number("CRM_meta_start_delay"), number("CRM_meta_timeout"));
+        let interval = parameters.get("CRM_meta_interval").and_then(|text| text.parse().ok());
+        let mut interval_ms = interval.unwrap_or(0);
+        let class = wanted.child("primitive").and_then(|rsc| rsc.attr("class"));
+        if class.is_some_and(has_fence_params) && task == "monitor" && interval_ms > 0 {
+            let own = parameters.get("pcmk_monitor_timeout").and_then(|text| self::interval(text));
+            timeout_ms = own.unwrap_or(timeout_ms);
+        }
+        if timeout_ms <= 0 {
+            timeout_ms = i32::try_from(interval_ms).unwrap_or(i32::MAX);
+        }
+        if matches!(task, "start" | "stop") {
+            interval_ms = 0;
+        }
+        if task == "stop"
+            && let Some(old) = started_with
+        {
+            parameters.retain(|name, _| name.contains(META));
+            parameters.extend(old.clone());
+        }
+        Self {
+            rsc: rsc.to_owned(),
+            action: task.to_owned(),
+            interval_ms,
+            timeout_ms,
+            delay_ms,
+            key: wanted.attr("transition-key").map(str::to_owned),
+            parameters,
+            exit: UNKNOWN,
+            ..Self::default()
+        }
+    }
+
+    /// The executor's notification of an end; none for one of something else.
+    pub(crate) fn ended(event: NodeRef<'_>) -> Option<Self> {
+        let data = Data::of(event);
+        if data.text("lrmd_op") != Some("lrmd_rsc_exec") {
+            return None;
+        }
+        let seconds = |name: &str| i64::from(data.number(name).max(0));
+        Some(Self {
+            rsc: data.owned("lrmd_rsc_id")?,
+            action: data.owned("lrmd_rsc_action")?,
+            interval_ms: data.milliseconds("lrmd_rsc_interval"),
+            timeout_ms: data.number("lrmd_timeout"),
+            delay_ms: data.number("lrmd_rsc_start_delay"),
+            key: data.owned("lrmd_rsc_userdata_str"),
+            parameters: data.parameters().into_iter().collect(),
+            call: data.number("lrmd_callid"),
+            exit: data.number("lrmd_exec_rc"),
+            status: Some(ExecStatus::from_number(data.number("lrmd_exec_op_status"))),
+            reason: data.owned("lrmd_rsc_exit_reason"),
+            output: data.owned("lrmd_rsc_output"),
+            begun_s: seconds("lrmd_run_time"),
+            changed_s: seconds("lrmd_rcchange_time"),
+            exec_ms: data.number("lrmd_exec_time"),
+            queue_ms: data.number("lrmd_queue_time"),
+            is_deleted: data.number("lrmd_rsc_deleted") != 0,
+        })
+    }
+
+    /// `RESOURCE_ACTION_INTERVAL`
+    pub(crate) fn name(&self) -> String {
+        op_key(&self.rsc, &self.action, self.interval_ms)
+    }
+
+    /// As people call it.
+    pub(crate) fn readable(&self) -> &str {
+        if self.interval_ms == 0 && self.action == "monitor" { "probe" } else { &self.action }
+    }
+
+    /// A meta-attribute by the end of its name.
+    pub(crate) fn meta(&self, name: &str) -> Option<&str> {
+        self.parameters.get(&format!("{META}{name}")).map(String::as_str)
+    }
+
+    /// The exit status that the transition's owner expects.
+    pub(crate) fn expected(&self) -> i32 {
+        let key = self.key.as_deref().and_then(parse_transition_key);
+        key.map_or(0, |(_, _, expected, _)| expected)
+    }
+
+    /// Whether it has ended, and not as expected (`did_rsc_op_fail`).
+    pub(crate) fn has_failed(&self) -> bool {
+        match self.status {
+            None | Some(ExecStatus::Cancelled) => false,
+            Some(
+                ExecStatus::NotSupported
+                | ExecStatus::Timeout
+                | ExecStatus::Error
+                | ExecStatus::NotConnected
+                | ExecStatus::NoFenceDevice
+                | ExecStatus::NoSecrets
+                | ExecStatus::Invalid,
+            ) => true,
+            Some(
+                ExecStatus::Done
+                | ExecStatus::ErrorHard
+                | ExecStatus::ErrorFatal
+                | ExecStatus::NotInstalled,
+            ) => self.exit != self.expected(),
+        }
+    }
+
+    pub(crate) fn set(&mut self, exit: i32, status: ExecStatus, reason: Option<&str>) {
+        self.exit = exit;
+        self.status = Some(status);
+        self.reason = reason.map(str::to_owned);
+    }
+
+    pub(crate) fn succeed(&mut self) {
+        self.set(ocf::OK, ExecStatus::Done, None);
+    }
+
+    pub(crate) fn is_cancelled(&self) -> bool {
+        self.status == Some(ExecStatus::Cancelled)
+    }
+
+    /// Whether its result belongs into the CIB (`controld_action_is_recordable`).
+    pub(crate) fn is_recorded(&self) -> bool {
+        !["cancel", "delete", "notify", "meta-data"].contains(&self.action.as_str())
+    }
+
+    /// Parameters that are the agent's and not about the action.
+    pub(crate) fn of_agent(&self) -> Parameters {
+        let own = self.parameters.iter().filter(|(name, _)| !name.contains(META));
+        own.map(|(name, value)| (name.clone(), value.clone())).collect()
+    }
+}
+
+fn interval(text: &str) -> Option<i32> {
+    interval_ms(text).map(|ms| i32::try_from(ms).unwrap_or(i32::MAX))
+}
