@@ -23,38 +23,64 @@
 //! Sources: `daemons/controld` of Pacemaker 2.1.9 and 2.1.5, and Debian's 2.1.5 as observed
 //! in clusters with it.
 
+#[path = "dc/sched_input/migrations.rs"]
 mod arrivals;
+#[path = "links/attrd.rs"]
 mod attributes;
 mod clients;
 mod config;
+#[path = "dc/transition.rs"]
 mod course;
 mod daemon;
+#[path = "dc/dispatch.rs"]
 mod dispatch;
+#[path = "election.rs"]
 mod elect;
+#[path = "executors.rs"]
 mod executor;
+#[path = "dc/sched_input/expiry.rs"]
 mod expiry;
+#[path = "dc/fencing.rs"]
 mod fencing;
+#[path = "daemon/inspect.rs"]
 mod inspect;
+#[path = "dc/join/round.rs"]
 mod join;
+#[path = "shutdown.rs"]
 mod leaving;
+#[path = "dc/feature_set.rs"]
 mod level;
+#[path = "links/ipc.rs"]
 mod line;
+#[path = "dc/throttle.rs"]
 mod load;
+#[path = "links/cib.rs"]
 mod manager;
 mod membership;
+#[path = "dc/cib_diff.rs"]
 mod news;
+#[path = "message.rs"]
 mod note;
+#[path = "options/reader.rs"]
 mod option_reader;
 mod options;
+#[path = "dc/sched_input/absent.rs"]
 mod partition;
+#[path = "daemon/signals.rs"]
 mod react;
 mod record;
+#[path = "daemon/requests.rs"]
 mod requests;
+#[path = "dc/results.rs"]
 mod results;
+#[path = "nodes/roster.rs"]
 mod roster;
 mod route;
+#[path = "dc/scheduling.rs"]
 mod scheduling;
+#[path = "dc/sched_input.rs"]
 mod seen;
+#[path = "fsm.rs"]
 mod state;
 mod watchdog;
 
@@ -123,4 +149,5 @@ pub const MUTANTS: &[&str] = &[
 ];
 
 #[cfg(test)]
+#[path = "daemon/tests.rs"]
 mod tests;
