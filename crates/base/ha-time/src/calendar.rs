@@ -6,6 +6,40 @@ const MONTHS: [i32; 12] = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 const CYCLE_DAYS: i64 = 146_097;
 const CYCLE_YEARS: i64 = 400;
 
+/// The names of the months in the C locale.
+pub const MONTH_NAMES: [&str; 12] = [
+    "January",
+    "February",
+    "March",
+    "April",
+    "May",
+    "June",
+    "July",
+    "August",
+    "September",
+    "October",
+    "November",
+    "December",
+];
+/// The names of the days of the week in the C locale, from Sunday.
+pub const WEEKDAY_NAMES: [&str; 7] =
+    ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
+
+/// `Jan` for 1 to `Dec` for 12, and `???` for any other number.
+pub fn month_abbreviation(month: u32) -> &'static str {
+    abbreviation(&MONTH_NAMES, month.wrapping_sub(1))
+}
+
+/// `Sun` for 0 to `Sat` for 6, and `???` for any other number.
+pub fn weekday_abbreviation(weekday: u32) -> &'static str {
+    abbreviation(&WEEKDAY_NAMES, weekday)
+}
+
+fn abbreviation(names: &[&'static str], index: u32) -> &'static str {
+    let name = usize::try_from(index).ok().and_then(|index| names.get(index).copied());
+    name.map_or("???", |name| &name[..3])
+}
+
 /// Whether February has 29 days.
 pub fn is_leap_year(year: i32) -> bool {
     year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
@@ -24,7 +58,7 @@ pub fn days_in_month(month: u32, year: i32) -> i32 {
 }
 
 /// Day of the year on which a month begins, less one.
-pub(crate) fn days_before_month(month: u32, year: i32) -> i32 {
+pub fn days_before_month(month: u32, year: i32) -> i32 {
     (1..month.min(13)).map(|before| days_in_month(before, year)).sum()
 }
 
@@ -86,6 +120,28 @@ mod tests {
         }
         assert_eq!(year_and_day(i64::MAX / 2), (i32::MAX, 365));
         assert_eq!(year_and_day(i64::MIN / 2), (i32::MIN, 1));
+    }
+
+    #[test]
+    fn days_since_1970() {
+        for (days, date) in [
+            (0, (1970, 1, 1)),
+            (-1, (1969, 12, 31)),
+            (58, (1970, 2, 28)),
+            (59, (1970, 3, 1)),
+            (11_016, (2000, 2, 29)),
+            (19_675, (2023, 11, 14)),
+            (20_778, (2026, 11, 21)),
+            (24_855, (2038, 1, 19)),
+        ] {
+            assert_eq!(crate::Time::from_epoch(days * 86_400).gregorian(), date, "{days}");
+        }
+    }
+
+    #[test]
+    fn abbreviations() {
+        assert_eq!([0, 1, 12, 13].map(month_abbreviation), ["???", "Jan", "Dec", "???"]);
+        assert_eq!([0, 6, 7].map(weekday_abbreviation), ["Sun", "Sat", "???"]);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use crate::calendar::{month_abbreviation, weekday_abbreviation};
 use crate::{Duration, Time};
 
 /// How a date is written.
@@ -106,17 +107,10 @@ impl Time {
 
     /// As C's `ctime` writes the local time: `Wed Feb 28 12:30:00 2024`.
     pub fn show_like_ctime(self) -> String {
-        const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
-        const MONTHS: [&str; 12] =
-            ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-        let name = |names: &[&'static str], from_one: u32| {
-            let index = usize::try_from(from_one).unwrap_or(0).wrapping_sub(1);
-            names.get(index).copied().unwrap_or("???")
-        };
         let (year, month, day) = self.gregorian();
         let (hour, minute, second) = self.time_of_day();
-        let weekday = name(&DAYS, self.iso_week().weekday);
-        let month = name(&MONTHS, month);
+        let weekday = weekday_abbreviation(self.iso_week().weekday % 7);
+        let month = month_abbreviation(month);
         format!("{weekday} {month} {day:>2} {hour:02}:{minute:02}:{second:02} {year}")
     }
 }

@@ -1,10 +1,9 @@
-//! Dates, times, durations and intervals as Pacemaker reads and writes them.
+//! Dates, times and durations as Pacemaker reads and writes them.
 //!
 //! [`Time`] is a moment with the offset that it was given with, [`Duration`] an
 //! amount by calendar units, [`Period`] a span between two moments. They are
 //! read from ISO 8601 as `iso8601` takes it, with what it tolerates beside it;
-//! `docs/spec/time.md` has the rules. Intervals of operations and timeouts
-//! (`10s`, `5min`, `PT5M`) are in [`interval`].
+//! `docs/spec/time.md` has the rules.
 //!
 //! There is no clock here: what the current time and the local offset are is
 //! said by the caller ([`Here`]).
@@ -23,13 +22,15 @@ mod calendar;
 mod duration;
 mod error;
 mod format;
-pub mod interval;
 mod parse;
 mod period;
 mod scan;
 mod time;
 
-pub use calendar::{days_in_month, days_in_year, is_leap_year};
+pub use calendar::{
+    MONTH_NAMES, WEEKDAY_NAMES, days_before_month, days_in_month, days_in_year, is_leap_year,
+    month_abbreviation, weekday_abbreviation,
+};
 pub use duration::Duration;
 pub use error::ParseError;
 pub use format::{Form, Style};

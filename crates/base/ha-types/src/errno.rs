@@ -1,8 +1,30 @@
 //! What the system's error numbers mean, by glibc's names and texts on Linux
 //! (x86-64 and aarch64 agree).
 
+/// The message for an error number, as `strerror` returns it.
+pub fn text(number: i32) -> String {
+    match row(number) {
+        Some((_, _, text)) => (*text).into(),
+        None => format!("Unknown error {number}"),
+    }
+}
+
+/// The symbolic name of an error number, such as `ENOENT`.
+pub fn name(number: i32) -> Option<&'static str> {
+    row(number).and_then(|(_, name, _)| *name)
+}
+
+/// The error numbers that have a name, in ascending order.
+pub fn named() -> impl Iterator<Item = i32> {
+    ERRNO.iter().filter(|(_, name, _)| name.is_some()).map(|(number, _, _)| *number)
+}
+
+fn row(number: i32) -> Option<&'static (i32, Option<&'static str>, &'static str)> {
+    ERRNO.iter().find(|(known, _, _)| *known == number)
+}
+
 /// Number, name, text. Without a name: `crm_error` knows the text alone.
-pub(super) const ERRNO: &[(i32, Option<&str>, &str)] = &[
+const ERRNO: &[(i32, Option<&str>, &str)] = &[
     (1, Some("EPERM"), "Operation not permitted"),
     (2, Some("ENOENT"), "No such file or directory"),
     (3, Some("ESRCH"), "No such process"),

@@ -1,6 +1,6 @@
 //! Types that every part of the stack speaks.
 
-pub mod codes;
+pub mod errno;
 pub mod ring;
 
 use std::fmt;

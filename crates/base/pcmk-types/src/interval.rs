@@ -1,42 +1,31 @@
 //! Intervals and timeouts: `10`, `10s`, `5min`, `100 ms`, `PT5M`.
 
-use crate::Duration;
-use crate::scan::is_space;
+use ha_time::Duration;
 
-/// Units by what they begin with, the first that fits counts: what one is, in
-/// milliseconds, and what of it is one millisecond.
+use crate::number::{is_space, leading_integer};
+
+/// Each unit's prefix, with the factor and divisor that give milliseconds. The first match applies.
 const UNITS: [(&str, i64, i64); 5] =
     [("s", 1000, 1), ("ms", 1, 1), ("us", 1, 1000), ("m", 60_000, 1), ("h", 3_600_000, 1)];
 
-/// Milliseconds of a whole number with a unit, seconds without one. Decimals
-/// are dropped, units matched by their beginning without case, as the
-/// reference does; too large amounts become the largest.
+/// Parses an integer with a unit into milliseconds, as `crm_get_msec` does. The default unit is
+/// seconds. Decimals are dropped, only the start of the unit is compared, and the result saturates.
 ///
-/// `None` for negative numbers, other units and what is no number.
+/// Returns `None` for a negative number, an unknown unit, or a text without a number.
 pub fn milliseconds(text: &str) -> Option<i64> {
-    let text = text.trim_start_matches(is_space);
-    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
-    let behind = unsigned.trim_start_matches(|c: char| c.is_ascii_digit());
-    let digits = &unsigned[..unsigned.len() - behind.len()];
-    if digits.is_empty() {
-        return None;
-    }
-    let number: i64 = digits.parse().unwrap_or(i64::MAX);
-    if text.starts_with('-') && number != 0 {
-        return None;
-    }
-    let unit = behind.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    let leading = leading_integer(text).filter(|leading| leading.value >= 0)?;
+    let unit = leading.rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
     let unit = unit.trim_start_matches(is_space);
     let begins = |name: &str| {
         unit.get(..name.len()).is_some_and(|beginning| beginning.eq_ignore_ascii_case(name))
     };
     let (_, factor, divisor) =
         if unit.is_empty() { UNITS[0] } else { *UNITS.iter().find(|(name, ..)| begins(name))? };
-    Some(number.checked_mul(factor).map_or(i64::MAX, |amount| amount / divisor))
+    Some(leading.value.checked_mul(factor).map_or(i64::MAX, |amount| amount / divisor))
 }
 
-/// Milliseconds of an interval: as [`milliseconds`], or an ISO 8601 duration;
-/// at most the largest number of 32 bits. `None` for what is neither.
+/// Parses an interval as `pcmk_parse_interval_spec` does: like [`milliseconds`], or as an ISO 8601
+/// duration. The result saturates at 32 bits.
 pub fn interval_ms(text: &str) -> Option<u32> {
     let amount = if text.starts_with('P') {
         let seconds = Duration::parse(text).ok()?.interval_s();
@@ -47,6 +36,11 @@ pub fn interval_ms(text: &str) -> Option<u32> {
     (amount >= 0).then(|| u32::try_from(amount).unwrap_or(u32::MAX))
 }
 
+/// Like [`interval_ms`], but a missing or invalid interval is 0.
+pub fn interval_ms_or_zero(text: Option<&str>) -> u32 {
+    text.and_then(interval_ms).unwrap_or(0)
+}
+
 /// The cluster option `stonith-watchdog-timeout` in milliseconds, given sbd's watchdog timeout.
 /// 0 disables watchdog fencing. As in Pacemaker, a negative or invalid value means twice sbd's
 /// timeout.
@@ -54,8 +48,8 @@ pub fn stonith_watchdog_ms(text: &str, sbd_ms: u32) -> u32 {
     interval_ms(text.trim()).unwrap_or(sbd_ms.saturating_mul(2))
 }
 
-/// An interval for people: `1d2h3m4.005s`, `10ms`, `0s`.
-pub fn readable(interval_ms: impl Into<u64>) -> String {
+/// An interval as logs and tools print it: `1d2h3m4.005s`, `10ms`, `0s`.
+pub fn readable_interval(interval_ms: impl Into<u64>) -> String {
     let mut text = String::new();
     let mut left: u64 = interval_ms.into();
     for (unit, length) in [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000)] {
@@ -111,6 +105,7 @@ mod tests {
         assert_eq!(interval_ms("PT-1S"), None);
         assert_eq!(interval_ms("P5"), None);
         assert_eq!(interval_ms("x"), None);
+        assert_eq!([None, Some("x"), Some("2")].map(interval_ms_or_zero), [0, 0, 2000]);
     }
 
     #[test]
@@ -132,7 +127,7 @@ mod tests {
             (86_400_010, "1d10ms"),
             (31_536_000_000_u64, "365d"),
         ] {
-            assert_eq!(readable(ms), text);
+            assert_eq!(readable_interval(ms), text);
         }
     }
 }

@@ -1,4 +1,10 @@
-//! Keys of operations: `RESOURCE_TASK_INTERVAL`.
+//! Operation keys (`RESOURCE_TASK_INTERVAL`), transition keys (`ACTION:TRANSITION:TARGET_RC:UUID`)
+//! and transition magic (`STATUS:RC;TRANSITION_KEY`).
+
+use crate::ExecStatus;
+
+/// The UUID in the transition key of an operation that no transition requested.
+const NO_TRANSITION: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 /// The key of an operation.
 pub fn op_key(rsc: &str, task: &str, interval_ms: u32) -> String {
@@ -31,7 +37,7 @@ pub fn parse_op_key(key: &str) -> Option<(&str, &str, u32)> {
     if key.len() < 5 {
         return None;
     }
-    let interval_at = key[..key.len() - 1].rfind('_').filter(|at| *at > 2)?;
+    let interval_at = key.rfind('_').filter(|at| *at > 2)?;
     let interval = key[interval_at + 1..].parse::<u32>().ok()?;
     let head = &key[..interval_at];
     let before = |head: &str, names: &[&str]| {
@@ -74,6 +80,21 @@ pub fn clone_zero(id: &str) -> String {
     format!("{}:0", clone_strip(id))
 }
 
+/// The transition key of an action. `uuid` identifies the DC's controller.
+pub fn transition_key(
+    action: impl Into<i64>,
+    transition: impl Into<i64>,
+    target_rc: i32,
+    uuid: &str,
+) -> String {
+    format!("{}:{}:{target_rc}:{uuid}", action.into(), transition.into())
+}
+
+/// The transition key of an operation that no transition requested.
+pub fn unplanned_transition_key(call_id: impl Into<i64>, target_rc: i32) -> String {
+    transition_key(call_id, -1, target_rc, NO_TRANSITION)
+}
+
 /// A transition key taken apart: action, transition, expected status, UUID.
 pub fn parse_transition_key(key: &str) -> Option<(i64, i64, i32, &str)> {
     let mut parts = key.splitn(4, ':');
@@ -83,7 +104,56 @@ pub fn parse_transition_key(key: &str) -> Option<(i64, i64, i32, &str)> {
     Some((action, transition, target_rc, parts.next()?))
 }
 
+/// The transition magic of a result.
+pub fn transition_magic(status: ExecStatus, rc: i32, key: &str) -> String {
+    format!("{}:{rc};{key}", status.number())
+}
+
+/// Splits a transition magic into the execution status, the exit status and the transition key.
+pub fn parse_transition_magic(magic: &str) -> Option<(ExecStatus, i32, &str)> {
+    let (result, key) = magic.split_once(';')?;
+    let (status, rc) = result.split_once(':')?;
+    Some((ExecStatus::from_history(status.parse().ok()?), rc.parse().ok()?, key))
+}
+
 /// The key inside a transition magic (`STATUS:RC;KEY`).
 pub fn key_of_magic(magic: &str) -> Option<&str> {
     magic.split_once(';').map(|(_, key)| key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn resources_and_tasks_may_contain_underscores() {
+        for (rsc, task, interval_ms) in [
+            ("web_ip", "monitor", 10_000),
+            ("vm_1", "migrate_to", 0),
+            ("db", "confirmed-pre_notify_start", 0),
+        ] {
+            let key = op_key(rsc, task, interval_ms);
+            assert_eq!(parse_op_key(&key), Some((rsc, task, interval_ms)));
+        }
+    }
+
+    #[test]
+    fn malformed_operation_keys_are_rejected() {
+        for key in ["", "web_0", "_start_0", "web_start_", "web_start_0_", "web_start_\u{e9}"] {
+            assert_eq!(parse_op_key(key), None, "{key}");
+        }
+    }
+
+    #[test]
+    fn transition_keys_and_magic_round_trip() {
+        let key = transition_key(4, 12, 7, "dc");
+        assert_eq!(
+            (key.as_str(), parse_transition_key(&key)),
+            ("4:12:7:dc", Some((4, 12, 7, "dc")))
+        );
+        let magic = transition_magic(ExecStatus::Pending, 193, &key);
+        assert_eq!(magic, "-1:193;4:12:7:dc");
+        assert_eq!(parse_transition_magic(&magic), Some((ExecStatus::Pending, 193, key.as_str())));
+        assert!(unplanned_transition_key(3, 0).starts_with("3:-1:0:xxxxxxxx-"));
+    }
 }

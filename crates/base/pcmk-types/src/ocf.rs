@@ -1,24 +1,50 @@
-//! What agents of resources end with.
+//! Exit statuses of resource agents: the OCF standard's, and those that Pacemaker adds.
+//!
+//! An agent can exit with any number, and the history records it, so these are plain integers.
 
-/// What an agent's exit status means, by the OCF standard and what Pacemaker
-/// adds to it.
-///
-/// Source: `services_ocf_exitcode_str()` of Pacemaker 2.1.9, as its own programs are built: without
-/// the names of statuses that old versions had.
+/// Success. For a monitor, the resource is active.
+pub const OK: i32 = 0;
+/// A generic failure.
+pub const UNKNOWN_ERROR: i32 = 1;
+/// A parameter is invalid on this node.
+pub const INVALID_PARAM: i32 = 2;
+/// The agent does not implement the action.
+pub const UNIMPLEMENT_FEATURE: i32 = 3;
+/// The agent lacks the privileges for the action.
+pub const INSUFFICIENT_PRIV: i32 = 4;
+/// The agent, or software that it needs, is not installed.
+pub const NOT_INSTALLED: i32 = 5;
+/// A parameter is invalid on every node.
+pub const NOT_CONFIGURED: i32 = 6;
+/// The resource is cleanly stopped.
+pub const NOT_RUNNING: i32 = 7;
+/// The resource is active and promoted.
+pub const PROMOTED: i32 = 8;
+/// The resource has failed and may be promoted.
+pub const FAILED_PROMOTED: i32 = 9;
+/// The resource is active but likely to fail.
+pub const DEGRADED: i32 = 190;
+/// The resource is promoted but likely to fail.
+pub const DEGRADED_PROMOTED: i32 = 191;
+/// The action is pending and has no exit status yet.
+pub const UNKNOWN: i32 = 193;
+
+/// An exit status as logs and tools print it (`services_ocf_exitcode_str` in Pacemaker 2.1.9,
+/// built without the deprecated statuses).
 pub fn agent_status_text(status: i32) -> &'static str {
     match status {
-        0 => "ok",
-        1 => "error",
-        2 => "invalid parameter",
-        3 => "unimplemented feature",
-        4 => "insufficient privileges",
-        5 => "not installed",
-        6 => "not configured",
-        7 => "not running",
-        8 => "promoted",
-        9 => "promoted (failed)",
-        190 => "OCF_DEGRADED",
-        191 => "promoted (degraded)",
+        OK => "ok",
+        UNKNOWN_ERROR => "error",
+        INVALID_PARAM => "invalid parameter",
+        UNIMPLEMENT_FEATURE => "unimplemented feature",
+        INSUFFICIENT_PRIV => "insufficient privileges",
+        NOT_INSTALLED => "not installed",
+        NOT_CONFIGURED => "not configured",
+        NOT_RUNNING => "not running",
+        PROMOTED => "promoted",
+        FAILED_PROMOTED => "promoted (failed)",
+        DEGRADED => "OCF_DEGRADED",
+        DEGRADED_PROMOTED => "promoted (degraded)",
         _ => "unknown",
     }
 }

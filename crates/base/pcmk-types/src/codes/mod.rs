@@ -1,10 +1,7 @@
-//! Numbers by which programs and functions say how it went.
+//! Exit statuses of programs and return codes of functions.
 
-mod agent;
-mod errno;
 mod exit;
 mod rc;
 
-pub use agent::agent_status_text;
 pub use exit::ExitCode;
 pub use rc::{LegacyCode, ReturnCode};

@@ -8,7 +8,8 @@
 //! Names and texts as `crm_error` of Pacemaker 2.1.5 prints them; numbers and
 //! correspondences as in `lib/common/results.c`.
 
-use super::errno::ERRNO;
+use ha_types::errno;
+
 use super::exit::ExitCode;
 
 /// A return code in the newer form; also one that has no name.
@@ -120,7 +121,7 @@ impl ReturnCode {
     /// All that have a name, in order.
     pub fn all() -> impl Iterator<Item = Self> {
         let own = OWN.iter().map(|own| Self(own.number));
-        own.chain([Self::OK]).chain(named_errno().map(Self))
+        own.chain([Self::OK]).chain(errno::named().map(Self))
     }
 
     /// Its name in C; `Unknown` for one that has none.
@@ -138,7 +139,7 @@ impl ReturnCode {
             Some(own) => own.text.into(),
             None if self.0 == 0 => OK_TEXT.into(),
             None if self.0 < 0 => Self::ERROR.text(),
-            None => errno_text(self.0),
+            None => errno::text(self.0),
         }
     }
 
@@ -169,7 +170,7 @@ impl LegacyCode {
     /// All that have a name, without their signs, in order.
     pub fn all() -> impl Iterator<Item = Self> {
         let own = LEGACY.iter().map(|(number, _, _)| Self(*number));
-        [Self(0)].into_iter().chain(named_errno().map(Self)).chain(own)
+        [Self(0)].into_iter().chain(errno::named().map(Self)).chain(own)
     }
 
     /// Its name in C, whatever its sign; `Unknown` for one that has none.
@@ -192,7 +193,7 @@ impl LegacyCode {
             None if number == 0 => OK_TEXT.into(),
             None if self.0 == i32::MIN => ReturnCode::ERROR.text(),
             None if number == SCHEMA_UNCHANGED.0 => SCHEMA_UNCHANGED.1.into(),
-            None => errno_text(number),
+            None => errno::text(number),
         }
     }
 
@@ -208,23 +209,8 @@ impl LegacyCode {
     }
 }
 
-fn errno_row(number: i32) -> Option<&'static (i32, Option<&'static str>, &'static str)> {
-    ERRNO.iter().find(|(known, _, _)| *known == number)
-}
-
-fn named_errno() -> impl Iterator<Item = i32> {
-    ERRNO.iter().filter(|(_, name, _)| name.is_some()).map(|(number, _, _)| *number)
-}
-
 fn errno_name(number: i32) -> &'static str {
-    errno_row(number).and_then(|(_, name, _)| *name).unwrap_or(UNKNOWN)
-}
-
-fn errno_text(number: i32) -> String {
-    match errno_row(number) {
-        Some((_, _, text)) => (*text).into(),
-        None => format!("Unknown error {number}"),
-    }
+    errno::name(number).unwrap_or(UNKNOWN)
 }
 
 fn errno_exit(number: i32) -> ExitCode {
