@@ -9,8 +9,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use based::{Based, Config, Files};
-use cib::Level;
 use crm_ipc::{Codec, Flags, Users};
+use pcmk_types::FeatureSet;
 use sansio::edge::{Conn, Credentials, FilesFailed, Input, Output};
 use sansio::{Cancel, Core, Job, Mono, Now, Wall};
 use sim_folder::Folder;
@@ -67,7 +67,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         codec: Codec::default(),
         cluster_uid: Some(189),
         seed: 7,
-        feature_limit: Level::HIGHEST,
+        feature_limit: FeatureSet::HIGHEST,
         newest_schema: schema::Version::new(3, 9),
         files: Files { writes: false, ..Files::written(Path::new("/cib"), [0; 16]) },
     };
@@ -75,17 +75,20 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     folder.put("cib.xml", CIB);
     let mut based = Based::new(now(), config, Arc::new(Names));
     feed(&mut based, &mut folder, None);
-    for (conn, (service, uid)) in [("cib_rw", 0), ("cib_ro", 0), ("cib_rw", 1000)].iter().enumerate()
+    for (conn, (service, uid)) in
+        [("cib_rw", 0), ("cib_ro", 0), ("cib_rw", 1000)].iter().enumerate()
     {
         let peer = Credentials { pid: 1, uid: *uid, gid: 0 };
         let (conn, service) = (Conn((1 << 32) + conn as u64), (*service).into());
         feed(&mut based, &mut folder, Some(Input::Accepted { conn, service, peer }));
     }
     for (line, number) in bytes.split(|byte| *byte == b'\n').zip(1..) {
-        let who = ["root ", "reader ", "member "].iter().position(|who| line.starts_with(who.as_bytes()));
+        let who =
+            ["root ", "reader ", "member "].iter().position(|who| line.starts_with(who.as_bytes()));
         let Some(who) = who else { continue };
         let at = line.iter().position(|byte| *byte == b' ').unwrap_or(0);
-        let Ok(frame) = Codec::default().request(number, Flags::CLIENT_RESPONSE, &line[at + 1..]) else {
+        let Ok(frame) = Codec::default().request(number, Flags::CLIENT_RESPONSE, &line[at + 1..])
+        else {
             continue;
         };
         let before = based.cib().version();

@@ -1,5 +1,7 @@
 //! From tree to text, as Pacemaker writes it.
 
+use pcmk_types::FeatureSet;
+
 use crate::chars::is_plain;
 use crate::document::{AttrRecord, Document, NodeRef};
 use crate::names::Name;
@@ -18,6 +20,13 @@ pub enum Escaping {
     /// output may not be XML any more; it is here because the digests of those
     /// peers are over it.
     Legacy,
+}
+
+impl Escaping {
+    /// The escaping that nodes with this feature set use.
+    pub fn of(feature_set: FeatureSet) -> Self {
+        if feature_set.has_current_escaping() { Self::Current } else { Self::Legacy }
+    }
 }
 
 /// What is written.

@@ -7,8 +7,8 @@
 //! implementation finds what the other wrote.
 
 use cib_client::{Call, CallOptions};
-use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
+use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use crate::cib_source::CibSource;
 

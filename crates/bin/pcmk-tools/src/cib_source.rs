@@ -13,8 +13,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use cib_client::{Call, CallOptions, Channel, Client, Reply};
-use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::Document;
+use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use crate::print::{NO_CLUSTER, hint, print_error};
 use file::FileCib;

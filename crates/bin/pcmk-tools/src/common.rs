@@ -5,7 +5,7 @@ use crate::output::{Output, Render};
 use crate::print::{print, print_error};
 use crate::xml::Element;
 use cli_help::section;
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 
 /// Behaviour and options are those of this version of Pacemaker.
 pub(crate) const VERSION: &str = "2.1.9";

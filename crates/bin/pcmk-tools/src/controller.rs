@@ -4,9 +4,11 @@
 
 use std::time::{Duration, Instant};
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, EditError, Form};
 use pcmk_ipc::Client;
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::key::transition_key;
 
 use crate::daemons::{code, message, request, unreachable, with_data};
 
@@ -124,7 +126,7 @@ impl Controller {
 fn operation(wanted: Wanted<'_>) -> Result<Document, EditError> {
     let mut data = Document::new("rsc_op")?;
     let root = data.root().id();
-    let key = format!("{}:0:0:{NO_TRANSITION}", std::process::id());
+    let key = transition_key(std::process::id(), 0, 0, NO_TRANSITION);
     let mut set = |node, attributes: &[(&str, Option<&str>)]| {
         attributes.iter().try_for_each(|(name, value)| match value {
             Some(value) => data.set_attr(node, name, value).map(drop),
@@ -148,7 +150,7 @@ fn operation(wanted: Wanted<'_>) -> Result<Document, EditError> {
         }
     }
     let parameters = data.add_element(root, "attributes")?;
-    data.set_attr(parameters, "crm_feature_set", crate::level::FEATURE_SET)?;
+    data.set_attr(parameters, "crm_feature_set", FeatureSet::HIGHEST_TEXT)?;
     data.set_attr(parameters, "CRM_meta_timeout", TIMEOUT_MS)?;
     Ok(data)
 }

@@ -4,9 +4,10 @@
 
 use std::time::{Duration, SystemTime};
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form, NodeRef};
 use pcmk_ipc::{Client, Error};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 const WAIT: Duration = Duration::from_secs(30);
 const ENOTCONN: ReturnCode = ReturnCode(107);
@@ -178,7 +179,7 @@ pub(crate) fn request(from: &str, task: &str, to: Option<&str>) -> String {
         &[
             ("origin", Some("pcmk-tools")),
             ("t", Some("crmd")),
-            ("version", Some("3.16.1")),
+            ("version", Some(FeatureSet::LOWEST_TEXT)),
             ("subt", Some("request")),
             ("reference", Some(&reference)),
             ("crm_task", Some(task)),

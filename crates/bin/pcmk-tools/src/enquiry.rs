@@ -5,9 +5,9 @@
 
 use std::time::{Duration, Instant};
 
-use ha_types::codes::ReturnCode;
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_ipc::{Client, Error};
+use pcmk_types::codes::ReturnCode;
 
 use crate::daemons::{code, hello, message, request, unreachable};
 

@@ -2,8 +2,8 @@
 //! `crm_simulate`, `crm_resource` and `crm_mon`.
 
 use ha_xml::Document;
+use pcmk_types::score::readable_score;
 use sched_model::reasons::{Cause, Change, Origin, Step};
-use sched_model::text::readable_score;
 use sched_model::{Cluster, View};
 use scheduler::{
     ActionReport, Explanation, FenceReport, NodeReport, Plan, ResourceReport, Summary, Telling,

@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-use ha_types::codes::ReturnCode;
 use ha_xml::{Document, NodeRef};
 use pcmk_ipc::Client;
+use pcmk_types::codes::ReturnCode;
 use status::{FenceEvent, FenceState, sort_fencing};
 
 use crate::daemons::{code, message, unreachable};

@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-use ha_types::codes::ReturnCode;
 use ha_xml::{Document, NodeRef};
 use pcmk_ipc::{Client, Error};
+use pcmk_types::codes::ReturnCode;
 use status::Launcher;
 
 use crate::daemons::{code, request, unreachable};

@@ -20,7 +20,6 @@ mod getopt;
 mod input;
 mod journal;
 mod launcher;
-mod level;
 mod nodes;
 mod option_lists;
 mod output;
@@ -54,10 +53,10 @@ pub fn main() -> ExitCode {
     match commands::find(name) {
         Some(run) => {
             let code = run(&called, &args);
-            if code == ha_types::codes::ExitCode::DISCONNECT {
+            if code == pcmk_types::codes::ExitCode::DISCONNECT {
                 print::hint(print::NO_CLUSTER);
             }
-            if code != ha_types::codes::ExitCode::OK {
+            if code != pcmk_types::codes::ExitCode::OK {
                 print::print_hint();
             }
             // A truncated backup or patch must not look like a complete one.
@@ -66,11 +65,11 @@ pub fn main() -> ExitCode {
                 "Could not write the output: {}\n",
                 output::of_system(why)
             ));
-            ExitCode::from(ha_types::codes::ExitCode::IOERR.status())
+            ExitCode::from(pcmk_types::codes::ExitCode::IOERR.status())
         }
         None => {
             eprintln!("pcmk-tools: unknown tool '{name}'; use one of: {}", commands::names());
-            ExitCode::from(ha_types::codes::ExitCode::USAGE.status())
+            ExitCode::from(pcmk_types::codes::ExitCode::USAGE.status())
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Which node a name means.
 
-use ha_types::codes::ReturnCode;
 use ha_xml::NodeRef;
+use pcmk_types::codes::ReturnCode;
 
 use crate::attributes::{ENXIO, search};
 use crate::cib_source::CibSource;

@@ -7,7 +7,7 @@
 use std::fs::File;
 use std::io::Write;
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 
 use crate::print::print_error;
 use crate::xml::Element;
@@ -99,7 +99,7 @@ impl Target {
 
 /// An error in the system's words.
 pub(crate) fn of_system(error: &std::io::Error) -> String {
-    ha_types::codes::ReturnCode(error.raw_os_error().unwrap_or_default()).text()
+    pcmk_types::codes::ReturnCode(error.raw_os_error().unwrap_or_default()).text()
 }
 
 /// Turns the root element of a complete result into the text of a document.
@@ -185,9 +185,9 @@ impl Output {
     }
 
     /// How an agent's action ended: what was not executed is no result, but talk.
-    pub(crate) fn operation(&mut self, text: &str, status: execd::ExecStatus) {
+    pub(crate) fn operation(&mut self, text: &str, status: pcmk_types::ExecStatus) {
         match (self.format, status) {
-            (Format::Text, execd::ExecStatus::Done) => self.info(text),
+            (Format::Text, pcmk_types::ExecStatus::Done) => self.info(text),
             (Format::Text, _) => self.error(text),
             (Format::Xml | Format::Html | Format::None, _) => {}
         }

@@ -35,5 +35,5 @@ pub(crate) fn tell_one(Report { kind, place, text, .. }: &Report, verbosity: usi
 
 /// Whether `PCMK_stderr` is set, which counts as one `-V`.
 fn logs_to_stderr() -> bool {
-    sched_model::text::is_true(std::env::var("PCMK_stderr").ok().as_deref())
+    pcmk_types::boolean::is_true(std::env::var("PCMK_stderr").ok().as_deref())
 }

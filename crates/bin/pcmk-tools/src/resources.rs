@@ -3,7 +3,7 @@
 //! Source: `crm_mon` and `crm_resource` of Pacemaker 2.1.9 with names of clones,
 //! instances, tags.
 
-use sched_model::key::clone_strip;
+use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, RscFlags, RscIdx};
 use status::{Names, Only};
 

@@ -4,12 +4,11 @@
 use std::path::PathBuf;
 
 use ha_xml::{Document, EditError};
+use pcmk_types::FeatureSet;
 use schema::{VERSIONS, Validator, Version, Violation};
 
 /// Where schemas lie unless `PCMK_schema_directory` says otherwise.
 const DIRECTORY: &str = "/usr/share/pacemaker";
-/// What a CIB that is made from nothing starts with.
-const FEATURE_SET: &str = "3.19.6";
 
 fn directory() -> PathBuf {
     let set = ["PCMK_schema_directory", "HA_schema_directory"].into_iter();
@@ -74,7 +73,7 @@ pub(crate) fn empty_cib(epoch: u32, schema: Option<&str>) -> Result<Document, Ed
     let root = cib.root().id();
     let (newest, epoch) = (newest().name(), epoch.to_string());
     for (name, value) in [
-        ("crm_feature_set", FEATURE_SET),
+        ("crm_feature_set", FeatureSet::HIGHEST_TEXT),
         ("validate-with", schema.unwrap_or(&newest)),
         ("epoch", &epoch),
         ("num_updates", "0"),

@@ -5,8 +5,8 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use crm_ipc::Flags;
-use ha_types::codes::LegacyCode;
 use ha_xml::{Document, EditError, Form};
+use pcmk_types::codes::LegacyCode;
 
 use crate::CallOptions;
 use crate::message::{Call, Reply, number, parse};

@@ -1,7 +1,7 @@
 //! Calls as text, and what comes back.
 
-use ha_types::codes::LegacyCode;
 use ha_xml::{Document, EditError, Form, NodeId, NodeRef, ParseOptions};
+use pcmk_types::codes::LegacyCode;
 
 use crate::CallOptions;
 
@@ -111,7 +111,7 @@ impl Reply {
         let code = root.attr("cib_rc")?.trim().parse().ok()?;
         let output = root.child("cib_calldata").and_then(|data| Some(data.elements().next()?.id()));
         // "Your patch did not fit, I shall fetch the whole": no news for a client.
-        let resync = ha_types::codes::ReturnCode::DIFF_RESYNC.legacy();
+        let resync = pcmk_types::codes::ReturnCode::DIFF_RESYNC.legacy();
         let code = if LegacyCode(code) == resync { LegacyCode(0) } else { LegacyCode(code) };
         Some(Self { code, message: Some(message), output })
     }

@@ -21,8 +21,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use agent_metadata::lsb;
-use execd::ocf;
 use execd::standard::{Agent, Places, Standard};
+use pcmk_types::ocf;
 use sansio::edge::ChildEvent;
 
 pub use fence::agents as fence_agents;

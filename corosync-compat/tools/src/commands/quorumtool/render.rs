@@ -1,6 +1,7 @@
 //! Quorum, votes and members as text.
 
 use corosync_client::{Flags, LocalTime, NodeInfo, View};
+use ha_time::{month_abbreviation, weekday_abbreviation};
 
 use super::Style;
 
@@ -55,12 +56,9 @@ pub(super) fn status(style: &Style, status: &Status<'_>) -> Vec<u8> {
 
 /// As ctime(3) writes it.
 fn date(time: LocalTime) -> String {
-    const DAYS: [&str; 7] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
-    const MONTHS: [&str; 12] =
-        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let LocalTime { weekday, month, day, hour, minute, second, year } = time;
-    let weekday = DAYS.get(usize::from(weekday)).unwrap_or(&"???");
-    let month = MONTHS.get(usize::from(month)).unwrap_or(&"???");
+    let weekday = weekday_abbreviation(weekday.into());
+    let month = month_abbreviation(u32::from(month) + 1);
     format!("{weekday} {month} {day:>2} {hour:02}:{minute:02}:{second:02} {year}")
 }
 

@@ -43,6 +43,8 @@ mod version;
 
 use std::fmt;
 
+use pcmk_types::FeatureSet;
+
 pub use apply::{Check, apply};
 pub use describe::Describer;
 pub use diff::{AttrOrder, diff};
@@ -130,10 +132,7 @@ pub fn set_digest(patch: &mut Document, digest: &str) {
 /// The digest that a patchset has from a document of this feature set: format
 /// 2 of digests from 3.0.5 on, else format 1.
 pub fn digest_for(node: NodeRef<'_>, feature_set: Option<&str>, escaping: Escaping) -> String {
-    let v2 = feature_set.is_some_and(|set| {
-        let parts: Vec<u32> = set.split('.').map(|part| part.parse().unwrap_or(0)).collect();
-        parts >= vec![3, 0, 5]
-    });
+    let v2 = FeatureSet::parse_or_zero(feature_set).has_digest_v2();
     if v2 { crate::digest::v2(node, escaping) } else { crate::digest::v1(node, escaping) }
 }
 

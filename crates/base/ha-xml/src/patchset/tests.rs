@@ -1,4 +1,7 @@
+use pcmk_types::FeatureSet;
+
 use super::{AttrOrder, Check, PatchError, Version, apply, diff, find, from_changes, versions};
+use crate::Escaping;
 use crate::{Document, Form, Kind};
 
 fn doc(source: &str) -> Document {
@@ -214,4 +217,18 @@ fn numbers_of_versions_are_what_they_begin_with() {
     assert_eq!(Version::of(doc.root()), Version([7, -1, -2]));
     let doc = Document::parse(b"<cib epoch='99999999999'/>").unwrap();
     assert_eq!(Version::of(doc.root()), Version([0, -1, 0]));
+}
+
+#[test]
+fn the_feature_set_selects_the_escaping() {
+    for (text, expected) in [
+        (None, Escaping::Legacy),
+        (Some("3.16.1"), Escaping::Legacy),
+        (Some("3.19.10"), Escaping::Current),
+        (Some("3.19.6x"), Escaping::Current),
+        (Some("3.9.5"), Escaping::Legacy),
+        (Some("nonsense"), Escaping::Legacy),
+    ] {
+        assert_eq!(Escaping::of(FeatureSet::parse_or_zero(text)), expected, "{text:?}");
+    }
 }

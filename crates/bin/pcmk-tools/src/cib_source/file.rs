@@ -8,10 +8,11 @@ use std::io::Write;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use cib::{Cib, Level, Operation, Outcome};
+use cib::{Cib, Operation, Outcome};
 use cib_client::{Call, CallOptions, Reply};
-use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::{Document, Form, NodeRef};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use super::live;
 use crate::input;
@@ -121,8 +122,8 @@ impl FileCib {
             input: of_section(call),
             options: cib::CallOptions(call.options.with(options).0),
             user: call.user,
-            level: self.cib.level().unwrap_or(Level::HIGHEST),
-            limit: Some(Level::HIGHEST),
+            level: self.cib.level().unwrap_or(FeatureSet::HIGHEST),
+            limit: Some(FeatureSet::HIGHEST),
             newest_schema: schemas::newest(),
             ..cib::Call::new(operation)
         };

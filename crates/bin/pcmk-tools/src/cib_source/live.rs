@@ -9,11 +9,11 @@ use std::io::{self, Write};
 use std::os::unix::fs::{PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use cib::Level;
 use ha_time::Time;
-use ha_types::codes::{LegacyCode, ReturnCode};
-use ha_xml::{Document, Form, NodeRef, digest};
+use ha_xml::{Document, Escaping, Form, NodeRef, digest};
 use nix::unistd::{Gid, Uid, User, geteuid};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use crate::times::here;
 
@@ -37,8 +37,9 @@ pub(super) fn write(path: &Path, document: &Document) -> Result<(), Refusal> {
     let failed = |code: ReturnCode| move |why: io::Error| (code.legacy(), why.to_string());
     folder.archive(path).map_err(failed(ReturnCode::CIB_BACKUP))?;
     let document = settled(document).map_err(|why| (ReturnCode::CIB_SAVE.legacy(), why))?;
-    let level = document.root().attr("crm_feature_set").map_or(Level::HIGHEST, Level::parse);
-    let digest = digest::v1(document.root(), level.escaping());
+    let level =
+        document.root().attr("crm_feature_set").map_or(FeatureSet::HIGHEST, FeatureSet::parse);
+    let digest = digest::v1(document.root(), Escaping::of(level));
     // The peers' escapes may lose what is in values; their digest is over the tree.
     let text = document.to_text(Form::FORMATTED);
     let failed = failed(ReturnCode::CIB_SAVE);
@@ -79,8 +80,8 @@ fn check(path: &Path) -> Result<(), Refusal> {
         Err(why) => return Err(modified(format!("cannot read its .sig file: {why}"))),
     };
     let found = crate::input::file(path).map_err(modified)?;
-    let level = found.root().attr("crm_feature_set").map_or(Level::HIGHEST, Level::parse);
-    let digest = digest::v1(found.root(), level.escaping());
+    let level = found.root().attr("crm_feature_set").map_or(FeatureSet::HIGHEST, FeatureSet::parse);
+    let digest = digest::v1(found.root(), Escaping::of(level));
     if expected.get(..DIGEST_LEN).is_some_and(|it| it.eq_ignore_ascii_case(digest.as_bytes())) {
         return Ok(());
     }

@@ -3,8 +3,8 @@
 //! Options are those of Pacemaker 2.1.9, messages and exit statuses those of 2.1.5,
 //! which are the same but for words.
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
@@ -226,7 +226,7 @@ fn carry_out(asked: &Asked, output: &mut Output) -> Result<(), End> {
     if let Some(letter) = letter.filter(|_| asked.delay.is_none()) {
         output.info(&format!("Warning: '{letter}' command given without required --delay"));
     }
-    let is_invalid = |delay: &&str| ha_time::interval::milliseconds(delay).is_none();
+    let is_invalid = |delay: &&str| pcmk_types::interval::milliseconds(delay).is_none();
     if let Some(delay) = asked.delay.as_deref().filter(is_invalid) {
         let why = format!("Invalid --delay '{delay}' (use a duration such as 5s or 500ms)");
         if asked.command == Command::Delay {

@@ -4,14 +4,14 @@
 //! Options, messages and exit statuses are those of Pacemaker 2.1.5; patchsets
 //! are always of format 2.
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::patchset::{self, AttrOrder, Check, PatchError};
-use ha_xml::{Document, EditError, Form};
+use ha_xml::{Document, EditError, Escaping, Form};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
 use crate::common::{Group, Tool, VERBOSE_IGNORED};
 use crate::input::Origin;
-use crate::level;
 use crate::print::{print, print_error};
 
 const XML: &[Opt] = &[
@@ -137,7 +137,8 @@ fn make(
     let Some(mut patch) = patchset::diff(old, &new, order) else { return Ok(ExitCode::OK) };
     if as_cib {
         let level = old.root().attr("crm_feature_set");
-        let digest = patchset::digest_for(new.root(), level, level::escaping(level));
+        let digest =
+            patchset::digest_for(new.root(), level, Escaping::of(FeatureSet::parse_or_zero(level)));
         patchset::set_digest(&mut patch, &digest);
     } else if no_version && let Some(version) = patch.root().child("version") {
         let version = version.id();
@@ -165,7 +166,7 @@ fn software(why: &EditError) -> ExitCode {
 
 fn apply(mut document: Document, patch: &Document, as_cib: bool) -> Result<ExitCode, ExitCode> {
     let level = document.root().attr("crm_feature_set").map(str::to_string);
-    let digest = Some(level::escaping(level.as_deref()));
+    let digest = Some(Escaping::of(FeatureSet::parse_or_zero(level.as_deref())));
     let check = Check { version: as_cib, digest };
     if let Err(why) = patchset::apply(&mut document, patch.root(), check) {
         let code = code_of(&why);

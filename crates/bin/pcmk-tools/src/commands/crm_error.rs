@@ -1,6 +1,6 @@
 //! `crm_error`: what a number by which programs or functions fail means.
 
-use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
+use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
 use crate::arguments::Opt;
 use crate::common::{OUTPUT_GROUP, Started, Tool};

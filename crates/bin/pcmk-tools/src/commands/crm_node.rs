@@ -7,8 +7,9 @@ use std::cmp::Ordering;
 use std::time::{Duration, Instant};
 
 use cib_client::{Call, CallOptions};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
+use pcmk_types::boolean::is_true;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::Opt;
 use crate::attributes::search;
@@ -139,10 +140,6 @@ fn info(command: &str, value: &str, output: &mut Output) -> Result<(), End> {
         _ => show_name(name, node.attr("id").unwrap_or("0"), output),
     }
     Ok(())
-}
-
-fn is_true(text: &str) -> bool {
-    ["true", "on", "yes", "y", "1"].iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
 fn show_name(name: &str, id: &str, output: &mut Output) {

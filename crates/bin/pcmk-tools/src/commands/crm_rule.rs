@@ -3,8 +3,8 @@
 //! Behaviour as of Pacemaker 2.1.5.
 
 use ha_time::Time;
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use rules::{Facts, Findings, in_effect};
 
 use crate::arguments::Opt;

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use cib_client::{Call, CallOptions};
-use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Form};
+use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
 use crate::cib_source::{ACTIVE, CibSource, Place, shadow_path};
 use crate::getopt::{self, Opt, Said, Value};

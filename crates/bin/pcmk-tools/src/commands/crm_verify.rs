@@ -12,10 +12,11 @@
 
 use std::collections::BTreeSet;
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::report::{Kind, Report, Reports};
-use sched_model::{Cluster, FEATURE_SET, View};
+use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 use schema::{Version, Violation};
 
@@ -214,8 +215,9 @@ fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -
         Ok(cluster) => cluster,
         Err(why) => {
             let text = format!(
-                "Can't process CIB with feature set '{}' greater than our own '{FEATURE_SET}'",
-                why.feature_set
+                "Can't process CIB with feature set '{}' greater than our own '{}'",
+                why.feature_set,
+                FeatureSet::HIGHEST
             );
             findings.error("cluster_status", text);
             return Found::Errors;

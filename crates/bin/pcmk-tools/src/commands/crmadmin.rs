@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use ha_time::interval::interval_ms;
 use ha_time::{Here, Style, Time};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::NodeRef;
+use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::interval::interval_ms;
 
 use crate::arguments::Opt;
 use crate::attributes::{ENXIO, search};
@@ -273,7 +273,7 @@ impl Asker {
             output.info("No nodes configured");
         }
         output.element(Element::new("nodes").containing(elements));
-        cib.finish().map_err(ha_types::codes::LegacyCode::modern)
+        cib.finish().map_err(pcmk_types::codes::LegacyCode::modern)
     }
 }
 

@@ -1,5 +1,7 @@
 //! The tools.
 
+use pcmk_types::codes::ExitCode;
+
 mod attrd_updater;
 mod cibadmin;
 mod cibsecret;
@@ -18,8 +20,6 @@ mod crmadmin;
 mod iso8601;
 mod stonith_admin;
 mod wrappers;
-
-use ha_types::codes::ExitCode;
 
 /// A tool: what it was called as, and its arguments.
 type Command = fn(&str, &[String]) -> ExitCode;

@@ -6,7 +6,8 @@
 
 use std::process::{Command, Stdio};
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
+use pcmk_types::score::{INFINITY, readable_score};
 
 use crate::attributes::{Wanted, find, search};
 use crate::cib_source::CibSource;
@@ -348,7 +349,7 @@ pub(crate) fn crm_failcount(_called: &str, args: &[String]) -> ExitCode {
     if asked.node.is_empty() {
         return script.wrong("node name required");
     }
-    asked.interval_ms = interval_ms(&interval).unwrap_or_else(|| {
+    asked.interval_ms = script_interval_ms(&interval).unwrap_or_else(|| {
         warn("Unrecognized interval, using 0");
         0
     });
@@ -448,7 +449,7 @@ impl Failures {
                 Err(_) => {}
             }
         }
-        Ok(if sum >= 1_000_000 { "INFINITY".to_owned() } else { sum.to_string() })
+        Ok(readable_score(i32::try_from(sum).unwrap_or(INFINITY)))
     }
 
     /// Failures are forgotten by those who keep them, so `crm_resource` does it.
@@ -472,8 +473,9 @@ impl Failures {
 }
 
 /// An interval in milliseconds: a number with a unit, or a duration of ISO 8601
-/// in which years have 365 days and months 30.
-fn interval_ms(text: &str) -> Option<u64> {
+/// in which years have 365 days and months 30. Upstream's `crm_failcount` script has a stricter
+/// parser than its daemons, which is why this is not [`pcmk_types::interval::interval_ms`].
+fn script_interval_ms(text: &str) -> Option<u64> {
     let text = text.trim();
     if let Some(period) = text.strip_prefix('P') {
         return period_ms(period);
@@ -546,7 +548,7 @@ mod tests {
             ("x", None),
             ("99999999999999999999", None),
         ] {
-            assert_eq!(interval_ms(text), expected, "{text}");
+            assert_eq!(script_interval_ms(text), expected, "{text}");
         }
     }
 }

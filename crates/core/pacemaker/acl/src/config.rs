@@ -1,6 +1,9 @@
 //! Whether the cluster restricts a user.
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::boolean::is_true;
+use pcmk_types::options::cluster::ENABLE_ACL;
+use pcmk_types::score::parse_score;
 use sansio::mutant;
 
 /// Who is never restricted.
@@ -43,14 +46,14 @@ pub(crate) fn is_enabled(doc: &Document) -> bool {
             decided = Some(is_true(value));
         }
     }
-    maybe || decided.unwrap_or(false)
+    maybe || decided.unwrap_or_else(|| ENABLE_ACL.boolean(None))
 }
 
 /// The set of the installer, then by falling score, then as they stand.
 fn in_order<'a>(doc: &'a Document, sets: &[NodeRef<'a>]) -> Vec<NodeRef<'a>> {
     let mut sets: Vec<_> = sets.iter().map(|set| referred(doc, *set)).collect();
     sets.sort_by_key(|set| {
-        let score = set.attr("score").map_or(0, score);
+        let score = set.attr("score").and_then(parse_score).unwrap_or(0);
         (set.xml_id() != Some(FIRST_SET), std::cmp::Reverse(score))
     });
     sets
@@ -61,7 +64,7 @@ fn value_in<'a>(doc: &'a Document, set: NodeRef<'a>) -> Option<&'a str> {
     let pairs = set.child("attributes").unwrap_or(set);
     let pairs = pairs.elements().filter(|pair| pair.is("nvpair"));
     let mut named = pairs.map(|pair| (pair, referred(doc, pair))).filter(|(pair, target)| {
-        pair.attr("name").or_else(|| target.attr("name")) == Some("enable-acl")
+        pair.attr("name").or_else(|| target.attr("name")) == Some(ENABLE_ACL.name())
     });
     named.find_map(|(_, target)| target.attr("value"))
 }
@@ -72,26 +75,4 @@ fn referred<'a>(doc: &'a Document, node: NodeRef<'a>) -> NodeRef<'a> {
     let all = std::iter::once(doc.root()).chain(doc.root().descendants());
     let mut same = all.filter(|other| other.is(node.name()) && other.xml_id() == Some(id));
     same.next().unwrap_or(node)
-}
-
-/// A score as Pacemaker reads it, infinity as a million.
-fn score(text: &str) -> i64 {
-    const INFINITY: i64 = 1_000_000;
-    match text {
-        "INFINITY" | "+INFINITY" => INFINITY,
-        "-INFINITY" => -INFINITY,
-        "red" | "RED" => -INFINITY,
-        _ => {
-            let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
-            let end = digits.find(|c: char| !c.is_ascii_digit()).unwrap_or(digits.len());
-            let number = digits[..end].parse().unwrap_or(if end == 0 { 0 } else { INFINITY });
-            let signed = if text.starts_with('-') { -number } else { number };
-            signed.clamp(-INFINITY, INFINITY)
-        }
-    }
-}
-
-/// What counts as yes.
-fn is_true(value: &str) -> bool {
-    ["true", "on", "yes", "y", "1"].iter().any(|yes| value.eq_ignore_ascii_case(yes))
 }

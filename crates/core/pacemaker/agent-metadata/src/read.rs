@@ -3,7 +3,8 @@
 use std::cmp::Ordering;
 
 use ha_xml::NodeRef;
-use rules::value::compare_versions;
+use pcmk_types::boolean::is_true;
+use pcmk_types::version::compare_versions;
 
 use crate::tolerant::{Recovered, recover};
 
@@ -248,7 +249,7 @@ fn parameter(element: NodeRef<'_>) -> Option<Parameter> {
     let group = element.attr("unique-group").filter(|group| !group.is_empty());
     let uniqueness = match group {
         Some(group) => Uniqueness::Group(group.to_owned()),
-        None if is_true(element, "unique") => Uniqueness::Alone,
+        None if is_true(element.attr("unique")) => Uniqueness::Alone,
         None => Uniqueness::None,
     };
     Some(Parameter {
@@ -258,11 +259,11 @@ fn parameter(element: NodeRef<'_>) -> Option<Parameter> {
         kind: owned(content.and_then(|content| content.attr("type"))),
         options: options.map(str::to_owned).collect(),
         default: content.and_then(|content| content.attr("default")).map(str::to_owned),
-        required: is_true(element, "required"),
+        required: is_true(element.attr("required")),
         uniqueness,
-        reloadable: is_true(element, "reloadable"),
-        private: is_true(element, "private"),
-        deprecated: is_true(element, "deprecated") || element.child("deprecated").is_some(),
+        reloadable: is_true(element.attr("reloadable")),
+        private: is_true(element.attr("private")),
+        deprecated: is_true(element.attr("deprecated")) || element.child("deprecated").is_some(),
     })
 }
 
@@ -295,12 +296,6 @@ fn described(element: NodeRef<'_>, name: &str) -> String {
     let english = all.iter().find(|child| child.attr("lang").is_some_and(|l| l.starts_with("en")));
     let chosen = english.or(all.first());
     chosen.map(|child| child.text().trim().to_owned()).unwrap_or_default()
-}
-
-fn is_true(element: NodeRef<'_>, name: &str) -> bool {
-    let yes = ["true", "on", "yes", "y", "1"];
-    let value = element.attr(name).unwrap_or_default();
-    yes.iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
 #[cfg(test)]

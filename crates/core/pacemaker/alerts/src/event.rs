@@ -1,7 +1,7 @@
 //! What happened, and what follows from it for alert agents.
 
-use execd::ExecStatus;
-use ha_types::codes::agent_status_text;
+use pcmk_types::ExecStatus;
+use pcmk_types::ocf::agent_status_text;
 
 use crate::timestamp::{Moment, format};
 use crate::unpack::{Alert, Attributes};

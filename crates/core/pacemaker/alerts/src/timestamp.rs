@@ -1,6 +1,6 @@
 //! The moment of an event, as `timestamp-format` wants it written.
 
-use ha_time::Time;
+use ha_time::{MONTH_NAMES, Time, WEEKDAY_NAMES};
 
 /// When something happened.
 #[derive(Clone, Copy, Debug)]
@@ -33,23 +33,6 @@ pub fn zone(time: Time, name: Option<ZoneName>) -> String {
 /// What is longer than this many bytes is not written at all, as the reference
 /// has it.
 const MOST: usize = 127;
-
-const DAYS: [&str; 7] =
-    ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
-const MONTHS: [&str; 12] = [
-    "January",
-    "February",
-    "March",
-    "April",
-    "May",
-    "June",
-    "July",
-    "August",
-    "September",
-    "October",
-    "November",
-    "December",
-];
 
 /// Writes a moment by a format of `strftime` in the C locale, in which `%N` with a
 /// width stands for so many digits of the second's fraction, at most six. `%N`
@@ -180,10 +163,10 @@ fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
         '%' => Field::Text("%".into()),
         'n' => Field::Text("\n".into()),
         't' => Field::Text("\t".into()),
-        'a' => name(&DAYS, weekday_at, 3),
-        'A' => name(&DAYS, weekday_at, 9),
-        'b' | 'h' => name(&MONTHS, month_at, 3),
-        'B' => name(&MONTHS, month_at, 9),
+        'a' => name(&WEEKDAY_NAMES, weekday_at, 3),
+        'A' => name(&WEEKDAY_NAMES, weekday_at, 9),
+        'b' | 'h' => name(&MONTH_NAMES, month_at, 3),
+        'B' => name(&MONTH_NAMES, month_at, 9),
         'C' => zero(year.div_euclid(100), 2),
         'd' => zero(day, 2),
         'e' => Field::Number(day.into(), 2, ' '),

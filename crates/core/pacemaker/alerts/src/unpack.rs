@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ha_time::interval::milliseconds;
 use ha_xml::NodeRef;
+use pcmk_types::boolean::is_true;
+use pcmk_types::interval::milliseconds;
 use rules::{Complaint, Facts, Findings, Sets, Severity};
 
 /// How long an agent may take where nobody says.
@@ -94,7 +95,7 @@ impl Alert {
         }
         let mut meta: BTreeMap<&str, &str> = BTreeMap::new();
         Sets::new("meta_attributes").unpack(element, facts, findings, &mut meta);
-        if meta.get("enabled").is_some_and(|value| !is_true(value)) {
+        if meta.get("enabled").is_some_and(|value| !is_true(*value)) {
             return false;
         }
         if let Some(value) = meta.get("timeout") {
@@ -195,12 +196,6 @@ fn selection(select: NodeRef<'_>) -> Option<Selection> {
         any = true;
     }
     any.then_some(chosen)
-}
-
-/// What the configuration takes for yes (`crm_is_true()`).
-fn is_true(value: &str) -> bool {
-    let yes = ["true", "on", "yes", "y", "1"];
-    yes.iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use cib::{CallOptions, Operation};
 use cib_session::Call;
 use crm_ipc::Text;
-use ha_types::codes::{ExitCode, LegacyCode};
+use pcmk_types::codes::{ExitCode, LegacyCode};
 use sansio::Now;
 use sansio::edge::{Conn, Level};
 

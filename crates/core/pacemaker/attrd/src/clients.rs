@@ -2,8 +2,8 @@
 
 use crm_ipc::{Flags, Text, acknowledgement};
 use ha_types::Node;
-use ha_types::codes::ExitCode;
 use messages::Destination;
+use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 

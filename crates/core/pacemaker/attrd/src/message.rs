@@ -1,6 +1,7 @@
 //! Messages of attribute managers, to each other and to clients.
 
 use ha_xml::{Document, Form, NodeId, NodeRef};
+use pcmk_types::boolean::is_true;
 
 use crate::update::Update;
 
@@ -107,9 +108,5 @@ pub(crate) fn number(text: Option<&str>) -> Option<i32> {
 
 /// Whether an attribute is there and is a number other than 0, or a word for yes.
 pub(crate) fn is_on(text: Option<&str>) -> bool {
-    let words = ["true", "on", "yes", "y"];
-    text.is_some_and(|text| {
-        words.iter().any(|word| text.eq_ignore_ascii_case(word))
-            || number(Some(text)).is_some_and(|n| n != 0)
-    })
+    is_true(text) || number(text).is_some_and(|n| n != 0)
 }

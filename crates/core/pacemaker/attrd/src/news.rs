@@ -1,8 +1,9 @@
 //! What happens to the CIB without us.
 
-use cib::{CallOptions, Level, Operation};
+use cib::{CallOptions, Operation};
 use cib_session::Call;
 use ha_xml::{Document, NodeRef};
+use pcmk_types::FeatureSet;
 use sansio::Now;
 use sansio::edge;
 
@@ -73,7 +74,7 @@ impl Attrs {
             let text = format!("Could not read the feature set from the CIB | rc={rc}");
             return self.log(edge::Level::Warning, text);
         };
-        self.level = Level::parse(set).min(self.config.feature_limit).max(Level::LOWEST);
+        self.level = FeatureSet::parse(set).min(self.config.feature_limit).max(FeatureSet::LOWEST);
     }
 
     /// A notification of the CIB manager.

@@ -248,7 +248,8 @@ impl Attrs {
 
     /// The names of the attributes that a `clear-failure` request is about.
     pub(crate) fn failure_attributes(&self, message: &Message) -> Vec<String> {
-        let interval = message.attr("attr_clear_interval").and_then(ha_time::interval::interval_ms);
+        let interval =
+            message.attr("attr_clear_interval").and_then(pcmk_types::interval::interval_ms);
         let operation = message.attr("attr_clear_operation");
         let failures = Failures {
             resource: message.attr("attr_resource"),

@@ -102,7 +102,7 @@ impl Attribute {
 
 /// How long changes wait, at most what the reference can hold.
 pub(crate) fn dampening_ms(text: &str) -> Option<u64> {
-    let ms = u64::try_from(ha_time::interval::milliseconds(text)?).ok()?;
+    let ms = u64::try_from(pcmk_types::interval::milliseconds(text)?).ok()?;
     Some(ms.min(i32::MAX.unsigned_abs().into()))
 }
 

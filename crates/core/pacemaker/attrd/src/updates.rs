@@ -173,7 +173,7 @@ impl Attrs {
     ) {
         let delay = match u64::try_from(dampening.as_millis()).unwrap_or(u64::MAX) {
             0 => "no".to_owned(),
-            ms => ha_time::interval::readable(ms),
+            ms => pcmk_types::interval::readable_interval(ms),
         };
         let set_type = self.table.get(&update.name).map(|a| a.set_type).unwrap_or_default().name();
         let text = format!(

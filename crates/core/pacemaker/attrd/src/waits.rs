@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crm_ipc::Text;
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Level};
 use sansio::{Mono, Now};
 

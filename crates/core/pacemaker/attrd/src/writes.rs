@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use cib::{CallOptions, Operation};
 use cib_session::Call;
-use ha_types::codes::LegacyCode;
 use ha_xml::{Document, Form};
+use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
 

@@ -2,7 +2,7 @@
 
 use cib::{CallOptions, Operation};
 use crm_ipc::{Flags, IpcError, Text, acknowledgement};
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 use sansio::{Now, mutant};
 

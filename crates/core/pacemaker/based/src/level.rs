@@ -1,6 +1,6 @@
 //! The feature level: as which version the daemon speaks (`docs/spec/feature-level.md`).
 
-use cib::Level;
+use pcmk_types::FeatureSet;
 use schema::Version;
 
 /// Where the schema directory ends below this, a new CIB is of the lowest level:
@@ -9,13 +9,13 @@ const SCHEMA_OF_HIGHEST: Version = Version::new(3, 10);
 
 /// The level at which we speak where the CIB has this feature set: never above
 /// the local limit, never below what we speak at all.
-pub fn of_cib(feature_set: Option<Level>, limit: Level) -> Level {
-    feature_set.unwrap_or(limit).min(limit).max(Level::LOWEST)
+pub fn of_cib(feature_set: Option<FeatureSet>, limit: FeatureSet) -> FeatureSet {
+    feature_set.unwrap_or(limit).min(limit).max(FeatureSet::LOWEST)
 }
 
 /// The level of a CIB that is made from nothing, where the newest schema is this.
-pub fn of_new_cib(newest_schema: Version, limit: Level) -> Level {
-    if newest_schema < SCHEMA_OF_HIGHEST { limit.min(Level::LOWEST) } else { limit }
+pub fn of_new_cib(newest_schema: Version, limit: FeatureSet) -> FeatureSet {
+    if newest_schema < SCHEMA_OF_HIGHEST { limit.min(FeatureSet::LOWEST) } else { limit }
 }
 
 #[cfg(test)]
@@ -24,14 +24,14 @@ mod tests {
 
     #[test]
     fn levels() {
-        let level = Level::parse;
-        let highest = Level::HIGHEST;
-        assert_eq!(of_cib(Some(level("3.16.1")), highest), Level::LOWEST);
+        let level = FeatureSet::parse;
+        let highest = FeatureSet::HIGHEST;
+        assert_eq!(of_cib(Some(level("3.16.1")), highest), FeatureSet::LOWEST);
         assert_eq!(of_cib(Some(level("3.20.0")), highest), highest);
         assert_eq!(of_cib(Some(highest), level("3.17.0")), level("3.17.0"));
-        assert_eq!(of_cib(Some(level("3.0.14")), highest), Level::LOWEST);
+        assert_eq!(of_cib(Some(level("3.0.14")), highest), FeatureSet::LOWEST);
         assert_eq!(of_cib(None, highest), highest);
-        assert_eq!(of_new_cib(Version::new(3, 9), highest), Level::LOWEST);
+        assert_eq!(of_new_cib(Version::new(3, 9), highest), FeatureSet::LOWEST);
         assert_eq!(of_new_cib(Version::new(3, 10), highest), highest);
     }
 }

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use cib::{Call, CallOptions, Cib, Operation, Outcome};
-use ha_types::codes::LegacyCode;
 use ha_xml::patchset::versions;
 use ha_xml::{Document, Form, NodeRef};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::LegacyCode;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 use schema::Version;
@@ -190,7 +191,7 @@ impl Based {
             limit: Some(self.feature_limit),
             newest_schema: self.schema_for(request, operation, input),
             schema_max: request.attr("cib_schema_max").and_then(Version::named),
-            digest: digest.zip(request.attr("crm_feature_set").or(Some(HIGHEST))),
+            digest: digest.zip(request.attr("crm_feature_set").or(Some(FeatureSet::HIGHEST_TEXT))),
             counts: !request.is_update() && !options.has(CallOptions::INHIBIT_BROADCAST),
             admitted: true,
             ..Call::new(operation)
@@ -207,8 +208,8 @@ impl Based {
         input: Option<NodeRef<'_>>,
     ) -> Version {
         let whole = input.filter(|input| operation == Operation::Replace && input.is("cib"));
-        let set = whole.and_then(|cib| cib.attr("crm_feature_set")).map(cib::Level::parse);
-        let of_level = self.level().max(set.unwrap_or(cib::Level::LOWEST)).newest_schema();
+        let set = whole.and_then(|cib| cib.attr("crm_feature_set")).map(FeatureSet::parse);
+        let of_level = cib::newest_schema(self.level().max(set.unwrap_or(FeatureSet::LOWEST)));
         let named = self.cib.document().root().attr("validate-with").and_then(Version::named);
         let is_decided = request.is_update() || request.attr("cib_schema_max").is_some();
         if is_decided || named.is_some_and(|named| named > of_level) {
@@ -507,9 +508,6 @@ impl Based {
 pub(crate) fn is_about_status(request: &Request) -> bool {
     request.attr("cib_section").is_some_and(|section| section.eq_ignore_ascii_case("status"))
 }
-
-/// What a digest is taken to be made for that says nothing.
-const HIGHEST: &str = "3.19.6";
 
 /// What the primary says of an upgrade that `host` asked for.
 fn upgrade_message(request: &Request, host: &str, words: &[(&str, &str)]) -> String {

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use cib::{Cib, Level};
+use cib::Cib;
 use ha_xml::NodeRef;
+use pcmk_types::FeatureSet;
 
 use crate::request::data;
 
@@ -16,7 +17,7 @@ pub(crate) struct Ping {
     /// Something was performed since the last ping: answers say nothing.
     changed_since: bool,
     /// Our own digest at the last ping, by the feature sets of those who answered.
-    digests: BTreeMap<Level, String>,
+    digests: BTreeMap<FeatureSet, String>,
 }
 
 /// What an answer means.
@@ -66,7 +67,7 @@ impl Ping {
         &mut self,
         message: NodeRef<'_>,
         cib: &Cib,
-        level: Level,
+        level: FeatureSet,
         late: bool,
     ) -> Pong {
         let Some(pong) = data(message) else { return Pong::Same };
@@ -77,7 +78,7 @@ impl Ping {
         if number != Some(self.number) {
             return Pong::Same;
         }
-        let theirs = pong.attr("crm_feature_set").map_or(level, Level::parse);
+        let theirs = pong.attr("crm_feature_set").map_or(level, FeatureSet::parse);
         let own = self.digest(cib, theirs);
         if own.eq_ignore_ascii_case(digest) {
             return Pong::Same;
@@ -90,7 +91,7 @@ impl Ping {
         Pong::Differs { text, is_newer: numbers(&theirs) > numbers(&ours) }
     }
 
-    fn digest(&mut self, cib: &Cib, level: Level) -> String {
+    fn digest(&mut self, cib: &Cib, level: FeatureSet) -> String {
         if let Some(known) = self.digests.get(&level) {
             return known.clone();
         }

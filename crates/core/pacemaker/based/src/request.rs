@@ -1,6 +1,7 @@
 //! A message as it came from a client or a peer.
 
 use ha_xml::{Document, Form, NodeRef, ParseError, ParseOptions};
+use pcmk_types::boolean::is_true;
 
 use cib::{CallOptions, Operation};
 
@@ -118,11 +119,6 @@ pub(crate) fn data(message: NodeRef<'_>) -> Option<NodeRef<'_>> {
 fn options(text: Option<&str>) -> CallOptions {
     let number = text.and_then(|text| text.trim().parse::<i64>().ok());
     CallOptions(number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0))
-}
-
-/// The words for yes.
-pub(crate) fn is_true(text: &str) -> bool {
-    ["true", "on", "yes", "y", "1"].iter().any(|yes| text.eq_ignore_ascii_case(yes))
 }
 
 /// Who acts, by `pcmk__update_acl_user` of the reference: root and the cluster's

@@ -1,6 +1,7 @@
 //! Warns about settings of the CIB that this daemon does not act on [BASED-22], [BASED-24].
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::options::cluster::CLUSTER_IPC_LIMIT;
 use sansio::edge::Level;
 
 use crate::Based;
@@ -37,7 +38,7 @@ fn warnings(cib: NodeRef<'_>) -> Vec<String> {
     }
     let options = cib.child("configuration").and_then(|section| section.child("crm_config"));
     let pairs = options.into_iter().flat_map(NodeRef::elements).flat_map(NodeRef::elements);
-    let limits = pairs.filter(|pair| pair.attr("name") == Some("cluster-ipc-limit"));
+    let limits = pairs.filter(|pair| pair.attr("name") == Some(CLUSTER_IPC_LIMIT.name()));
     for limit in limits.filter_map(|pair| pair.attr("value")) {
         if !limit.trim().parse().is_ok_and(|limit: usize| limit <= DAEMON_BACKLOG) {
             warnings.push(format!(

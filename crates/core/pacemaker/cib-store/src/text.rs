@@ -3,6 +3,7 @@
 use ha_xml::digest;
 use ha_xml::patchset::Version;
 use ha_xml::{Document, Escaping, Form, NodeRef, ParseOptions};
+use pcmk_types::FeatureSet;
 use wire::{Malformed, Reader, Writer};
 use xml_file::{Parsed, Repair};
 
@@ -125,9 +126,7 @@ fn digest_of(document: &Document) -> String {
 
 /// From feature set 3.19.5 on (2.1.8) values are written in another way.
 pub fn escaping(cib: NodeRef<'_>) -> Escaping {
-    let Some(set) = cib.attr("crm_feature_set") else { return Escaping::Current };
-    let parts: Vec<u32> = set.split('.').map(|part| part.parse().unwrap_or(0)).collect();
-    if parts >= vec![3, 19, 5] { Escaping::Current } else { Escaping::Legacy }
+    cib.attr("crm_feature_set").map(FeatureSet::parse).map_or(Escaping::Current, Escaping::of)
 }
 
 /// The bytes behind 32 hexadecimal digits.

@@ -2,11 +2,10 @@
 
 use std::cell::Cell;
 
-use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{LegacyCode, ReturnCode};
 use schema::{Version, Violation};
-
-use crate::level::Level;
 
 /// What is asked for, by its name on the wire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -222,9 +221,9 @@ pub struct Call<'a> {
     /// What `cib-last-written` becomes, such as `Sat Nov 28 18:43:12 2026`.
     pub stamp: &'a str,
     /// The feature set that the cluster shares.
-    pub level: Level,
+    pub level: FeatureSet,
     /// The highest feature set that a CIB may have; none: any, as for files.
-    pub limit: Option<Level>,
+    pub limit: Option<FeatureSet>,
     /// The newest schema that there is.
     pub newest_schema: Version,
     /// The schema that an upgrade stops at (`cib_schema_max`).
@@ -260,7 +259,7 @@ impl Call<'_> {
             origin: None,
             client: None,
             stamp: "",
-            level: Level::HIGHEST,
+            level: FeatureSet::HIGHEST,
             limit: None,
             newest_schema: schema::VERSIONS[schema::VERSIONS.len() - 1],
             schema_max: None,
@@ -279,10 +278,10 @@ impl Call<'_> {
     /// the operation is not known.
     pub fn of_request<'a>(request: NodeRef<'a>, like: &Call<'a>) -> Option<Call<'a>> {
         let operation = Operation::from_wire(request.attr("cib_op")?)?;
-        let bits = request.attr("cib_callopt").and_then(crate::score::leading_number);
+        let bits = request.attr("cib_callopt").and_then(pcmk_types::number::clipped_integer);
         let options = CallOptions(bits.and_then(|bits| u32::try_from(bits).ok()).unwrap_or(0));
         let digest = request.attr("digest");
-        let set = request.attr("crm_feature_set").unwrap_or("3.19.6");
+        let set = request.attr("crm_feature_set").unwrap_or(FeatureSet::HIGHEST_TEXT);
         Some(Call {
             operation,
             section: request.attr("cib_section"),
@@ -382,7 +381,7 @@ pub(crate) struct Refusal {
 
 /// Errors of the system that operations are refused with.
 pub(crate) mod errno {
-    use ha_types::codes::ReturnCode;
+    use pcmk_types::codes::ReturnCode;
 
     pub(crate) const ENXIO: ReturnCode = ReturnCode(6);
     pub(crate) const EACCES: ReturnCode = ReturnCode(13);

@@ -2,16 +2,16 @@
 
 use std::cell::Cell;
 
-use ha_types::codes::ReturnCode;
 use ha_xml::patchset::{self, AttrOrder, Version};
-use ha_xml::{Changes, Document, EditError, ParseError};
+use ha_xml::{Changes, Document, EditError, Escaping, ParseError};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::ReturnCode;
 use sansio::mutant;
 
 use crate::access;
 use crate::call::{Call, CallOptions, Operation, Outcome, Refresh, Refusal, errno};
 use crate::counting;
 use crate::editor::{self, Editor};
-use crate::level::Level;
 use crate::operations;
 use crate::validity::{Judged, Validity};
 use crate::version;
@@ -55,7 +55,7 @@ impl Cib {
     }
 
     /// A CIB without anything in it, as `cibadmin --empty` prints it.
-    pub fn empty(level: Level, newest_schema: schema::Version, epoch: u32) -> Self {
+    pub fn empty(level: FeatureSet, newest_schema: schema::Version, epoch: u32) -> Self {
         Self::new(skeleton(level, newest_schema, epoch).expect("names and values that XML has"))
     }
 
@@ -77,15 +77,15 @@ impl Cib {
     }
 
     /// The feature set that it names.
-    pub fn level(&self) -> Option<Level> {
-        self.document.root().attr("crm_feature_set").map(Level::parse)
+    pub fn level(&self) -> Option<FeatureSet> {
+        self.document.root().attr("crm_feature_set").map(FeatureSet::parse)
     }
 
     /// The digest that answers to pings and replacements carry among nodes of
     /// this level.
-    pub fn digest(&self, level: Level) -> String {
+    pub fn digest(&self, level: FeatureSet) -> String {
         let root = self.document.root();
-        patchset::digest_for(root, Some(&level.to_string()), level.escaping())
+        patchset::digest_for(root, Some(&level.to_string()), Escaping::of(level))
     }
 
     /// Whether its schema, of those up to `newest`, allows it. A CIB that names
@@ -194,7 +194,7 @@ impl Cib {
         // Before it is counted: what is counted on top must not hide it.
         let went_back = self.check_version().err();
         let mut raises_epoch = counts_as_configuration;
-        if call.level.is_lenient() {
+        if call.level.edits_leniently() {
             let expanded = counting::expand_new_values(&mut self.document)?;
             dirty |= expanded.any;
             raises_epoch |= expanded.configuration;
@@ -239,7 +239,7 @@ impl Cib {
 
     fn check_level(&self, call: &Call<'_>) -> Result<(), Refusal> {
         let root = self.document.root();
-        let level = root.attr("crm_feature_set").map(Level::parse);
+        let level = root.attr("crm_feature_set").map(FeatureSet::parse);
         if let (Some(level), Some(limit)) = (level, call.limit)
             && level > limit
         {
@@ -278,7 +278,7 @@ impl Cib {
             // Of the set that the outcome has: who applies it looks there.
             let root = self.document.root();
             let set = root.attr("crm_feature_set");
-            let digest = patchset::digest_for(root, set, call.level.escaping());
+            let digest = patchset::digest_for(root, set, Escaping::of(call.level));
             patchset::set_digest(&mut patch, &digest);
         }
         Some(patch)
@@ -330,7 +330,7 @@ fn refresh(operation: Operation, log: &Changes, after: &Document) -> Refresh {
 
 /// An empty CIB, by `createEmptyCib` in Pacemaker's lib/cib/cib_utils.c.
 pub(crate) fn skeleton(
-    level: Level,
+    level: FeatureSet,
     newest_schema: schema::Version,
     epoch: u32,
 ) -> Result<Document, EditError> {

@@ -4,13 +4,12 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use ha_xml::{Document, EditError, Kind, NodeId, NodeRef};
-
-use crate::level::Level;
+use pcmk_types::FeatureSet;
 
 /// The document under an operation. Every change goes through here.
 pub(crate) struct Editor<'d> {
     pub(crate) document: &'d mut Document,
-    pub(crate) level: Level,
+    pub(crate) level: FeatureSet,
     /// Whether something was done that raises the epoch, by the rule of the
     /// level; it may be less than what changed in the configuration.
     pub(crate) counts_as_configuration: bool,
@@ -26,7 +25,11 @@ pub(crate) struct Editor<'d> {
 }
 
 impl<'d> Editor<'d> {
-    pub(crate) fn new(document: &'d mut Document, level: Level, view: Option<Document>) -> Self {
+    pub(crate) fn new(
+        document: &'d mut Document,
+        level: FeatureSet,
+        view: Option<Document>,
+    ) -> Self {
         let (counts_as_configuration, dirty, said) = (false, false, None);
         Self { document, level, counts_as_configuration, dirty, view, said }
     }

@@ -25,14 +25,14 @@
 //! use cib::{Call, Cib, Operation};
 //! use ha_xml::Document;
 //!
-//! let mut cib = Cib::empty(cib::Level::HIGHEST, schema::Version::new(3, 9), 1);
+//! let mut cib = Cib::empty(pcmk_types::FeatureSet::HIGHEST, schema::Version::new(3, 9), 1);
 //! let input = Document::parse(b"<node id='1' uname='alice'/>").unwrap();
 //! let call = Call { section: Some("nodes"), input: Some(input.root()), ..Call::new(Operation::Create) };
 //! let outcome = cib.perform(&call);
 //! assert!(outcome.is_ok() && outcome.configuration_changed);
 //! assert_eq!(cib.version().to_string(), "0.2.0");
 //! // It is there already.
-//! assert_eq!(cib.perform(&call).code, ha_types::codes::LegacyCode(-17));
+//! assert_eq!(cib.perform(&call).code, pcmk_types::codes::LegacyCode(-17));
 //! ```
 
 mod access;
@@ -40,8 +40,8 @@ mod call;
 mod counting;
 mod document;
 mod editor;
-mod level;
 mod operations;
+mod schemas;
 mod score;
 mod section;
 mod transaction;
@@ -51,7 +51,7 @@ mod version;
 pub use call::{Call, CallOptions, Operation, Outcome, Refresh};
 pub use document::Cib;
 pub use ha_xml::patchset::Version;
-pub use level::Level;
+pub use schemas::newest_schema;
 pub use score::expand_itself as increment_from_zero;
 
 #[cfg(test)]

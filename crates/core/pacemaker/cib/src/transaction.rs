@@ -6,8 +6,8 @@
 
 use std::cell::Cell;
 
-use ha_types::codes::ReturnCode;
 use ha_xml::{NodeRef, Outer};
+use pcmk_types::codes::ReturnCode;
 
 use crate::access;
 use crate::call::{Call, CallOptions, Outcome, Refusal, errno};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ha_types::codes::ReturnCode;
 use ha_xml::Document;
+use pcmk_types::codes::ReturnCode;
 use schema::{Names, NamesChange, VERSIONS, Validator, Version, Violation};
 
 use crate::call::Refusal;

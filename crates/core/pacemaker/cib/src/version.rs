@@ -2,8 +2,7 @@
 
 use ha_xml::NodeRef;
 use ha_xml::patchset::Version;
-
-use crate::score::leading_number;
+use pcmk_types::number::clipped_integer;
 
 /// The attributes that hold the version.
 pub(crate) const FIELDS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
@@ -11,7 +10,7 @@ pub(crate) const FIELDS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
 /// One number: nothing where it is missing, -1 where it is none.
 pub(crate) fn number(node: NodeRef<'_>, field: &str) -> Option<i32> {
     let value = node.attr(field)?;
-    Some(leading_number(value).and_then(|number| i32::try_from(number).ok()).unwrap_or(-1))
+    Some(clipped_integer(value).and_then(|number| i32::try_from(number).ok()).unwrap_or(-1))
 }
 
 /// The version, -1 for what is missing, as replacements are compared.

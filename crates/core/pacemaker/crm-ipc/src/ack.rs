@@ -1,7 +1,7 @@
 //! Acknowledgements: what a client that waits gets where there is nothing else
 //! to say.
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 
 use crate::codec::Flags;
 

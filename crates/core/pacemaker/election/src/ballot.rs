@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use cib::Level;
 use ha_xml::{Document, Form, NodeRef};
+use pcmk_types::FeatureSet;
 use sansio::Wall;
 
 /// What a message says.
@@ -16,7 +16,7 @@ pub(crate) struct Ballot {
     /// Which of the owner's elections.
     pub(crate) round: u32,
     /// The sender's feature set.
-    pub(crate) level: Level,
+    pub(crate) level: FeatureSet,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,13 +44,19 @@ impl Ballot {
             kind,
             owner: text("election-owner")?.to_owned(),
             round: round.ok_or("its election-id is not a valid number")?,
-            level: Level::parse(text("version")?),
+            level: FeatureSet::parse(text("version")?),
         })
     }
 
     /// As it is sent: `count` tells the messages of one second apart, `level` is
     /// the feature set that we speak.
-    pub(crate) fn to_text(&self, to: Option<&str>, at: Wall, count: u32, level: Level) -> String {
+    pub(crate) fn to_text(
+        &self,
+        to: Option<&str>,
+        at: Wall,
+        count: u32,
+        level: FeatureSet,
+    ) -> String {
         let task = match self.kind {
             Kind::Vote { .. } => "vote",
             Kind::NoVote => "no-vote",

@@ -31,9 +31,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cib::Level;
 use ha_xml::NodeRef;
 use messages::Peers;
+use pcmk_types::FeatureSet;
 use sansio::edge;
 use sansio::{Mono, Now};
 
@@ -171,7 +171,7 @@ impl Election {
 
     /// Votes for this node, which asks all others; nothing while it is not active
     /// itself. `level` is the feature set that this node speaks.
-    pub fn vote(&mut self, now: Now, peers: &Peers, level: Level) {
+    pub fn vote(&mut self, now: Now, peers: &Peers, level: FeatureSet) {
         if !is_active(peers, &self.config.name) {
             let text = format!("Cannot vote in {} yet: not connected to the cluster", self.label());
             return self.log(edge::Level::Debug, text);
@@ -197,7 +197,7 @@ impl Election {
         &mut self,
         now: Now,
         peers: &Peers,
-        level: Level,
+        level: FeatureSet,
         from: &str,
         message: NodeRef<'_>,
         may_win: bool,
@@ -255,7 +255,7 @@ impl Election {
         &mut self,
         now: Now,
         peers: &Peers,
-        level: Level,
+        level: FeatureSet,
         from: &str,
         ballot: &Ballot,
         may_win: bool,
@@ -303,7 +303,7 @@ impl Election {
     fn compare(
         &mut self,
         now: Now,
-        level: Level,
+        level: FeatureSet,
         from: &str,
         ballot: &Ballot,
     ) -> (bool, &'static str) {
@@ -398,7 +398,7 @@ impl Election {
         self.out.pop_front()
     }
 
-    fn send(&mut self, now: Now, to: Option<&str>, ballot: &Ballot, level: Level) {
+    fn send(&mut self, now: Now, to: Option<&str>, ballot: &Ballot, level: FeatureSet) {
         self.messages = self.messages.wrapping_add(1);
         let text = ballot.to_text(to, now.wall, self.messages, level);
         self.out.push_back(Output::Send { to: to.map(str::to_owned), text });

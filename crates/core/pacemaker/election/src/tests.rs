@@ -14,7 +14,7 @@ impl ProcessorTime for Age {
     }
 }
 
-const LEVEL: Level = Level::LOWEST;
+const LEVEL: FeatureSet = FeatureSet::LOWEST;
 
 fn at(ms: u64) -> Now {
     Now {

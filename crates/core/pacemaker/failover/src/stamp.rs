@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-/// Days before each month of a leap year: logs name no year.
-const BEFORE: [u64; 12] = [0, 31, 60, 91, 121, 152, 182, 213, 244, 274, 305, 335];
+use ha_time::{days_before_month, month_abbreviation};
+
+/// Logs name no year, so dates are counted in a leap year, in which every date exists.
+const LEAP_YEAR: i32 = 2000;
 
 /// Milliseconds since the beginning of the year, as the node's clock has them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,7 +16,7 @@ impl Stamp {
     pub fn take(line: &str) -> Option<(Self, &str)> {
         let mut words = line.trim_start().splitn(3, ' ');
         let month = words.next()?;
-        let month = MONTHS.iter().position(|name| *name == month)?;
+        let month = (1..=12).find(|number| month_abbreviation(*number) == month)?;
         // Days below ten are padded with a space.
         let (day, rest) = match (words.next()?, words.next()?) {
             ("", rest) => rest.split_once(' ')?,
@@ -31,7 +31,7 @@ impl Stamp {
             return None;
         }
         let thousandths: String = fraction.chars().chain("000".chars()).take(3).collect();
-        let days = BEFORE[month] + day - 1;
+        let days = days_before(month) + day - 1;
         let in_seconds = ((days * 24 + hours) * 60 + minutes) * 60 + seconds;
         Some((Self(in_seconds * 1000 + thousandths.parse::<u64>().ok()?), rest))
     }
@@ -47,9 +47,14 @@ impl fmt::Display for Stamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (seconds, ms) = (self.0 / 1000, self.0 % 1000);
         let days = seconds / 86_400;
-        let month = BEFORE.iter().rposition(|before| *before <= days).unwrap_or(0);
-        let day = days - BEFORE[month] + 1;
+        let month = (1..=12).rfind(|month| days_before(*month) <= days).unwrap_or(1);
+        let day = days - days_before(month) + 1;
         let (hours, minutes) = (seconds / 3600 % 24, seconds / 60 % 60);
-        write!(f, "{} {day:02} {hours:02}:{minutes:02}:{:02}.{ms:03}", MONTHS[month], seconds % 60)
+        let month = month_abbreviation(month);
+        write!(f, "{month} {day:02} {hours:02}:{minutes:02}:{:02}.{ms:03}", seconds % 60)
     }
+}
+
+fn days_before(month: u32) -> u64 {
+    days_before_month(month, LEAP_YEAR).unsigned_abs().into()
 }

@@ -2,9 +2,11 @@
 //! scheduler's own rules.
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
+use pcmk_types::score::readable_score;
 use sansio::{Cancel, Job};
 use sched_model::digest::is_parameter_name;
-use sched_model::{Cluster, RscFlags, RscIdx, View, text};
+use sched_model::{Cluster, RscFlags, RscIdx, View};
 use scheduler::Plan;
 
 use crate::engine::{Definition, Level, Nodes, WATCHDOG};
@@ -97,8 +99,8 @@ impl Reading {
     /// How long to wait for the watchdog of a lost node.
     fn watchdog_ms(&self, cluster: &Cluster) -> u64 {
         let sbd_ms = u32::try_from(self.sbd_timeout_ms.unwrap_or(0)).unwrap_or(u32::MAX);
-        let value = cluster.options.raw("stonith-watchdog-timeout", "0");
-        let wait_ms = ha_time::interval::stonith_watchdog_ms(value, sbd_ms);
+        let value = cluster.options.raw(&STONITH_WATCHDOG_TIMEOUT);
+        let wait_ms = pcmk_types::interval::stonith_watchdog_ms(value, sbd_ms);
         // Pacemaker accepts equal timeouts, but only a longer wait proves the reset (FENCE-5).
         u64::from(wait_ms) * if wait_ms == sbd_ms { 2 } else { 1 }
     }
@@ -158,14 +160,14 @@ impl Reading {
             return Some("local node is not allowed to run it".into());
         };
         if own < 0 {
-            let own = text::readable_score(own);
+            let own = readable_score(own);
             return Some(format!("local node has preference {own} for it"));
         }
         let group = cluster[rsc]
             .parent
             .filter(|parent| cluster[*parent].kind() == sched_model::Kind::Group);
         let of_group = group.and_then(score).filter(|score| *score < 0)?;
-        let of_group = text::readable_score(of_group);
+        let of_group = readable_score(of_group);
         Some(format!("local node has preference {of_group} for its group"))
     }
 }

@@ -122,7 +122,7 @@ impl Message {
 
 /// A number as the reference reads it: what follows its digits is not looked at.
 pub(crate) fn integer(text: &str) -> Option<i32> {
-    sched_model::text::integer(text).and_then(|number| i32::try_from(number).ok())
+    pcmk_types::number::integer(text).and_then(|number| i32::try_from(number).ok())
 }
 
 #[cfg(test)]

@@ -1,23 +1,13 @@
 //! What came of an action or a request, and its form in messages.
 
-use execd::ExecStatus;
 use execd::standard::{Action, Standard, ended, output_of};
 use ha_xml::NodeRef;
+use pcmk_types::ExecStatus;
+use pcmk_types::codes::ExitCode;
 use sansio::edge::{ChildEvent, Said};
 use sansio::mutant;
 
 use crate::message::{Message, integer};
-
-/// Exit statuses (`crm_exit_t`) that the fencer gives itself.
-pub(crate) mod exit {
-    pub(crate) const OK: i32 = 0;
-    pub(crate) const ERROR: i32 = 1;
-    pub(crate) const INVALID_PARAM: i32 = 2;
-    pub(crate) const INSUFFICIENT_PRIV: i32 = 4;
-    pub(crate) const PROTOCOL: i32 = 76;
-    pub(crate) const EXPIRED: i32 = 110;
-    pub(crate) const INDETERMINATE: i32 = 112;
-}
 
 /// What an agent complained of, as far as return codes of old tell it apart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -47,27 +37,27 @@ pub struct Verdict {
 impl Verdict {
     /// Success.
     pub fn ok() -> Self {
-        Self::new(exit::OK, ExecStatus::Done, None)
+        Self::new(ExitCode::OK.0, ExecStatus::Done, None)
     }
 
     /// No success, and why.
     pub fn failed(status: ExecStatus, reason: impl Into<String>) -> Self {
-        Self::new(exit::ERROR, status, Some(reason.into()))
+        Self::new(ExitCode::ERROR.0, status, Some(reason.into()))
     }
 
     /// A request that cannot be carried out as it is.
-    pub(crate) fn invalid(exit: i32, reason: impl Into<String>) -> Self {
-        Self::new(exit, ExecStatus::Invalid, Some(reason.into()))
+    pub(crate) fn invalid(exit: ExitCode, reason: impl Into<String>) -> Self {
+        Self::new(exit.0, ExecStatus::Invalid, Some(reason.into()))
     }
 
     /// A request that lacks something.
     pub(crate) fn incomplete() -> Self {
-        Self::invalid(exit::PROTOCOL, "Fencer API request missing required information (bug?)")
+        Self::invalid(ExitCode::PROTOCOL, "Fencer API request missing required information (bug?)")
     }
 
     /// Nothing can do it.
     pub(crate) fn no_device() -> Self {
-        Self::new(exit::ERROR, ExecStatus::NoFenceDevice, None)
+        Self::new(ExitCode::ERROR.0, ExecStatus::NoFenceDevice, None)
     }
 
     fn new(exit: i32, status: ExecStatus, reason: Option<String>) -> Self {
@@ -82,7 +72,7 @@ impl Verdict {
         let mut verdict = match event {
             ChildEvent::Exited { code, .. } => {
                 // What a status beyond the agents' says is for people to find out.
-                let code = if mutant::active("FENCE-1/remove") { exit::OK } else { *code };
+                let code = if mutant::active("FENCE-1/remove") { ExitCode::OK.0 } else { *code };
                 Self::new(code, ExecStatus::Done, None)
             }
             ChildEvent::TimedOut { .. } if mutant::active("FENCE-1/weaken") => Self::ok(),
@@ -93,7 +83,7 @@ impl Verdict {
                 let timeout_ms = timeout_s.saturating_mul(1000);
                 let (standard, name, kind) = (Standard::Stonith, "", "Fence agent");
                 let outcome = ended(Action { standard, name, program, timeout_ms, kind }, other);
-                Self::new(outcome.exit.max(exit::ERROR), outcome.status, outcome.reason)
+                Self::new(outcome.exit.max(ExitCode::ERROR.0), outcome.status, outcome.reason)
             }
         };
         verdict.output = said.and_then(|said| text(&said.stdout));
@@ -109,7 +99,7 @@ impl Verdict {
 
     /// Whether it succeeded.
     pub fn is_ok(&self) -> bool {
-        self.exit == exit::OK && self.status == Some(ExecStatus::Done)
+        self.exit == ExitCode::OK.0 && self.status == Some(ExecStatus::Done)
     }
 
     /// The status for logs. An agent that ran and failed is an error, not "complete".
@@ -141,10 +131,10 @@ impl Verdict {
             Some(ExecStatus::NotConnected) => 107,
             Some(ExecStatus::NoFenceDevice) => 19,
             Some(ExecStatus::NoSecrets) => 13,
-            Some(ExecStatus::Invalid) if self.exit == exit::INVALID_PARAM => 22,
-            Some(ExecStatus::Invalid) if self.exit == exit::INSUFFICIENT_PRIV => 13,
-            Some(ExecStatus::Invalid) if self.exit == exit::PROTOCOL => 71,
-            Some(ExecStatus::Invalid) if self.exit == exit::EXPIRED => 113,
+            Some(ExecStatus::Invalid) if self.exit == ExitCode::INVALID_PARAM.0 => 22,
+            Some(ExecStatus::Invalid) if self.exit == ExitCode::INSUFFICIENT_PRIV.0 => 13,
+            Some(ExecStatus::Invalid) if self.exit == ExitCode::PROTOCOL.0 => 71,
+            Some(ExecStatus::Invalid) if self.exit == ExitCode::EXPIRED.0 => 113,
             _ => match self.complaint {
                 Complaint::None => 61,
                 Complaint::Timeout => 62,
@@ -199,7 +189,7 @@ impl Verdict {
             return Self::read(node);
         }
         let reason = node.attr("exit-reason").map(|text| cut(text).to_owned());
-        Self { status: None, ..Self::new(exit::INDETERMINATE, ExecStatus::Error, reason) }
+        Self { status: None, ..Self::new(ExitCode::INDETERMINATE.0, ExecStatus::Error, reason) }
     }
 
     /// Writes it as attributes of an element.

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use execd::Text;
-use ha_types::codes::LegacyCode;
 use ha_xml::NodeId;
+use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -93,7 +93,7 @@ impl LocalResources {
     /// A resource stays locked to a node that it left in order until it is active
     /// there again.
     fn keeps_lock(&self, op: &Op) -> bool {
-        use execd::ocf::{NOT_RUNNING, OK};
+        use pcmk_types::ocf::{NOT_RUNNING, OK};
         let left = matches!((op.action.as_str(), op.exit), ("stop", OK) | ("monitor", NOT_RUNNING));
         self.standing.keeps_locks && left
     }

@@ -5,7 +5,7 @@
 //! well, and a start fails in the way that has the scheduler look for another node
 //! instead of fencing this one. (`controld_remote_ra.c` makes them.)
 
-use execd::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
 
 use crate::invoke::Held;

@@ -1,7 +1,7 @@
 //! Forgetting resources: one after a cleanup or removal, all for a probe anew.
 
-use execd::{ExecStatus, ocf};
-use ha_types::codes::LegacyCode;
+use pcmk_types::codes::LegacyCode;
+use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
 use sansio::edge::Level;
 

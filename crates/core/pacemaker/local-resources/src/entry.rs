@@ -1,19 +1,13 @@
 //! An action as an entry of the history: `<lrm_rsc_op>`.
 
-use std::cmp::Ordering;
-
 use agent_metadata::{Metadata, Parameter, Uniqueness};
-use execd::{ExecStatus, Text, ocf};
+use execd::Text;
 use ha_xml::{Document, NodeId};
-use sched_model::FEATURE_SET;
+use pcmk_types::key::{notify_key, op_key, transition_magic, unplanned_transition_key};
+use pcmk_types::{ExecStatus, FeatureSet, ocf};
 use sched_model::digest::{filtered, of_exactly, of_parameters};
-use sched_model::key::{notify_key, op_key};
-use sched_model::text::compare_versions;
 
-use crate::op::{Op, Parameters, UNKNOWN};
-
-/// Stands where no transition has a name.
-const NO_TRANSITION: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+use crate::op::{Op, Parameters};
 
 /// Who writes an entry, and what is known beside the action.
 #[derive(Clone, Copy, Debug)]
@@ -76,12 +70,11 @@ impl Writer<'_> {
         task: &str,
         reason: Option<&str>,
     ) {
-        let level = op.parameters.get("crm_feature_set").map_or(FEATURE_SET, String::as_str);
-        let key = op
-            .key
-            .clone()
-            .unwrap_or_else(|| format!("{}:-1:{}:{NO_TRANSITION}", op.call, op.expected()));
-        let status = op.status.map_or(-1, ExecStatus::number);
+        let level =
+            op.parameters.get("crm_feature_set").map_or(FeatureSet::HIGHEST_TEXT, String::as_str);
+        let key =
+            op.key.clone().unwrap_or_else(|| unplanned_transition_key(op.call, op.expected()));
+        let status = op.status.unwrap_or(ExecStatus::Pending);
         let interval = op.interval_ms.to_string();
         let mut set = |name: &str, value: &str| text.set_of(entry, name, value);
         set("id", id);
@@ -90,12 +83,12 @@ impl Writer<'_> {
         set("crm-debug-origin", self.origin);
         set("crm_feature_set", level);
         set("transition-key", &key);
-        set("transition-magic", &format!("{status}:{};{key}", op.exit));
+        set("transition-magic", &transition_magic(status, op.exit, &key));
         set("exit-reason", reason.unwrap_or_default());
         set("on_node", self.node);
         set("call-id", &op.call.to_string());
         set("rc-code", &op.exit.to_string());
-        set("op-status", &status.to_string());
+        set("op-status", &status.number().to_string());
         set("interval", &interval);
         if op.begun_s != 0 || op.changed_s != 0 || op.exec_ms != 0 || op.queue_ms != 0 {
             let recurs = op.interval_ms != 0 && op.changed_s != 0;
@@ -205,7 +198,7 @@ fn words(parameters: &[&Parameter]) -> String {
 /// What may be seen: from 3.16.0 all but the private parameters, before only those
 /// that the agent describes.
 fn not_private(op: &Op, metadata: &Metadata, dc_level: &str) -> Parameters {
-    let is_new = compare_versions(Some(dc_level), Some("3.16.0")) != Ordering::Less;
+    let is_new = FeatureSet::parse(dc_level).has_full_secure_digest();
     let mut open = if is_new { filtered(op.parameters.clone()) } else { Parameters::new() };
     for parameter in &metadata.parameters {
         match op.parameters.get(&parameter.name) {
@@ -223,7 +216,7 @@ fn not_private(op: &Op, metadata: &Metadata, dc_level: &str) -> Parameters {
 /// An action that has not ended is recorded with this.
 pub(crate) fn pending(op: &mut Op, now_s: i64) {
     op.call = -1;
-    op.exit = UNKNOWN;
+    op.exit = ocf::UNKNOWN;
     op.status = None;
     op.reason = None;
     (op.begun_s, op.changed_s) = (now_s, now_s);

@@ -1,12 +1,12 @@
 //! Actions of agents: what the executor is asked, and ends that are made up where
 //! it cannot be.
 
-use execd::{ExecStatus, ocf};
-use ha_types::codes::LegacyCode;
+use pcmk_types::boolean::is_true;
+use pcmk_types::codes::LegacyCode;
+use pcmk_types::key::op_key;
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
-use sched_model::key::op_key;
-use sched_model::text::is_true;
 
 use crate::entry::pending;
 use crate::invoke::Held;
@@ -93,7 +93,7 @@ impl LocalResources {
 
     /// Says in the CIB that an action has begun, so that another DC knows.
     fn record_pending(&mut self, now: Now, op: &Op, agent: &Agent) {
-        let wanted = op.meta("record_pending").is_none_or(|text| is_true(Some(text)));
+        let wanted = op.meta("record_pending").is_none_or(is_true);
         if op.is_recorded() && wanted {
             let mut op = op.clone();
             pending(&mut op, seconds(now));

@@ -1,10 +1,11 @@
 //! What this node's resources have gone through, for DCs that do not know it.
 
-use execd::{Data, ExecStatus, Text, ocf};
+use execd::{Data, Text};
 use ha_xml::NodeRef;
+use pcmk_types::key::op_key;
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
-use sched_model::key::op_key;
 
 use crate::deletion::quoted;
 use crate::entry::{is_state, pending};

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use execd::{ExecStatus, ocf};
-use ha_types::codes::LegacyCode;
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::LegacyCode;
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 

@@ -2,17 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use execd::{Data, ExecStatus, ocf};
-use ha_time::interval::interval_ms;
+use execd::Data;
 use ha_xml::NodeRef;
-use sched_model::key::{op_key, parse_transition_key};
+use pcmk_types::interval::interval_ms;
+use pcmk_types::key::{op_key, parse_transition_key};
+use pcmk_types::{ExecStatus, ocf};
 use sched_model::role::has_fence_params;
 
 /// What the agent is told, by name; meta-attributes begin with `CRM_meta_`.
 pub(crate) type Parameters = BTreeMap<String, String>;
 
-/// The exit status of what has not ended.
-pub(crate) const UNKNOWN: i32 = 193;
 /// What meta-attributes begin with.
 const META: &str = "CRM_meta_";
 
@@ -114,7 +113,7 @@ impl Op {
         parameters.remove("CRM_meta_op_target_rc");
         let number = |name: &str| {
             let text = parameters.get(name).map(String::as_str);
-            sched_model::text::int_at_least(text, 0)
+            pcmk_types::number::int_at_least(text, 0)
         };
         let (delay_ms, mut timeout_ms) =
             (number("CRM_meta_start_delay"), number("CRM_meta_timeout"));
@@ -145,7 +144,7 @@ impl Op {
             delay_ms,
             key: wanted.attr("transition-key").map(str::to_owned),
             parameters,
-            exit: UNKNOWN,
+            exit: ocf::UNKNOWN,
             ..Self::default()
         }
     }
@@ -202,7 +201,7 @@ impl Op {
     /// Whether it has ended, and not as expected (`did_rsc_op_fail`).
     pub(crate) fn has_failed(&self) -> bool {
         match self.status {
-            None | Some(ExecStatus::Cancelled) => false,
+            None | Some(ExecStatus::Pending | ExecStatus::Cancelled) => false,
             Some(
                 ExecStatus::NotSupported
                 | ExecStatus::Timeout
@@ -210,7 +209,8 @@ impl Op {
                 | ExecStatus::NotConnected
                 | ExecStatus::NoFenceDevice
                 | ExecStatus::NoSecrets
-                | ExecStatus::Invalid,
+                | ExecStatus::Invalid
+                | ExecStatus::Unknown(_),
             ) => true,
             Some(
                 ExecStatus::Done

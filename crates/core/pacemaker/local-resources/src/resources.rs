@@ -6,8 +6,8 @@ use agent_metadata::Cache;
 use alerts::{Alert, Event, Moment};
 use execd::standard::Places;
 use ha_time::{Here, Time};
-use ha_types::codes::LegacyCode;
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
 

@@ -1,14 +1,11 @@
 //! How actions end: into the history, to whoever waits, to the log and to alerts.
 
-use std::cmp::Ordering;
-
 use alerts::{Event, ResourceResult};
-use execd::{ExecStatus, ocf};
-use ha_time::interval::readable as readable_interval;
-use ha_types::codes::agent_status_text;
+use pcmk_types::interval::readable_interval;
+use pcmk_types::ocf::{self, agent_status_text};
+use pcmk_types::{ExecStatus, FeatureSet};
 use sansio::Now;
 use sansio::edge::Level;
-use sched_model::text::compare_versions;
 
 use crate::entry::is_state;
 use crate::op::{Agent, Op};
@@ -68,7 +65,7 @@ impl LocalResources {
 
     fn translate(&self, op: &mut Op) {
         let level = self.standing.dc_level.as_str();
-        let is_old = compare_versions(Some(level), Some("3.2.0")) == Ordering::Less;
+        let is_old = !FeatureSet::parse(level).has_not_connected_status();
         let exit = match op.status {
             Some(ExecStatus::NotConnected) if is_old => CONNECTION_DIED,
             Some(ExecStatus::Invalid) if is_old => DECLINED,

@@ -1,8 +1,8 @@
 //! `rsc_expression` and `op_expression`: which resources, which operations.
 
-use ha_time::interval::interval_ms;
-use ha_types::codes::ReturnCode;
 use ha_xml::NodeRef;
+use pcmk_types::codes::ReturnCode;
+use pcmk_types::interval::interval_ms;
 
 use crate::{Facts, Findings};
 

@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
-use ha_types::codes::ReturnCode;
 use ha_xml::NodeRef;
+use pcmk_types::codes::ReturnCode;
 
 use crate::value::{Type, compare};
 use crate::{Facts, Findings, Values};

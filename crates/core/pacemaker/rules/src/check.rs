@@ -1,8 +1,8 @@
 //! Whether a rule of a constraint is in effect by its date, as `crm_rule`
 //! answers it.
 
-use ha_types::codes::ReturnCode;
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::ReturnCode;
 
 use crate::{Facts, Findings, date_expression};
 

@@ -3,10 +3,11 @@
 use std::cmp::Ordering;
 
 use ha_time::Time;
-use ha_types::codes::ReturnCode;
 use ha_xml::NodeRef;
+use pcmk_types::codes::ReturnCode;
+use pcmk_types::number::integer;
 
-use crate::value::{integer, range};
+use crate::value::range;
 use crate::{Facts, Findings};
 
 /// The result is one of the codes for ranges, `OK` for a `date_spec` that holds,

@@ -1,7 +1,7 @@
 //! Rules, and the conditions in them.
 
-use ha_types::codes::ReturnCode;
 use ha_xml::NodeRef;
+use pcmk_types::codes::ReturnCode;
 
 use crate::{Facts, Findings, agent, attribute, date, reference};
 

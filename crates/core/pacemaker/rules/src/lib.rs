@@ -43,7 +43,7 @@ mod judge;
 mod patterns;
 mod reference;
 mod sets;
-pub mod value;
+mod value;
 
 pub use check::{Refused, in_effect};
 pub use facts::{Facts, Match, Values};

@@ -5,8 +5,8 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use ha_xml::NodeRef;
+use pcmk_types::score::parse_score;
 
-use crate::value::score;
 use crate::{Facts, Findings, evaluate_all, resolve};
 
 /// Where the values of sets go.
@@ -137,7 +137,7 @@ impl<'a> Sets<'a> {
 
 fn score_of(set: NodeRef<'_>, findings: &mut Findings) -> i32 {
     let Some(text) = set.attr("score") else { return 0 };
-    score(text).unwrap_or_else(|| {
+    parse_score(text).unwrap_or_else(|| {
         findings.warn(format!(
             "Using 0 as {} score because '{text}' is not a valid score: Invalid argument",
             set.xml_id().unwrap_or_default()

@@ -2,12 +2,12 @@
 
 use std::cmp::Ordering;
 
-/// The score that no other reaches.
-pub const INFINITY: i32 = 1_000_000;
+use pcmk_types::number::{integer, is_space, leading_integer};
+use pcmk_types::version::compare_versions;
 
 /// How two values are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Type {
+pub(crate) enum Type {
     /// As text without case.
     Text,
     /// As whole numbers; as text where one is none.
@@ -21,7 +21,7 @@ pub enum Type {
 }
 
 /// Compares two values.
-pub fn compare(left: &str, right: &str, by: Type) -> Ordering {
+pub(crate) fn compare(left: &str, right: &str, by: Type) -> Ordering {
     match by {
         Type::Text => compare_text(left, right),
         Type::Integer => match (integer(left), integer(right)) {
@@ -38,32 +38,22 @@ pub fn compare(left: &str, right: &str, by: Type) -> Ordering {
 }
 
 /// Compares as C's `strcasecmp`.
-pub fn compare_text(left: &str, right: &str) -> Ordering {
+pub(crate) fn compare_text(left: &str, right: &str) -> Ordering {
     let lower = |text: &str| text.bytes().map(|byte| byte.to_ascii_lowercase()).collect::<Vec<_>>();
     lower(left).cmp(&lower(right))
 }
 
-/// The whole number that a text begins with, behind blanks and with a sign.
-/// `None` for no number and for one beyond 64 bits.
-pub fn integer(text: &str) -> Option<i64> {
-    let (number, _) = split_integer(text)?;
-    number.ok()
-}
-
 /// A lower and an upper bound: `5`, `5-`, `-5`, `5-9`. A bound that is not given
 /// is `None`. The outer `None` is for what has another form.
-pub fn range(text: &str) -> Option<(Option<i64>, Option<i64>)> {
+pub(crate) fn range(text: &str) -> Option<(Option<i64>, Option<i64>)> {
     // -1 stands for no bound, also where somebody writes it.
     let bound = |number: i64| (number != -1).then_some(number);
-    let whole = |text: &str| match split_integer(text)? {
-        (Ok(number), "") => Some(number),
-        _ => None,
-    };
+    let whole =
+        |text: &str| split_integer(text).filter(|(_, rest)| rest.is_empty()).map(|(n, _)| n);
     if let Some(end) = text.strip_prefix('-') {
         return Some((None, bound(whole(end)?)));
     }
     let (start, rest) = split_integer(text)?;
-    let start = start.ok()?;
     let end = match rest.strip_prefix('-') {
         Some("") => return Some((bound(start), None)),
         Some(end) => whole(end)?,
@@ -73,31 +63,11 @@ pub fn range(text: &str) -> Option<(Option<i64>, Option<i64>)> {
     Some((bound(start), bound(end)))
 }
 
-/// A score between [`INFINITY`] and its negative, to which others are bounded.
-/// The colours of node health count as 0. `None` for what is no score.
-pub fn score(text: &str) -> Option<i32> {
-    let is = |name: &str| text.eq_ignore_ascii_case(name);
-    if is("INFINITY") || is("+INFINITY") {
-        return Some(INFINITY);
-    }
-    if is("-INFINITY") {
-        return Some(-INFINITY);
-    }
-    if is("red") || is("yellow") || is("green") {
-        return Some(0);
-    }
-    let (number, _) = split_integer(text)?;
-    let infinity = i64::from(INFINITY);
-    let negative = text.trim_start_matches(is_blank).starts_with('-');
-    let number = number.unwrap_or(if negative { -infinity } else { infinity });
-    i32::try_from(number.clamp(-infinity, infinity)).ok()
-}
-
 /// The number that a text begins with, as C's `strtod` reads it. `None` for no
 /// number, one that is too large, and one too small to be told from 0 (also 0
 /// itself when it is written with anything but `0.eE`, as in the reference).
-pub fn number(text: &str) -> Option<f64> {
-    let unsigned_at = text.len() - text.trim_start_matches(is_blank).len();
+pub(crate) fn number(text: &str) -> Option<f64> {
+    let unsigned_at = text.len() - text.trim_start_matches(is_space).len();
     let signed = &text[unsigned_at..];
     let unsigned = signed.strip_prefix(['+', '-']).unwrap_or(signed);
     let (value, length, infinite) = unsigned_number(unsigned)?;
@@ -112,52 +82,10 @@ pub fn number(text: &str) -> Option<f64> {
     Some(if signed.starts_with('-') { -value } else { value })
 }
 
-/// Compares numbers between dots; a missing one counts as 0. Where neither goes
-/// on with a number they are alike (the reference does not end there).
-pub fn compare_versions(left: &str, right: &str) -> Ordering {
-    let mut rests = (Some(left), Some(right));
-    while rests.0.is_some() || rests.1.is_some() {
-        let (left, left_rest) = part(rests.0);
-        let (right, right_rest) = part(rests.1);
-        if left != right {
-            return left.cmp(&right);
-        }
-        if (left_rest, right_rest) == rests {
-            break;
-        }
-        rests = (left_rest, right_rest);
-    }
-    Ordering::Equal
-}
-
-/// The number at the beginning of a version and what is left behind the dot.
-/// An empty text counts as -1, no number as 0.
-#[expect(clippy::cast_possible_truncation, reason = "that is what the reference does")]
-fn part(version: Option<&str>) -> (i32, Option<&str>) {
-    let Some(text) = version else { return (0, None) };
-    if text.is_empty() {
-        return (-1, None);
-    }
-    let (number, rest) = match split_integer(text) {
-        Some((number, rest)) => (number.unwrap_or_else(|limit| limit), rest),
-        None => (0, text),
-    };
-    let rest = rest.strip_prefix('.').unwrap_or(rest);
-    (number as i32, (!rest.is_empty()).then_some(rest))
-}
-
-/// The whole number at the beginning and the rest; a number beyond 64 bits is an
-/// error with the nearest one.
-fn split_integer(text: &str) -> Option<(Result<i64, i64>, &str)> {
-    let signed = text.trim_start_matches(is_blank);
-    let unsigned = signed.strip_prefix(['+', '-']).unwrap_or(signed);
-    let digits = unsigned.bytes().take_while(u8::is_ascii_digit).count();
-    if digits == 0 {
-        return None;
-    }
-    let (number, rest) = signed.split_at(signed.len() - unsigned.len() + digits);
-    let limit = if number.starts_with('-') { i64::MIN } else { i64::MAX };
-    Some((number.parse().map_err(|_| limit), rest))
+/// The leading integer and the text after it. A number beyond 64 bits is invalid.
+fn split_integer(text: &str) -> Option<(i64, &str)> {
+    let number = leading_integer(text).filter(|number| !number.is_clipped)?;
+    Some((number.value, number.rest))
 }
 
 /// A number without sign: its value, its length, and whether it says itself that
@@ -220,17 +148,12 @@ fn hexadecimal(text: &str) -> Option<(f64, usize, bool)> {
     }
     let mut exponent = 0;
     if text[end..].starts_with(['p', 'P'])
-        && let Some((Ok(power), rest)) = split_integer(&text[end + 1..])
+        && let Some((power, rest)) = split_integer(&text[end + 1..])
     {
         exponent = i32::try_from(power.clamp(-5000, 5000)).unwrap_or(0);
         end = text.len() - rest.len();
     }
     Some((value / scale * 2.0_f64.powi(exponent), end, false))
-}
-
-/// Blanks of the C locale.
-fn is_blank(c: char) -> bool {
-    matches!(c, ' ' | '\t' | '\n' | '\x0b' | '\x0c' | '\r')
 }
 
 #[cfg(test)]
@@ -268,40 +191,6 @@ mod tests {
         }
         assert_eq!(integer(" -12abc"), Some(-12));
         assert_eq!(integer("9223372036854775808"), None);
-    }
-
-    #[test]
-    fn scores() {
-        for (text, value) in [
-            ("INFINITY", INFINITY),
-            ("+infinity", INFINITY),
-            ("-INFINITY", -INFINITY),
-            ("2000000", INFINITY),
-            ("-99999999999999999999", -INFINITY),
-            ("12x", 12),
-        ] {
-            assert_eq!(score(text), Some(value), "{text}");
-        }
-        assert_eq!(score("x"), None);
-    }
-
-    #[test]
-    fn versions() {
-        use Ordering::{Equal, Greater, Less};
-        for (left, right, order) in [
-            ("1.2.3", "1.2.3", Equal),
-            ("1.2", "1.2.0", Equal),
-            ("1.10", "1.9", Greater),
-            ("1.2", "1.2.1", Less),
-            ("", "0", Less),
-            ("", "", Equal),
-            ("1.2a", "1.2b", Equal),
-            ("1a", "1.2", Less),
-            ("1a", "1.0", Equal),
-            ("1..2", "1..2", Equal),
-        ] {
-            assert_eq!(compare_versions(left, right), order, "{left} {right}");
-        }
     }
 
     #[test]

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::score::parse_score;
 
 use crate::rules::{self, Facts};
-use crate::text;
 
 /// Names and values.
 pub type Attrs = BTreeMap<Arc<str>, Arc<str>>;
@@ -189,7 +189,7 @@ fn read_set(document: &Arc<Document>, node: NodeRef<'_>) -> Option<AttrSet> {
             Some((attr("name")?.into(), attr("value")?.into()))
         })
         .collect();
-    let score = set.attr("score").and_then(|s| text::score(s, &text::Colours::default()));
+    let score = set.attr("score").and_then(parse_score);
     Some(AttrSet {
         id: set.attr("id").unwrap_or_default().into(),
         score: score.unwrap_or(0),

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::boolean::parse_boolean;
+use pcmk_types::number::{int_at_least, integer};
 
 use crate::definition::{self, Definition, Kind};
 use crate::report::{Once, Reports};
-use crate::text;
 
 /// The port of pacemaker-remoted.
 const REMOTE_PORT: &str = "3121";
@@ -319,14 +320,14 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
     complain_of_launcher(name, agent, launcher, reports);
     complain_of_mappings(node, reports);
     let promoted = launcher.attr("promoted-max").or_else(|| launcher.attr("masters"));
-    let promoted_max = text::int_at_least(promoted, 0);
+    let promoted_max = int_at_least(promoted, 0);
     let replicas = match launcher.attr("replicas") {
         None if promoted_max > 0 => promoted_max,
-        value => text::int_at_least(value, 1),
+        value => int_at_least(value, 1),
     };
     let network = node.child("network");
     let of_network = |name| network.and_then(|n| owned(n, name));
-    let replicas_per_host = text::int_at_least(launcher.attr("replicas-per-host"), 1);
+    let replicas_per_host = int_at_least(launcher.attr("replicas-per-host"), 1);
     let mut bundle = Configured {
         agent,
         image: owned(launcher, "image"),
@@ -342,7 +343,7 @@ pub fn read(document: &Arc<Document>, node: NodeRef<'_>, reports: &Reports) -> O
         host_netmask: of_network("host-netmask"),
         host_interface: of_network("host-interface"),
         control_port: of_network("control-port"),
-        add_host: of_network("add-host").as_deref().and_then(text::boolean).unwrap_or(true),
+        add_host: of_network("add-host").as_deref().and_then(parse_boolean).unwrap_or(true),
         ports: network.map(read_ports).unwrap_or_default(),
         mounts: node.child("storage").map(read_mounts).unwrap_or_default(),
     };
@@ -478,7 +479,7 @@ fn next_ip(last: &str) -> Option<String> {
     let mut parts = last.split('.');
     for octet in &mut octets {
         let part = parts.next()?;
-        *octet = u32::try_from(text::integer(part)?).ok()?;
+        *octet = u32::try_from(integer(part)?).ok()?;
     }
     let [one, two, three, four] = octets;
     if three > 253 {

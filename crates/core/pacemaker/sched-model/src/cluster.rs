@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::Document;
+use pcmk_types::score::add_scores;
 
 use crate::action::Actions;
 use crate::attributes::{AttrSets, Attrs, value};
@@ -19,7 +20,6 @@ use crate::options::Options;
 use crate::report::Reports;
 use crate::resource::Resource;
 use crate::role::{NoQuorum, Role};
-use crate::text::add_scores;
 
 /// A ticket and what is known of it.
 #[derive(Debug, Clone, Default)]
@@ -513,7 +513,7 @@ impl Cluster {
         for node in self.node_order.clone() {
             self.add_score(rsc, node, score);
         }
-        if score <= -crate::text::INFINITY {
+        if score <= -pcmk_types::score::INFINITY {
             self[rsc].assigned = None;
         }
     }

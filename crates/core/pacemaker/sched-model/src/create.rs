@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use pcmk_types::key::{is_key_of, op_key, parse_op_key};
+
 use crate::action::Action;
 use crate::attributes::Attrs;
 use crate::cluster::Cluster;
@@ -9,7 +11,6 @@ use crate::definition::Kind;
 use crate::digest::Verdict;
 use crate::flags::{ActionFlags, Relation, RscFlags};
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
-use crate::key::{is_key_of, op_key, parse_op_key};
 use crate::node::NodeKind;
 use crate::role::{NoQuorum, OnFail, Requires, Role};
 use crate::rules::Facts;
@@ -509,7 +510,7 @@ impl Cluster {
         let action = self.task_action(rsc, "clear_failcount", Some(node), false);
         self.actions[action].set_meta("op_no_wait", "true");
         let (id, host) = (&self[rsc].id, &self[node].name);
-        let key = crate::key::op_key(id, "clear_failcount", 0);
+        let key = pcmk_types::key::op_key(id, "clear_failcount", 0);
         let text = format!("Clearing failure of {id} on {host} because {why} | {key}");
         self.reports.notice("pe__clear_failcount", text);
         action

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::boolean::parse_boolean;
+use pcmk_types::interval::interval_ms_or_zero;
 
 use crate::attributes::{AttrSets, referenced};
 use crate::history::RscHistory;
 use crate::report::Reports;
-use crate::text;
 
 /// What kind of resource it is; the order is that of the reference.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -272,9 +273,9 @@ fn read_op(document: &Arc<Document>, op: NodeRef<'_>) -> OpConfig {
     OpConfig {
         id: op.attr("id").map(Into::into),
         name: op.attr("name").map(|name| standard_spelling(name).into()),
-        interval_ms: text::interval_ms(op.attr("interval")),
+        interval_ms: interval_ms_or_zero(op.attr("interval")),
         role: op.attr("role").map(Into::into),
-        enabled: op.attr("enabled").and_then(text::boolean).unwrap_or(true),
+        enabled: op.attr("enabled").and_then(parse_boolean).unwrap_or(true),
         attrs: op.attrs().map(|a| (a.name.into(), a.value.into())).collect(),
         meta: AttrSets::read(document, op, "meta_attributes"),
         params: AttrSets::read(document, op, "instance_attributes").with_trimmed_names(),

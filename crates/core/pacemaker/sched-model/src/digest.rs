@@ -1,12 +1,12 @@
 //! Digests of parameters: whether what runs is what is configured.
 
 use std::borrow::Borrow;
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::Document;
 use ha_xml::digest::v1_of_attributes;
+use pcmk_types::FeatureSet;
 
 use crate::attributes::{Attrs, put, value};
 use crate::cluster::Cluster;
@@ -14,7 +14,6 @@ use crate::history::EntryId;
 use crate::ids::{NodeIdx, RscIdx};
 use crate::role::has_fence_params;
 use crate::rules::Facts;
-use crate::text::compare_versions;
 
 /// How parameters compare to those of a history entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -250,7 +249,7 @@ impl Cluster {
     ) -> Parameters {
         let version = entry.and_then(|entry| self.histories[entry].feature_set());
         let version = version.or_else(|| self.document.root().attr("crm_feature_set"));
-        let old = compare_versions(version, Some("3.16.0")) == Ordering::Less;
+        let old = !FeatureSet::parse_or_zero(version).has_full_secure_digest();
         let private = match entry {
             None => Some(" passwd password user ".to_owned()),
             Some(entry) => self.histories[entry].secure_params().map(str::to_owned),

@@ -2,16 +2,19 @@
 
 use std::ops::Bound;
 
+use pcmk_types::FeatureSet;
+use pcmk_types::key::{clone_strip, op_key};
+use pcmk_types::number::integer;
+use pcmk_types::score::{add_scores, parse_score_with};
+
 use crate::attributes::Attrs;
 use crate::cluster::Cluster;
 use crate::definition::{Kind, OpConfig};
 use crate::flags::RscFlags;
 use crate::history::{Entry, EntryId, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
-use crate::key::{clone_strip, op_key};
 use crate::options::Health;
 use crate::role::Role;
-use crate::text::{self, add_scores, compare_versions};
 
 /// Which failures count.
 #[derive(Debug, Clone, Copy, Default)]
@@ -120,12 +123,12 @@ impl Cluster {
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
         let name = if unique { name } else { clone_strip(name) };
         let feature_set = self.document.root().attr("crm_feature_set");
-        let legacy = compare_versions(feature_set, Some("3.0.13")).is_lt();
+        let legacy = !FeatureSet::parse_or_zero(feature_set).has_operation_fail_counts();
         let colours = &self.options.colours;
         let counts = counted(attrs, "fail-count", name, unique, legacy);
-        let count = counts.filter_map(|value| text::score(value, colours)).fold(0, add_scores);
+        let count = counts.filter_map(|value| parse_score_with(value, colours)).fold(0, add_scores);
         let times = counted(attrs, "last-failure", name, unique, legacy);
-        let last = times.filter_map(text::integer).max().unwrap_or(0).max(0);
+        let last = times.filter_map(integer).max().unwrap_or(0).max(0);
         Failures { count, last }
     }
 
@@ -199,7 +202,7 @@ impl Cluster {
             if self.options.health == Health::Progressive { self.options.health_base } else { 0 };
         let attrs = self.health_attrs(node);
         attrs
-            .filter_map(|value| text::score(value, &self.options.colours))
+            .filter_map(|value| parse_score_with(value, &self.options.colours))
             .fold(base, |sum, score| add_scores(score, sum))
     }
 
@@ -218,7 +221,7 @@ impl Cluster {
                 health = 0;
                 continue;
             }
-            let score = text::score(value, colours).unwrap_or(0);
+            let score = parse_score_with(value, colours).unwrap_or(0);
             if score <= colours.red {
                 return -1;
             } else if score <= colours.yellow && colours.yellow != colours.green {

@@ -7,79 +7,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::key::{key_of_magic, parse_transition_key};
+use pcmk_types::{ExecStatus, ocf};
 
 use crate::attributes::{AttrSets, Element};
-use crate::key::{key_of_magic, parse_transition_key};
 use crate::sort::merge_sort;
-use crate::text;
-
-/// How the execution of an operation ended; the numbers are those of the history.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Status(pub i32);
-
-impl Status {
-    /// It is under way.
-    pub const PENDING: Self = Self(-1);
-    /// It ended, and its exit status counts.
-    pub const DONE: Self = Self(0);
-    /// It was cancelled.
-    pub const CANCELLED: Self = Self(1);
-    /// It timed out.
-    pub const TIMEOUT: Self = Self(2);
-    /// It is not supported.
-    pub const NOT_SUPPORTED: Self = Self(3);
-    /// It failed and may be tried again.
-    pub const ERROR: Self = Self(4);
-    /// It failed and cannot be tried again on the node.
-    pub const ERROR_HARD: Self = Self(5);
-    /// It failed and cannot be tried again anywhere.
-    pub const ERROR_FATAL: Self = Self(6);
-    /// The agent is not installed.
-    pub const NOT_INSTALLED: Self = Self(7);
-    /// There was no connection to the executor.
-    pub const NOT_CONNECTED: Self = Self(8);
-    /// There was no fence device.
-    pub const NO_FENCE_DEVICE: Self = Self(10);
-    /// Secrets were not to be had.
-    pub const NO_SECRETS: Self = Self(11);
-    /// The last there is.
-    const LAST: i32 = 11;
-
-    /// Whether it is a status that an entry may have.
-    pub fn is_valid(self) -> bool {
-        self >= Self::PENDING && self.0 <= Self::LAST && self != Self::CANCELLED
-    }
-}
-
-/// Exit statuses of agents that mean something to the scheduler.
-pub mod ocf {
-    /// Success.
-    pub const OK: i32 = 0;
-    /// Generic error.
-    pub const UNKNOWN_ERROR: i32 = 1;
-    /// A parameter is not valid here.
-    pub const INVALID_PARAM: i32 = 2;
-    /// The action is not known.
-    pub const UNIMPLEMENTED: i32 = 3;
-    /// Not permitted.
-    pub const INSUFFICIENT_PRIV: i32 = 4;
-    /// Something is not installed.
-    pub const NOT_INSTALLED: i32 = 5;
-    /// A parameter is not valid anywhere.
-    pub const NOT_CONFIGURED: i32 = 6;
-    /// Not running.
-    pub const NOT_RUNNING: i32 = 7;
-    /// Running and promoted.
-    pub const PROMOTED: i32 = 8;
-    /// Promoted and failed.
-    pub const FAILED_PROMOTED: i32 = 9;
-    /// Running, not well.
-    pub const DEGRADED: i32 = 190;
-    /// Promoted, not well.
-    pub const DEGRADED_PROMOTED: i32 = 191;
-    /// Not known.
-    pub const UNKNOWN: i32 = 193;
-}
 
 /// An entry's place in the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,7 +29,7 @@ pub struct Entry {
     /// Its number on the node, -1 for none.
     pub call_id: i32,
     /// How its execution ended.
-    pub status: Option<Status>,
+    pub status: Option<ExecStatus>,
     /// The exit status.
     pub rc: Option<i32>,
     /// When the result changed last, in seconds since the epoch.
@@ -169,7 +101,7 @@ impl Entry {
     pub fn is_masked_probe(&self) -> bool {
         self.is_probe()
             && (matches!(self.rc, Some(ocf::NOT_INSTALLED | ocf::INVALID_PARAM))
-                || self.status == Some(Status::NOT_INSTALLED))
+                || self.status == Some(ExecStatus::NotInstalled))
     }
 
     /// The exit status that was expected, -1 where nobody said.
@@ -345,7 +277,7 @@ impl Histories {
             let entry = &self[*entry];
             let task = entry.task.as_deref().unwrap_or_default();
             let is = |name: &str| task.eq_ignore_ascii_case(name);
-            if is("stop") && entry.status == Some(Status::DONE) {
+            if is("stop") && entry.status == Some(ExecStatus::Done) {
                 stop = at;
             } else if is("start") || is("migrate_from") {
                 start = at;
@@ -437,7 +369,7 @@ fn read_resource(arena: &mut Vec<Entry>, document: &Arc<Document>, rsc: NodeRef<
 /// Reads an entry's numbers, and shares its task with the entry before it where it is the same.
 fn read_entry(element: Element, before: Option<&Entry>) -> Entry {
     let op = element.get();
-    let integer = |name| op.attr(name).and_then(text::integer);
+    let integer = |name| op.attr(name).and_then(pcmk_types::number::integer);
     let small = |name| integer(name).and_then(|n| i32::try_from(n).ok());
     let task = op.attr("operation").map(|task| {
         let known = before.and_then(|before| before.task.as_ref());
@@ -447,7 +379,7 @@ fn read_entry(element: Element, before: Option<&Entry>) -> Entry {
         task,
         interval_ms: integer("interval").and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
         call_id: small("call-id").unwrap_or(-1),
-        status: small("op-status").map(Status),
+        status: small("op-status").map(ExecStatus::from_history),
         rc: small("rc-code"),
         last_change: integer("last-rc-change"),
         is_outdated: false,

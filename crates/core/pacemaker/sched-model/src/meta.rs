@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use pcmk_types::interval::milliseconds;
+
 use crate::attributes::{Attrs, put, value};
 use crate::cluster::Cluster;
 use crate::definition::{Definition, Kind, OpConfig};
@@ -11,7 +13,6 @@ use crate::report::Once;
 use crate::resource::{OpPlace, Resource};
 use crate::role::{OnFail, Requires, Role, has_fence_params};
 use crate::rules::Facts;
-use crate::text;
 
 /// The timeout of operations that have none, in milliseconds.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
@@ -200,7 +201,7 @@ impl Cluster {
                 put(&mut meta, "timeout", timeout);
             }
         }
-        let timeout = value(&meta, "timeout").and_then(text::milliseconds).unwrap_or(-1);
+        let timeout = value(&meta, "timeout").and_then(milliseconds).unwrap_or(-1);
         let timeout = if timeout <= 0 { DEFAULT_TIMEOUT_MS } else { timeout };
         put(&mut meta, "timeout", &timeout.min(i64::from(i32::MAX)).to_string());
         self.validate_on_fail(rsc, task, config, &mut meta);
@@ -211,7 +212,7 @@ impl Cluster {
     /// How long the first run of an operation is put off.
     fn start_delay(&self, config: Option<&OpConfig>, interval_ms: u32, meta: &mut Attrs) {
         if let Some(delay) = value(meta, "start-delay") {
-            let delay = text::milliseconds(delay).unwrap_or(-1).clamp(0, i64::from(i32::MAX));
+            let delay = milliseconds(delay).unwrap_or(-1).clamp(0, i64::from(i32::MAX));
             put(meta, "start-delay", &delay.to_string());
         } else if let Some(origin) = value(meta, "interval-origin") {
             let known = crate::rules::moment(origin, self.now, self.utc_offset_s);

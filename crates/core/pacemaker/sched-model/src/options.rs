@@ -3,11 +3,14 @@
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::boolean::is_true;
+use pcmk_types::number::integer;
+use pcmk_types::options::{OptionSpec, cluster};
+use pcmk_types::score::{Colours, INFINITY};
 
 use crate::attributes::{AttrSets, Attrs, value};
 use crate::role::NoQuorum;
 use crate::rules::Facts;
-use crate::text::{self, Colours, INFINITY};
 
 mod validity;
 
@@ -98,14 +101,13 @@ pub struct Options {
 
 impl Options {
     /// An option as it was written, or its default.
-    pub fn raw<'a>(&'a self, name: &str, default: &'a str) -> &'a str {
-        value(&self.all, name).unwrap_or(default)
+    pub fn raw(&self, option: &OptionSpec) -> &str {
+        option.text(configured(&self.all, option))
     }
 
-    /// As [`Options::raw`], of one that is a duration; the default where it is none.
-    pub fn raw_duration<'a>(&'a self, name: &str, default: &'a str) -> &'a str {
-        let raw = self.raw(name, default);
-        if ha_time::interval::interval_ms(raw).is_some() { raw } else { default }
+    /// As [`Options::raw`], but an invalid value gives the default too.
+    pub fn raw_if_valid(&self, option: &OptionSpec) -> &str {
+        option.text(configured(&self.all, option).filter(|value| option.allows(value)))
     }
 }
 
@@ -121,66 +123,62 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         validity::keep_valid(&mut all, reports);
         validity::complain(document, &all, reports);
     }
-    let flag =
-        |name: &str, default: bool| value(&all, name).and_then(text::boolean).unwrap_or(default);
-    let seconds = |name: &str| i64::from(valid_interval(value(&all, name)).unwrap_or(0) / 1000);
-    let fencing = flag("stonith-enabled", true);
-    let action = value(&all, "stonith-action").map(str::to_ascii_lowercase);
-    let fence_action = match action.as_deref() {
-        Some("off" | "poweroff") => "off",
-        _ => "reboot",
+    let flag = |option: &OptionSpec| option.boolean(configured(&all, option));
+    let seconds =
+        |option: &OptionSpec| i64::from(option.interval_ms(configured(&all, option)) / 1000);
+    let score = |option: &OptionSpec| option.score(configured(&all, option));
+    let fencing = flag(&cluster::STONITH_ENABLED);
+    let fence_action = match choice(&all, &cluster::STONITH_ACTION) {
+        "poweroff" => "off",
+        action => action,
     };
     let (health, health_name) = read_health(&all);
-    let score = |name: &str, default: i32| {
-        let read = value(&all, name).and_then(|s| text::score(s, &Colours::default()));
-        read.unwrap_or(default)
-    };
     Options {
-        probe: flag("enable-startup-probes", true),
-        have_fencing: flag("have-watchdog", false),
+        probe: flag(&cluster::ENABLE_STARTUP_PROBES),
+        have_fencing: flag(&cluster::HAVE_WATCHDOG),
         unfencing: wants_unfencing(document),
         fencing,
         fence_action: fence_action.into(),
-        concurrent_fencing: flag("concurrent-fencing", false),
-        priority_fencing_delay: seconds("priority-fencing-delay"),
-        stop_all: flag("stop-all-resources", false),
-        symmetric: flag("symmetric-cluster", true),
+        concurrent_fencing: flag(&cluster::CONCURRENT_FENCING),
+        priority_fencing_delay: seconds(&cluster::PRIORITY_FENCING_DELAY),
+        stop_all: flag(&cluster::STOP_ALL_RESOURCES),
+        symmetric: flag(&cluster::SYMMETRIC_CLUSTER),
         no_quorum: read_no_quorum(document, &all, fencing),
-        stop_removed: flag("stop-orphan-resources", true),
-        cancel_removed: flag("stop-orphan-actions", true),
-        remove_after_stop: flag("remove-after-stop", false),
-        maintenance: flag("maintenance-mode", false),
-        start_failure_fatal: flag("start-failure-is-fatal", true),
-        startup_fencing: fencing && flag("startup-fencing", true),
+        stop_removed: flag(&cluster::STOP_ORPHAN_RESOURCES),
+        cancel_removed: flag(&cluster::STOP_ORPHAN_ACTIONS),
+        remove_after_stop: flag(&cluster::REMOVE_AFTER_STOP),
+        maintenance: flag(&cluster::MAINTENANCE_MODE),
+        start_failure_fatal: flag(&cluster::START_FAILURE_IS_FATAL),
+        startup_fencing: fencing && flag(&cluster::STARTUP_FENCING),
         health,
         health_name,
-        health_base: score("node-health-base", 0),
+        health_base: score(&cluster::NODE_HEALTH_BASE),
         colours: colours(health, score),
         placement: read_placement(&all),
-        shutdown_lock: flag("shutdown-lock", false),
-        shutdown_lock_limit: seconds("shutdown-lock-limit"),
-        node_pending_timeout: seconds("node-pending-timeout"),
+        shutdown_lock: flag(&cluster::SHUTDOWN_LOCK),
+        shutdown_lock_limit: seconds(&cluster::SHUTDOWN_LOCK_LIMIT),
+        node_pending_timeout: seconds(&cluster::NODE_PENDING_TIMEOUT),
         all,
     }
 }
 
-/// Milliseconds of a duration; nothing where it is none.
-fn valid_interval(text: Option<&str>) -> Option<u32> {
-    let text = text?;
-    (text.starts_with('P') || text::milliseconds(text).is_some())
-        .then(|| text::interval_ms(Some(text)))
+fn configured<'a>(all: &'a Attrs, option: &OptionSpec) -> Option<&'a str> {
+    value(all, option.name())
+}
+
+fn choice(all: &Attrs, option: &OptionSpec) -> &'static str {
+    option.choice(configured(all, option))
 }
 
 fn read_no_quorum(document: &Document, all: &Attrs, fencing: bool) -> NoQuorum {
-    let policy = value(all, "no-quorum-policy").unwrap_or("stop").to_ascii_lowercase();
     let root = document.root();
-    match policy.as_str() {
+    match choice(all, &cluster::NO_QUORUM_POLICY) {
         "ignore" => NoQuorum::Ignore,
         "freeze" => NoQuorum::Freeze,
         "demote" => NoQuorum::Demote,
         "fence" | "suicide" if fencing => {
-            let panic = root.attr("no-quorum-panic").and_then(text::integer).unwrap_or(0) != 0;
-            let quorate = text::is_true(root.attr("have-quorum"));
+            let panic = root.attr("no-quorum-panic").and_then(integer).unwrap_or(0) != 0;
+            let quorate = is_true(root.attr("have-quorum"));
             if panic || quorate { NoQuorum::Fence } else { NoQuorum::Stop }
         }
         _ => NoQuorum::Stop,
@@ -188,7 +186,7 @@ fn read_no_quorum(document: &Document, all: &Attrs, fencing: bool) -> NoQuorum {
 }
 
 fn read_placement(all: &Attrs) -> Placement {
-    match value(all, "placement-strategy").unwrap_or("default").to_ascii_lowercase().as_str() {
+    match choice(all, &cluster::PLACEMENT_STRATEGY) {
         "utilization" => Placement::Utilization,
         "minimal" => Placement::Minimal,
         "balanced" => Placement::Balanced,
@@ -197,26 +195,26 @@ fn read_placement(all: &Attrs) -> Placement {
 }
 
 fn read_health(all: &Attrs) -> (Health, Arc<str>) {
-    let name = value(all, "node-health-strategy").unwrap_or("none");
-    let health = match name.to_ascii_lowercase().as_str() {
+    let option = &cluster::NODE_HEALTH_STRATEGY;
+    let health = match choice(all, option) {
         "migrate-on-red" => Health::MigrateOnRed,
         "only-green" => Health::OnlyGreen,
         "progressive" => Health::Progressive,
         "custom" => Health::Custom,
         _ => Health::None,
     };
-    (health, name.into())
+    (health, option.text(configured(all, option)).into())
 }
 
-fn colours(health: Health, score: impl Fn(&str, i32) -> i32) -> Colours {
+fn colours(health: Health, score: impl Fn(&OptionSpec) -> i32) -> Colours {
     match health {
         Health::None => Colours::default(),
         Health::MigrateOnRed => Colours { red: -INFINITY, ..Colours::default() },
         Health::OnlyGreen => Colours { red: -INFINITY, yellow: -INFINITY, green: 0 },
         Health::Progressive | Health::Custom => Colours {
-            red: score("node-health-red", -INFINITY),
-            yellow: score("node-health-yellow", 0),
-            green: score("node-health-green", 0),
+            red: score(&cluster::NODE_HEALTH_RED),
+            yellow: score(&cluster::NODE_HEALTH_YELLOW),
+            green: score(&cluster::NODE_HEALTH_GREEN),
         },
     }
 }

@@ -10,13 +10,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ha_types::codes::agent_status_text;
+use pcmk_types::ExecStatus;
+use pcmk_types::ocf::{self, agent_status_text};
+use pcmk_types::score::{INFINITY, add_scores};
 
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::{Entry, EntryId, Status, ocf};
+use crate::history::{Entry, EntryId};
 use crate::ids::{NodeIdx, RscIdx};
-use crate::text::{INFINITY, add_scores};
 
 /// Where something was said.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -470,8 +471,10 @@ impl Cluster {
 /// The result of an operation, as the predicate of a sentence.
 fn result_text(entry: &Entry) -> String {
     match (entry.status, entry.rc) {
-        (Some(Status::TIMEOUT), _) => "timed out".to_owned(),
-        (Some(Status::NOT_INSTALLED), _) => "failed because the agent is not installed".to_owned(),
+        (Some(ExecStatus::Timeout), _) => "timed out".to_owned(),
+        (Some(ExecStatus::NotInstalled), _) => {
+            "failed because the agent is not installed".to_owned()
+        }
         (_, None) => "failed".to_owned(),
         (_, Some(rc)) => match agent_status_text(rc) {
             "unknown" => format!("returned the unknown exit status {rc}"),
@@ -483,8 +486,10 @@ fn result_text(entry: &Entry) -> String {
 /// What to do about a failed operation before cleaning it up.
 fn repair(entry: &Entry) -> &'static str {
     match (entry.status, entry.rc) {
-        (Some(Status::TIMEOUT), _) => "Find out why the operation was slow, or raise its timeout",
-        (Some(Status::NOT_INSTALLED), _) | (_, Some(ocf::NOT_INSTALLED)) => {
+        (Some(ExecStatus::Timeout), _) => {
+            "Find out why the operation was slow, or raise its timeout"
+        }
+        (Some(ExecStatus::NotInstalled), _) | (_, Some(ocf::NOT_INSTALLED)) => {
             "Install the agent and the software that it needs"
         }
         (_, Some(ocf::NOT_CONFIGURED | ocf::INVALID_PARAM)) => "Fix the configuration",

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use pcmk_types::score::INFINITY;
+
 use crate::attributes::{Attrs, value};
 use crate::bundle::Configured;
 use crate::definition::{Definition, Kind};
@@ -10,7 +12,6 @@ use crate::ids::{ActionIdx, NodeIdx, RscIdx};
 use crate::node::Capacity;
 use crate::node_table::{NodeSet, NodeTable};
 use crate::role::{MultiplyActive, Role};
-use crate::text::INFINITY;
 
 /// What only groups have.
 #[derive(Debug, Clone, Copy, Default)]

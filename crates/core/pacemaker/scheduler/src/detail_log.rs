@@ -3,7 +3,8 @@
 //! The texts are those of Pacemaker 2.1.9, because administrators search for them. No text is
 //! built unless the caller set `View::with_info`.
 
-use sched_model::text::{INFINITY, readable_interval, readable_score};
+use pcmk_types::interval::readable_interval;
+use pcmk_types::score::{INFINITY, readable_score};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
 use crate::plan::{ColocationIdx, Plan};

@@ -6,11 +6,11 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use ha_xml::NodeId;
+use pcmk_types::score::readable_score;
 use sched_model::node::Capacity;
 use sched_model::node_table::NodeTable;
 use sched_model::reasons::Cause;
 use sched_model::role::Discovery;
-use sched_model::text::readable_score;
 use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use transition::Graph;

@@ -1,10 +1,12 @@
 //! One calculation: from a request to its reply, the saved input and the log.
 
 use ha_xml::{Document, EditError, Form, NodeRef, digest};
+use pcmk_types::FeatureSet;
+use pcmk_types::version::compare_versions;
 use sansio::edge::Level;
 use sansio::{Cancel, Job};
 use sched_model::report::{Kind, Report, Reports};
-use sched_model::{Cluster, FEATURE_SET, NodeIdx, Patterns, RscFlags, View, text};
+use sched_model::{Cluster, NodeIdx, Patterns, RscFlags, View};
 use scheduler::{Plan, Telling};
 use schema::Version;
 use status::{Planned, Show};
@@ -12,8 +14,6 @@ use status::{Planned, Show};
 use crate::Series;
 use crate::reply::{Reply, Verdict};
 
-/// The lowest feature set that anything is written with.
-const LOWEST: &str = "3.16.1";
 /// The language that documents have at least.
 const OLDEST_USABLE: Version = Version::new(3, 0);
 /// libbzip2's largest block, in steps of [`BLOCK_STEP`], and its work factor, as the
@@ -216,9 +216,9 @@ impl Calculation {
                 reports.config_error(
                     "cluster_status",
                     format!(
-                        "Can't process CIB with feature set '{}' greater than our own \
-                         '{FEATURE_SET}'",
-                        why.feature_set
+                        "Can't process CIB with feature set '{}' greater than our own '{}'",
+                        why.feature_set,
+                        FeatureSet::HIGHEST
                     ),
                 );
                 return without_plan(reply, &reports);
@@ -239,12 +239,8 @@ impl Calculation {
         }
         let cluster = plan.cluster();
         all.extend(cluster.reports.list());
-        let maxima = Series::ALL.map(|series| {
-            let default = series.default_max();
-            let value = cluster.options.raw(series.option(), "");
-            text::integer(value)
-                .map_or(default, |max| i32::try_from(max.max(-1)).unwrap_or(i32::MAX))
-        });
+        let maxima =
+            Series::ALL.map(|series| series.max_files(Some(cluster.options.raw(series.option()))));
         let said = cluster.reports.said();
         Ok(Found { reply, reports: all, said, maxima, actions, counted: true })
     }
@@ -270,12 +266,12 @@ pub(crate) fn input(request: NodeRef<'_>) -> Option<NodeRef<'_>> {
 
 /// The feature set that the cluster has, within what is spoken here.
 fn level_of(cib: NodeRef<'_>) -> String {
-    let theirs = cib.attr("crm_feature_set").unwrap_or(FEATURE_SET);
-    let below = |one: &str, two: &str| text::compare_versions(Some(one), Some(two)).is_lt();
-    if below(theirs, LOWEST) {
-        LOWEST.into()
-    } else if below(FEATURE_SET, theirs) {
-        FEATURE_SET.into()
+    let theirs = cib.attr("crm_feature_set").unwrap_or(FeatureSet::HIGHEST_TEXT);
+    let below = |one: &str, two: &str| compare_versions(one, two).is_lt();
+    if below(theirs, FeatureSet::LOWEST_TEXT) {
+        FeatureSet::LOWEST_TEXT.into()
+    } else if below(FeatureSet::HIGHEST_TEXT, theirs) {
+        FeatureSet::HIGHEST_TEXT.into()
     } else {
         theirs.into()
     }

@@ -1,5 +1,6 @@
 //! Saved inputs: three series of numbered files.
 
+use pcmk_types::options::{OptionSpec, cluster};
 use sansio::edge::FileStep;
 
 use crate::FOLDER;
@@ -39,21 +40,22 @@ impl Series {
     }
 
     /// The cluster's option that limits it.
-    pub fn option(self) -> &'static str {
+    pub fn option(self) -> &'static OptionSpec {
         match self {
-            Self::Error => "pe-error-series-max",
-            Self::Warning => "pe-warn-series-max",
-            Self::Input => "pe-input-series-max",
+            Self::Error => &cluster::PE_ERROR_SERIES_MAX,
+            Self::Warning => &cluster::PE_WARN_SERIES_MAX,
+            Self::Input => &cluster::PE_INPUT_SERIES_MAX,
         }
+    }
+
+    /// How many files are kept, given the option's value. -1 means no limit.
+    pub(crate) fn max_files(self, configured: Option<&str>) -> i32 {
+        i32::try_from(self.option().integer(configured).max(-1)).unwrap_or(i32::MAX)
     }
 
     /// How many files it has where the configuration does not say: below 0 any number.
     pub fn default_max(self) -> i32 {
-        match self {
-            Self::Error => -1,
-            Self::Warning => 5000,
-            Self::Input => 4000,
-        }
+        self.max_files(None)
     }
 
     /// The name of a file of it.

@@ -36,7 +36,7 @@ pub(crate) fn attribute_list_for_html(
     let lists = attributes(cluster, only).into_iter().map(|(node, attributes)| {
         let lines = attributes.into_iter().map(|Attribute { name, value, expected }| {
             let line = format!("{name}: {value}");
-            let reached = sched_model::text::integer(&value).unwrap_or(0);
+            let reached = pcmk_types::number::integer(&value).unwrap_or(0);
             let why = match expected {
                 Some(_) if reached <= 0 => Some("(connectivity is lost)".to_owned()),
                 Some(expected) if reached < expected => {
@@ -106,7 +106,7 @@ fn attributes(cluster: &mut Cluster, only: &Only) -> Vec<(NodeIdx, Vec<Attribute
 }
 
 fn connectivity(line: String, value: &str, expected: i64) -> String {
-    let value = sched_model::text::integer(value).unwrap_or(0);
+    let value = pcmk_types::number::integer(value).unwrap_or(0);
     if value <= 0 {
         format!("{line}\t: Connectivity is lost")
     } else if value < expected {
@@ -132,7 +132,7 @@ fn expected(cluster: &mut Cluster, node: NodeIdx, name: &str) -> Option<i64> {
             return None;
         }
         let hosts = value(&parameters, "host_list").map_or(0, |hosts| hosts.split(' ').count());
-        let multiplier = value(&parameters, "multiplier").and_then(sched_model::text::integer);
+        let multiplier = value(&parameters, "multiplier").and_then(pcmk_types::number::integer);
         Some(i64::try_from(hosts).unwrap_or(0).saturating_mul(multiplier.unwrap_or(1)))
     })
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ha_types::codes::agent_status_text;
+use pcmk_types::ocf::agent_status_text;
 use sched_model::cluster::Whence;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 

@@ -1,13 +1,15 @@
 //! Operations that failed, one by one.
 
 use ha_xml::NodeRef;
+use pcmk_types::ExecStatus;
+use pcmk_types::interval::readable_interval;
+use pcmk_types::key::parse_op_key;
+use pcmk_types::ocf::agent_status_text;
 use sched_model::Cluster;
-use sched_model::history::{FailedOp, Status};
-use sched_model::key::parse_op_key;
-use sched_model::text::readable_interval;
+use sched_model::history::FailedOp;
 
 use crate::entry::Entry;
-use crate::{Element, Only, exit_status_text};
+use crate::{Element, Only};
 
 /// What is told of a failure beside what the model keeps.
 struct Times<'a> {
@@ -35,9 +37,9 @@ fn line(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> 
         "{} on {} '{}' ({rc}): call={}, status='{}'",
         entry.history_key().unwrap_or("unknown operation"),
         failed.node,
-        exit_status_text(rc),
+        agent_status_text(rc),
         entry.call_id_text().unwrap_or("unknown"),
-        execution_text(entry.status.unwrap_or(Status::DONE).0),
+        entry.status.unwrap_or(ExecStatus::Done).text(),
     );
     if let Some(why) = entry.exit_reason().filter(|why| !why.is_empty()) {
         text.push_str(&format!(", exitreason='{why}'"));
@@ -76,16 +78,16 @@ fn sentence(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String)
     text.push_str(if is_probe { "probe" } else { task });
     text.push_str(&format!(" on {}", failed.node));
     let reason = entry.exit_reason().filter(|why| !why.is_empty());
-    let status = entry.status.unwrap_or(Status::DONE);
-    if status == Status::DONE {
-        text.push_str(&format!(" returned '{}'", exit_status_text(entry.rc.unwrap_or(0))));
+    let status = entry.status.unwrap_or(ExecStatus::Done);
+    if status == ExecStatus::Done {
+        text.push_str(&format!(" returned '{}'", agent_status_text(entry.rc.unwrap_or(0))));
         text.extend(reason.map(|why| format!(" ({why})")));
     } else {
         let why = reason.map(|why| format!(": {why}")).unwrap_or_default();
-        text.push_str(&format!(" could not be executed ({}{why})", execution_text(status.0)));
+        text.push_str(&format!(" could not be executed ({}{why})", status.text()));
     }
     text.extend(entry.last_change.map(|when| format!(" at {}", local(when))));
-    let ran = times(cluster, failed).ran.and_then(sched_model::text::integer);
+    let ran = times(cluster, failed).ran.and_then(pcmk_types::number::integer);
     if let Some(ran_ms) = ran.and_then(|ms| u64::try_from(ms).ok()).filter(|ms| *ms > 0) {
         text.push_str(&format!(" after {}", readable_interval(ran_ms)));
     }
@@ -113,11 +115,11 @@ fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) 
     let element = Element::new("failure")
         .given(name, entry.history_key())
         .with("node", &*failed.node)
-        .with("exitstatus", exit_status_text(rc))
+        .with("exitstatus", agent_status_text(rc))
         .with("exitreason", entry.exit_reason().unwrap_or("none"))
         .with("exitcode", rc.to_string())
         .given("call", entry.call_id_text())
-        .with("status", execution_text(entry.status.unwrap_or(Status::DONE).0));
+        .with("status", entry.status.unwrap_or(ExecStatus::Done).text());
     let Some(when) = entry.last_change.filter(|when| *when > 0) else { return element };
     let times = times(cluster, failed);
     element
@@ -156,24 +158,4 @@ fn times<'a>(cluster: &'a Cluster, failed: &FailedOp) -> Times<'a> {
     let found = entries.next();
     let time = |name| found.and_then(|entry| entry.attr(name));
     Times { queued: time("queue-time"), ran: time("exec-time") }
-}
-
-/// How an execution ended, in words, by its number in the history.
-pub fn execution_text(status: i32) -> &'static str {
-    match status {
-        -1 => "pending",
-        0 => "complete",
-        1 => "Cancelled",
-        2 => "Timed Out",
-        3 => "NOT SUPPORTED",
-        4 => "Error",
-        5 => "Hard error",
-        6 => "Fatal error",
-        7 => "Not installed",
-        8 => "Internal communication failure",
-        9 => "Cannot execute now",
-        10 => "No fence device",
-        11 => "CIB secrets unavailable",
-        _ => "UNKNOWN!",
-    }
 }

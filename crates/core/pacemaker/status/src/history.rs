@@ -1,6 +1,7 @@
 //! What was done with resources, node by node.
 
 use ha_xml::NodeRef;
+use pcmk_types::ocf::agent_status_text;
 use sched_model::failcount::{Counting, Failures};
 use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, RscIdx};
@@ -8,7 +9,7 @@ use sched_model::{Cluster, NodeIdx, RscIdx};
 use crate::attributes::is_shown;
 use crate::entry::Entry;
 use crate::report::Report;
-use crate::{Element, exit_status_text, node_name};
+use crate::{Element, node_name};
 
 /// The operations of a resource on a node.
 struct Done {
@@ -74,7 +75,7 @@ impl Report<'_> {
                 text.push_str(&format!(" {name}=\"{time}ms\""));
             }
         }
-        text.push_str(&format!(" rc={} ({})", one.rc, exit_status_text(one.rc)));
+        text.push_str(&format!(" rc={} ({})", one.rc, agent_status_text(one.rc)));
         text
     }
 
@@ -108,7 +109,7 @@ impl Report<'_> {
             .given("call", one.call)
             .with("task", one.task)
             .with("rc", one.rc.to_string())
-            .with("rc_text", exit_status_text(one.rc))
+            .with("rc_text", agent_status_text(one.rc))
             .given("interval", milliseconds(one.interval));
         if !self.timing {
             return element;
@@ -174,11 +175,11 @@ impl Operation {
         let task = entry.attr("operation").unwrap_or("(null)");
         let is_probe = task.eq_ignore_ascii_case("monitor") && interval.is_none();
         let task = if is_probe { "probe" } else { task };
-        let rc = sched_model::text::int_at_least(entry.attr("rc-code"), 0);
-        if task == "notify" || (is_probe && rc == sched_model::history::ocf::NOT_RUNNING) {
+        let rc = pcmk_types::number::int_at_least(entry.attr("rc-code"), 0);
+        if task == "notify" || (is_probe && rc == pcmk_types::ocf::NOT_RUNNING) {
             return None;
         }
-        let when = entry.attr("last-rc-change").and_then(sched_model::text::integer);
+        let when = entry.attr("last-rc-change").and_then(pcmk_types::number::integer);
         Some(Self {
             call: own("call-id"),
             task: task.to_owned(),

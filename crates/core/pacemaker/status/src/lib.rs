@@ -33,12 +33,9 @@ pub use attributes::{attribute_list, attribute_list_xml, failure_list, failure_l
 pub use bans::Ban;
 pub use element::Element;
 pub use entry::Entry;
-pub use failures::{
-    execution_text, failed_action_list, failed_action_list_xml, failed_action_sentences,
-};
+pub use failures::{failed_action_list, failed_action_list_xml, failed_action_sentences};
 pub use fencing::{FenceEvent, FenceState, reduce_fencing, sort_fencing};
 pub use filter::{Names, Only};
-pub use ha_types::codes::agent_status_text as exit_status_text;
 pub use html::html;
 pub use nodes::{node_list, node_list_for_html, node_list_xml, node_name};
 pub use offline::include_offline_members;

@@ -1,8 +1,8 @@
 //! Unmanaged members of groups, clones and bundles that were last seen on an offline node.
 
+use pcmk_types::key::clone_strip;
+use pcmk_types::ocf;
 use sched_model::definition::Kind;
-use sched_model::history::ocf;
-use sched_model::key::clone_strip;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 /// Records each group, clone and bundle as running on the offline nodes where one of its

@@ -1,6 +1,6 @@
 //! What is said of one primitive.
 
-use ha_types::codes::agent_status_text;
+use pcmk_types::ocf::agent_status_text;
 use sched_model::role::has_provider;
 use sched_model::{Cluster, NodeIdx, Resource, Role, RscFlags, RscIdx};
 
@@ -27,7 +27,7 @@ pub(crate) fn named_entry(
     show: Show,
 ) -> Option<Entry> {
     let internal = cluster[rsc].meta("internal_rsc");
-    let internal = internal.is_some_and(|text| sched_model::text::is_true(Some(text)));
+    let internal = internal.is_some_and(pcmk_types::boolean::is_true);
     if internal && !show.implicit {
         return None;
     }
@@ -187,7 +187,7 @@ pub(crate) fn failed_probe(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>
         let Some(on_node) = failed.entry.on_node() else { return false };
         let here = node.is_none_or(|node| on_node.eq_ignore_ascii_case(&cluster[node].name));
         let key = failed.entry.history_key();
-        let parts = key.and_then(|key| sched_model::key::parse_op_key(key));
+        let parts = key.and_then(pcmk_types::key::parse_op_key);
         here && failed.entry.is_masked_probe() && parts.is_some_and(|(of, ..)| of == &**name)
     });
     failed.map(|failed| failed.entry.rc.unwrap_or(0))

@@ -1,6 +1,6 @@
 //! All that `crm_mon` shows of a cluster, in its order.
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 use sched_model::Cluster;
 
 use crate::entry::join;

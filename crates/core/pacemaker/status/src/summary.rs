@@ -1,6 +1,7 @@
 //! The summary of a cluster: what it runs on, who coordinates it, when it was
 //! changed, how much of it there is, and some of its options.
 
+use pcmk_types::options::cluster::STONITH_TIMEOUT;
 use sched_model::Cluster;
 use sched_model::role::NoQuorum;
 
@@ -264,8 +265,8 @@ fn options_xml(cluster: &Cluster) -> Element {
         NoQuorum::Ignore => "ignore",
         NoQuorum::Fence => "suicide",
     };
-    let timeout = options.raw_duration("stonith-timeout", "60s");
-    let timeout = sched_model::text::interval_ms(Some(timeout));
+    let timeout = options.raw_if_valid(&STONITH_TIMEOUT);
+    let timeout = pcmk_types::interval::interval_ms_or_zero(Some(timeout));
     Element::new("cluster_options")
         .flag("stonith-enabled", options.fencing)
         .flag("symmetric-cluster", options.symmetric)

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 use sansio::edge::{Level, ProcessId};
 use sansio::{Now, mutant};
 

@@ -1,15 +1,13 @@
 //! Clients: who asks how we are, and who orders the end.
 
 use crm_ipc::{Flags, Text, acknowledgement};
-use ha_types::codes::ExitCode;
 use ha_xml::{Document, EditError, Form, NodeRef};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
 
 use crate::daemon::{Phase, Supervisor};
-
-/// The version of our messages; none of their readers look at it.
-const FEATURE_SET: &str = "3.19.6";
 
 impl Supervisor {
     pub(crate) fn frame(&mut self, now: Now, conn: Conn, frame: &Frame) {
@@ -164,7 +162,7 @@ fn reply(
     let head = [
         ("origin", Some(by)),
         ("t", Some("crmd")),
-        ("version", Some(FEATURE_SET)),
+        ("version", Some(FeatureSet::HIGHEST_TEXT)),
         ("subt", Some("response")),
         ("reference", request.attr("reference")),
         ("crm_task", request.attr("crm_task")),

@@ -1,5 +1,6 @@
 //! Starting: at first one after the other, later whoever has ended.
 
+use pcmk_types::boolean::is_true;
 use sansio::Now;
 use sansio::edge::{Launch, Level, Output, ProcessId, ProcessOrder};
 
@@ -100,9 +101,4 @@ impl Supervisor {
             | Phase::Farewell => {}
         }
     }
-}
-
-/// Corosync's and Pacemaker's words for yes.
-fn is_true(value: &str) -> bool {
-    ["true", "on", "yes", "y", "1"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use ha_time::interval::interval_ms;
+use pcmk_types::boolean::is_true;
+use pcmk_types::interval::interval_ms;
+use pcmk_types::number::integer;
 
 /// Texts are shared: the same names stand in many places.
 pub type Text = Arc<str>;
@@ -184,27 +186,17 @@ impl Action {
     /// Its interval; 0 where it is done once.
     pub fn interval_ms(&self) -> u32 {
         let text = self.meta("interval").unwrap_or_default();
-        whole(text).and_then(|interval| u32::try_from(interval).ok()).unwrap_or(0)
+        integer(text).and_then(|interval| u32::try_from(interval).ok()).unwrap_or(0)
     }
 
     /// Whether what waits for it goes on when it fails. An old setting.
     pub fn can_fail(&self) -> bool {
-        let yes = ["true", "on", "yes", "y", "1"];
-        self.meta("can_fail")
-            .is_some_and(|text| yes.iter().any(|yes| text.eq_ignore_ascii_case(yes)))
+        is_true(self.meta("can_fail"))
     }
 }
 
 /// A number at the beginning of a text, between the bounds of 32 bits.
 pub(crate) fn number(text: &str) -> Option<i32> {
-    let number = whole(text)?;
+    let number = integer(text)?;
     Some(i32::try_from(number).unwrap_or(if number < 0 { i32::MIN } else { i32::MAX }))
-}
-
-/// A number at the beginning of a text; `None` for none and for a larger one.
-pub(crate) fn whole(text: &str) -> Option<i64> {
-    let text = text.trim_start_matches(|c: char| c.is_ascii_whitespace());
-    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
-    let digits = unsigned.bytes().take_while(u8::is_ascii_digit).count();
-    text[..text.len() - unsigned.len() + digits].parse().ok()
 }

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use ha_xml::NodeRef;
+use pcmk_types::number::integer;
 
 use crate::graph::{
-    Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text, number, whole,
+    Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text, number,
 };
 
 /// Why something is no graph.
@@ -86,12 +87,12 @@ impl Texts {
             failed_start_offset: self.attr(element, "failed-start-offset"),
             batch_limit: self.attr(element, "batch-limit"),
             migration_limit: self.attr(element, "migration-limit"),
-            recheck_by: element.attr("recheck-by").and_then(whole),
+            recheck_by: element.attr("recheck-by").and_then(integer),
         })
     }
 
     fn synapse(&mut self, element: NodeRef<'_>) -> Result<Synapse, ReadError> {
-        let id = element.attr("id").and_then(whole).and_then(|id| u32::try_from(id).ok());
+        let id = element.attr("id").and_then(integer).and_then(|id| u32::try_from(id).ok());
         let id = id.ok_or_else(|| ReadError("a synapse has no valid id".to_string()))?;
         let sets = within(element, "action_set");
         let actions = sets.flat_map(NodeRef::elements);
@@ -124,7 +125,7 @@ impl Texts {
         let header = self.header(element)?;
         let mut action = Action {
             header,
-            shutdown_lock: element.attr("shutdown-lock").and_then(whole),
+            shutdown_lock: element.attr("shutdown-lock").and_then(integer),
             resource: None,
             attributes: Vec::new(),
             parameters: Vec::new(),

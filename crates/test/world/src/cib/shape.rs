@@ -1,7 +1,7 @@
 //! What a cluster of CIB managers is like: its levels, and what its clients do.
 
-use cib::Level;
 use observe::Node;
+use pcmk_types::FeatureSet;
 use schema::Version;
 
 use crate::corosync::shape::Shape as Ring;
@@ -21,9 +21,9 @@ pub struct Shape {
     /// Its membership daemon.
     pub ring: Ring,
     /// The feature set of the CIB that every node begins with.
-    pub level: Level,
+    pub level: FeatureSet,
     /// The highest feature set of each node, from node 1 on.
-    pub limits: Vec<Level>,
+    pub limits: Vec<FeatureSet>,
     /// The schema of the CIB that every node begins with.
     pub schema: Version,
     /// The newest schema that is installed, on all nodes.
@@ -36,14 +36,14 @@ pub struct Shape {
 
 impl Shape {
     /// The highest feature set of a node.
-    pub fn limit(&self, node: Node) -> Level {
+    pub fn limit(&self, node: Node) -> FeatureSet {
         let index = usize::try_from(node.0).unwrap_or(1).saturating_sub(1);
-        self.limits.get(index).copied().unwrap_or(Level::HIGHEST)
+        self.limits.get(index).copied().unwrap_or(FeatureSet::HIGHEST)
     }
 
     /// The highest that all nodes speak.
-    pub fn common_limit(&self) -> Level {
-        self.limits.iter().copied().min().unwrap_or(Level::HIGHEST)
+    pub fn common_limit(&self) -> FeatureSet {
+        self.limits.iter().copied().min().unwrap_or(FeatureSet::HIGHEST)
     }
 
     /// The file that every node begins with.

@@ -5,9 +5,9 @@ use std::fmt::Write;
 use std::io::IsTerminal;
 
 use acl::{Access, Acl};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form, Kind, NodeId, NodeRef};
 use nix::unistd::geteuid;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use schema::Version;
 
 use crate::print::{print, print_error};

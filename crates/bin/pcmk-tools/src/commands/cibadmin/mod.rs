@@ -8,9 +8,10 @@ mod options;
 use std::time::Duration;
 
 use cib_client::{Call, CallOptions, Reply};
-use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use ha_xml::xpath::XPath;
-use ha_xml::{Document, Form, NodeRef, digest, patchset};
+use ha_xml::{Document, Escaping, Form, NodeRef, digest, patchset};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
 use crate::attributes::ENXIO;
 use crate::cib_source::CibSource;
@@ -73,7 +74,7 @@ fn digest_of(kind: &str, input: Option<&Document>) -> Result<ExitCode, ExitCode>
     let missing = "Please supply XML to process with -X, -x or -p";
     let input = input.ok_or_else(|| fail(ExitCode::USAGE, missing))?.root();
     let level = input.attr("crm_feature_set");
-    let escaping = crate::level::escaping(level);
+    let escaping = Escaping::of(FeatureSet::parse_or_zero(level));
     let (label, digest) = if kind == "md5-sum" {
         ("Digest: ".to_string(), digest::v1(input, escaping))
     } else {

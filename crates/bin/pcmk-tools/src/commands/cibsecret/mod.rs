@@ -19,8 +19,8 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use ha_types::codes::ExitCode;
 use ha_xml::digest::md5_hex;
+use pcmk_types::codes::ExitCode;
 
 use crate::common;
 use crate::getopt::{self, Opt, Value};

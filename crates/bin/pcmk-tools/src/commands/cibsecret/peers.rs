@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 
 use super::{Done, End, Failed, find_program, info, status, warn};
 

@@ -6,7 +6,7 @@
 mod transient;
 
 use cib_client::CallOptions;
-use ha_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use posix_regex::Regex;
 
 use crate::arguments::{Opt, Parsed};
@@ -355,7 +355,7 @@ fn why(code: ReturnCode) -> String {
         }
         // Numbers of our own are as unknown to the reference's words here.
         ReturnCode(number) => {
-            format!("Error performing operation: {}", ha_types::codes::LegacyCode(number).text())
+            format!("Error performing operation: {}", pcmk_types::codes::LegacyCode(number).text())
         }
     }
 }

@@ -66,7 +66,7 @@ fn report(
 
 #[cfg(test)]
 mod tests {
-    use ha_types::codes::{ExitCode, ReturnCode};
+    use pcmk_types::codes::{ExitCode, ReturnCode};
 
     use super::*;
     use crate::output::{Format, Target};

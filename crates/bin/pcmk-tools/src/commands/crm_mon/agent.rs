@@ -8,15 +8,15 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 
-use execd::ExecStatus;
 use fenced::Verdict;
-use ha_types::codes::agent_status_text;
 use ha_xml::{Document, NodeRef};
 use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, PosixSpawnFlags, posix_spawnp};
 use nix::sys::signal::SigSet;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
-use sched_model::key::parse_op_key;
+use pcmk_types::ExecStatus;
+use pcmk_types::key::{parse_op_key, parse_transition_key, parse_transition_magic};
+use pcmk_types::ocf::{self, agent_status_text};
 
 use super::background::BACKGROUND;
 use super::options::Settings;
@@ -131,8 +131,8 @@ fn fencing(event: NodeRef<'_>) -> Option<News> {
     let result = Verdict::read(event);
     let how = match result.status {
         Some(ExecStatus::Done) if result.is_ok() => "OK",
-        Some(ExecStatus::Done) => status::execution_text(ExecStatus::Error.number()),
-        Some(other) => status::execution_text(other.number()),
+        Some(ExecStatus::Done) => ExecStatus::Error.text(),
+        Some(other) => other.text(),
         None => "UNKNOWN!",
     };
     let reason = result.reason.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
@@ -159,18 +159,15 @@ fn fencing(event: NodeRef<'_>) -> Option<News> {
 /// What is told of an entry of the history: nothing of a resource that was found not to
 /// run where that was expected.
 fn news(entry: NodeRef<'_>, path: &str) -> Option<News> {
-    let magic = entry.attr("transition-magic")?;
-    let (result, key) = magic.split_once(';')?;
-    let (status, rc) = result.split_once(':')?;
-    let (status, rc): (i32, i32) = (status.parse().ok()?, rc.parse().ok()?);
-    let (.., target_rc, _) = sched_model::key::parse_transition_key(key)?;
+    let (status, rc, key) = parse_transition_magic(entry.attr("transition-magic")?)?;
+    let (.., target_rc, _) = parse_transition_key(key)?;
     let name = entry.attr("operation_key").or(entry.attr("id"))?;
     let (rsc, task, _) = parse_op_key(name)?;
     let text = match status {
-        0 if rc == target_rc && rc == sched_model::history::ocf::NOT_RUNNING => return None,
-        0 if rc == target_rc => "OK".to_owned(),
-        0 => agent_status_text(rc).to_owned(),
-        status => status::execution_text(status).to_owned(),
+        ExecStatus::Done if rc == target_rc && rc == ocf::NOT_RUNNING => return None,
+        ExecStatus::Done if rc == target_rc => "OK".to_owned(),
+        ExecStatus::Done => agent_status_text(rc).to_owned(),
+        status => status.text().to_owned(),
     };
     let node = entry.attr("on_node").or_else(|| state_of(path));
     Some(News {
@@ -179,7 +176,7 @@ fn news(entry: NodeRef<'_>, path: &str) -> Option<News> {
         task: task.to_owned(),
         target_rc,
         rc,
-        status,
+        status: status.number(),
         text,
     })
 }

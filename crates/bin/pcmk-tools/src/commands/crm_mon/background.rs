@@ -7,7 +7,7 @@ use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
-use ha_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use super::options::{Mode, Settings};
 use crate::print::{print, print_error};

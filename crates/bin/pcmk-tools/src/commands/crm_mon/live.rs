@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use cib_client::{Call, CallOptions, Channel, Client};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use status::{Launcher, Sections};
 
 use super::options::Settings;

@@ -14,8 +14,8 @@ mod options;
 mod page;
 mod view;
 
-use ha_types::codes::ExitCode;
 use ha_xml::Document;
+use pcmk_types::codes::ExitCode;
 use status::{Entry, Launcher};
 
 use crate::arguments::Parsed;

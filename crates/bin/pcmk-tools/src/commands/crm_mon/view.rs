@@ -1,7 +1,7 @@
 //! What is known of a cluster at a moment, and how it is shown.
 
-use ha_types::codes::ExitCode;
 use ha_xml::Document;
+use pcmk_types::codes::ExitCode;
 use sched_model::{Cluster, Role, View};
 use scheduler::Plan;
 use status::{Ban, Entry, FenceEvent, Launcher, Report, Sections, health_line, reduce_fencing};

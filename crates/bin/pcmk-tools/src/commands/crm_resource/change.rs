@@ -5,9 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, EditError, NodeRef};
-use sched_model::key::clone_strip;
+use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, Kind, RscIdx};
 use scheduler::Plan;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use ha_types::codes::{ExitCode, ReturnCode};
-use sched_model::key::clone_strip;
+use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
 
 use super::End;
@@ -215,7 +215,7 @@ impl<'a> Cleaner<'a> {
     /// Forgets the history of resources that failed on a node, or of one that did.
     fn clean_failed(&mut self, rsc: Option<RscIdx>, node: NodeIdx) -> Result<(), ReturnCode> {
         let cluster = self.cluster;
-        let interval_ms = sched_model::text::interval_ms(self.asked.interval.as_deref());
+        let interval_ms = pcmk_types::interval::interval_ms_or_zero(self.asked.interval.as_deref());
         let failed = cluster.failed.iter().filter(|failed| {
             let entry = &failed.entry;
             let is_rsc =

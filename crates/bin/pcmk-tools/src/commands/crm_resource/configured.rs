@@ -1,7 +1,7 @@
 //! Actions of a configured resource's agent around the cluster, and digests of its
 //! parameters.
 
-use ha_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::digest::meta_name;
 use sched_model::history::EntryId;
 use sched_model::{Cluster, Kind, NodeIdx, RscIdx};

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use execd::Outcome;
 use execd::standard::SECRET;
 use execd::standard::{Action, Agent, Standard, ended};
-use execd::{ExecStatus, Outcome, ocf};
-use ha_types::codes::{ExitCode, agent_status_text};
 use local_agents::{Run, places, run};
+use pcmk_types::codes::ExitCode;
+use pcmk_types::ocf::{self, agent_status_text};
+use pcmk_types::{ExecStatus, FeatureSet};
 use sansio::edge::{ChildEvent, Said};
 
 use super::installed;
@@ -89,7 +91,7 @@ fn act(wanted: &Wanted<'_>, format: Format, standard: Standard, name: &str) -> D
     };
     let mut parameters = wanted.parameters.to_vec();
     super::options::set(&mut parameters, "CRM_meta_timeout", &timeout_ms.to_string());
-    super::options::set(&mut parameters, "crm_feature_set", crate::level::FEATURE_SET);
+    super::options::set(&mut parameters, "crm_feature_set", FeatureSet::HIGHEST_TEXT);
     for (name, value) in wanted.overrides {
         super::options::set(&mut parameters, name, value);
     }

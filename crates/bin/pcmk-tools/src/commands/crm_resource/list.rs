@@ -1,6 +1,6 @@
 //! Which agents there are, and what one says of itself.
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 
 use super::execute::environment;
 use super::{End, installed};
@@ -67,7 +67,7 @@ pub(super) fn metadata(output: &mut Output, spec: &str) -> Result<ExitCode, End>
             Ok(ExitCode::OK)
         }
         None => {
-            let why = ha_types::codes::ReturnCode(ENXIO).text();
+            let why = pcmk_types::codes::ReturnCode(ENXIO).text();
             let text = format!("Metadata query for {spec} failed: {why}");
             Err(End::failed(ExitCode::NOSUCH, text))
         }

@@ -24,8 +24,8 @@ mod template;
 mod units;
 mod waiting;
 
-use ha_types::codes::ExitCode;
 use local_agents::Installed;
+use pcmk_types::codes::ExitCode;
 
 use crate::common::{Started, Tool};
 use crate::output::Output;

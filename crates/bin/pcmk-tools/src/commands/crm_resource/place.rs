@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use ha_time::{Duration, Here, Style, Time};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use schema::Version;
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
+use pcmk_types::score::readable_score;
 use sched_model::options::Health;
-use sched_model::text::readable_score;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, Whence};
 use scheduler::{ConfiguredColocation, Plan};
 use status::Entry;
@@ -300,7 +300,7 @@ fn findings(cluster: &Cluster, rsc: RscIdx, node: Option<NodeIdx>) -> (Vec<Strin
         }
         _ => {}
     }
-    if resource.meta("is-managed").is_some_and(|word| !sched_model::text::is_true(Some(word))) {
+    if resource.meta("is-managed").is_some_and(|word| !pcmk_types::boolean::is_true(word)) {
         lines.push(format!(
             "Configuration prevents cluster from stopping or starting unmanaged '{name}'"
         ));

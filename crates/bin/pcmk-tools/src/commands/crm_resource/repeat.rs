@@ -3,8 +3,10 @@
 
 use std::time::{Duration, Instant};
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::ocf;
+use pcmk_types::options::cluster::DC_VERSION;
 use sched_model::{ActionFlags, Cluster, Kind, RscFlags, RscIdx, Whence};
 use scheduler::{Plan, Telling};
 
@@ -24,8 +26,6 @@ const LONG: Duration = Duration::from_secs(3600);
 const ETIME: ReturnCode = ReturnCode(62);
 const EAGAIN: ReturnCode = ReturnCode(11);
 const ENXIO: ReturnCode = ReturnCode(6);
-/// The exit status that stands in the history for an operation under way.
-const UNDER_WAY: &str = "193";
 
 fn refused(code: ReturnCode) -> End {
     End::code(code.exit())
@@ -48,7 +48,7 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
         })?;
         let mut left = at_work(document.root());
         let cluster = read(document)?;
-        if !warned && cluster.options.raw("dc-version", "") != crate::common::dc_version() {
+        if !warned && cluster.options.raw(&DC_VERSION) != crate::common::dc_version() {
             output.info("warning: wait option may not work properly in mixed-version cluster");
             warned = true;
         }
@@ -87,7 +87,7 @@ fn is_under_way(resource: NodeRef<'_>) -> bool {
     let entries = || resource.children().filter(|element| element.is("lrm_rsc_op"));
     // A failure entry is a result, even if it has the status of a pending operation.
     let is_open = |entry: &NodeRef<'_>| {
-        entry.attr("rc-code") == Some(UNDER_WAY)
+        entry.attr("rc-code").and_then(|rc| rc.parse().ok()) == Some(ocf::UNKNOWN)
             && !entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0"))
     };
     let time = |entry: NodeRef<'_>| entry.attr("last-rc-change")?.parse::<i64>().ok();
@@ -162,7 +162,7 @@ pub(super) fn restart(
     let id = cluster[rsc].id.to_string();
     let mut name = match cluster.is_unique_clone(parent) {
         true => id.clone(),
-        false => sched_model::key::clone_strip(&id).to_owned(),
+        false => pcmk_types::key::clone_strip(&id).to_owned(),
     };
     let is_many = matches!(cluster[rsc].kind(), Kind::Clone | Kind::Bundle);
     let in_clone = cluster[parent].kind() == Kind::Clone;
@@ -183,8 +183,8 @@ fn running(cluster: &Cluster, named: RscIdx, host: Option<&str>) -> Option<RscId
         return Some(rsc);
     }
     let parent = cluster.uber_parent(named);
-    let base = sched_model::key::clone_strip(&cluster[rsc].id);
-    let is_instance = |child: &RscIdx| sched_model::key::clone_strip(&cluster[*child].id) == base;
+    let base = pcmk_types::key::clone_strip(&cluster[rsc].id);
+    let is_instance = |child: &RscIdx| pcmk_types::key::clone_strip(&cluster[*child].id) == base;
     let children = cluster[parent].children.iter();
     // An instance, or a member of an instance that is a group.
     let members = children.clone().flat_map(|child| &cluster[*child].children);

@@ -1,8 +1,8 @@
 //! The cluster that a command is about, with the resource and the node that were named.
 
 use cib_client::{Call, CallOptions};
-use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use sched_model::{Cluster, NodeIdx, RscIdx, View};
 
 use super::End;

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use ha_types::codes::ExitCode;
 use ha_xml::{Document, Form, NodeRef};
+use pcmk_types::ExecStatus;
+use pcmk_types::codes::ExitCode;
 use sched_model::history::EntryId;
 use sched_model::{Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
 use status::{Entry, Only, Show};
@@ -200,8 +201,8 @@ fn chosen<'a>(
 
 fn status_of(entry: NodeRef<'_>) -> &'static str {
     const UNKNOWN: i32 = -2;
-    let number = sched_model::text::int_at_least(entry.attr("op-status"), UNKNOWN);
-    status::execution_text(number)
+    let number = pcmk_types::number::int_at_least(entry.attr("op-status"), UNKNOWN);
+    ExecStatus::from_history(number).text()
 }
 
 fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -> String {
@@ -211,7 +212,7 @@ fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -
         None => format!("Unknown resource {id}"),
     };
     let key = entry.attr("operation_key").unwrap_or(text("id"));
-    let when = entry.attr("last-rc-change").and_then(sched_model::text::integer);
+    let when = entry.attr("last-rc-change").and_then(pcmk_types::number::integer);
     let when = when.map_or(String::new(), |when| {
         format!(", last-rc-change='{}', exec={}ms", like_ctime(when), text("exec-time"))
     });
@@ -237,7 +238,7 @@ fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) ->
         }
         None => element,
     };
-    let when = entry.attr("last-rc-change").and_then(sched_model::text::integer);
+    let when = entry.attr("last-rc-change").and_then(pcmk_types::number::integer);
     match when {
         Some(when) => {
             let element = element.with("last-rc-change", like_ctime(when));

@@ -1,8 +1,8 @@
 //! A transition that is run in thought: every action does what was expected of it, unless
 //! it is said to fail.
 
+use pcmk_types::key::op_key;
 use sched_model::Cluster;
-use sched_model::key::op_key;
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Kind, Pass, Walk};
 
 use super::Failure;

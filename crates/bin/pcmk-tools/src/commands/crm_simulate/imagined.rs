@@ -5,16 +5,15 @@
 
 use std::hash::{BuildHasher, RandomState};
 
-use ha_types::codes::ExitCode;
 use ha_xml::{Document, EditError, NodeId, NodeRef};
-use sched_model::key::{notify_key, op_key};
-use sched_model::text::{Colours, score};
+use pcmk_types::codes::ExitCode;
+use pcmk_types::key::{notify_key, op_key, transition_magic, unplanned_transition_key};
+use pcmk_types::score::parse_score;
+use pcmk_types::{ExecStatus, FeatureSet};
 use transition::{Action, Resource};
 
 use super::Failure;
 
-/// Whose history entries these are, where the controller's would have its own id.
-const NOBODY: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 /// Who changed it.
 const ORIGIN: &str = "crm_simulate";
 
@@ -332,9 +331,7 @@ impl Imagined {
         let mut pairs = pairs.filter(|pair| pair.is("nvpair") && pair.attr("name") == Some(name));
         let first = pairs.next();
         match pairs.next() {
-            None => {
-                first.and_then(|pair| score(pair.attr("value")?, &Colours::default())).unwrap_or(0)
-            }
+            None => first.and_then(|pair| parse_score(pair.attr("value")?)).unwrap_or(0),
             Some(_) => 0,
         }
     }
@@ -457,7 +454,7 @@ impl Imagined {
         now: i64,
     ) -> Result<(), Failure> {
         let rc = entries.rc;
-        let key = format!("{call}:-1:{}:{NOBODY}", outcome.expected);
+        let key = unplanned_transition_key(call, outcome.expected);
         self.set(
             entry,
             &[
@@ -465,9 +462,9 @@ impl Imagined {
                 ("operation_key", &entries.key),
                 ("operation", entries.task),
                 ("crm-debug-origin", ORIGIN),
-                ("crm_feature_set", sched_model::FEATURE_SET),
+                ("crm_feature_set", FeatureSet::HIGHEST_TEXT),
                 ("transition-key", &key),
-                ("transition-magic", &format!("0:{rc};{key}")),
+                ("transition-magic", &transition_magic(ExecStatus::Done, rc, &key)),
                 ("exit-reason", entries.why),
                 ("call-id", &call.to_string()),
                 ("rc-code", &rc.to_string()),

@@ -1,10 +1,10 @@
 //! What is pretended to have happened before the cluster is looked at.
 
 use cib_client::CallOptions;
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
+use pcmk_types::key::parse_op_key;
+use pcmk_types::score::{INFINITY, readable_score};
 use sched_model::Cluster;
-use sched_model::key::parse_op_key;
-use sched_model::text::INFINITY;
 
 use super::Failure;
 use super::imagined::{Agent, Imagined, Outcome};
@@ -238,8 +238,7 @@ pub(super) fn fail_count(
     let count = format!("fail-count-{rsc}#{task}_{interval_ms}");
     let failures = imagined.fail_count(state, &count).saturating_add(1);
     let is_fatal = task == "stop" || (task == "start" && cluster.options.start_failure_fatal);
-    let failures =
-        if is_fatal || failures >= INFINITY { "INFINITY".to_owned() } else { failures.to_string() };
+    let failures = readable_score(if is_fatal { INFINITY } else { failures });
     let last = format!("last-failure-{rsc}#{task}_{interval_ms}");
     for (name, value) in [(count, failures), (last, now.to_string())] {
         let id = imagined.document().node(state).attr("id").unwrap_or_default();

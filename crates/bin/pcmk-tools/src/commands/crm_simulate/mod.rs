@@ -13,8 +13,8 @@ mod show;
 mod source;
 
 use ha_time::{Here, Style, Time};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 

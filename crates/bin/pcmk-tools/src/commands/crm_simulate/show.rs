@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use sched_model::text::readable_score;
+use pcmk_types::score::readable_score;
 use sched_model::{Cluster, Reports};
 use scheduler::{Plan, Told};
 use status::{Entry, Only, Planned, Show};

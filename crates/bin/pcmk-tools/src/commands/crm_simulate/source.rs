@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::Document;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use schema::Version;
 
 use super::Failure;

@@ -1,14 +1,15 @@
 //! Changes of a ticket's state.
 
 use cib_client::{Call, CallOptions};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
+use pcmk_types::boolean::is_true;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::attributes::ENXIO;
 use crate::cib_source::CibSource;
 use crate::output::Output;
 
-use super::tickets::{Tickets, is_true};
+use super::tickets::Tickets;
 use super::{Asked, End, each, state, unknown};
 
 const EINVAL: ReturnCode = ReturnCode(22);
@@ -63,7 +64,7 @@ pub(super) fn change(
 /// Whether nothing is granted or revoked; if it is, says what that means.
 fn is_harmless(asked: &Asked, ticket: &str, output: &mut Output) -> bool {
     match asked.set.get("granted") {
-        Some(value) if is_true(value) => warn_of_granting(ticket, output),
+        Some(value) if is_true(value.as_str()) => warn_of_granting(ticket, output),
         Some(_) => warn_of_revoking(ticket, output),
         None if asked.delete.iter().any(|name| name.eq_ignore_ascii_case("granted")) => {
             warn_of_revoking(ticket, output);
@@ -116,7 +117,7 @@ fn fill(
 ) -> Result<(), EditError> {
     for (name, value) in asked.set.iter() {
         doc.set_attr(state, name, value)?;
-        if name.eq_ignore_ascii_case("granted") && !was_granted && is_true(value) {
+        if name.eq_ignore_ascii_case("granted") && !was_granted && is_true(value.as_str()) {
             let now = host::now().wall.0.div_euclid(1_000_000_000);
             doc.set_attr(state, "last-granted", &now.to_string())?;
         }

@@ -8,8 +8,8 @@ mod change;
 mod tickets;
 
 use cib_client::{Call, CallOptions};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
 use crate::attributes::{ENXIO, search};

@@ -6,8 +6,8 @@ use std::time::Duration;
 use agent_metadata::linux_ha;
 use execd::standard::SECRET;
 use fenced::{Verdict, engine};
-use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use local_agents::{Installed, NoUnits, Run, run};
+use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use sansio::edge::{ChildEvent, Said};
 
 use super::options::Asked;

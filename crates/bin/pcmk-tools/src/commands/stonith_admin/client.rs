@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use crm_ipc::Flags;
 use fenced::engine::Definition;
 use fenced::{Message, Verdict, options as flags};
-use ha_types::codes::{LegacyCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 /// Of devices and levels; the fencer answers them at once.
 const CALL_S: i64 = 0;

@@ -2,8 +2,8 @@
 
 use fenced::options as flags;
 use ha_time::{Here, Style, Time};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use super::client::{Client, escaped};
 use super::options::Asked;

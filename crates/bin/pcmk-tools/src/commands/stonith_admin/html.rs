@@ -62,7 +62,7 @@ fn preformatted(element: &Element) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ha_types::codes::ExitCode;
+    use pcmk_types::codes::ExitCode;
 
     use super::*;
     use crate::output::Output;

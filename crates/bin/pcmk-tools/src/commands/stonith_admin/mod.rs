@@ -10,7 +10,7 @@ mod html;
 mod options;
 
 use fenced::options as flags;
-use ha_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::output::Output;
 use crate::xml::Element;

@@ -238,8 +238,7 @@ impl Totem {
 
     fn persist_failed(&mut self, id: PersistId, errno: i32) {
         let is_first = self.st.reserve.failed(id);
-        let (file, error) =
-            (Reserve::file_name(self.st.me), ha_types::codes::ReturnCode(errno).text());
+        let (file, error) = (Reserve::file_name(self.st.me), ha_types::errno::text(errno));
         let failure = format!("Cannot write {file} in the state directory: {error}");
         if matches!(self.phase, Phase::Starting(_)) {
             let text = format!(

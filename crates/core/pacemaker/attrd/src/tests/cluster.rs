@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cib::{Call, CallOptions, Cib, Level};
+use cib::{Call, CallOptions, Cib};
 use crm_ipc::{Clients, Codec, Flags, Users};
 use election::{ProcessorTime, State};
 use ha_types::Node;
 use ha_xml::{Document, Form};
 use messages::{Destination, Processes, Received};
+use pcmk_types::FeatureSet;
 use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Output};
 use sansio::{Core, Mono, Now, Wall};
 
@@ -79,7 +80,7 @@ impl World {
     /// All nodes together, at rest.
     pub(super) fn new(nodes: u32) -> Self {
         let nodes: BTreeSet<u32> = (1..=nodes).collect();
-        let cib = Cib::empty(Level::LOWEST, schema_version(), 0);
+        let cib = Cib::empty(FeatureSet::LOWEST, schema_version(), 0);
         let mut world = Self {
             ms: 1000,
             members: BTreeMap::new(),
@@ -147,7 +148,7 @@ impl World {
             codec: Codec::default(),
             cluster_uid: Some(189),
             seed: self.lives,
-            feature_limit: Level::HIGHEST,
+            feature_limit: FeatureSet::HIGHEST,
             age: Arc::new(Age(1_000_000 - self.lives)),
             patterns: Arc::new(Prefixes),
             users: Arc::new(Names),

@@ -4,11 +4,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cib::{Cib, Level};
+use cib::Cib;
 use cib_store::{BaseJob, BaseText, text};
 use crm_ipc::{Codec, Flags, Users};
 use ha_types::Node;
 use messages::{Kind, Received};
+use pcmk_types::FeatureSet;
 use sansio::edge::{Channel, Conn, Credentials, FileStep, FilesFailed, Frame, Input, Output};
 use sansio::{Cancel, Core, Job, Mono, Now, Wall, step};
 use schema::Version;
@@ -71,7 +72,7 @@ fn config() -> Config {
         codec: Codec::default(),
         cluster_uid: Some(CLUSTER),
         seed: 7,
-        feature_limit: Level::HIGHEST,
+        feature_limit: FeatureSet::HIGHEST,
         newest_schema: Version::new(3, 9),
         files: Files { folder: "/cib".into(), writes: false, keep_status: false, random: [3; 16] },
     }
@@ -83,7 +84,7 @@ impl Kit {
     }
 
     pub(super) fn with(change: impl FnOnce(&mut Config)) -> Self {
-        Self::on(Cib::empty(Level::LOWEST, Version::new(3, 9), 1).document(), change)
+        Self::on(Cib::empty(FeatureSet::LOWEST, Version::new(3, 9), 1).document(), change)
     }
 
     /// A daemon with a disk that it writes on.

@@ -26,7 +26,7 @@ pub(super) fn create(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, R
     };
     let top = section::find(editor.document, Some(section)).map(NodeRef::id);
     let is_section = input.is(section)
-        || (editor.level.is_lenient() && input.name().eq_ignore_ascii_case(section));
+        || (editor.level.edits_leniently() && input.name().eq_ignore_ascii_case(section));
     if !is_section {
         add(editor, call, top, input)?;
         return Ok(Done::default());
@@ -51,14 +51,14 @@ fn add(
     let can_be_there = new.is_element() && (new.xml_id().is_none() || id.is_some());
     // Comments are one of a kind until 2.1.7.
     let has_comment = || editor.node(top).children().any(|child| child.kind() == Kind::Comment);
-    let is_comment = !new.is_element() && editor.level.is_lenient();
+    let is_comment = !new.is_element() && editor.level.edits_leniently();
     if can_be_there && find::child(editor.document, top, new.name(), id).is_some()
         || is_comment && has_comment()
     {
         let what = format!("{} already exists", named(new));
         return Err(refused(call, new, Refusal::new(errno::EEXIST, what)));
     }
-    if editor.level.is_lenient() {
+    if editor.level.edits_leniently() {
         return grow(editor, Merge::of(call), top, new);
     }
     let copy = editor.add_copy(top, new)?;
@@ -114,7 +114,7 @@ fn failed(call: &Call<'_>, new: NodeRef<'_>, refusal: &Refusal) -> Result<Docume
     }
     let name = if new.is_element() { new.name() } else { "comment" };
     // Pacemaker 2.1.8 changed the spelling.
-    let attribute = if call.level.is_lenient() { "object_type" } else { "object-type" };
+    let attribute = if call.level.edits_leniently() { "object_type" } else { "object-type" };
     answer.set_attr(update, attribute, name)?;
     answer.set_attr(update, "operation", "cib_create")?;
     answer.set_attr(update, "reason", &refusal.code.legacy().text())?;

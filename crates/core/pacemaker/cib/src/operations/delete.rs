@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use ha_xml::{Document, Kind, NodeId, NodeRef};
+use pcmk_types::FeatureSet;
 
 use super::{Done, find, need_input};
 use crate::call::{Call, Refusal};
 use crate::editor::Editor;
-use crate::level::Level;
 use crate::section;
 
 pub(super) fn delete(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
@@ -16,7 +16,7 @@ pub(super) fn delete(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, R
     let Some(top) = section::find(editor.document, call.section).map(NodeRef::id) else {
         return Ok(Done::default());
     };
-    let lenient = editor.level.is_lenient();
+    let lenient = editor.level.edits_leniently();
     let is_section = call.section.is_some_and(|section| {
         input.is(section) || (lenient && input.name().eq_ignore_ascii_case(section))
     });
@@ -67,8 +67,8 @@ fn shown(document: &Document, view: &Document) -> BTreeSet<NodeId> {
 
 /// Values are compared without regard to case; the id with it, but only until
 /// 2.1.7, where names are without.
-fn fits(level: Level, node: NodeRef<'_>, search: NodeRef<'_>) -> bool {
-    let named = if level.is_lenient() {
+fn fits(level: FeatureSet, node: NodeRef<'_>, search: NodeRef<'_>) -> bool {
+    let named = if level.edits_leniently() {
         let ids = search.xml_id().is_none_or(|id| node.xml_id() == Some(id));
         ids && node.name().eq_ignore_ascii_case(search.name())
     } else {

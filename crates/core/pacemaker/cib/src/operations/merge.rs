@@ -17,7 +17,7 @@ pub(super) struct Merge {
 impl Merge {
     pub(super) fn of(call: &Call<'_>) -> Self {
         let asked = call.has(CallOptions::SCORE_UPDATE);
-        Self { increments: asked || call.level.is_lenient() }
+        Self { increments: asked || call.level.edits_leniently() }
     }
 
     /// Merges `update` into `target`, an element of its name. As deep as the

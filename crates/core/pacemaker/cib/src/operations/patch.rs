@@ -1,8 +1,8 @@
 //! Patchsets carried out on the CIB.
 
-use ha_types::codes::ReturnCode;
 use ha_xml::patchset::{self, Check, PatchError};
-use ha_xml::{NodeId, NodeRef};
+use ha_xml::{Escaping, NodeId, NodeRef};
+use pcmk_types::codes::ReturnCode;
 
 use super::Done;
 use crate::call::{Call, Refusal, errno};
@@ -13,7 +13,7 @@ pub(super) fn apply(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Re
     // No patchset is one that changes nothing.
     let Some(patch) = call.input else { return Ok(done) };
     // A digest of the whole would tell a restricted user whether he guessed right.
-    let digest = Some(editor.level.escaping()).filter(|_| editor.said.is_none());
+    let digest = Some(Escaping::of(editor.level)).filter(|_| editor.said.is_none());
     let check = Check { version: true, digest };
     say(editor, patch);
     patchset::apply(editor.document, patch, check).map_err(|error| {

@@ -3,14 +3,14 @@
 
 use std::fmt::Write as _;
 
-use ha_types::codes::ReturnCode;
-use ha_xml::{EditError, NodeId, NodeRef, patchset};
+use ha_xml::{EditError, Escaping, NodeId, NodeRef, patchset};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::ReturnCode;
 use sansio::mutant;
 
 use super::{Done, find, missing, need_input};
 use crate::call::{Call, Refusal, errno};
 use crate::editor::{Editor, is_configuration};
-use crate::level::Level;
 use crate::section;
 use crate::version::full_version;
 
@@ -19,7 +19,7 @@ pub(super) fn replace(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, 
     if input.is("cib") {
         return replace_all(editor, call, input);
     }
-    let lenient = editor.level.is_lenient();
+    let lenient = editor.level.edits_leniently();
     let names_input = |section: &&str| {
         section.eq_ignore_ascii_case("all")
             || input.is(section)
@@ -57,7 +57,7 @@ fn replace_one(editor: &mut Editor<'_>, node: NodeId, input: NodeRef<'_>) -> Res
     let says_id = editor.node(node).xml_id() == input.xml_id();
     let before = (editor.dirty, editor.counts_as_configuration);
     editor.become_like(node, input)?;
-    if editor.level.is_lenient() {
+    if editor.level.edits_leniently() {
         if !says_id {
             (editor.dirty, editor.counts_as_configuration) = before;
         }
@@ -80,7 +80,7 @@ fn replace_all(
     let (have, new) = (full_version(editor.document.root()), full_version(input));
     let mut refused = String::new();
     if let Some((digest, set)) = call.digest {
-        let escaping = Level::parse(set).escaping();
+        let escaping = Escaping::of(FeatureSet::parse(set));
         let actual = patchset::digest_for(input, Some(set), escaping);
         if !actual.eq_ignore_ascii_case(digest) {
             let shown: String = digest.chars().take(40).collect();

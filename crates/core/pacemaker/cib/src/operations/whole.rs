@@ -1,14 +1,14 @@
 //! Operations on the CIB as a whole: erase, upgrade, bump.
 
-use ha_types::codes::ReturnCode;
 use ha_xml::{EditError, NodeId};
+use pcmk_types::codes::ReturnCode;
+use pcmk_types::number::clipped_integer;
 use schema::UpgradeError;
 
 use super::Done;
 use crate::call::{Call, Refusal};
 use crate::document::skeleton;
 use crate::editor::Editor;
-use crate::score::leading_number;
 use crate::version::FIELDS;
 
 /// Everything goes but the attributes, and `admin_epoch` rises.
@@ -28,7 +28,7 @@ pub(super) fn erase(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Re
 /// know, unless the request names another limit; a step to a newer one raises
 /// `admin_epoch` and sets the rest to 1, and what is counted then comes on top.
 pub(super) fn upgrade(editor: &mut Editor<'_>, call: &Call<'_>) -> Result<Done, Refusal> {
-    let limit = call.schema_max.unwrap_or_else(|| call.level.newest_schema());
+    let limit = call.schema_max.unwrap_or_else(|| crate::newest_schema(call.level));
     let limit = limit.min(call.newest_schema);
     let mut upgraded = editor.document.snapshot();
     let done = schema::upgrade(&mut upgraded, limit).map_err(refused)?;
@@ -62,7 +62,7 @@ pub(super) fn bump(editor: &mut Editor<'_>) -> Result<Done, Refusal> {
 
 /// One more; 1 where there is none.
 fn raise(editor: &mut Editor<'_>, root: NodeId, field: &str) -> Result<(), EditError> {
-    let old = editor.node(root).attr(field).map(|value| leading_number(value).unwrap_or(0));
+    let old = editor.node(root).attr(field).map(|value| clipped_integer(value).unwrap_or(0));
     let new = old.map_or(1, |old| old.saturating_add(1));
     editor.set_attr(root, field, &new.to_string())
 }

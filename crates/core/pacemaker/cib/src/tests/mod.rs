@@ -6,10 +6,11 @@ mod corpus;
 mod expressions;
 mod transactions;
 
-use ha_types::codes::LegacyCode;
-use ha_xml::{Document, Form, ParseOptions, patchset};
+use ha_xml::{Document, Escaping, Form, ParseOptions, patchset};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::LegacyCode;
 
-use crate::{Call, CallOptions, Cib, Level, Operation, Outcome, Refresh};
+use crate::{Call, CallOptions, Cib, Operation, Outcome, Refresh};
 
 const NEWEST: schema::Version = schema::Version::new(3, 9);
 
@@ -70,7 +71,7 @@ fn code(outcome: &Outcome) -> i32 {
 fn a_version_that_goes_back_is_refused_before_it_is_counted() {
     let input = "<cib epoch='4'><configuration><nodes><node id='1' uname='anna'/></nodes>\
                  </configuration></cib>";
-    for level in [Level::LOWEST, Level::HIGHEST] {
+    for level in [FeatureSet::LOWEST, FeatureSet::HIGHEST] {
         let mut cib = cib();
         let outcome = run_with(&mut cib, input, |call| Call { level, ..call });
         assert_eq!(code(&outcome), -205, "{level}");
@@ -96,7 +97,7 @@ fn the_configuration_raises_the_epoch_and_the_status_the_updates() {
 #[test]
 fn a_copy_raises_the_epoch_from_2_1_9_on() {
     let input = "<node id='3' uname='carol'/>";
-    for (level, version) in [(Level::LOWEST, [1, 5, 8]), (Level::HIGHEST, [1, 6, 0])] {
+    for (level, version) in [(FeatureSet::LOWEST, [1, 5, 8]), (FeatureSet::HIGHEST, [1, 6, 0])] {
         let mut cib = cib();
         let outcome = run_with(&mut cib, input, |call| Call {
             section: Some("nodes"),
@@ -116,7 +117,7 @@ fn the_same_section_again_counts_from_2_1_9_on() {
     let old = run_with(&mut cib, nodes, |call| Call {
         operation: Operation::Replace,
         section: Some("nodes"),
-        level: Level::LOWEST,
+        level: FeatureSet::LOWEST,
         ..call
     });
     assert!(old.is_ok() && !old.changed);
@@ -204,7 +205,8 @@ fn a_whole_cib_is_taken_when_it_is_not_older() {
     assert_eq!(outcome.refresh, Refresh::NODES);
     assert_eq!(cib.version().0, [1, 7, 0], "a client's is counted on top");
     let digest = element(&other(9));
-    let digest = patchset::digest_for(digest.root(), Some("3.19.6"), Level::HIGHEST.escaping());
+    let digest =
+        patchset::digest_for(digest.root(), Some("3.19.6"), Escaping::of(FeatureSet::HIGHEST));
     let from_peer = |digest: &'static str| {
         move |call| Call {
             operation: Operation::Replace,
@@ -217,13 +219,13 @@ fn a_whole_cib_is_taken_when_it_is_not_older() {
     let digest: &'static str = Box::leak(digest.into_boxed_str());
     assert!(run_with(&mut cib, &other(9), from_peer(digest)).is_ok());
     assert_eq!(cib.version().0, [1, 9, 7], "a peer's is as it is");
-    assert_eq!(cib.digest(Level::HIGHEST), digest);
+    assert_eq!(cib.digest(FeatureSet::HIGHEST), digest);
 }
 
 #[test]
 fn a_feature_set_above_ours_and_epochs_that_go_back_are_refused() {
     let mut cib = cib();
-    let limited = |call| Call { limit: Some(Level::new(3, 16, 1)), ..call };
+    let limited = |call| Call { limit: Some(FeatureSet::new(3, 16, 1)), ..call };
     assert_eq!(code(&run_with(&mut cib, "<node id='1' uname='x'/>", limited)), -93);
     assert_eq!(code(&run(&mut cib, Operation::Modify, "", "<cib epoch='4'/>")), -205);
     assert_eq!(code(&run(&mut cib, Operation::Modify, "", "<cib admin_epoch='0'/>")), -205);
@@ -324,9 +326,9 @@ fn increments_are_carried_out_when_asked_for_and_always_below_3_19_5() {
     let input = "<node_state id='1' join='2'/>";
     let increment = "<node_state id='1' join='join+=3' x='x++'/>";
     for (level, options, join, x) in [
-        (Level::HIGHEST, CallOptions::NONE, "join+=3", "x++"),
-        (Level::HIGHEST, CallOptions::SCORE_UPDATE, "5", "x++"),
-        (Level::LOWEST, CallOptions::NONE, "5", "1"),
+        (FeatureSet::HIGHEST, CallOptions::NONE, "join+=3", "x++"),
+        (FeatureSet::HIGHEST, CallOptions::SCORE_UPDATE, "5", "x++"),
+        (FeatureSet::LOWEST, CallOptions::NONE, "5", "1"),
     ] {
         let mut cib = cib();
         let status = |call| Call { section: Some("status"), level, options, ..call };
@@ -437,7 +439,7 @@ fn a_part_that_is_made_anew_as_it_was_is_not_told() {
             operation: Operation::Replace,
             section: Some("//node_state"),
             options: CallOptions::XPATH,
-            level: Level::LOWEST,
+            level: FeatureSet::LOWEST,
             ..call
         });
         (code(&outcome), outcome.refresh)

@@ -5,9 +5,10 @@
 
 #![allow(clippy::disallowed_methods, reason = "a test's shell runs the judge")]
 
-use cib::{Call, CallOptions, Cib, Level, Operation, Outcome};
-use ha_types::codes::{ExitCode, ReturnCode};
+use cib::{Call, CallOptions, Cib, Operation, Outcome};
 use ha_xml::{Document, Escaping, Form, ParseOptions};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use sansio::Rng;
 
 use crate::documents::{documents, with_scheduler_cases};
@@ -94,8 +95,8 @@ fn perform(cib: &mut Cib, request: &Request, written: &str) -> Answer {
     let call = Call {
         section: request.section.as_deref(),
         options: request.options.with(CallOptions::NO_MTIME),
-        level: Level::LOWEST,
-        limit: Some(Level::LOWEST),
+        level: FeatureSet::LOWEST,
+        limit: Some(FeatureSet::LOWEST),
         newest_schema: NEWEST,
         ..Call::new(request.operation)
     };

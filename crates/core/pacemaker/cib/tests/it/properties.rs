@@ -1,7 +1,8 @@
 //! What holds of every request from seeds, without the reference.
 
-use cib::{Call, CallOptions, Cib, Level, Operation};
-use ha_xml::{Document, Form, patchset};
+use cib::{Call, CallOptions, Cib, Operation};
+use ha_xml::{Document, Escaping, Form, patchset};
+use pcmk_types::FeatureSet;
 use sansio::Rng;
 
 use crate::requests::{Request, request};
@@ -24,7 +25,7 @@ fn check_requests(documents: &[String]) {
     for seed in 0..120 {
         let mut rng = Rng::new(seed);
         let text = rng.pick(documents).unwrap();
-        let level = if rng.chance(500) { Level::LOWEST } else { Level::HIGHEST };
+        let level = if rng.chance(500) { FeatureSet::LOWEST } else { FeatureSet::HIGHEST };
         let mut cib = Cib::parse(text.as_bytes()).unwrap();
         if cib.validate(NEWEST).is_err() {
             continue;
@@ -47,7 +48,7 @@ fn check_requests(documents: &[String]) {
 }
 
 /// Whether a request that was carried out changed something.
-fn step(cib: &mut Cib, request: &Request, level: Level) -> Result<bool, ()> {
+fn step(cib: &mut Cib, request: &Request, level: FeatureSet) -> Result<bool, ()> {
     let call = Call {
         section: request.section.as_deref(),
         options: request.options.with(CallOptions::NO_MTIME),
@@ -77,7 +78,7 @@ fn step(cib: &mut Cib, request: &Request, level: Level) -> Result<bool, ()> {
     assert!(read.validate(NEWEST).is_ok(), "it is not valid after {request}\n{text}");
     if let Some(patch) = &outcome.patch {
         applies(before, patch, cib.document(), request, level);
-    } else if level == Level::HIGHEST {
+    } else if level == FeatureSet::HIGHEST {
         assert!(cib.document().same_as(&before), "changed without a patchset: {request}");
     }
     Ok(outcome.changed)
@@ -90,9 +91,9 @@ fn applies(
     patch: &Document,
     after: &Document,
     request: &Request,
-    level: Level,
+    level: FeatureSet,
 ) {
-    let check = patchset::Check { version: true, digest: Some(level.escaping()) };
+    let check = patchset::Check { version: true, digest: Some(Escaping::of(level)) };
     match patchset::apply(&mut before, patch.root(), check) {
         Ok(()) => assert!(before.same_as(after), "{request}"),
         Err(error) => {

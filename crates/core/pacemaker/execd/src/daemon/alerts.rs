@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use pcmk_types::ExecStatus;
 use sansio::edge::{Care, ChildEvent, Conn, Level, Output, Spawn};
 
 use super::{Executor, Runs};
 use crate::message::Request;
-use crate::outcome::ExecStatus;
 use crate::standard::{Action, Standard, ended};
 
 /// How long alerts get at the end beyond their own time.

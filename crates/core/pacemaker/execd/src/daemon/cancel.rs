@@ -1,12 +1,13 @@
 //! Actions that are wanted no more.
 
+use pcmk_types::ExecStatus;
 use sansio::edge::Output;
 use sansio::{Now, mutant};
 
 use super::op::{DROP_RECURRING, OpId};
 use super::requests::NOT_THERE_TO_CANCEL;
 use super::{Executor, Runs, Wake};
-use crate::outcome::{ExecStatus, Outcome};
+use crate::outcome::Outcome;
 
 impl Executor {
     /// Cancels one action of a resource: one that waits is told of at once, one

@@ -13,13 +13,14 @@ use std::time::Duration;
 use agent_metadata::linux_ha;
 use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
 
 use super::op::OpId;
 use super::{Executor, Wake};
 use crate::message::Text;
-use crate::outcome::{ExecStatus, Outcome, ocf};
+use crate::outcome::Outcome;
 
 const SERVICE: &str = "stonith-ng";
 /// How often the fencer is looked for before an action fails.
@@ -414,7 +415,7 @@ fn result(root: NodeRef<'_>) -> Outcome {
         Some(rc) => Outcome {
             exit: if rc >= 0 { ocf::OK } else { ocf::UNKNOWN_ERROR },
             status: legacy_status(rc),
-            reason: (rc < 0).then(|| ha_types::codes::LegacyCode(rc).text()),
+            reason: (rc < 0).then(|| pcmk_types::codes::LegacyCode(rc).text()),
             output: None,
         },
         None => Outcome::failed(

@@ -1,14 +1,14 @@
 //! What clients are told.
 
 use crm_ipc::{Flags, IpcError};
-use ha_time::interval::readable as readable_interval;
+use pcmk_types::ExecStatus;
+use pcmk_types::interval::readable_interval;
 use sansio::Now;
 use sansio::edge::{Conn, Level, Output};
 
 use super::Executor;
 use super::op::{CHANGES_ONLY, ORIGINATOR_ONLY, Op};
 use crate::message::{Request, Text};
-use crate::outcome::ExecStatus;
 
 /// What is left of an output that no message has room for, in bytes.
 const OUTPUT_SHORT: usize = 4096;

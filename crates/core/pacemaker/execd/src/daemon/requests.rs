@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use ha_types::codes::LegacyCode;
+use pcmk_types::boolean::is_true;
+use pcmk_types::codes::LegacyCode;
+use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
 use sansio::edge::{Conn, Level};
 use sansio::{Now, mutant};
 
@@ -229,8 +231,10 @@ impl Executor {
     fn check_watchdog(&mut self, request: &Request) -> i32 {
         let wanted = request.data().and_then(|data| data.text("lrmd_watchdog"));
         let sbd = self.config.sbd_timeout_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX));
-        let wanted_ms =
-            ha_time::interval::stonith_watchdog_ms(wanted.unwrap_or("0"), sbd.unwrap_or(0));
+        let wanted_ms = pcmk_types::interval::stonith_watchdog_ms(
+            STONITH_WATCHDOG_TIMEOUT.text(wanted),
+            sbd.unwrap_or(0),
+        );
         let why = match sbd {
             _ if wanted_ms == 0 => return 0,
             None => "configured but SBD not active".to_owned(),
@@ -244,7 +248,7 @@ impl Executor {
         );
         self.log(Level::Critical, text);
         self.out
-            .push(sansio::edge::Output::Exit { code: ha_types::codes::ExitCode::FATAL.status() });
+            .push(sansio::edge::Output::Exit { code: pcmk_types::codes::ExitCode::FATAL.status() });
         0
     }
 
@@ -304,8 +308,4 @@ pub(super) fn reply(rc: i32, call: i32) -> Text {
     text.set("lrmd_origin", "execd").number("lrmd_rc", LegacyCode(rc).0);
     text.number("lrmd_callid", call);
     text
-}
-
-fn is_true(text: &str) -> bool {
-    ["true", "on", "yes", "y", "1"].iter().any(|yes| text.eq_ignore_ascii_case(yes))
 }

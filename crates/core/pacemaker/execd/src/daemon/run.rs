@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use pcmk_types::key::op_key;
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{Care, ChildEvent, Level, Output, Spawn};
 use sansio::{Now, mutant};
 
 use super::op::{Op, OpId, OwnedAgent};
 use super::{Executor, OUTPUT_MAX, Runs, Wake, seconds};
-use crate::outcome::{ExecStatus, Outcome, ocf};
+use crate::outcome::Outcome;
 use crate::standard::{self, Action, Standard};
 
 impl Executor {
@@ -51,7 +53,7 @@ impl Executor {
         let Some(id) = pending.or_else(|| rsc.recurring.iter().find(is_twin).copied()) else {
             return false;
         };
-        let key = standard::key(&op.rsc, &op.action, op.interval_ms);
+        let key = op_key(&op.rsc, &op.action, op.interval_ms);
         self.log(
             Level::Warning,
             format!(
@@ -174,7 +176,7 @@ impl Executor {
             secrets,
             secrets_in_input: false,
             spares_group: op.spares_group(),
-            recorded_as: Some(standard::key(&op.rsc, &op.action, op.interval_ms)),
+            recorded_as: Some(op_key(&op.rsc, &op.action, op.interval_ms)),
         };
         let timeout_ms = match u64::try_from(op.timeout_ms) {
             Ok(0) | Err(_) => u64::MAX,
@@ -285,7 +287,7 @@ impl Executor {
         let (Some(op), Some(said)) = (self.ops.get(&id), standard::output_of(event)) else {
             return;
         };
-        let label = format!("{}[{}]", standard::key(&op.rsc, &op.action, op.interval_ms), said.pid);
+        let label = format!("{}[{}]", op_key(&op.rsc, &op.action, op.interval_ms), said.pid);
         let has_failed = !matches!(event, ChildEvent::Exited { code: 0, .. });
         let stdout = if has_failed { &said.stdout[..] } else { &[] };
         for (level, what, bytes) in

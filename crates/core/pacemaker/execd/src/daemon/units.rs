@@ -13,6 +13,7 @@
 
 use std::time::Duration;
 
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{
     ChildEvent, Level, Output, UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb,
 };
@@ -20,7 +21,7 @@ use sansio::{Mono, Now};
 
 use super::op::OpId;
 use super::{Executor, Wake, seconds};
-use crate::outcome::{ExecStatus, Outcome, ocf};
+use crate::outcome::Outcome;
 use crate::standard::{Goal, Verdict, drop_in, look_again_in, settle_time, unit_name, verdict};
 
 /// How long an action retries on a node that may have no systemd at all.

@@ -51,11 +51,6 @@ impl Standard {
     }
 }
 
-/// What an action is called in logs.
-pub(crate) fn key(rsc: &str, action: &str, interval_ms: u32) -> String {
-    format!("{rsc}_{action}_{interval_ms}")
-}
-
 /// Where agents are looked for, and what they inherit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Places {

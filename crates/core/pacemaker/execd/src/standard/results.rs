@@ -1,10 +1,11 @@
 //! What the end of an agent means.
 
-use ha_time::interval::readable as readable_interval;
+use pcmk_types::interval::readable_interval;
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{ChildEvent, Said};
 
 use super::{REASON_PREFIX, Standard};
-use crate::outcome::{ExecStatus, Outcome, ocf};
+use crate::outcome::Outcome;
 
 /// Reasons are cut at this length, in bytes.
 const REASON_MAX: usize = 128;

@@ -5,10 +5,11 @@
 
 use std::time::Duration;
 
+use pcmk_types::ocf;
 use sansio::edge::UnitState;
 use sansio::mutant;
 
-use crate::outcome::{Outcome, ocf};
+use crate::outcome::Outcome;
 
 /// Kinds of units that are resources; every other name is that of a service.
 const KINDS: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];

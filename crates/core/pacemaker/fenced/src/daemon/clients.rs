@@ -1,7 +1,7 @@
 //! Clients: their requests, and how answers and notifications get to them.
 
 use crm_ipc::{Flags, Text, acknowledgement};
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crm_ipc::{Flags, Text};
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 use sansio::Wall;
 use sansio::edge::{Channel, Credentials, Frame};
 

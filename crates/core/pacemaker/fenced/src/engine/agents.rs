@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use execd::standard::output_of;
-use ha_types::codes::ReturnCode;
+use pcmk_types::codes::ReturnCode;
 use sansio::Now;
 use sansio::edge::{ChildEvent, Level};
 

@@ -1,6 +1,7 @@
 //! Warnings about device parameters whose values have no effect.
 
-use sched_model::text::{integer, interval_ms, milliseconds};
+use pcmk_types::interval::{interval_ms_or_zero, milliseconds};
+use pcmk_types::number::integer;
 
 use super::device::{Check, Device, Traits, entries};
 
@@ -14,7 +15,8 @@ pub(super) fn warnings(device: &Device) -> Vec<String> {
 }
 
 fn problem(device: &Device, name: &str, value: &str) -> Option<&'static str> {
-    let is_duration = |text: &str| milliseconds(text).is_some() || interval_ms(Some(text)) > 0;
+    let is_duration =
+        |text: &str| milliseconds(text).is_some() || interval_ms_or_zero(Some(text)) > 0;
     let delay_is_valid = |entry: &str| is_duration(entry.split_once(':').map_or(entry, |e| e.1));
     let (is_valid, problem) = match name.strip_prefix("pcmk_")? {
         "host_check" => (
@@ -35,7 +37,7 @@ fn problem(device: &Device, name: &str, value: &str) -> Option<&'static str> {
         "action_limit" => (integer(value).is_some(), "expected a number"),
         rest if rest.ends_with("_retries") => (integer(value).is_some(), "expected a number"),
         rest if rest.ends_with("_timeout") => {
-            (interval_ms(Some(value)) >= 1000, "expected a duration of at least 1s")
+            (interval_ms_or_zero(Some(value)) >= 1000, "expected a duration of at least 1s")
         }
         _ => return None,
     };

@@ -270,7 +270,7 @@ impl Engine {
         }
         let reason =
             format!("Device '{WATCHDOG}' can fence only the local node, if it has a watchdog");
-        self.command_ended(now, id, &Verdict::failed(execd::ExecStatus::Error, reason));
+        self.command_ended(now, id, &Verdict::failed(pcmk_types::ExecStatus::Error, reason));
     }
 
     /// An agent has ended. One that failed is tried again while a good part of its time is
@@ -289,7 +289,7 @@ impl Engine {
             timeout_s = device.own_timeout_s(&traits, &command.action).unwrap_or(timeout_s);
             action = remapped(&traits, &command.action).to_owned();
             let own = device.param(&format!("pcmk_{action}_retries"));
-            tries = own.map_or(TRIES, |own| sched_model::text::integer(own).unwrap_or(0));
+            tries = own.map_or(TRIES, |own| pcmk_types::number::integer(own).unwrap_or(0));
             program = spawn::program(&device.def.agent);
         }
         let mut verdict = Verdict::of_agent(&program, timeout_s, event);
@@ -298,7 +298,7 @@ impl Engine {
         }
         self.log_output(program.rsplit('/').next().unwrap_or_default(), event, !verdict.is_ok());
         let early = now.mono.since(run.begun) * 10 < span(timeout_s) * 7;
-        let timed_out = verdict.status == Some(execd::ExecStatus::Timeout);
+        let timed_out = verdict.status == Some(pcmk_types::ExecStatus::Timeout);
         if !verdict.is_ok() && !program.is_empty() {
             let agent = program.rsplit('/').next().unwrap_or_default();
             if run.tries >= tries {
@@ -461,7 +461,7 @@ impl Engine {
         };
         let using = command.device.as_ref().map(|device| format!(" using {device}"));
         let how = match verdict.status {
-            Some(execd::ExecStatus::Done) => format!("returned {}", verdict.exit),
+            Some(pcmk_types::ExecStatus::Done) => format!("returned {}", verdict.exit),
             _ => format!("could not be executed: {}", verdict.status_text()),
         };
         let reason = verdict.reason.as_ref().map(|reason| format!(" ({reason})"));
@@ -487,5 +487,5 @@ impl Engine {
 /// What a command ends with whose device is gone.
 pub(super) fn removed() -> Verdict {
     let reason = "Device was removed before action could be executed";
-    Verdict::failed(execd::ExecStatus::NoFenceDevice, reason)
+    Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason)
 }

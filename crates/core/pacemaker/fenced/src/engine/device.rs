@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use agent_metadata::{Broken, Recovered, linux_ha, recover};
 use ha_xml::NodeRef;
-use sched_model::text::{interval_ms, is_true};
+use pcmk_types::boolean::is_true;
+use pcmk_types::interval::interval_ms_or_zero;
 
 use super::command::CommandId;
 use crate::message::integer;
@@ -229,7 +230,7 @@ impl Device {
     /// below one second counts as unset, because it would kill the agent as soon as it starts.
     pub(crate) fn own_timeout_s(&self, traits: &Traits, action: &str) -> Option<i64> {
         let action = remapped(traits, action);
-        let timeout_ms = interval_ms(self.param(&format!("pcmk_{action}_timeout")));
+        let timeout_ms = interval_ms_or_zero(self.param(&format!("pcmk_{action}_timeout")));
         Some(i64::from(timeout_ms / 1000)).filter(|timeout_s| *timeout_s > 0)
     }
 
@@ -238,7 +239,7 @@ impl Device {
         if !is_fencing(action) {
             return Delay::default();
         }
-        let seconds = |value: Option<&str>| i64::from(interval_ms(value) / 1000);
+        let seconds = |value: Option<&str>| i64::from(interval_ms_or_zero(value) / 1000);
         let max_s = seconds(self.param("pcmk_delay_max"));
         let base = self.param("pcmk_delay_base").unwrap_or_default();
         let base_s = seconds(Some(for_target(base, target)));

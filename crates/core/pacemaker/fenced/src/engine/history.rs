@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::is_true;
+use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level;
-use sched_model::text::is_true;
 
 use super::answers::Notice;
 use super::operation::{Operation, State};
 use super::{Deed, Engine, seconds};
 use crate::message::Message;
 use crate::options;
-use crate::verdict::{Verdict, exit};
+use crate::verdict::Verdict;
 
 /// More than these are cut to half of them, the newest staying.
 const MOST: usize = 500;
@@ -175,7 +176,7 @@ impl Engine {
             operation.state = State::Failed;
             operation.completed = (seconds(now), now.wall.0.rem_euclid(1_000_000_000));
             let reason = "Initiated by earlier fencer process and presumed failed";
-            operation.verdict = Verdict::invalid(exit::EXPIRED, reason);
+            operation.verdict = Verdict::invalid(ExitCode::EXPIRED, reason);
         }
         self.operations.insert(Arc::clone(&id), operation);
         if orphaned {

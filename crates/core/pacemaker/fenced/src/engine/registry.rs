@@ -3,6 +3,7 @@
 use std::collections::btree_map::Entry;
 use std::time::Duration;
 
+use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
@@ -72,9 +73,7 @@ impl Engine {
             .iter()
             .map(|level| match topology.add(level) {
                 Ok(()) => (level.label(), Verdict::ok()),
-                Err(why) => {
-                    (level.label(), Verdict::invalid(crate::verdict::exit::INVALID_PARAM, why))
-                }
+                Err(why) => (level.label(), Verdict::invalid(ExitCode::INVALID_PARAM, why)),
             })
             .collect();
         self.topology = topology;
@@ -228,7 +227,7 @@ impl Engine {
                     LogLevel::Warning,
                     format!("Ignoring topology level {}: {why}", level.label()),
                 );
-                Verdict::invalid(crate::verdict::exit::INVALID_PARAM, why)
+                Verdict::invalid(ExitCode::INVALID_PARAM, why)
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
@@ -14,7 +15,7 @@ use super::topology::{Level, Whom};
 use super::{Client, Deed, Engine, seconds, targeting};
 use crate::message::{Message, integer};
 use crate::options;
-use crate::verdict::{Verdict, exit};
+use crate::verdict::Verdict;
 
 /// Requests that may wait for the first configuration.
 const EARLY_MAX: usize = 100;
@@ -70,7 +71,7 @@ impl Engine {
             _ => {
                 self.log(LogLevel::Error, format!("Unknown request '{op}' from {}", asker.label()));
                 let reason = format!("Unknown IPC request type '{op}' (bug?)");
-                Answer::Now(Verdict::invalid(exit::PROTOCOL, reason))
+                Answer::Now(Verdict::invalid(ExitCode::PROTOCOL, reason))
             }
         };
         match answer {
@@ -203,7 +204,7 @@ impl Engine {
                 printable(action),
                 printable(target)
             );
-            return Answer::Now(Verdict::invalid(exit::INVALID_PARAM, reason));
+            return Answer::Now(Verdict::invalid(ExitCode::INVALID_PARAM, reason));
         }
         let target = self.name_of(target, asker.options & options::NUMBER != 0);
         let text =
@@ -226,7 +227,7 @@ impl Engine {
         if !self.knows_levels {
             if self.early.len() >= EARLY_MAX {
                 let reason = "Too many requests are waiting for the fencer to read the CIB";
-                return Answer::Now(Verdict::failed(execd::ExecStatus::Error, reason));
+                return Answer::Now(Verdict::failed(pcmk_types::ExecStatus::Error, reason));
             }
             let text = "Delaying fencing request until the CIB has been read";
             self.log(LogLevel::Notice, text);
@@ -378,7 +379,7 @@ impl Engine {
                     _ => ("delete", "level"),
                 };
                 let reason = format!("Unprivileged users must {verb} {noun} via CIB");
-                Verdict::invalid(exit::INSUFFICIENT_PRIV, reason)
+                Verdict::invalid(ExitCode::INSUFFICIENT_PRIV, reason)
             }
             ("st_level_add", Some(level), _) => self.change_level(&level, true),
             ("st_level_remove", Some(level), _) => self.change_level(&level, false),
@@ -438,11 +439,11 @@ fn definition(node: ha_xml::NodeRef<'_>) -> Option<Definition> {
 
 fn too_many(what: &str) -> Verdict {
     let reason = format!("Too many {what} are pending on this node");
-    Verdict::failed(execd::ExecStatus::Error, reason)
+    Verdict::failed(pcmk_types::ExecStatus::Error, reason)
 }
 
 fn no_device(reason: &str) -> Verdict {
-    Verdict::failed(execd::ExecStatus::NoFenceDevice, reason)
+    Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason)
 }
 
 /// Whether agents can be told a target: they read lines.

@@ -228,7 +228,7 @@ impl Engine {
         let (target, mut can, mut log) = (target.unwrap_or_default(), false, None);
         if let Some(device) = self.devices.get_mut(device_id) {
             let why = match verdict.status {
-                Some(execd::ExecStatus::Done) => {
+                Some(pcmk_types::ExecStatus::Done) => {
                     format!("list returned error code {}", verdict.exit)
                 }
                 _ => format!(
@@ -259,7 +259,7 @@ impl Engine {
 
     /// A device has said how a target is, or could not.
     pub(super) fn device_told(&mut self, now: Now, id: SearchId, device: &str, verdict: &Verdict) {
-        let done = verdict.status == Some(execd::ExecStatus::Done);
+        let done = verdict.status == Some(pcmk_types::ExecStatus::Done);
         let can = done && KNOWN.contains(&verdict.exit);
         let known = can || (done && verdict.exit == NOT_ITS);
         if !known {
@@ -318,7 +318,7 @@ impl Engine {
             Some(first) => self.schedule(now, id, &first),
             None => {
                 let reason = format!("No device configured for target '{target}'");
-                let verdict = Verdict::failed(execd::ExecStatus::NoFenceDevice, reason);
+                let verdict = Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason);
                 self.command_ended(now, id, &verdict);
             }
         }

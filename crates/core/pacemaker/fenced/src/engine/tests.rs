@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use execd::ExecStatus;
+use pcmk_types::ExecStatus;
 use sansio::Wall;
 use sansio::edge::Said;
 

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use pcmk_types::score::INFINITY;
+
 use super::resources::Invalid;
 use crate::attributes::put;
 use crate::bundle::{Configured, Connection};
@@ -13,7 +15,6 @@ use crate::node_table::{Entry, NodeTable};
 use crate::reasons::Cause;
 use crate::resource::{Bundle, Replica, Variant};
 use crate::role::Discovery;
-use crate::text::INFINITY;
 
 /// How gladly a primitive runs in its own replica.
 const OWN_REPLICA: i32 = 500;

@@ -1,13 +1,15 @@
 //! What is said of resources' meta-attributes.
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::parse_boolean;
+use pcmk_types::number::integer;
+use pcmk_types::score::parse_score_with;
 
 use crate::cluster::Cluster;
 use crate::digest::is_parameter_name;
 use crate::flags::RscFlags;
 use crate::ids::RscIdx;
 use crate::report::Once;
-use crate::text;
 
 const PLACE: &str = "pe__unpack_resource";
 
@@ -69,7 +71,7 @@ impl Cluster {
         }
         if !self.complain_of_default(rsc, "migration-threshold")
             && let Some(word) = resource.meta("migration-threshold")
-            && text::score(word, &self.options.colours).is_some_and(|score| score < 0)
+            && parse_score_with(word, &self.options.colours).is_some_and(|score| score < 0)
         {
             reports.once(Once::NegativeThreshold, PLACE, || {
                 "migration-threshold must be non-negative, using 1 instead".into()
@@ -133,19 +135,19 @@ impl Cluster {
             | "interleave"
             | "ordered"
             | "allow-unhealthy-nodes"
-            | "enabled" => (text::boolean(word).is_some(), "true or false"),
+            | "enabled" => (parse_boolean(word).is_some(), "true or false"),
             "clone-max" | "clone-node-max" | "clone-min" | "promoted-max" | "promoted-node-max"
             | "master-max" | "master-node-max" | "remote-port" => {
-                (text::integer(word).is_some(), "an integer")
+                (integer(word).is_some(), "an integer")
             }
             "migration-threshold" => {
-                (text::score(word, &self.options.colours).is_some(), "an integer or INFINITY")
+                (parse_score_with(word, &self.options.colours).is_some(), "an integer or INFINITY")
             }
             "failure-timeout"
             | "remote-connect-timeout"
             | "interval"
             | "timeout"
-            | "start-delay" => (ha_time::interval::interval_ms(word).is_some(), "a duration"),
+            | "start-delay" => (pcmk_types::interval::interval_ms(word).is_some(), "a duration"),
             _ => return None,
         };
         (!is_valid).then_some(expected)
@@ -154,7 +156,7 @@ impl Cluster {
     fn complain_of_score(&self, rsc: RscIdx, name: &str) {
         let resource = &self[rsc];
         let Some(word) = resource.meta(name) else { return };
-        if text::score(word, &self.options.colours).is_none() {
+        if parse_score_with(word, &self.options.colours).is_none() {
             let text = format!(
                 "Using default (0) for resource {} {name} because '{word}' is not a valid value: \
                  Invalid argument",

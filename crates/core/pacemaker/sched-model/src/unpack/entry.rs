@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use ha_types::codes::agent_status_text;
+use pcmk_types::ExecStatus;
+use pcmk_types::ocf::{self, agent_status_text};
+use pcmk_types::score::INFINITY;
 
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::{EntryId, FailedOp, Status, ocf};
+use crate::history::{EntryId, FailedOp};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::role::{OnFail, Role};
-use crate::text::INFINITY;
 
 /// An entry that is being looked at.
 #[derive(Debug, Clone)]
@@ -21,7 +22,7 @@ pub(super) struct Look {
     pub(super) interval_ms: u32,
     pub(super) expected: i32,
     pub(super) rc: i32,
-    pub(super) status: Status,
+    pub(super) status: ExecStatus,
 }
 
 /// The exit status that takes the place of one that could be read as none.
@@ -56,9 +57,9 @@ impl Cluster {
         }
         let parent = if self[rsc].is(RscFlags::UNIQUE) { rsc } else { self.uber_parent(rsc) };
         match look.status {
-            Status::PENDING => self.note_pending(&look, *last_failure),
-            Status::DONE => self.update_role(&look, look.rc, *last_failure, on_fail),
-            Status::NOT_INSTALLED => {
+            ExecStatus::Pending => self.note_pending(&look, *last_failure),
+            ExecStatus::Done => self.update_role(&look, look.rc, *last_failure, on_fail),
+            ExecStatus::NotInstalled => {
                 let (strategy, role) = self.failure_handling(&look);
                 if strategy == OnFail::Ignore {
                     let text = format!(
@@ -67,7 +68,7 @@ impl Cluster {
                         look.task,
                         self[rsc].id,
                         self[node].name,
-                        look.status.0,
+                        look.status.number(),
                         look.rc,
                         self.histories[entry].id().unwrap_or_default()
                     );
@@ -100,8 +101,8 @@ impl Cluster {
         if matches!(&*task, "notify" | "meta-data") {
             return None;
         }
-        let Some(status) = read.status.filter(|status| status.is_valid()) else {
-            let word = read.status.map(|status| status.0.to_string()).unwrap_or_default();
+        let Some(status) = read.status.filter(|status| status.is_valid_in_history()) else {
+            let word = read.status.map(|status| status.number().to_string()).unwrap_or_default();
             ignored(&which, &format!("with invalid op-status '{word}'"));
             return None;
         };
@@ -125,7 +126,7 @@ impl Cluster {
         on_fail: &mut OnFail,
     ) {
         let Look { rsc, node, .. } = *look;
-        if look.status == Status::NOT_CONNECTED
+        if look.status == ExecStatus::NotConnected
             && self[node].is_remote()
             && let Some(connection) = self[node].connection
             && self[connection].is(RscFlags::MANAGED)
@@ -162,7 +163,7 @@ impl Cluster {
                 cluster.histories[look.entry].id().unwrap_or_default()
             )
         };
-        if look.status == Status::ERROR_HARD {
+        if look.status == ExecStatus::ErrorHard {
             let place = format!("on {}", self[node].name);
             let text = why(self, &place, "hard");
             if look.rc == ocf::NOT_INSTALLED {
@@ -171,7 +172,7 @@ impl Cluster {
                 self.reports.complaint("unpack_rsc_op", text);
             }
             self.add_score(parent, node, -INFINITY);
-        } else if look.status == Status::ERROR_FATAL {
+        } else if look.status == ExecStatus::ErrorFatal {
             self.reports.error("unpack_rsc_op", why(self, "anywhere", "fatal"));
             self.add_score_everywhere(parent, -INFINITY);
         }

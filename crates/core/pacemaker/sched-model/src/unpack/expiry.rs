@@ -2,19 +2,20 @@
 
 use std::sync::Arc;
 
+use pcmk_types::{ExecStatus, ocf};
+
 use super::entry::Look;
 use crate::cluster::{Cluster, ParamCheck};
 use crate::digest::Verdict;
 use crate::failcount::Counting;
 use crate::flags::{Relation, RscFlags};
-use crate::history::{Status, ocf};
 use crate::role::{OnFail, Role};
 
 impl Cluster {
     /// Whether an entry tells of a failure that has expired.
     pub(super) fn check_expiry(&mut self, look: &Look) -> bool {
         let Look { rsc, node, entry, .. } = *look;
-        if look.status == Status::NOT_INSTALLED {
+        if look.status == ExecStatus::NotInstalled {
             return false;
         }
         let is_last_failure = {
@@ -108,7 +109,7 @@ impl Cluster {
         }
         if self[node].online && !self[node].unclean {
             self.reports.log_notice("process_expired_result", || {
-                let interval = crate::text::readable_interval(look.interval_ms);
+                let interval = pcmk_types::interval::readable_interval(look.interval_ms);
                 let (task, id, node) = (&look.task, &self[rsc].id, &self[node].name);
                 format!(
                     "Rescheduling {interval}-interval {task} of {id} on {node} after failure expired"
@@ -137,15 +138,15 @@ impl Cluster {
         }
         if !self.is_bundled(rsc)
             && self.histories[look.entry].is_masked_probe()
-            && (look.status != Status::DONE || look.rc != ocf::NOT_RUNNING)
+            && (look.status != ExecStatus::Done || look.rc != ocf::NOT_RUNNING)
         {
-            look.status = Status::DONE;
+            look.status = ExecStatus::Done;
             look.rc = ocf::NOT_RUNNING;
         }
         match look.status {
-            Status::DONE | Status::ERROR => {}
-            Status::NO_FENCE_DEVICE | Status::NO_SECRETS => {
-                look.status = Status::ERROR_HARD;
+            ExecStatus::Done | ExecStatus::Error => {}
+            ExecStatus::NoFenceDevice | ExecStatus::NoSecrets => {
+                look.status = ExecStatus::ErrorHard;
                 return;
             }
             _ => return,
@@ -159,7 +160,7 @@ impl Cluster {
             self.reports.tolerated_warning("remap_operation", text);
         }
         let as_expected = look.expected >= 0 && look.rc == look.expected;
-        look.status = if as_expected { Status::DONE } else { Status::ERROR };
+        look.status = if as_expected { ExecStatus::Done } else { ExecStatus::Error };
         self.remap_by_rc(look, on_fail, expired);
     }
 
@@ -176,14 +177,14 @@ impl Cluster {
         match look.rc {
             ocf::OK => {
                 if is_probe && look.expected == ocf::NOT_RUNNING {
-                    look.status = Status::DONE;
+                    look.status = ExecStatus::Done;
                     self.log_probe_found(look, "active");
                 }
             }
             ocf::NOT_RUNNING => {
                 let expected = look.expected == look.rc;
                 if is_probe || expected || !self[rsc].is(RscFlags::MANAGED) {
-                    look.status = Status::DONE;
+                    look.status = ExecStatus::Done;
                     self[rsc].role = Role::Stopped;
                     *on_fail = OnFail::Ignore;
                     self[rsc].next_role = Role::Unknown;
@@ -191,7 +192,7 @@ impl Cluster {
             }
             ocf::PROMOTED => {
                 if is_probe && look.rc != look.expected {
-                    look.status = Status::DONE;
+                    look.status = ExecStatus::Done;
                     self.log_probe_found(look, "active and promoted");
                 }
                 if !expired || look.rc == look.expected {
@@ -202,22 +203,24 @@ impl Cluster {
                 if !expired {
                     self[rsc].role = Role::Promoted;
                 }
-                look.status = Status::ERROR;
+                look.status = ExecStatus::Error;
             }
-            ocf::NOT_CONFIGURED => look.status = Status::ERROR_FATAL,
-            ocf::UNIMPLEMENTED if look.interval_ms != 0 => look.status = Status::NOT_SUPPORTED,
-            ocf::UNIMPLEMENTED
+            ocf::NOT_CONFIGURED => look.status = ExecStatus::ErrorFatal,
+            ocf::UNIMPLEMENT_FEATURE if look.interval_ms != 0 => {
+                look.status = ExecStatus::NotSupported;
+            }
+            ocf::UNIMPLEMENT_FEATURE
             | ocf::NOT_INSTALLED
             | ocf::INVALID_PARAM
             | ocf::INSUFFICIENT_PRIV => {
                 if !expired {
                     self.block_if_unrecoverable(look);
                 }
-                look.status = Status::ERROR_HARD;
+                look.status = ExecStatus::ErrorHard;
             }
             _ => {
-                if look.status == Status::DONE {
-                    look.status = Status::ERROR;
+                if look.status == ExecStatus::Done {
+                    look.status = ExecStatus::Error;
                 }
             }
         }

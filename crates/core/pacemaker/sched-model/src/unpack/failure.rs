@@ -1,12 +1,14 @@
 //! Failures: what they say of the role, and what is to be done.
 
+use pcmk_types::ocf;
+use pcmk_types::score::INFINITY;
+
 use super::entry::Look;
 use crate::cluster::Cluster;
-use crate::history::{EntryId, ocf};
+use crate::history::EntryId;
 use crate::ids::RscIdx;
 use crate::reasons::Cause;
 use crate::role::{OnFail, Role};
-use crate::text::INFINITY;
 
 impl Cluster {
     pub(super) fn unpack_failure(

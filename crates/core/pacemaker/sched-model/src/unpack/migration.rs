@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use pcmk_types::{ExecStatus, ocf};
+
 use super::entry::Look;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
-use crate::history::{EntryId, RscHistory, Status, ocf};
+use crate::history::{EntryId, RscHistory};
 use crate::ids::NodeIdx;
 use crate::role::Role;
 
@@ -63,7 +65,7 @@ impl Cluster {
     fn if_done(&self, entry: Option<EntryId>) -> Option<EntryId> {
         entry.filter(|entry| {
             let read = &self.histories[*entry];
-            read.rc == Some(ocf::OK) && read.status == Some(Status::DONE)
+            read.rc == Some(ocf::OK) && read.status == Some(ExecStatus::Done)
         })
     }
 
@@ -101,7 +103,7 @@ impl Cluster {
         monitor.is_some_and(|monitor| {
             let read = &self.histories[monitor];
             read.rc == Some(ocf::NOT_RUNNING)
-                && read.status == Some(Status::DONE)
+                && read.status == Some(ExecStatus::Done)
                 && self.histories.compare(monitor, entry, same_node).is_gt()
         })
     }
@@ -138,7 +140,7 @@ impl Cluster {
         }
         let source_newer = self.non_monitor_after(&id, &ends.source, entry, true);
         let migrate_from = self.find_migrate_from(&id, &ends);
-        let (mut from_rc, mut from_status) = (ocf::OK, Status::PENDING);
+        let (mut from_rc, mut from_status) = (ocf::OK, ExecStatus::Pending);
         if let Some(from) = migrate_from {
             if source_newer {
                 return;
@@ -152,7 +154,7 @@ impl Cluster {
         if source_newer && target_newer {
             return;
         }
-        if from_rc == ocf::OK && from_status == Status::DONE {
+        if from_rc == ocf::OK && from_status == ExecStatus::Done {
             self[rsc].role = Role::Stopped;
             self[rsc].dangling.insert(0, node);
             return;
@@ -160,7 +162,7 @@ impl Cluster {
         self[rsc].role = Role::Started;
         let target = self.node_named(&ends.target);
         let active = target.filter(|target| !target_newer && self[*target].online);
-        if from_status != Status::PENDING {
+        if from_status != ExecStatus::Pending {
             match active {
                 Some(target) => self.add_running(rsc, target, true),
                 None => self.fail_migration(look),

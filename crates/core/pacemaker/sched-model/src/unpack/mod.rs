@@ -18,6 +18,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::FeatureSet;
+use pcmk_types::boolean::is_true;
+use pcmk_types::number::integer;
+use pcmk_types::version::compare_versions;
 
 use crate::action::Actions;
 use crate::attributes::AttrSets;
@@ -27,10 +31,7 @@ use crate::names::Names;
 use crate::reasons::Ledger;
 use crate::report::Reports;
 use crate::rules::Facts;
-use crate::{Patterns, history, options, text};
-
-/// The highest feature set whose documents are understood.
-pub const FEATURE_SET: &str = "3.19.6";
+use crate::{Patterns, history, options};
 
 /// The document is from a version that is not understood.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,7 +43,8 @@ pub struct TooNew {
 impl std::fmt::Display for TooNew {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let theirs = &self.feature_set;
-        write!(f, "the CIB has feature set {theirs}, but Systole supports at most {FEATURE_SET}")
+        let ours = FeatureSet::HIGHEST;
+        write!(f, "the CIB has feature set {theirs}, but Systole supports at most {ours}")
     }
 }
 
@@ -104,7 +106,7 @@ impl Cluster {
         let document = Arc::new(document.snapshot());
         let root = document.root();
         if let Some(theirs) = root.attr("crm_feature_set")
-            && text::compare_versions(Some(theirs), Some(FEATURE_SET)).is_gt()
+            && compare_versions(theirs, FeatureSet::HIGHEST_TEXT).is_gt()
         {
             return Err(TooNew { feature_set: theirs.to_owned() });
         }
@@ -117,10 +119,10 @@ impl Cluster {
         let mut cluster = Self {
             now,
             utc_offset_s,
-            feature_set: FEATURE_SET.into(),
+            feature_set: FeatureSet::HIGHEST_TEXT.into(),
             options: options::read(&document, &facts),
             reports: Reports::default(),
-            quorate: text::is_true(root.attr("have-quorum")),
+            quorate: is_true(root.attr("have-quorum")),
             sanitized,
             patterns,
             nodes: Vec::new(),
@@ -171,7 +173,7 @@ impl Cluster {
         let levels = section.into_iter().flat_map(NodeRef::elements);
         let mut index = 0;
         for level in levels.filter(|n| n.is("fencing-level")) {
-            index = level.attr("index").map_or(index, |word| text::integer(word).unwrap_or(0));
+            index = level.attr("index").map_or(index, |word| integer(word).unwrap_or(0));
             if level.attr("id").is_none_or(str::is_empty) {
                 let text = "Ignoring registration for topology level without ID";
                 self.reports.config_warning(PLACE, text);

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::number::{int_at_least, integer};
+use pcmk_types::score::parse_score_with;
 
 use crate::attributes::{AttrSets, Attrs, put};
 use crate::bundle::Connection;
@@ -25,7 +27,7 @@ impl Cluster {
                 continue;
             };
             let colours = self.options.colours;
-            let score = xml.attr("score").map(|word| (word, text::score(word, &colours)));
+            let score = xml.attr("score").map(|word| (word, parse_score_with(word, &colours)));
             if let Some((word, None)) = score {
                 let name = xml.attr("uname").unwrap_or("without name");
                 let text = format!(
@@ -145,11 +147,11 @@ impl Cluster {
         let mut capacities = Attrs::new();
         utilization.fill(&mut capacities, &facts);
         for (name, value) in &capacities {
-            if text::integer(value).is_none() {
+            if integer(value).is_none() {
                 reports.tolerated_warning("utilization_value", bad_utilization(value));
             }
-            let amount = text::int_at_least(Some(value), i32::MIN);
-            let amount = if text::integer(value).is_none() { 0 } else { amount };
+            let amount = int_at_least(Some(value), i32::MIN);
+            let amount = if integer(value).is_none() { 0 } else { amount };
             node.capacity.entry(Arc::clone(name)).or_insert(amount);
         }
         let site = node.attrs.get("site-name").map(ToString::to_string).or(cluster_name);

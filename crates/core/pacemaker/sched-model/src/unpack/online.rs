@@ -1,12 +1,15 @@
 //! Whether nodes take part.
 
+use pcmk_types::boolean::parse_boolean;
+use pcmk_types::number::integer;
+use pcmk_types::score::INFINITY;
+
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::NodeState;
 use crate::ids::NodeIdx;
 use crate::node::NodeKind;
 use crate::role::Role;
-use crate::text::{self, INFINITY};
 
 impl Cluster {
     pub(super) fn determine_online(&mut self, node: NodeIdx, state: &NodeState) {
@@ -33,10 +36,10 @@ impl Cluster {
     /// Since when a node is a member, in seconds; below 0 where nobody knows.
     fn member_since(&self, state: &NodeState) -> i64 {
         let Some(word) = state.attr("in_ccm") else { return -1 };
-        match text::boolean(word) {
+        match parse_boolean(word) {
             Some(true) => self.now,
             Some(false) => 0,
-            None => text::integer(word).filter(|when| *when >= 0).unwrap_or(-1),
+            None => integer(word).filter(|when| *when >= 0).unwrap_or(-1),
         }
     }
 
@@ -46,7 +49,7 @@ impl Cluster {
             None => 0,
             Some(word) if word.eq_ignore_ascii_case("offline") => 0,
             Some(word) if word.eq_ignore_ascii_case("online") => 1,
-            Some(word) => text::integer(word).unwrap_or(0).max(0),
+            Some(word) => integer(word).unwrap_or(0).max(0),
         }
     }
 
@@ -115,7 +118,7 @@ impl Cluster {
 
     fn termination_requested(&self, node: NodeIdx) -> bool {
         let Some(word) = self.own_attr(node, "terminate") else { return false };
-        text::boolean(word).unwrap_or_else(|| text::integer(word).is_some_and(|when| when > 0))
+        parse_boolean(word).unwrap_or_else(|| integer(word).is_some_and(|when| when > 0))
     }
 
     fn pending_too_long(&mut self, member: i64, online: i64) -> bool {

@@ -3,6 +3,10 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::{is_true, parse_boolean};
+use pcmk_types::interval::interval_ms_or_zero;
+use pcmk_types::number::{int_at_least, integer};
+use pcmk_types::score::parse_score_with;
 
 use crate::attributes::put;
 use crate::cluster::Cluster;
@@ -14,7 +18,6 @@ use crate::report::Once;
 use crate::resource::{CloneOf, Group, Resource, Variant};
 use crate::role::{MultiplyActive, NoQuorum, can_be_unique};
 use crate::sort::merge_sort;
-use crate::text;
 
 const PLACE: &str = "unpack_resources";
 /// What is said where nodes are to be fenced and nothing can fence them.
@@ -139,12 +142,11 @@ impl Cluster {
         let mut utilization = crate::attributes::Attrs::new();
         def.utilization.fill(&mut utilization, &self.facts());
         for (name, value) in &utilization {
-            if text::integer(value).is_none() {
+            if integer(value).is_none() {
                 let text = super::nodes::bad_utilization(value);
                 self.reports.tolerated_warning("utilization_value", text);
             }
-            let amount =
-                text::integer(value).map_or(0, |_| text::int_at_least(Some(value), i32::MIN));
+            let amount = integer(value).map_or(0, |_| int_at_least(Some(value), i32::MIN));
             self[rsc].utilization.entry(Arc::clone(name)).or_insert(amount);
         }
         // What a replica's container took over is no longer the primitive's.
@@ -165,8 +167,9 @@ impl Cluster {
         let in_maintenance = self.options.maintenance;
         let resource = &mut self[rsc];
         let meta = |name: &str| crate::attributes::value(&resource.meta, name);
-        let score = |name: &str| meta(name).and_then(|s| text::score(s, &colours)).unwrap_or(0);
-        let yes = |name: &str| text::is_true(meta(name));
+        let score =
+            |name: &str| meta(name).and_then(|s| parse_score_with(s, &colours)).unwrap_or(0);
+        let yes = |name: &str| is_true(meta(name));
         let mut flags = RscFlags::UNASSIGNED;
         let mut choose = |flag: RscFlags, set: bool| {
             if set {
@@ -177,14 +180,14 @@ impl Cluster {
         };
         let is_connection = resource.def.is_remote_connection();
         let remote = is_connection && meta("container").is_none();
-        choose(RscFlags::CRITICAL, meta("critical").is_none_or(|word| text::is_true(Some(word))));
+        choose(RscFlags::CRITICAL, meta("critical").is_none_or(is_true));
         choose(RscFlags::NOTIFY, yes("notify"));
-        let migrates = meta("allow-migrate").map_or(remote, |word| text::is_true(Some(word)));
+        let migrates = meta("allow-migrate").map_or(remote, is_true);
         choose(RscFlags::MIGRATABLE, migrates);
         let managed = match meta("is-managed") {
             None => true,
             Some(word) if word.eq_ignore_ascii_case("default") => true,
-            Some(word) => text::is_true(Some(word)),
+            Some(word) => is_true(word),
         };
         let maintenance = yes("maintenance") || in_maintenance;
         choose(RscFlags::MANAGED, managed && !maintenance);
@@ -197,10 +200,10 @@ impl Cluster {
         let threshold = match meta("migration-threshold") {
             None => None,
             Some(word) if word.eq_ignore_ascii_case("default") => None,
-            Some(word) => Some(text::score(word, &colours).unwrap_or(0)),
+            Some(word) => Some(parse_score_with(word, &colours).unwrap_or(0)),
         };
         let (priority, stickiness) = (score("priority"), score("resource-stickiness"));
-        let timeout = text::interval_ms(meta("failure-timeout"));
+        let timeout = interval_ms_or_zero(meta("failure-timeout"));
         let multiply_active = multiply_active(meta("multiple-active"));
         let restarts = meta("restart-type").is_some_and(|w| w.eq_ignore_ascii_case("restart"));
         if promotable && !yes("promotable") {
@@ -229,7 +232,7 @@ impl Cluster {
     fn read_reconnect(&mut self, rsc: RscIdx) {
         let params = self.params(rsc, None);
         if let Some(interval) = crate::attributes::value(&params, "reconnect_interval") {
-            let interval = text::interval_ms(Some(interval));
+            let interval = interval_ms_or_zero(Some(interval));
             self[rsc].remote_reconnect_ms = interval;
             self[rsc].failure_timeout = i64::from(interval / 1000);
         }
@@ -325,7 +328,7 @@ impl Cluster {
 
     fn unpack_group(&mut self, rsc: RscIdx, instance: Option<&str>) {
         for (name, once) in [("ordered", Once::GroupOrder), ("collocated", Once::GroupColocation)] {
-            if self[rsc].meta(name).and_then(text::boolean) == Some(false) {
+            if self[rsc].meta(name).and_then(parse_boolean) == Some(false) {
                 self.reports.once(once, "set_group_flag", || {
                     format!(
                         "Support for the '{name}' group meta-attribute is deprecated and will be \
@@ -334,7 +337,7 @@ impl Cluster {
                 });
             }
         }
-        let on = |name: &str| self[rsc].meta(name).and_then(text::boolean).unwrap_or(true);
+        let on = |name: &str| self[rsc].meta(name).and_then(parse_boolean).unwrap_or(true);
         let group = Group { ordered: on("ordered"), colocated: on("collocated") };
         self[rsc].variant = Variant::Group(group);
         let def = Arc::clone(&self[rsc].def);
@@ -357,14 +360,14 @@ impl Cluster {
         let resource = &self[rsc];
         let number = |name: &str, old: &str, default: i32| {
             let word = resource.meta(name).or_else(|| resource.meta(old));
-            word.map_or(default, |word| text::int_at_least(Some(word), 0))
+            word.map_or(default, |word| int_at_least(Some(word), 0))
         };
         let promotable = resource.is(RscFlags::PROMOTABLE);
         let unique = resource.is(RscFlags::UNIQUE);
         let mut clone = CloneOf {
             max: number("clone-max", "", nodes),
             node_max: number("clone-node-max", "", 1),
-            ordered: text::is_true(resource.meta("ordered")),
+            ordered: is_true(resource.meta("ordered")),
             ..CloneOf::default()
         };
         if promotable {

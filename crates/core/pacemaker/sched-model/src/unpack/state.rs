@@ -2,17 +2,20 @@
 
 use std::sync::Arc;
 
+use pcmk_types::ExecStatus;
+use pcmk_types::key::{clone_strip, clone_zero, op_key};
+use pcmk_types::number::integer;
+use pcmk_types::score::INFINITY;
+
 use crate::cluster::{Cluster, Whence};
 use crate::definition::{Definition, Kind};
 use crate::flags::{ActionFlags, RscFlags};
-use crate::history::{EntryId, RscHistory, Status};
+use crate::history::{EntryId, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
-use crate::key::{clone_strip, clone_zero, op_key};
 use crate::node::NodeKind;
 use crate::node_table::{Entry, NodeTable};
 use crate::reasons::Cause;
 use crate::role::{MultiplyActive, OnFail, Role};
-use crate::text::{self, INFINITY};
 
 impl Cluster {
     /// Reads the history of a resource on a node.
@@ -57,7 +60,7 @@ impl Cluster {
     }
 
     fn read_shutdown_lock(&mut self, history: &RscHistory, rsc: RscIdx, node: NodeIdx) {
-        let Some(since) = history.attr("shutdown-lock").and_then(text::integer) else { return };
+        let Some(since) = history.attr("shutdown-lock").and_then(integer) else { return };
         let limit = self.options.shutdown_lock_limit;
         if since == 0 {
             return;
@@ -201,7 +204,7 @@ impl Cluster {
             let entry = &self.histories[*entry];
             let task = entry.task.clone().unwrap_or_default();
             let interval_ms = entry.interval_ms;
-            if interval_ms == 0 || entry.status == Some(Status::PENDING) {
+            if interval_ms == 0 || entry.status == Some(ExecStatus::Pending) {
                 continue;
             }
             let key = op_key(&self[rsc].id, &task, interval_ms);

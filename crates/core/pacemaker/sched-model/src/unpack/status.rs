@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
+use pcmk_types::boolean::is_true;
+use pcmk_types::number::{int_at_least, integer};
+
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::NodeState;
 use crate::ids::NodeIdx;
 use crate::report::Once;
 use crate::role::{NoQuorum, Role};
-use crate::text;
 
 impl Cluster {
     pub(super) fn unpack_status(&mut self) {
@@ -47,10 +49,10 @@ impl Cluster {
         for state in sections.flat_map(ha_xml::NodeRef::elements).filter(|n| n.is("ticket_state")) {
             let Some(id) = state.attr("id").filter(|id| !id.is_empty()) else { continue };
             let ticket = self.tickets.entry(id.into()).or_default();
-            ticket.granted = text::is_true(state.attr("granted"));
-            ticket.standby = text::is_true(state.attr("standby"));
+            ticket.granted = is_true(state.attr("granted"));
+            ticket.standby = is_true(state.attr("standby"));
             if let Some(when) = state.attr("last-granted") {
-                ticket.last_granted = Some(text::integer(when).unwrap_or(0));
+                ticket.last_granted = Some(integer(when).unwrap_or(0));
             }
             let have = if ticket.granted { "have" } else { "do not have" };
             self.reports.info("unpack_ticket_state", || format!("We {have} ticket '{id}'"));
@@ -78,14 +80,14 @@ impl Cluster {
         };
         let state = state.clone_head();
         if self[node].is_remote() {
-            let fenced = text::int_at_least(state.attr("node_fenced"), 0) != 0;
+            let fenced = int_at_least(state.attr("node_fenced"), 0) != 0;
             self[node].remote_was_fenced = fenced;
             return;
         }
         self.add_node_attrs(node, &state.transient, &state.utilization, true);
         self.read_wishes(node);
         let discovery = self.own_attr(node, "resource-discovery-enabled");
-        if discovery.is_some() && !text::is_true(discovery) {
+        if discovery.is_some() && !is_true(discovery) {
             let text = format!(
                 "Ignoring resource-discovery-enabled attribute for {} because disabling resource \
                  discovery is not allowed for cluster nodes",
@@ -121,13 +123,13 @@ impl Cluster {
 
     /// Standby and maintenance, as a node's attributes ask for them.
     fn read_wishes(&mut self, node: NodeIdx) {
-        if text::is_true(self.own_attr(node, "standby")) {
+        if is_true(self.own_attr(node, "standby")) {
             self[node].standby = true;
             self.reports.info("unpack_transient_attributes", || {
                 format!("{} is in standby mode", self[node].name)
             });
         }
-        if text::is_true(self.own_attr(node, "maintenance")) {
+        if is_true(self.own_attr(node, "maintenance")) {
             self[node].maintenance = true;
             self.reports.info("unpack_transient_attributes", || {
                 format!("{} is in maintenance mode", self[node].name)
@@ -174,7 +176,7 @@ impl Cluster {
     }
 
     fn read_remote_attrs(&mut self, node: NodeIdx, state: &NodeState) {
-        let told = text::int_at_least(state.attr("node_in_maintenance"), 0) != 0;
+        let told = int_at_least(state.attr("node_in_maintenance"), 0) != 0;
         self[node].remote_maintenance = told;
         if !self[node].remote_requires_reset {
             self[node].unclean = false;
@@ -190,7 +192,7 @@ impl Cluster {
             self[node].maintenance = true;
         }
         let wish = self.own_attr(node, "resource-discovery-enabled");
-        let disabled = wish.is_some() && !text::is_true(wish);
+        let disabled = wish.is_some() && !is_true(wish);
         if disabled {
             self.complain_of_discovery(node);
         }

@@ -1,10 +1,10 @@
 //! Changes of the configuration: what runs with other parameters is restarted, reloaded,
 //! or its monitors are set up anew.
 
+use pcmk_types::interval::readable_interval;
+use pcmk_types::key::op_key;
 use sched_model::digest::{Digest, Verdict};
 use sched_model::history::EntryId;
-use sched_model::key::op_key;
-use sched_model::text::readable_interval;
 use sched_model::{ActionFlags, Kind, NodeIdx, Relation, RscFlags, RscIdx};
 
 use crate::plan::{End, Plan};

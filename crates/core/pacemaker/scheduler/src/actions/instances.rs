@@ -1,6 +1,7 @@
 //! Actions of what is made of others: groups, clones, bundles.
 
-use sched_model::text::{INFINITY, is_true};
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, Kind, RscFlags, RscIdx};
 
 use crate::plan::Plan;

@@ -1,9 +1,9 @@
 //! What holds within a resource: its own tasks, its members, its instances.
 
+use pcmk_types::score::INFINITY;
 use sched_model::options::Placement;
 use sched_model::reasons::Cause;
 use sched_model::resource::Replica;
-use sched_model::text::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use crate::placement::instances::instance_number;

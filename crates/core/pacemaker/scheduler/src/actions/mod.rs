@@ -11,11 +11,11 @@ mod probes;
 mod recurring;
 pub(crate) mod remote;
 
+use pcmk_types::key::op_key;
 use sched_model::cluster::ParamCheck;
 use sched_model::digest::Verdict;
 use sched_model::failcount::Counting;
 use sched_model::history::EntryId;
-use sched_model::key::op_key;
 use sched_model::{ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
 
 use crate::plan::{End, Plan};

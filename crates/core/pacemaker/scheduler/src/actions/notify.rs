@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use sched_model::key::notify_key;
+use pcmk_types::key::notify_key;
+use pcmk_types::score::INFINITY;
 use sched_model::sort::merge_sort;
-use sched_model::text::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use crate::plan::Plan;

@@ -20,7 +20,7 @@ impl Plan {
                 continue;
             }
             let probed = self.own_attr(node, "probe_complete");
-            if probed.is_some_and(|word| !sched_model::text::is_true(Some(word))) {
+            if probed.is_some_and(|word| !pcmk_types::boolean::is_true(word)) {
                 let key = format!("probe_again-{}", self[node].name);
                 let reprobe = self.cluster_action(&key, "probe_again", Some(node), false);
                 self.actions[reprobe].set_meta("op_no_wait", "true");

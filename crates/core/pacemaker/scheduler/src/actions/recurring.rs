@@ -1,7 +1,7 @@
 //! Recurring operations.
 
+use pcmk_types::key::op_key;
 use sched_model::definition::OpConfig;
-use sched_model::key::op_key;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use crate::plan::{End, Plan};
@@ -130,7 +130,7 @@ impl Plan {
             self.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
         } else if let (Some(node), false) = (node, optional) {
             self.reports.info("recurring_op_for_active", || {
-                let interval = sched_model::text::readable_interval(op.interval_ms);
+                let interval = pcmk_types::interval::readable_interval(op.interval_ms);
                 let (id, node) = (&self[rsc].id, &self[node].name);
                 format!("Start {interval}-interval {} for {id} on {node}", op.name)
             });

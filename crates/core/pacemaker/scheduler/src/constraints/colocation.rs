@@ -4,9 +4,10 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::parse_boolean;
+use pcmk_types::score::INFINITY;
 use sched_model::report::{self, Once};
 use sched_model::sort::insert_sorted;
-use sched_model::text::{self, INFINITY};
 use sched_model::{Kind, Relation, Role, RscFlags, RscIdx};
 
 use super::sets::{Named, Set};
@@ -95,7 +96,7 @@ impl Plan {
         };
         let names = ("with-rsc", "with-rsc-instance");
         let Some(primary) = self.side(xml, PLACE, names, report::Kind::ConfigError) else { return };
-        if xml.attr("symmetrical").and_then(text::boolean) == Some(true) {
+        if xml.attr("symmetrical").and_then(parse_boolean) == Some(true) {
             let text = "The colocation constraint 'symmetrical' attribute has been removed";
             self.reports.config_warning(PLACE, text);
         }

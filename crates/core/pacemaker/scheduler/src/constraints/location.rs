@@ -1,12 +1,13 @@
 //! Locations.
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::{INFINITY, parse_score_with};
 use rules::Match;
 use sched_model::attributes::referenced;
 use sched_model::report::Once;
 use sched_model::role::Discovery;
 use sched_model::rules::{Facts, holds};
-use sched_model::text;
 use sched_model::{NodeIdx, Role, RscIdx};
 
 use super::sets::Named;
@@ -225,14 +226,14 @@ impl Plan {
     fn attribute_score(&self, node: NodeIdx, rsc: RscIdx, attribute: &str) -> i32 {
         let target = self[rsc].meta("container-attribute-target");
         match self.node_attr(node, attribute, target, false) {
-            None => -text::INFINITY,
+            None => -INFINITY,
             Some(value) => self.score_of(value),
         }
     }
 
     /// A score as constraints have them: what is none counts as 0.
     pub(crate) fn score_of(&self, word: &str) -> i32 {
-        text::score(word, &self.options.colours).unwrap_or(0)
+        parse_score_with(word, &self.options.colours).unwrap_or(0)
     }
 
     fn new_location(
@@ -277,7 +278,7 @@ impl Plan {
                 format!("Overall system health of {} is {health}", self[node].name)
             });
             for rsc in self.top.clone() {
-                if health < 0 && text::is_true(self[rsc].meta("allow-unhealthy-nodes")) {
+                if health < 0 && is_true(self[rsc].meta("allow-unhealthy-nodes")) {
                     continue;
                 }
                 let location = self.new_location(rsc, None, None);

@@ -147,7 +147,7 @@ impl Plan {
 
     /// Whether failures of a resource move what it is colocated with.
     fn influences(&self, id: &str, rsc: RscIdx, word: Option<&str>) -> bool {
-        let said = word.and_then(sched_model::text::boolean);
+        let said = word.and_then(pcmk_types::boolean::parse_boolean);
         if word.is_some() && said.is_none() {
             let text = format!("Constraint '{id}' has invalid value for influence (using default)");
             self.reports.config_error("unpack_influence", text);

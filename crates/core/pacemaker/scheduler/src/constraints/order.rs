@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::{is_true, parse_boolean};
+use pcmk_types::number::int_at_least;
+use pcmk_types::score::parse_score;
 use sched_model::report::{self, Once};
-use sched_model::text;
 use sched_model::{ActionFlags, ActionIdx, Kind, Relation, RscFlags, RscIdx};
 
 use super::sets::{Named, Set};
@@ -44,7 +46,7 @@ fn inverse(task: &str) -> Option<&'static str> {
 fn order_kind(kind: Option<&str>, score: Option<&str>) -> OrderKind {
     match (kind, score) {
         (None, Some(score)) => {
-            let score = text::score(score, &text::Colours::default()).unwrap_or(0);
+            let score = parse_score(score).unwrap_or(0);
             if score == 0 { OrderKind::Optional } else { OrderKind::Mandatory }
         }
         (Some("Optional"), _) => OrderKind::Optional,
@@ -87,7 +89,7 @@ impl Plan {
         let kind = order_kind(xml.attr("kind"), xml.attr("score"));
         let symmetrical = xml.attr("symmetrical");
         self.complain_of_order(xml);
-        let both_ways = symmetry(kind, symmetrical.and_then(text::boolean));
+        let both_ways = symmetry(kind, symmetrical.and_then(parse_boolean));
         match self.ordered(xml) {
             Named::Nothing => {}
             Named::Simple => self.unpack_simple_order(xml, kind, both_ways),
@@ -131,7 +133,7 @@ impl Plan {
             }
             _ => {}
         }
-        let symmetrical = xml.attr("symmetrical").and_then(text::boolean);
+        let symmetrical = xml.attr("symmetrical").and_then(parse_boolean);
         self.complain_of_symmetry(id, symmetrical, xml.attr("kind") == Some("Serialize"));
         if xml.attr("first-instance").or_else(|| xml.attr("then-instance")).is_some() {
             self.reports.once(Once::OrderInstance, "get_ordering_resource", || {
@@ -222,7 +224,7 @@ impl Plan {
             return 0;
         }
         if let Some(minimum) = self[first].meta("clone-min") {
-            return text::int_at_least(Some(minimum), 0);
+            return int_at_least(Some(minimum), 0);
         }
         let require_all = xml.attr("require-all");
         if require_all.is_some() {
@@ -232,7 +234,7 @@ impl Plan {
                     .into()
             });
         }
-        i32::from(require_all.is_some() && !text::is_true(require_all))
+        i32::from(require_all.is_some() && !is_true(require_all))
     }
 
     fn order_after_some(
@@ -269,8 +271,7 @@ impl Plan {
         let scored = set.score.is_some() && set.kind.is_none();
         let kind_for_symmetry = if scored { order_kind(None, set.score.as_deref()) } else { kind };
         let in_turn = set.sequential != Some(false);
-        let symmetrical =
-            set.symmetrical.or_else(|| parent_symmetrical.map(|w| text::is_true(Some(w))));
+        let symmetrical = set.symmetrical.or_else(|| parent_symmetrical.map(is_true));
         let both_ways = symmetry(kind_for_symmetry, symmetrical);
         let serialize = kind_for_symmetry == OrderKind::Serialize;
         self.complain_of_symmetry(&set.id, symmetrical, serialize);

@@ -1,8 +1,9 @@
 //! Sets of resources in constraints.
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::parse_boolean;
+use sched_model::RscIdx;
 use sched_model::attributes::referenced;
-use sched_model::{RscIdx, text};
 
 use crate::plan::Plan;
 
@@ -38,7 +39,7 @@ pub(super) enum Named {
 
 fn read(node: NodeRef<'_>) -> Set {
     let owned = |name| node.attr(name).map(str::to_owned);
-    let flag = |name| node.attr(name).and_then(text::boolean);
+    let flag = |name| node.attr(name).and_then(parse_boolean);
     let members = node.elements().filter(|n| n.is("resource_ref"));
     Set {
         source: Some(node.id()),

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::score::INFINITY;
 use sched_model::report::{Kind, Once};
-use sched_model::text::INFINITY;
 use sched_model::{Role, RscFlags, RscIdx};
 
 use super::sets::Named;

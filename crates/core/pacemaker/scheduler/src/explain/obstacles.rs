@@ -3,8 +3,8 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use pcmk_types::score::INFINITY;
 use sched_model::reasons::Cause;
-use sched_model::text::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
 
 use super::NodeReport;

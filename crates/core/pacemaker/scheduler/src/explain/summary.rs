@@ -1,8 +1,8 @@
 //! Words an explanation for administrators: the answer, the details, and the next step.
 
+use pcmk_types::score::readable_score;
 use sched_model::reasons::{Cause, Origin};
 use sched_model::role::NoQuorum;
-use sched_model::text::readable_score;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::obstacles::{Exclusions, FOLLOWS, is_instance_limit, list, task_noun};

@@ -1,6 +1,6 @@
 //! The graph as a drawing (for graphviz).
 
-use sched_model::key::{notify_key, op_key};
+use pcmk_types::key::{notify_key, op_key};
 use sched_model::{ActionFlags, ActionIdx, Relation, RscFlags};
 
 use crate::plan::Plan;

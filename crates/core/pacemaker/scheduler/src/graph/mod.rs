@@ -5,6 +5,7 @@ mod dot;
 
 use std::sync::Arc;
 
+use pcmk_types::options::{OptionSpec, cluster};
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, RscFlags, RscIdx};
 use transition::{Action, Graph, Header, Input, Place, Settings, Synapse};
 
@@ -52,19 +53,19 @@ impl Plan {
     }
 
     fn settings(&self) -> Settings {
-        let option =
-            |name: &str, default: &str| -> Arc<str> { self.options.raw(name, default).into() };
-        let duration = |name: &str| -> Arc<str> { self.options.raw_duration(name, "60s").into() };
-        let migration_limit = option("migration-limit", "-1");
-        let limits = sched_model::text::integer(&migration_limit).is_some_and(|limit| limit > 0);
+        let option = |option: &OptionSpec| -> Arc<str> { self.options.raw(option).into() };
+        let duration =
+            |option: &OptionSpec| -> Arc<str> { self.options.raw_if_valid(option).into() };
+        let migration_limit = option(&cluster::MIGRATION_LIMIT);
+        let limits = pcmk_types::number::integer(&migration_limit).is_some_and(|limit| limit > 0);
         let start_offset = if self.options.start_failure_fatal { "INFINITY" } else { "1" };
         Settings {
             id: 1,
-            cluster_delay: duration("cluster-delay"),
-            stonith_timeout: Some(duration("stonith-timeout")),
+            cluster_delay: duration(&cluster::CLUSTER_DELAY),
+            stonith_timeout: Some(duration(&cluster::STONITH_TIMEOUT)),
             failed_stop_offset: Some("INFINITY".into()),
             failed_start_offset: Some(start_offset.into()),
-            batch_limit: Some(option("batch-limit", "0")),
+            batch_limit: Some(option(&cluster::BATCH_LIMIT)),
             migration_limit: limits.then_some(migration_limit),
             recheck_by: self.recheck_by.into_iter().chain(self.due.get()).min(),
         }
@@ -352,14 +353,14 @@ impl Plan {
         let action = &self.actions[at];
         if &*action.task == "notify" {
             let meta = |name| action.meta(name).unwrap_or_default();
-            return sched_model::key::notify_key(
+            return pcmk_types::key::notify_key(
                 name,
                 meta("notify_type"),
                 meta("notify_operation"),
             );
         }
         let task = action.cancel_task.as_deref().unwrap_or(&action.task);
-        sched_model::key::op_key(name, task, action.interval_ms())
+        pcmk_types::key::op_key(name, task, action.interval_ms())
     }
 
     fn graph_action(&mut self, at: ActionIdx, face: Face) -> Action {

@@ -1,6 +1,6 @@
 //! What cannot start blocks what must be with it.
 
-use sched_model::text::INFINITY;
+use pcmk_types::score::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, Role, RscIdx};
 
 use crate::plan::Plan;

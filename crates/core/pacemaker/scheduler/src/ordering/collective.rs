@@ -1,8 +1,8 @@
 //! Relations of what is made of others: flags summed up, and relations handed down.
 
-use sched_model::key::parse_op_key;
+use pcmk_types::boolean::is_true;
+use pcmk_types::key::parse_op_key;
 use sched_model::reasons::Cause;
-use sched_model::text::is_true;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use super::Changed;

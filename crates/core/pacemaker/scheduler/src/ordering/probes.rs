@@ -1,6 +1,6 @@
 //! Probes come before what depends on what they find.
 
-use sched_model::text::is_true;
+use pcmk_types::boolean::is_true;
 use sched_model::{ActionFlags, ActionIdx, Kind, Relation, Role, RscIdx};
 
 use crate::plan::{End, Order, Plan};

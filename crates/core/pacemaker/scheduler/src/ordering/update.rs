@@ -1,6 +1,6 @@
 //! What one end of a relation means for the other.
 
-use sched_model::key::{notify_key, op_key, parse_op_key};
+use pcmk_types::key::{notify_key, op_key, parse_op_key};
 use sched_model::{
     ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
 };

@@ -1,8 +1,8 @@
 //! Placing a bundle: containers, then what goes with each, then what is inside.
 
+use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::resource::Replica;
 use sched_model::sort::merge_sort;
-use sched_model::text::{INFINITY, add_scores};
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
 use super::causes;

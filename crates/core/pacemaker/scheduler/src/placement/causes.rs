@@ -1,9 +1,10 @@
 //! The causes of score changes and refusals: their wording, origins and remedies.
 
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::INFINITY;
 use sched_model::node::Capacity;
 use sched_model::reasons::Cause;
 use sched_model::role::{Discovery, MultiplyActive};
-use sched_model::text::{INFINITY, is_true};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::plan::{ColocationIdx, Plan};
@@ -160,7 +161,7 @@ pub(crate) fn unmanaged(cluster: &Cluster, rsc: RscIdx) -> Cause {
         return cause("it is not in the configuration, and stop-orphan-resources is false");
     }
     for (name, value) in [("maintenance", true), ("is-managed", false)] {
-        if let Some(holder) = holder(cluster, rsc, name, |word| is_true(Some(word)) == value) {
+        if let Some(holder) = holder(cluster, rsc, name, |word| is_true(word) == value) {
             let id: &str = &cluster[holder].def.id;
             let subject = if holder == rsc { "it" } else { id };
             let remedy = set_meta("manage it again", id, name, &(!value).to_string());

@@ -1,8 +1,9 @@
 //! Placing a clone.
 
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::resource::Variant;
 use sched_model::sort::merge_sort;
-use sched_model::text::{INFINITY, add_scores, is_true};
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
 use crate::plan::{ColocationIdx, Plan};

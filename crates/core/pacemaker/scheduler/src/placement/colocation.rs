@@ -1,7 +1,7 @@
 //! What colocations add to scores and priorities.
 
+use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::node_table::NodeTable;
-use sched_model::text::{INFINITY, add_scores};
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::plan::{Colocation, ColocationIdx, Plan};

@@ -1,9 +1,10 @@
 //! What counts before anything is placed: locks, locations, stickiness, failures.
 
+use pcmk_types::number::integer;
+use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::failcount::Counting;
 use sched_model::options::Placement;
 use sched_model::role::Discovery;
-use sched_model::text::{INFINITY, add_scores, integer};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
 use super::causes;

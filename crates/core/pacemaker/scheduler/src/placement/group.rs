@@ -1,6 +1,6 @@
 //! Placing a group: its members one after the other.
 
-use sched_model::text::{INFINITY, add_scores};
+use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
 
 use super::colocation::Gather;

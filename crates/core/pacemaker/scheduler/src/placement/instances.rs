@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
+use pcmk_types::score::INFINITY;
 use sched_model::node_table::{Entry, NodeTable};
-use sched_model::text::INFINITY;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
 use super::causes;
@@ -316,5 +316,5 @@ impl Plan {
 /// The number of an instance, from its id.
 pub(crate) fn instance_number(id: &str) -> i64 {
     let at = id.rfind(':').or_else(|| id.rfind('-'));
-    at.map_or(0, |at| sched_model::text::integer(&id[at + 1..]).unwrap_or(0))
+    at.map_or(0, |at| pcmk_types::number::integer(&id[at + 1..]).unwrap_or(0))
 }

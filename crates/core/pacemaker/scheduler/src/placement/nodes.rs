@@ -2,10 +2,10 @@
 
 use std::cmp::Ordering;
 
+use pcmk_types::score::INFINITY;
 use sched_model::node_table::NodeTable;
 use sched_model::options::Placement;
 use sched_model::sort::merge_sort;
-use sched_model::text::INFINITY;
 use sched_model::{NodeIdx, RscIdx};
 
 use super::colocation::Gather;

@@ -1,7 +1,7 @@
 //! Placing a primitive.
 
+use pcmk_types::score::INFINITY;
 use sched_model::role::NoQuorum;
-use sched_model::text::INFINITY;
 use sched_model::{ActionFlags, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::causes;

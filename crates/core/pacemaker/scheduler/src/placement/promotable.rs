@@ -3,11 +3,11 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use sched_model::key::clone_strip;
+use pcmk_types::key::clone_strip;
+use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::resource::Variant;
 use sched_model::role::NoQuorum;
 use sched_model::sort::merge_sort;
-use sched_model::text::{INFINITY, add_scores};
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx, Whence};
 
 use super::causes;

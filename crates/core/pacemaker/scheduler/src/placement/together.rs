@@ -1,6 +1,6 @@
 //! Lists of colocations: whose they are, and in which order they count.
 
-use sched_model::text::INFINITY;
+use pcmk_types::score::INFINITY;
 use sched_model::{Kind, RscFlags, RscIdx};
 
 use crate::plan::{ColocationIdx, Plan};

@@ -3,9 +3,9 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use pcmk_types::score::INFINITY;
 use sched_model::node::Capacity;
 use sched_model::options::Placement;
-use sched_model::text::INFINITY;
 use sched_model::{Kind, NodeIdx, RscFlags, RscIdx};
 
 use super::causes;

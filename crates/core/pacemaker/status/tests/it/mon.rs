@@ -55,8 +55,10 @@ fn each_case(mut check: impl FnMut(&Case, &Path)) {
         }
         let cluster = cluster(&file);
         let root = cluster.document.root();
-        let newer =
-            sched_model::text::compare_versions(root.attr("crm_feature_set"), Some("3.16.1"));
+        let newer = pcmk_types::version::compare_versions(
+            root.attr("crm_feature_set").unwrap_or_default(),
+            "3.16.1",
+        );
         if newer.is_gt() || root.attr("execution-date").is_some() {
             continue;
         }

@@ -1,6 +1,6 @@
 //! Kinds of clusters: their levels, and what happens to them.
 
-use cib::Level;
+use pcmk_types::FeatureSet;
 use sansio::Rng;
 use schema::Version;
 
@@ -52,20 +52,20 @@ impl Profile {
 
     pub(super) fn shape(self, rng: &mut Rng, nodes: u32) -> Shape {
         let levels = [
-            Level::LOWEST,
-            Level::LOWEST,
-            Level::new(3, 17, 4),
-            Level::new(3, 19, 0),
-            Level::new(3, 19, 5),
-            Level::HIGHEST,
+            FeatureSet::LOWEST,
+            FeatureSet::LOWEST,
+            FeatureSet::new(3, 17, 4),
+            FeatureSet::new(3, 19, 0),
+            FeatureSet::new(3, 19, 5),
+            FeatureSet::HIGHEST,
         ];
-        let level = rng.pick(&levels).copied().unwrap_or(Level::LOWEST);
-        let above: Vec<Level> = levels.into_iter().filter(|above| *above >= level).collect();
+        let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::LOWEST);
+        let above: Vec<FeatureSet> = levels.into_iter().filter(|above| *above >= level).collect();
         let empty = rng.chance(100);
-        let limit = |rng: &mut Rng| rng.pick(&above).copied().unwrap_or(Level::HIGHEST);
+        let limit = |rng: &mut Rng| rng.pick(&above).copied().unwrap_or(FeatureSet::HIGHEST);
         // CIBs made from nothing are of one level only where all have one limit.
         let limits = match empty || rng.chance(300) {
-            true => (0..nodes).map(|_| Level::HIGHEST).collect(),
+            true => (0..nodes).map(|_| FeatureSet::HIGHEST).collect(),
             false => (0..nodes).map(|_| limit(rng)).collect(),
         };
         let newest = rng.pick(&[Version::new(3, 9), Version::new(3, 10)]).copied();

@@ -14,11 +14,11 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use cib::Level;
 use cpg_client::{Cluster, Event, Routed};
 use crm_ipc::Codec;
 use messages::Kind;
 use observe::Node;
+use pcmk_types::FeatureSet;
 use sansio::edge::{self, Conn, Frame, Input, Output};
 use sansio::{
     Core, Elided, Inspect, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets, TimerId,
@@ -60,7 +60,7 @@ pub(super) struct Setup {
     pub(super) codec: Codec,
     pub(super) work: Work,
     /// The highest feature set that all nodes speak.
-    pub(super) level: Level,
+    pub(super) level: FeatureSet,
 }
 
 /// The client.

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use cib::Level;
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Form};
 use observe::Node;
+use pcmk_types::FeatureSet;
 use sansio::Rng;
 
 use super::lines::{Lines, Role};
@@ -250,7 +250,7 @@ impl Writer {
     }
 
     /// An administrator raises the level.
-    pub(super) fn level(&mut self, lines: &mut Lines, own: usize, level: Level) {
+    pub(super) fn level(&mut self, lines: &mut Lines, own: usize, level: FeatureSet) {
         let data = format!("<cib crm_feature_set=\"{level}\"/>");
         self.order("write: feature set", lines, own, data);
     }

@@ -161,7 +161,8 @@ impl Engine {
     /// Asks all fencers who can, unless another operation does it already.
     pub(super) fn ask_who_can(&mut self, now: Now, id: &Arc<str>) {
         if !self.first_level(id) {
-            let verdict = Verdict::failed(execd::ExecStatus::Error, "All topology levels failed");
+            let verdict =
+                Verdict::failed(pcmk_types::ExecStatus::Error, "All topology levels failed");
             return self.fail(now, id, verdict);
         }
         let Some(operation) = self.operations.get(id) else { return };
@@ -265,7 +266,7 @@ impl Engine {
             self.operations.values().filter(is_handed).map(|o| Arc::clone(&o.id)).collect();
         for id in handed {
             let reason = format!("{name} left the cluster while handling the forwarded request");
-            self.fail(now, &id, Verdict::failed(execd::ExecStatus::Error, reason));
+            self.fail(now, &id, Verdict::failed(pcmk_types::ExecStatus::Error, reason));
         }
         let is_asked = |operation: &&Operation| {
             let by = operation.work.by.as_deref();

@@ -208,7 +208,7 @@ impl Engine {
             // The attempts took longer than the request's timeout. Pacemaker reports that as a
             // timeout, and scripts test for its exit status.
             let reason = "All nodes failed, or are unable, to fence target";
-            Verdict::failed(execd::ExecStatus::Timeout, reason)
+            Verdict::failed(pcmk_types::ExecStatus::Timeout, reason)
         } else if tried {
             operation.verdict.clone()
         } else {

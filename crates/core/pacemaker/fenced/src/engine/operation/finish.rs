@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::codes::ExitCode;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -130,7 +131,7 @@ impl Engine {
         );
         let (ok, topology, phase) =
             (verdict.is_ok(), operation.has_topology(), operation.work.phase);
-        let timed_out = verdict.status == Some(execd::ExecStatus::Timeout);
+        let timed_out = verdict.status == Some(pcmk_types::ExecStatus::Timeout);
         let (device, target) = (operation.work.device.clone(), operation.target().to_owned());
         operation.delegate = Some(from.to_owned());
         operation.verdict = verdict.clone();
@@ -213,7 +214,7 @@ impl Engine {
                     "Required device '{device}' was not executed, and only the target can \
                      execute it"
                 );
-                self.fail(now, id, Verdict::failed(execd::ExecStatus::NoFenceDevice, reason));
+                self.fail(now, id, Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason));
             }
             None => self.conclude(now, id, State::Done, Verdict::ok()),
         }
@@ -315,8 +316,8 @@ impl Engine {
             );
             return self.log(Level::Notice, text);
         }
-        let has_delegate = !matches!(verdict.status, Some(execd::ExecStatus::NoFenceDevice))
-            && verdict.exit != crate::verdict::exit::EXPIRED;
+        let has_delegate = !matches!(verdict.status, Some(pcmk_types::ExecStatus::NoFenceDevice))
+            && verdict.exit != ExitCode::EXPIRED.0;
         if operation.delegate.is_none() && has_delegate {
             operation.delegate = Some(delegate.unwrap_or(from).to_owned());
         }
@@ -342,7 +343,7 @@ impl Engine {
         if operation.state != State::Duplicate || operation.told {
             return;
         }
-        if operation.ours && first.verdict.exit == crate::verdict::exit::EXPIRED {
+        if operation.ours && first.verdict.exit == ExitCode::EXPIRED.0 {
             // An earlier life of that fencer had begun it, and nobody has tried.
             return self.do_it_here(now, id);
         }
@@ -372,7 +373,7 @@ impl Engine {
             operation.asker.label(),
             operation.origin,
             if merged { " (merged)" } else { "" },
-            ha_types::codes::ExitCode(verdict.exit).text(),
+            pcmk_types::codes::ExitCode(verdict.exit).text(),
             verdict.status_text(),
             verdict.because(),
             operation.short_id()
@@ -395,7 +396,7 @@ impl Engine {
     pub(in crate::engine) fn peer_timed_out(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let reason = "Peer did not return fence result within timeout";
-        operation.verdict = Verdict::failed(execd::ExecStatus::Timeout, reason);
+        operation.verdict = Verdict::failed(pcmk_types::ExecStatus::Timeout, reason);
         operation.delay_s = operation.delay_s.min(0);
         let text = format!(
             "Peer's '{}' action targeting {} for client {} timed out | id={}",
@@ -420,7 +421,7 @@ impl Engine {
             operation.asker.label(),
             operation.short_id()
         );
-        operation.verdict = Verdict::failed(execd::ExecStatus::Error, reason);
+        operation.verdict = Verdict::failed(pcmk_types::ExecStatus::Error, reason);
         operation.work.by = None;
         self.log(Level::Notice, text);
         self.ask_peer(now, id, None);
@@ -443,7 +444,7 @@ impl Engine {
         }
         let reason = "Fencing did not complete within a total timeout based on the configured timeout \
                       and retries for any devices attempted";
-        self.fail(now, id, Verdict::failed(execd::ExecStatus::Timeout, reason));
+        self.fail(now, id, Verdict::failed(pcmk_types::ExecStatus::Timeout, reason));
     }
 
     /// The target's watchdog is to end it.
@@ -482,7 +483,7 @@ impl Engine {
             None
         };
         if let Some(reason) = why_not {
-            let verdict = Verdict::failed(execd::ExecStatus::Error, reason);
+            let verdict = Verdict::failed(pcmk_types::ExecStatus::Error, reason);
             if operation.has_topology() && self.next_level(id) {
                 return self.ask_peer(now, id, None);
             }
@@ -513,7 +514,7 @@ impl Engine {
             || (mutant::active("FENCE-6/weaken") && asker.client_name.is_some());
         if !may {
             let reason = "Only root and hacluster may confirm that a node is fenced";
-            return Err(Verdict::invalid(crate::verdict::exit::INSUFFICIENT_PRIV, reason));
+            return Err(Verdict::invalid(ExitCode::INSUFFICIENT_PRIV, reason));
         }
         let target = node.attr("st_target").unwrap_or_default();
         let text = format!("Received manual confirmation that {target} has been fenced");

@@ -197,7 +197,7 @@ impl Operation {
             origin: own.to_owned(),
             delegate: attr("st_delegate"),
             asker,
-            verdict: Verdict::failed(execd::ExecStatus::Error, "The operation is pending"),
+            verdict: Verdict::failed(pcmk_types::ExecStatus::Error, "The operation is pending"),
             handed_to: None,
             relay: None,
             told: false,
@@ -213,7 +213,8 @@ impl Operation {
     /// Reads an entry of a peer's history.
     pub(super) fn of_history(node: NodeRef<'_>) -> Option<Self> {
         let attr = |name: &str| node.attr(name).map(str::to_owned);
-        let number = |name: &str| node.attr(name).and_then(sched_model::text::integer).unwrap_or(0);
+        let number =
+            |name: &str| node.attr(name).and_then(pcmk_types::number::integer).unwrap_or(0);
         let id: Arc<str> = attr("st_remote_op")?.into();
         let asker = Asker { client_name: attr("st_clientname"), ..Asker::default() };
         let origin = attr("st_origin").unwrap_or_default();

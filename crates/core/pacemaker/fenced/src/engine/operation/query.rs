@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::boolean::is_true;
 use sansio::Now;
 use sansio::edge::Level;
-use sched_model::text::is_true;
 
 use super::{Helper, Offer, Operation, Phase, State, Work};
 use crate::engine::device::is_fencing;
@@ -204,7 +204,7 @@ impl Engine {
         if operation.work.helpers.is_empty() && !self.by_watchdog(operation, operation.work.next())
         {
             let reason = "No capable peers replied to device query within timeout";
-            let verdict = Verdict::failed(execd::ExecStatus::Timeout, reason);
+            let verdict = Verdict::failed(pcmk_types::ExecStatus::Timeout, reason);
             return self.fail(now, id, verdict);
         }
         if operation.action == "on" && !operation.has_topology() {
