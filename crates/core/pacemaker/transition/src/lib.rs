@@ -17,4 +17,4 @@ mod write;
 pub use graph::{Action, Graph, Header, Input, Kind, Place, Resource, Settings, Synapse, Text};
 pub use jobs::Jobs;
 pub use read::ReadError;
-pub use walk::{ActionIx, Executor, INFINITY, Initiated, Next, Pass, Progress, Walk};
+pub use walk::{ActionIx, Executor, Initiated, Next, Pass, Progress, Walk};

@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::graph::{Action, Graph, Input, Kind};
+use pcmk_types::score::INFINITY;
 
-/// The priority that aborts everything.
-pub const INFINITY: i32 = 1_000_000;
+use crate::graph::{Action, Graph, Input, Kind};
 
 /// An action by its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
