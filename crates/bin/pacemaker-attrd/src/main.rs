@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use attrd::{Attrs, Config, Patterns, SERVICE};
-use cib::Level;
 use election::ProcessorTime;
 use host::privileges::{Capabilities, Role};
 use host::{Made, Service};
@@ -19,6 +18,7 @@ use messages::Kind;
 use nix::sys::resource::{UsageWho, getrusage};
 use pcmk_daemon::{Arguments, Environment, Started};
 use pcmk_ipc::{ClusterUser, SystemUsers};
+use pcmk_types::FeatureSet;
 use posix_regex::Regex;
 use sansio::Now;
 
@@ -47,7 +47,7 @@ fn serve(given: &Arguments) -> ExitCode {
         (privileges.user, privileges.group) = (None, None);
         privileges.capabilities = Capabilities::All;
     }
-    let respawned = environment.option("respawned").is_some_and(pcmk_daemon::is_true);
+    let respawned = environment.option("respawned").is_some_and(pcmk_types::boolean::is_true);
     process.recorder = pcmk_daemon::recorder();
     if pcmk_ipc::Client::connect(SERVICE).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
@@ -83,7 +83,7 @@ fn serve(given: &Arguments) -> ExitCode {
 fn config(now: Now, stand_alone: bool, user: ClusterUser) -> Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     let feature_limit = pcmk_daemon::feature_limit()
-        .map_or(Level::HIGHEST, |limit| Level::parse(&limit).min(Level::HIGHEST));
+        .map_or(FeatureSet::HIGHEST, |limit| FeatureSet::parse(&limit).min(FeatureSet::HIGHEST));
     Config {
         cluster: cpg_client::Config {
             kind: Some(Kind::ATTRD),

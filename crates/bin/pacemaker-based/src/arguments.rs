@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use cli_help::Opt;
 use pcmk_daemon::{Arguments, Program, Word};
+use pcmk_types::options::Daemon;
 
 /// Where the CIB's files are.
 pub(crate) const CIB_ROOT: &str = "/var/lib/pacemaker/cib";
@@ -34,7 +35,7 @@ pub(crate) const PROGRAM: Program = Program {
     words: &[Word {
         name: "metadata",
         help: "the CIB manager's cluster options, as XML",
-        text: || crate::metadata::METADATA.to_owned(),
+        text: || Daemon::CibManager.metadata(),
     }],
     single_word: false,
 };
@@ -92,7 +93,7 @@ mod tests {
         assert_eq!(command("-s -r /x -qQ"), run(true, false, "/x", 0));
         assert_eq!(command("-sw --cib-root=/x -VV"), run(true, true, "/x", 2));
         assert_eq!(command("-ws"), run(true, true, CIB_ROOT, 0));
-        let metadata = Some(Request::Print(crate::metadata::METADATA.to_owned(), None));
+        let metadata = Some(Request::Print(Daemon::CibManager.metadata(), None));
         assert_eq!(parsed("metadata"), metadata);
         assert_eq!(parsed("-V METADATA"), metadata);
         assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));

@@ -6,7 +6,6 @@
 
 mod arguments;
 mod folder;
-mod metadata;
 mod schemas;
 mod settle;
 mod start;

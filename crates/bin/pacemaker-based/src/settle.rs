@@ -9,11 +9,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use cib_files::Settled;
-use ha_types::codes::ExitCode as Exit;
 use host::privileges::Role;
 use nix::unistd::Uid;
 use pcmk_daemon::{Environment, Options};
 use pcmk_ipc::ClusterUser;
+use pcmk_types::codes::ExitCode as Exit;
 use sansio::edge::Level;
 
 use crate::DAEMON;

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use based::{Based, Config, Files};
-use cib::Level;
 use messages::Kind;
 use pcmk_daemon::Environment;
 use pcmk_ipc::{ClusterUser, SystemUsers};
+use pcmk_types::FeatureSet;
 use sansio::Now;
 
 use crate::arguments::Run;
@@ -25,7 +25,7 @@ pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Bas
     let schemas = environment.option("schema_directory").unwrap_or(SCHEMAS);
     let newest_schema = schemas::newest(Path::new(schemas))?;
     let feature_limit = pcmk_daemon::feature_limit()
-        .map_or(Level::HIGHEST, |limit| Level::parse(&limit).min(Level::HIGHEST));
+        .map_or(FeatureSet::HIGHEST, |limit| FeatureSet::parse(&limit).min(FeatureSet::HIGHEST));
     let files = Files {
         writes: run.disk_writes,
         keep_status: run.stand_alone,

@@ -5,12 +5,10 @@
 //! controller, where tools and administrators depend on them.
 
 mod machine;
-mod metadata;
 
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use cib::Level as Feature;
 use controld::{Config, Controller};
 use host::privileges::Role;
 use host::{Made, Service};
@@ -18,6 +16,8 @@ use machine::ThisMachine;
 use messages::Kind;
 use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, Program, Started, Word};
 use pcmk_ipc::{ClusterUser, SystemUsers};
+use pcmk_types::FeatureSet;
+use pcmk_types::options::Daemon;
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -34,7 +34,7 @@ const PROGRAM: Program = Program {
         Word {
             name: "metadata",
             help: "the controller's cluster options, as XML",
-            text: metadata::metadata,
+            text: || Daemon::Controller.metadata(),
         },
         Word {
             name: "version",
@@ -95,7 +95,7 @@ fn serve(given: &Arguments) -> ExitCode {
 
 fn core_config(now: Now, environment: &Environment, user: ClusterUser) -> Result<Config, String> {
     let feature_limit = pcmk_daemon::feature_limit()
-        .map_or(Feature::HIGHEST, |limit| Feature::parse(&limit).min(Feature::HIGHEST));
+        .map_or(FeatureSet::HIGHEST, |limit| FeatureSet::parse(&limit).min(FeatureSet::HIGHEST));
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     Ok(Config {
         cluster: cpg_client::Config {

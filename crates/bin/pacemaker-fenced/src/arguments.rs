@@ -2,6 +2,7 @@
 
 use cli_help::Opt;
 use pcmk_daemon::{Arguments, LOGFILE_OPTION, Program, Word};
+use pcmk_types::options::Daemon;
 
 /// The daemon's options and commands.
 pub(crate) const PROGRAM: Program = Program {
@@ -15,7 +16,7 @@ pub(crate) const PROGRAM: Program = Program {
     words: &[Word {
         name: "metadata",
         help: "the parameters common to all fence devices, as XML",
-        text: crate::metadata::metadata,
+        text: || Daemon::Fencer.metadata(),
     }],
     single_word: false,
 };
@@ -57,7 +58,7 @@ mod tests {
         }
         let logs = served("-s -VV -l /a").logs;
         assert_eq!((logs.verbosity, logs.log_files), (2, vec!["/a".to_owned()]));
-        assert_eq!(parsed("metadata"), Some(Request::Print(crate::metadata::metadata(), None)));
+        assert_eq!(parsed("metadata"), Some(Request::Print(Daemon::Fencer.metadata(), None)));
         assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));
         assert!(parsed("--bogus").is_none() && parsed("file").is_none());
     }

@@ -5,7 +5,6 @@
 //! where tools, agents and administrators depend on them.
 
 mod arguments;
-mod metadata;
 
 use std::fs::File;
 use std::io::Read;

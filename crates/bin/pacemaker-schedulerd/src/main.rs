@@ -4,8 +4,6 @@
 //! Command line, exit status, files, environment and log lines are those of Pacemaker's
 //! scheduler, where tools and administrators depend on them.
 
-mod metadata;
-
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::ExitCode;
@@ -14,6 +12,7 @@ use host::privileges::Role;
 use host::{Made, Service};
 use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, Program, Started, Word};
 use pcmk_ipc::ClusterUser;
+use pcmk_types::options::Daemon;
 use sansio::Now;
 use sansio::edge::{Level, User};
 use schedulerd::Schedulerd;
@@ -31,7 +30,7 @@ const PROGRAM: Program = Program {
     words: &[Word {
         name: "metadata",
         help: "the scheduler's cluster options, as XML",
-        text: metadata::metadata,
+        text: || Daemon::Scheduler.metadata(),
     }],
     single_word: true,
 };

@@ -3,12 +3,13 @@
 use std::process::ExitCode;
 
 use ha_xml::{Document, EditError, Form};
+use pcmk_types::FeatureSet;
 
 use crate::arguments::{Format, Output};
 
 /// The version of Pacemaker in whose place this one stands.
 pub(crate) const VERSION: &str = "2.1.9";
-const FEATURE_SET: &str = "3.19.6";
+const FEATURE_SET: &str = FeatureSet::HIGHEST_TEXT;
 /// Of the XML of tools.
 const API_VERSION: &str = "2.25";
 /// By their names in the reference.

@@ -126,8 +126,8 @@ fn core_config(
     cluster_user: Account,
 ) -> supervisor::Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    let is_on = |name: &str| settings.option(name).is_some_and(pcmk_daemon::is_true);
-    let delay = settings.option("shutdown_delay").and_then(ha_time::interval::interval_ms);
+    let is_on = |name: &str| settings.option(name).is_some_and(pcmk_types::boolean::is_true);
+    let delay = settings.option("shutdown_delay").and_then(pcmk_types::interval::interval_ms);
     supervisor::Config {
         programs: PROGRAMS.into(),
         environment: place::environment(settings, run.standby),

@@ -4,9 +4,9 @@
 use std::process::ExitCode as Status;
 use std::time::{Duration, Instant, SystemTime};
 
-use ha_types::codes::ExitCode;
 use ha_xml::{Document, EditError, Form};
 use pcmk_ipc::Client;
+use pcmk_types::codes::ExitCode;
 
 /// How long resources have to stop.
 const PATIENCE: Duration = Duration::from_secs(1800);

@@ -1,5 +1,6 @@
 //! The three clocks of [`Now`], read once per input.
 
+use ha_time::{Here, Time, month_abbreviation};
 use nix::time::{ClockId, clock_gettime};
 use sansio::{Mono, Now, Wall};
 
@@ -78,13 +79,13 @@ pub(crate) struct Civil {
     /// `Jan` to `Dec`.
     pub(crate) month: &'static str,
     /// From 1.
-    pub(crate) day: i64,
+    pub(crate) day: u32,
     /// From 0.
-    pub(crate) hour: i64,
+    pub(crate) hour: u32,
     /// From 0.
-    pub(crate) minute: i64,
+    pub(crate) minute: u32,
     /// From 0.
-    pub(crate) second: i64,
+    pub(crate) second: u32,
     /// From 0.
     pub(crate) millisecond: i64,
 }
@@ -92,49 +93,22 @@ pub(crate) struct Civil {
 impl Civil {
     /// `wall` as a clock shows it that is `utc_offset_s` seconds east of UTC.
     pub(crate) fn at(wall: Wall, utc_offset_s: i32) -> Self {
-        let second = wall.0.div_euclid(NANOS) + i64::from(utc_offset_s);
-        let (days, of_day) = (second.div_euclid(86_400), second.rem_euclid(86_400));
-        let (month, day) = month_and_day(days);
+        let time = Time::at(Here { epoch_s: wall.0.div_euclid(NANOS), utc_offset_s });
+        let ((_, month, day), (hour, minute, second)) = (time.gregorian(), time.time_of_day());
         Self {
-            month: MONTHS[month],
+            month: month_abbreviation(month),
             day,
-            hour: of_day / 3600,
-            minute: of_day / 60 % 60,
-            second: of_day % 60,
+            hour,
+            minute,
+            second,
             millisecond: wall.0.rem_euclid(NANOS) / 1_000_000,
         }
     }
 }
 
-const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-
-/// Month (from 0) and day of the day that is `days` after 1970-01-01, in the
-/// Gregorian calendar; counted from a year that begins in March, so that the
-/// leap day is its last.
-fn month_and_day(days: i64) -> (usize, i64) {
-    let of_era = (days + 719_468).rem_euclid(146_097);
-    let year = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let from_march = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * from_march + 2) / 5 + 1;
-    (usize::try_from((from_march + 2) % 12).unwrap_or(0), day)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn calendar_days() {
-        let date = |days| month_and_day(days);
-        assert_eq!(date(0), (0, 1));
-        assert_eq!(date(58), (1, 28));
-        assert_eq!(date(59), (2, 1));
-        assert_eq!(date(11_016), (1, 29), "2000-02-29");
-        assert_eq!(date(20_778), (10, 21), "2026-11-21");
-        assert_eq!(date(-1), (11, 31));
-    }
 
     #[test]
     fn the_zone_shifts_the_clock_face_only() {

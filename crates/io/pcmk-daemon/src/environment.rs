@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use pcmk_types::boolean::is_true;
+
 /// Prefixes of a setting's name, the one that counts first.
 const PREFIXES: [&str; 2] = ["PCMK_", "HA_"];
 
@@ -42,17 +44,6 @@ impl Environment {
     }
 }
 
-/// Pacemaker's words for yes.
-pub fn is_true(value: &str) -> bool {
-    ["true", "on", "yes", "y", "1"].iter().any(|word| value.eq_ignore_ascii_case(word))
-}
-
-/// The value of a boolean setting. None: it is neither a word for yes nor one for no.
-pub(crate) fn boolean(value: &str) -> Option<bool> {
-    let is_false = ["false", "off", "no", "n", "0"].iter().any(|no| value.eq_ignore_ascii_case(no));
-    (is_false || is_true(value)).then_some(!is_false)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -71,7 +62,10 @@ mod tests {
     #[test]
     fn an_invalid_boolean_is_not_false() {
         let values = ["Yes", "OFF", "0", "", "yes # as shipped", "yes\r"];
-        assert_eq!(values.map(boolean), [Some(true), Some(false), Some(false), None, None, None]);
+        assert_eq!(
+            values.map(pcmk_types::boolean::parse_boolean),
+            [Some(true), Some(false), Some(false), None, None, None]
+        );
     }
 
     #[test]

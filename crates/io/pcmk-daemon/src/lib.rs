@@ -27,7 +27,7 @@ use nix::sys::stat::{Mode, umask};
 use nix::unistd::Uid;
 use sansio::Now;
 
-pub use environment::{Environment, is_true};
+pub use environment::Environment;
 pub use program::{
     Arguments, COMMON_OPTIONS, LOGFILE_OPTION, OUTPUT_OPTIONS, Program, Request, Word,
 };

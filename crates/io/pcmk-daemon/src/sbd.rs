@@ -1,6 +1,6 @@
 //! sbd, the watchdog daemon: whether it runs, and the settings that it shares with Pacemaker.
 
-use ha_time::interval::interval_ms;
+use pcmk_types::interval::interval_ms;
 
 /// Whether sbd runs on this node.
 pub fn runs() -> bool {
@@ -25,5 +25,5 @@ pub fn configured_timeout_ms() -> Option<u64> {
 /// `SBD_SYNC_RESOURCE_STARTUP`. None: it is not set or not valid, and sbd uses the default that it
 /// was built with.
 pub fn syncs_startup() -> Option<bool> {
-    crate::environment::boolean(&std::env::var("SBD_SYNC_RESOURCE_STARTUP").ok()?)
+    pcmk_types::boolean::parse_boolean(&std::env::var("SBD_SYNC_RESOURCE_STARTUP").ok()?)
 }

@@ -1,7 +1,8 @@
 //! Finds the settings that do not have the effect that the administrator expects.
 
+use pcmk_types::boolean::parse_boolean;
+
 use crate::Environment;
-use crate::environment::boolean;
 
 /// A setting's name without its prefix, the test of its value, and the values that pass it.
 type Rule = (&'static str, fn(&str) -> bool, &'static str);
@@ -10,7 +11,7 @@ const RULES: [Rule; 9] = [
     ("logfacility", is_facility, "a syslog facility, such as daemon or local0, or none"),
     ("logpriority", is_priority, "emerg, alert, crit, error, warning, notice, info or debug"),
     ("logfile_mode", is_mode, "an octal mode, such as 0660"),
-    ("fail_fast", |value| boolean(value).is_some(), "yes or no"),
+    ("fail_fast", |value| parse_boolean(value).is_some(), "yes or no"),
     ("panic_action", is_panic_action, "reboot, off or crash, with or without the prefix sync-"),
     ("shutdown_delay", is_duration, "a duration, such as 10s"),
     ("node_action_limit", |value| value.parse::<i64>().is_ok(), "a number"),
@@ -38,7 +39,7 @@ pub fn ignored_settings(environment: &Environment) -> Vec<String> {
         Some(format!("Ignoring invalid value '{value}' of PCMK_{name}: use {allowed}"))
     });
     let unsupported = UNSUPPORTED.iter().filter_map(|name| {
-        value_of(name).filter(|value| boolean(value) != Some(false))?;
+        value_of(name).filter(|value| parse_boolean(value) != Some(false))?;
         Some(format!(
             "PCMK_{name} has no effect on Systole's daemons: use PCMK_debug or SYSTOLE_RECORDING"
         ))
@@ -64,7 +65,7 @@ fn is_panic_action(value: &str) -> bool {
 }
 
 fn is_duration(value: &str) -> bool {
-    ha_time::interval::interval_ms(value).is_some()
+    pcmk_types::interval::interval_ms(value).is_some()
 }
 
 #[cfg(test)]

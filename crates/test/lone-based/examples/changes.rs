@@ -12,9 +12,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use cib_client::{Call, CallOptions, Channel, Client};
-use ha_types::codes::LegacyCode;
 use ha_xml::Document;
 use lone_based::{Folder, REFERENCE};
+use pcmk_types::codes::LegacyCode;
 
 const NODES: usize = 3;
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/ring-of-three.sh");

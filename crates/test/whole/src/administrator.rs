@@ -14,10 +14,11 @@
 
 use std::time::Duration;
 
-use cib::{CallOptions, Level, Operation};
+use cib::{CallOptions, Operation};
 use cib_session::{Call, Event, Routed, Session};
 use crm_ipc::Codec;
 use observe::Node;
+use pcmk_types::FeatureSet;
 use sansio::edge::{self, Input, Output};
 use sansio::{
     Core, Elided, Inspect, Mono, NoJob, Now, Outbox, Record, RecordError, Recorded, Secrets,
@@ -36,7 +37,7 @@ pub(crate) struct Administrator {
     node: Node,
     rsc: String,
     /// The feature set that all nodes speak.
-    level: Level,
+    level: FeatureSet,
     session: Session,
     tools: Tools,
     undone_at: Option<Mono>,
@@ -44,7 +45,7 @@ pub(crate) struct Administrator {
 }
 
 impl Administrator {
-    pub(crate) fn new(node: Node, rsc: String, level: Level, codec: Codec) -> Self {
+    pub(crate) fn new(node: Node, rsc: String, level: FeatureSet, codec: Codec) -> Self {
         let tools = Tools::new(codec, node);
         let mut session = Session::new(codec, "administrator", &[], 1);
         session.start();

@@ -25,7 +25,6 @@ use std::time::Duration;
 
 use attrd::Attrs;
 use based::Based;
-use cib::Level;
 use controld::Controller;
 use crm_ipc::{Codec, Users};
 use execd::Executor;
@@ -34,6 +33,7 @@ use fenced::Fencer;
 use fenced::engine::Settings;
 use messages::Kind;
 use observe::Node;
+use pcmk_types::FeatureSet;
 use sansio::edge::{Reset, Spawn};
 use schedulerd::Schedulerd;
 use schema::Version;
@@ -163,9 +163,9 @@ impl controld::Machine for Idle {
 }
 
 impl Whole {
-    fn limit(&self, node: Node) -> Level {
+    fn limit(&self, node: Node) -> FeatureSet {
         let index = usize::try_from(node.0).unwrap_or(1).saturating_sub(1);
-        self.shape.limits.get(index).copied().unwrap_or(Level::HIGHEST)
+        self.shape.limits.get(index).copied().unwrap_or(FeatureSet::HIGHEST)
     }
 
     fn cluster(boot: &Boot<'_>, kind: Kind) -> cpg_client::Config {

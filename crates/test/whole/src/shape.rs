@@ -1,7 +1,7 @@
 //! What a cluster is like: what each node speaks, what is configured, and what must run
 //! when all is well.
 
-use cib::Level;
+use pcmk_types::FeatureSet;
 use sansio::Rng;
 use world::corosync::shape::Shape as Ring;
 
@@ -9,9 +9,9 @@ use world::corosync::shape::Shape as Ring;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shape {
     /// The feature set of the CIB that all begin with.
-    pub level: Level,
+    pub level: FeatureSet,
     /// The highest feature set of each node, from node 1 on; others have no limit.
-    pub limits: Vec<Level>,
+    pub limits: Vec<FeatureSet>,
     /// What stands in `crm_config`, name and value.
     pub options: Vec<(String, String)>,
     /// What there is beside the one resource.
@@ -41,7 +41,7 @@ pub(crate) const TICKET: &str = "site";
 impl Default for Shape {
     fn default() -> Self {
         Self {
-            level: Level::HIGHEST,
+            level: FeatureSet::HIGHEST,
             limits: Vec::new(),
             options: vec![("dc-deadtime".into(), "2s".into())],
             parts: Vec::new(),
@@ -65,14 +65,14 @@ impl Shape {
     /// The shape of a seed.
     pub(crate) fn draw(rng: &mut Rng, nodes: u32) -> Self {
         let levels = [
-            Level::LOWEST,
-            Level::new(3, 17, 4),
-            Level::new(3, 19, 0),
-            Level::HIGHEST,
-            Level::HIGHEST,
+            FeatureSet::LOWEST,
+            FeatureSet::new(3, 17, 4),
+            FeatureSet::new(3, 19, 0),
+            FeatureSet::HIGHEST,
+            FeatureSet::HIGHEST,
         ];
-        let level = rng.pick(&levels).copied().unwrap_or(Level::HIGHEST);
-        let above: Vec<Level> = levels.into_iter().filter(|above| *above >= level).collect();
+        let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::HIGHEST);
+        let above: Vec<FeatureSet> = levels.into_iter().filter(|above| *above >= level).collect();
         let limits = (0..nodes).map(|_| rng.pick(&above).copied().unwrap_or(level)).collect();
         // Fencing that was given up is tried again when the cluster is looked at anew.
         let mut options = vec![
@@ -101,8 +101,8 @@ impl Shape {
     }
 
     /// The highest feature set that all nodes speak.
-    pub(crate) fn common_limit(&self) -> Level {
-        self.limits.iter().copied().min().unwrap_or(Level::HIGHEST)
+    pub(crate) fn common_limit(&self) -> FeatureSet {
+        self.limits.iter().copied().min().unwrap_or(FeatureSet::HIGHEST)
     }
 
     /// The value of an option.

@@ -30,7 +30,7 @@ impl Telling {
         let number = |part: i32| u64::try_from(part).unwrap_or(0);
         let version = (number(admin), number(epoch), number(updates));
         if self.told.replace(version) != Some(version) {
-            let digest = self.core.cib().digest(cib::Level::HIGHEST);
+            let digest = self.core.cib().digest(pcmk_types::FeatureSet::HIGHEST);
             self.out.push_back(Output::Observe(Event::State { version, digest }));
         }
     }

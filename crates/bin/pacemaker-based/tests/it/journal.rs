@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use cib_client::{Call, CallOptions, Channel, Client};
-use ha_types::codes::LegacyCode;
 use ha_xml::Document;
 use lone_based::{Based, Folder, Mode, Setup};
 use nix::sys::signal::Signal;
+use pcmk_types::codes::LegacyCode;
 
 const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-based");
 const WRITERS: usize = 4;

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use cib::Level;
 use cib_session::{Event as CibEvent, Session};
 use cpg_client::{Cluster, Event};
 use crm_ipc::{Clients, Codec, Users};
 use election::ProcessorTime;
 use ha_types::Node;
+use pcmk_types::FeatureSet;
 use sansio::edge::{self, Daemon, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Outbox};
 
@@ -64,7 +64,7 @@ pub struct Config {
     /// Makes the ids of clients, which grant nothing.
     pub seed: u64,
     /// The highest feature set that is spoken.
-    pub feature_limit: Level,
+    pub feature_limit: FeatureSet,
     /// What makes one candidate for the writer older than another.
     pub age: Arc<dyn ProcessorTime>,
     /// Reads patterns of clients.
@@ -88,7 +88,7 @@ pub struct Attrs {
     pub(crate) clients: Clients,
     pub(crate) own: Option<Own>,
     /// As which version we speak.
-    pub(crate) level: Level,
+    pub(crate) level: FeatureSet,
     pub(crate) table: Table,
     pub(crate) delays: Delays,
     pub(crate) writer: Writer,

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cib::{Cib, Level};
+use cib::Cib;
 use cib_store::{BaseJob, BaseText};
 use cpg_client::{Cluster, Event, Routed};
 use crm_ipc::{Clients, Codec, Users};
+use pcmk_types::FeatureSet;
 use sansio::edge::{self, Conn, Input, Output};
 use sansio::{
     Core, Elided, Mono, Now, Outbox, Record, RecordError, Recorded, Secrets, TimerId, TimerTable,
@@ -48,7 +49,7 @@ pub struct Config {
     /// Makes the ids of clients, which grant nothing.
     pub seed: u64,
     /// The highest feature set that is spoken.
-    pub feature_limit: Level,
+    pub feature_limit: FeatureSet,
     /// The newest schema that is installed.
     pub newest_schema: Version,
     /// The files that the CIB is read from and kept in.
@@ -92,7 +93,7 @@ pub struct Based {
     pub(crate) overtaken: u32,
     pub(crate) leaving: Option<Leaving>,
     pub(crate) congested: bool,
-    pub(crate) feature_limit: Level,
+    pub(crate) feature_limit: FeatureSet,
     pub(crate) newest_schema: Version,
     /// When a patch carries a digest again.
     pub(crate) next_digest: Mono,
@@ -119,7 +120,7 @@ impl Based {
     pub fn new(now: Now, config: Config, users: Arc<dyn Users>) -> Self {
         let disk = Disk::new(&config);
         let mut based = Self {
-            cib: Cib::empty(Level::LOWEST, config.newest_schema, 0),
+            cib: Cib::empty(FeatureSet::LOWEST, config.newest_schema, 0),
             cluster: config.cluster.map(Cluster::new),
             clients: Clients::new(config.codec, config.cluster_uid, config.seed),
             users,
@@ -190,7 +191,7 @@ impl Based {
     }
 
     /// As which version we speak.
-    pub(crate) fn level(&self) -> Level {
+    pub(crate) fn level(&self) -> FeatureSet {
         level::of_cib(self.cib.level(), self.feature_limit)
     }
 

@@ -88,6 +88,6 @@ mod rc {
 
     /// What it means.
     pub(crate) fn text(code: i32) -> String {
-        ha_types::codes::LegacyCode(code).text()
+        pcmk_types::codes::LegacyCode(code).text()
     }
 }

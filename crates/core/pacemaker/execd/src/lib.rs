@@ -28,7 +28,7 @@ pub mod standard;
 
 pub use daemon::{Config, Executor};
 pub use message::{Data, Text};
-pub use outcome::{ExecStatus, Outcome, ocf};
+pub use outcome::Outcome;
 
 /// The service's name.
 pub const SERVICE: &str = "lrmd";

@@ -4,8 +4,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use crm_ipc::{Clients, Codec, Flags, Text, Users, acknowledgement};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use sansio::edge::{
     Conn, Credentials, Daemon, FileError, FileFound, FilesId, FilesOutcome, Frame, Input, Lane,
     Level, Output, User,
@@ -297,7 +298,7 @@ impl Schedulerd {
         });
         self.before = None;
         let verdict = Verdict { file, errors: true, ..Verdict::default() };
-        let reply = Reply::to(request.root(), sched_model::FEATURE_SET).and_then(|mut reply| {
+        let reply = Reply::to(request.root(), FeatureSet::HIGHEST_TEXT).and_then(|mut reply| {
             reply.empty_graph()?;
             reply.text(&verdict)
         });

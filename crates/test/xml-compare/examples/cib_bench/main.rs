@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use cib::{Call, Cib, Level, Operation};
+use cib::{Call, Cib, Operation};
 use ha_xml::Document;
 use nix::time::{ClockId, clock_gettime};
+use pcmk_types::FeatureSet;
 
 /// Debian 12 knows no newer one.
 const NEWEST: schema::Version = schema::Version::new(3, 9);
@@ -60,8 +61,8 @@ fn change(cib: &mut Cib, section: &str, input: &str, round: usize) -> Duration {
         input: Some(input.root()),
         origin: Some("node01"),
         stamp: "Sat Nov 28 12:00:00 2026",
-        level: Level::LOWEST,
-        limit: Some(Level::LOWEST),
+        level: FeatureSet::LOWEST,
+        limit: Some(FeatureSet::LOWEST),
         newest_schema: NEWEST,
         ..Call::new(Operation::Modify)
     };

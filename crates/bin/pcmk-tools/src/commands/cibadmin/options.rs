@@ -1,7 +1,7 @@
 //! The command line.
 
 use cib_client::CallOptions;
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 
 use crate::getopt::{self, Opt, Said, Value};
 use crate::input::Origin;

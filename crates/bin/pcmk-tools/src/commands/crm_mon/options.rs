@@ -1,6 +1,6 @@
 //! The command line of `crm_mon`.
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 use status::{Sections, Show};
 
 use crate::arguments::{Opt, Parsed};
@@ -326,7 +326,7 @@ fn refuse_cgi(of_file: bool, has_agent: bool, mode: Mode) -> Result<(), Refusal>
 }
 
 fn interval(text: &str) -> Result<u32, Refusal> {
-    ha_time::interval::interval_ms(text)
+    pcmk_types::interval::interval_ms(text)
         .ok_or_else(|| (ExitCode::USAGE, format!("Invalid value for -i: {text}")))
 }
 
@@ -380,7 +380,7 @@ fn sections(
     for (_, level) in levels {
         fencing = match level.as_str() {
             "" => 2,
-            level => sched_model::text::int_at_least(Some(level), 0),
+            level => pcmk_types::number::int_at_least(Some(level), 0),
         };
         if fencing > 3 {
             return Err(usage("Fence history must be 0-3"));

@@ -424,7 +424,7 @@ impl Asked {
                 self.level =
                     Some(level.map_err(|_| format!("Invalid check level setting: {value}"))?);
             }
-            "timeout" => self.timeout_ms = ha_time::interval::milliseconds(value).unwrap_or(-1),
+            "timeout" => self.timeout_ms = pcmk_types::interval::milliseconds(value).unwrap_or(-1),
             "resource" => self.resource = given(),
             "quiet" => self.quiet = true,
             "all" => self.all = true,

@@ -1,6 +1,6 @@
 //! The command line: what is asked for.
 
-use ha_types::codes::ExitCode;
+use pcmk_types::codes::ExitCode;
 
 use crate::arguments::{Opt, Parsed};
 use crate::cib_source::Place;

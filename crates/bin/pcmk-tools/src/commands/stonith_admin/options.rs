@@ -247,7 +247,7 @@ pub(super) fn read(given: &Parsed, verbosity: usize) -> Result<Asked, String> {
             format!("Cannot parse integer value “{text}” for {option}")
         }),
     };
-    let tolerance = given.value("tolerance").and_then(ha_time::interval::milliseconds);
+    let tolerance = given.value("tolerance").and_then(pcmk_types::interval::milliseconds);
     Ok(Asked {
         name: text("tag").map_or("stonith_admin".into(), |tag| format!("stonith_admin.{tag}")),
         params: params(given)?,
