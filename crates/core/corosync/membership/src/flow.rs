@@ -17,8 +17,9 @@ use sansio::edge::{Level, Output, PersistId};
 use sansio::{Core, Now};
 use totem::{Class, ExitReason, QueueLevel};
 
+use crate::daemon::{EXIT_KILLED, EXIT_NOT_STORED, Writer};
 use crate::map::Reaction;
-use crate::{EXIT_KILLED, EXIT_NOT_STORED, Membership, Writer, addressee, translate};
+use crate::{Membership, addressee, translate};
 
 /// The only message whose sender and source are surely the same node.
 const JOIN: u8 = 3;

@@ -1,7 +1,10 @@
+use std::time::Duration;
+
 use corosync_conf::{Files, Host, Interface};
+use ha_types::Node;
 use observe::Event;
-use sansio::edge::{Channel, Credentials, Who};
-use sansio::{run_due, step};
+use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Level, Output, Who};
+use sansio::{Core, Mono, NoJob, Now, run_due, step};
 
 use super::*;
 use crate::stats::Seen;

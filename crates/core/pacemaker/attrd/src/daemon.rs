@@ -1,19 +1,18 @@
 //! The core: what comes in finds its way, what goes out is queued.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use cib::Level;
 use cib_session::{Event as CibEvent, Session};
 use cpg_client::{Cluster, Event};
-use crm_ipc::{Clients, Codec, Users};
-use election::ProcessorTime;
+use crm_ipc::Clients;
 use ha_types::Node;
 use sansio::edge::{self, Daemon, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Outbox};
 
 use crate::access::AccessChecks;
 use crate::alerts::Alerts;
+use crate::config::Config;
 use crate::delays::Delays;
 use crate::restore::Restoration;
 use crate::table::Table;
@@ -38,39 +37,6 @@ const PATIENCE: u32 = 300;
 pub(crate) mod exit {
     pub(crate) const FATAL: u8 = 100;
     pub(crate) const DISCONNECT: u8 = 102;
-}
-
-/// Reads patterns of clients: extended regular expressions, as the C library has
-/// them. Handed in, as a core cannot ask it.
-pub trait Patterns: Send + Sync {
-    /// Those of `names` that match.
-    ///
-    /// # Errors
-    /// What is wrong with the pattern.
-    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String>;
-}
-
-/// What a daemon is made from.
-#[derive(Clone)]
-pub struct Config {
-    /// The conversation with the membership daemon.
-    pub cluster: cpg_client::Config,
-    /// Without the CIB: nothing is written there.
-    pub stand_alone: bool,
-    /// How texts travel on local connections.
-    pub codec: Codec,
-    /// The cluster's own user.
-    pub cluster_uid: Option<u32>,
-    /// Makes the ids of clients, which grant nothing.
-    pub seed: u64,
-    /// The highest feature set that is spoken.
-    pub feature_limit: Level,
-    /// What makes one candidate for the writer older than another.
-    pub age: Arc<dyn ProcessorTime>,
-    /// Reads patterns of clients.
-    pub patterns: Arc<dyn Patterns>,
-    /// The names of users.
-    pub users: Arc<dyn Users + Send + Sync>,
 }
 
 /// This node, once it is in the group.

@@ -24,6 +24,7 @@
 mod access;
 mod alerts;
 mod clients;
+mod config;
 mod daemon;
 mod delays;
 mod failures;
@@ -42,4 +43,5 @@ mod waits;
 mod writer;
 mod writes;
 
-pub use daemon::{Attrs, Config, Patterns, SERVICE};
+pub use config::{Config, Patterns};
+pub use daemon::{Attrs, SERVICE};

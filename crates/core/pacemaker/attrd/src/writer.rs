@@ -9,7 +9,7 @@ use sansio::edge::Level;
 use sansio::{Mono, Now};
 
 use crate::Attrs;
-use crate::daemon::Config;
+use crate::config::Config;
 use crate::message::{Message, number};
 
 /// How long a vote waits for answers.

@@ -7,14 +7,13 @@ use std::time::Duration;
 use cib::{Cib, Level};
 use cib_store::{BaseJob, BaseText};
 use cpg_client::{Cluster, Event, Routed};
-use crm_ipc::{Clients, Codec, Users};
+use crm_ipc::{Clients, Users};
 use sansio::edge::{self, Conn, Input, Output};
-use sansio::{
-    Core, Elided, Mono, Now, Outbox, Record, RecordError, Recorded, Secrets, TimerId, TimerTable,
-};
+use sansio::{Core, Mono, Now, Outbox, TimerId, TimerTable};
 use schema::Version;
 
-use crate::disk::{Disk, Files, of_disk};
+use crate::config::Config;
+use crate::disk::{Disk, of_disk};
 use crate::leave::Leaving;
 use crate::ping::Ping;
 use crate::session::Session;
@@ -34,25 +33,6 @@ pub(crate) mod exit {
     pub(crate) const NO_INPUT: u8 = 66;
     pub(crate) const FATAL: u8 = 100;
     pub(crate) const DISCONNECT: u8 = 102;
-}
-
-/// What a daemon is made from.
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// The conversation with the membership daemon; none is stand-alone.
-    pub cluster: Option<cpg_client::Config>,
-    /// How texts travel on local connections.
-    pub codec: Codec,
-    /// The cluster's own user.
-    pub cluster_uid: Option<u32>,
-    /// Makes the ids of clients, which grant nothing.
-    pub seed: u64,
-    /// The highest feature set that is spoken.
-    pub feature_limit: Level,
-    /// The newest schema that is installed.
-    pub newest_schema: Version,
-    /// The files that the CIB is read from and kept in.
-    pub files: Files,
 }
 
 /// Everything that waits.
@@ -287,16 +267,6 @@ impl Core for Based {
     fn poll_timeout(&self) -> Option<Mono> {
         let cluster = self.cluster.as_ref().and_then(Cluster::poll_timeout);
         self.timers.next().into_iter().chain(cluster).chain(self.disk.poll_timeout()).min()
-    }
-}
-
-impl Recorded for Based {
-    fn redact(input: &Input<BaseText>, _: &mut Secrets) -> Record {
-        edge::record(input, BaseText::encode)
-    }
-
-    fn restore(kind: &str, body: &[u8], _: Option<Elided>) -> Result<Input<BaseText>, RecordError> {
-        edge::restore(kind, body, |base| BaseText::decode(base).map_err(RecordError::Malformed))
     }
 }
 

@@ -14,7 +14,8 @@ use ha_xml::{Document, Form};
 use sansio::edge::{self, Conn, FilesId, Level, Output};
 use sansio::{Core, Mono, Now, mutant};
 
-use crate::daemon::{Config, exit};
+use crate::config::Config;
+use crate::daemon::exit;
 use crate::perform::{Done, is_about_status};
 use crate::request::Request;
 use crate::stamp::stamp;

@@ -25,6 +25,7 @@
 mod access;
 mod audit;
 mod clients;
+mod config;
 mod daemon;
 mod disk;
 mod inspect;
@@ -33,6 +34,7 @@ pub mod level;
 mod peers;
 mod perform;
 mod ping;
+mod record;
 mod request;
 pub mod route;
 mod session;
@@ -42,7 +44,8 @@ mod tests;
 mod unserved;
 mod words;
 
-pub use daemon::{Based, Config, SERVICES};
+pub use config::Config;
+pub use daemon::{Based, SERVICES};
 pub use disk::Files;
 pub use request::Request;
 pub use unserved::DAEMON_BACKLOG;

@@ -16,12 +16,12 @@ use std::sync::Arc;
 
 use crm_ipc::{Clients, Codec, Flags, Users};
 use sansio::edge::{
-    Child, ChildEvent, Conn, Credentials, Daemon, Frame, Input, Level, Output, UnitId, User,
+    Child, ChildEvent, Conn, Credentials, Daemon, Frame, Input, Level, Output, UnitId,
 };
 use sansio::{Core, Mono, NoJob, Now, Outbox};
 
+use crate::config::Config;
 use crate::message::Request;
-use crate::standard::Places;
 use alerts::Alerts;
 use fencer::Fencer;
 use op::{Op, OpId, OwnedAgent};
@@ -34,23 +34,6 @@ const OPS_OF_RESOURCE: usize = 1000;
 const RESOURCES: usize = 50_000;
 /// How much of what an agent says is kept of each of its outputs, in bytes.
 const OUTPUT_MAX: u32 = 10 << 20;
-
-/// What an executor is told at its start.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Config {
-    /// Where agents are, and what they inherit.
-    pub places: Places,
-    /// As whom alerts run; None: as the daemon.
-    pub cluster_user: Option<User>,
-    /// The buffer of connections, in bytes.
-    pub buffer: usize,
-    /// Makes the ids of clients, which grant nothing.
-    pub seed: u64,
-    /// What sbd has set as the watchdog's timeout, if it runs, in milliseconds.
-    pub sbd_timeout_ms: Option<u64>,
-    /// `PCMK_node_start_state`, told to clients.
-    pub start_state: Option<String>,
-}
 
 /// A registered resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

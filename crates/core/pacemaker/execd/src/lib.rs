@@ -20,13 +20,15 @@
 //! 2.1.5, and what Debian's 2.1.5 does when it is asked the same
 //! (`crates/test/exec-compare`).
 
+mod config;
 mod daemon;
 mod message;
 mod outcome;
 mod record;
 pub mod standard;
 
-pub use daemon::{Config, Executor};
+pub use config::Config;
+pub use daemon::Executor;
 pub use message::{Data, Text};
 pub use outcome::{ExecStatus, Outcome, ocf};
 

@@ -10,11 +10,12 @@ use std::sync::Arc;
 
 use cib_copy::CibCopy;
 use cpg_client::{Cluster, Event, Routed, SendError};
-use crm_ipc::{Clients, Codec, Users};
+use crm_ipc::{Clients, Users};
 use messages::{Destination, Kind, PeerEvent, Received};
-use sansio::edge::{Conn, Daemon, Input, Level, Output, Reset};
+use sansio::edge::{Conn, Daemon, Input, Level, Output};
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox};
 
+use crate::config::Config;
 use crate::configured::{Configured, Reading};
 use crate::engine::{Deed, Engine, Settings};
 use crate::message::Message;
@@ -27,25 +28,6 @@ const OUTBOX: usize = 1 << 21;
 mod exit {
     pub(super) const FATAL: u8 = 100;
     pub(super) const PANIC: u8 = 101;
-}
-
-/// What a daemon is made from.
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// The conversation with the membership daemon; none: alone on this machine.
-    pub cluster: Option<cpg_client::Config>,
-    /// Whether the CIB says which devices there are.
-    pub with_cib: bool,
-    /// How texts travel on local connections.
-    pub codec: Codec,
-    /// The cluster's own user.
-    pub cluster_uid: Option<u32>,
-    /// The engine's settings; its own name is found out.
-    pub settings: Settings,
-    /// How this machine is ended when it must fence itself.
-    pub reset: Reset,
-    /// Whether the disks are synced before that.
-    pub flush: bool,
 }
 
 /// The daemon. See the module's header.

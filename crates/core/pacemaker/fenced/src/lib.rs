@@ -19,6 +19,7 @@
 //! fencer as observed.
 
 mod alarms;
+mod config;
 mod configured;
 mod daemon;
 pub mod engine;
@@ -26,8 +27,9 @@ mod message;
 mod record;
 mod verdict;
 
+pub use config::Config;
 pub use configured::{Configured, Reading};
-pub use daemon::{Config, Fencer};
+pub use daemon::Fencer;
 pub use engine::Engine;
 pub use message::Message;
 pub use verdict::Verdict;

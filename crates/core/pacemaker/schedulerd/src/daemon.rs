@@ -8,12 +8,13 @@ use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
 use sansio::edge::{
     Conn, Credentials, Daemon, FileError, FileFound, FilesId, FilesOutcome, Frame, Input, Lane,
-    Level, Output, User,
+    Level, Output,
 };
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox, mutant};
 use sched_model::Patterns;
 
 use crate::calculation::{self, Calculation, Outcome};
+use crate::config::Config;
 use crate::reply::{Reply, Verdict};
 use crate::{SERVICE, Series};
 
@@ -35,17 +36,6 @@ const EAGAIN: i32 = 11;
 mod exit {
     pub(super) const ERROR: u8 = 1;
     pub(super) const FATAL: u8 = 100;
-}
-
-/// What a scheduler is told at its start.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Config {
-    /// The buffer of connections, in bytes.
-    pub buffer: usize,
-    /// The cluster's user.
-    pub cluster_user: Option<User>,
-    /// Makes the ids of clients, which grant nothing.
-    pub seed: u64,
 }
 
 /// A request that waits.

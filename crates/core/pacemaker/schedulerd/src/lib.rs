@@ -18,13 +18,15 @@
 //! Debian's daemon as observed (`crates/bin/pacemaker-schedulerd/tests`).
 
 mod calculation;
+mod config;
 mod daemon;
 mod record;
 mod reply;
 mod series;
 
 pub use calculation::{Calculation, Outcome};
-pub use daemon::{Config, Schedulerd};
+pub use config::Config;
+pub use daemon::Schedulerd;
 pub use series::Series;
 
 /// The service's name.

@@ -1,57 +1,22 @@
-//! The core: its configuration, its state, and which part handles what.
+//! The core: its state, and which part handles what.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use cpg_client::{Cluster, Event, Routed};
 use crm_ipc::{Clients, Codec, Users};
 use sansio::edge::{
-    self, Account, Conn, Credentials, Daemon, Input, Level, Output, ProcessEvent, ProcessId,
-    ProcessOrder,
+    Conn, Credentials, Daemon, Input, Level, Output, ProcessEvent, ProcessId, ProcessOrder,
 };
-use sansio::{
-    Core, Elided, Mono, NoJob, Now, Outbox, Record, RecordError, Recorded, Secrets, TimerId,
-    TimerTable, mutant,
-};
+use sansio::{Core, Mono, NoJob, Now, Outbox, TimerId, TimerTable, mutant};
 
+use crate::config::Config;
 use crate::exit;
-use crate::panic::{PanicAction, Sbd};
+use crate::panic::Sbd;
 use crate::probe::{Answer, Probes, Question, Why};
 use crate::ward::{DAEMONS, Ward};
 
 /// Worst case of one handler: some lines and orders for each daemon.
 const OUTBOX: usize = 256;
-
-/// What the supervisor is told at its start.
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// The folder of the daemons' programs.
-    pub programs: String,
-    /// What the daemons inherit; the supervisor adds to it.
-    pub environment: Vec<(String, String)>,
-    /// Where each daemon has a folder of its own for its flight recording, if they
-    /// are to keep one.
-    pub recordings: Option<String>,
-    /// The cluster's user, with the group that clients must have first.
-    pub cluster_user: Account,
-    /// The machine's name.
-    pub host_name: String,
-    /// This process.
-    pub pid: u32,
-    /// The buffer of connections, in bytes.
-    pub buffer: usize,
-    /// Makes the ids of clients, which grant nothing.
-    pub seed: u64,
-    /// A daemon's unexpected end ends the machine (`PCMK_fail_fast`).
-    pub fail_fast: bool,
-    /// How the machine ends (`PCMK_panic_action`).
-    pub panic_action: PanicAction,
-    /// Start and end wait until sbd knows of them (`SBD_SYNC_RESOURCE_STARTUP`).
-    /// None: it is not set, and sbd's behaviour shows which default it was built with.
-    pub sbd_sync: Option<bool>,
-    /// Between the last daemon's end and our own (`PCMK_shutdown_delay`).
-    pub shutdown_delay: Option<Duration>,
-}
 
 /// Where the supervisor stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -360,20 +325,6 @@ impl Core for Supervisor {
     fn poll_timeout(&self) -> Option<Mono> {
         let others = [self.probes.next_end(), self.cluster.poll_timeout()];
         self.timers.next().into_iter().chain(others.into_iter().flatten()).min()
-    }
-}
-
-impl Recorded for Supervisor {
-    fn redact(input: &Self::Input, _: &mut Secrets) -> Record {
-        edge::record(input, |outcome| match *outcome {})
-    }
-
-    fn restore(
-        kind: &str,
-        body: &[u8],
-        elided: Option<Elided>,
-    ) -> Result<Self::Input, RecordError> {
-        edge::restore_whole(kind, body, elided)
     }
 }
 

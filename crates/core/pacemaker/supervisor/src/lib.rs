@@ -21,10 +21,12 @@
 //! 2.1.9, `pacemakerd(8)`, and Debian's daemon as observed.
 
 mod check;
+mod config;
 mod daemon;
 mod ends;
 mod panic;
 mod probe;
+mod record;
 mod requests;
 mod search;
 mod start;
@@ -33,7 +35,8 @@ mod stop;
 mod tests;
 mod ward;
 
-pub use daemon::{Config, Supervisor};
+pub use config::Config;
+pub use daemon::Supervisor;
 pub use panic::PanicAction;
 pub use probe::is_refused_for_memory;
 pub use ward::{DAEMONS, Role};

@@ -13,7 +13,7 @@ use messages::{Destination, Processes, Received};
 use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Output};
 use sansio::{Core, Mono, Now, Wall};
 
-use crate::daemon::{Attrs, Config, Patterns, SERVICE};
+use crate::{Attrs, Config, Patterns, SERVICE};
 
 struct Age(u64);
 

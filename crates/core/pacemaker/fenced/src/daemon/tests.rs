@@ -1,10 +1,10 @@
 //! The daemon, asked and answered without a machine.
 
 use super::*;
-use crm_ipc::{Flags, Text};
+use crm_ipc::{Codec, Flags, Text};
 use ha_types::codes::ExitCode;
 use sansio::Wall;
-use sansio::edge::{Channel, Credentials, Frame};
+use sansio::edge::{Channel, Credentials, Frame, Reset};
 
 const NOW: Now = Now { mono: Mono(0), wall: Wall(0), utc_offset_s: 0 };
 const ROOT: Conn = Conn(1);

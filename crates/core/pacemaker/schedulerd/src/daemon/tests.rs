@@ -1,7 +1,7 @@
 //! Requests, calculations and the files that they leave.
 
 use sansio::Job;
-use sansio::edge::{FileStep, FilesFailed};
+use sansio::edge::{FileStep, FilesFailed, User};
 
 use super::*;
 
