@@ -21,6 +21,7 @@ pub mod mutant;
 mod outbox;
 mod record;
 mod rng;
+pub mod setup;
 mod time;
 mod timer;
 

@@ -34,22 +34,35 @@ impl Elided {
     }
 }
 
-/// Secrets of one segment, each replaced by a number: the same secret gets the
+/// Secrets of a recording, each replaced by a number: the same secret gets the
 /// same number, and the number says nothing about it (a hash could be guessed).
 #[derive(Clone, Debug, Default)]
 pub struct Secrets {
     numbers: BTreeMap<Vec<u8>, u64>,
+    replacements: u64,
 }
 
 impl Secrets {
-    /// The number that stands for `secret` in this segment, from 1.
+    /// The number that stands for `secret`, from 1.
     pub fn number(&mut self, secret: &[u8]) -> u64 {
+        self.replacements += 1;
         if let Some(number) = self.numbers.get(secret) {
             return *number;
         }
         let number = self.numbers.len() as u64 + 1;
         self.numbers.insert(secret.to_vec(), number);
         number
+    }
+
+    /// How many different secrets have a number.
+    pub fn distinct(&self) -> usize {
+        self.numbers.len()
+    }
+
+    /// How often a secret has been replaced. An input that raises this count does not replay
+    /// as it was.
+    pub fn replacements(&self) -> u64 {
+        self.replacements
     }
 }
 
@@ -101,6 +114,15 @@ pub trait Recorded: Core + Sized {
     fn restore(kind: &str, body: &[u8], elided: Option<Elided>)
     -> Result<Self::Input, RecordError>;
 
+    /// A text that stands for `output` when a replay is compared with its recording. None: the
+    /// output itself is compared.
+    ///
+    /// A core needs this for outputs that contain what its recording withholds, and for jobs whose
+    /// snapshot is too large to format on the event loop.
+    fn summarize(&self, _output: &Self::Output) -> Option<String> {
+        None
+    }
+
     /// The whole state, where the core can give it: a segment that starts with
     /// one replays without those before it. Without any, recordings replay from
     /// the start of the process.
@@ -127,6 +149,7 @@ mod tests {
         assert_eq!(secrets.number(b"alpha"), 1);
         assert_eq!(secrets.number(b"beta"), 2);
         assert_eq!(secrets.number(b"alpha"), 1);
+        assert_eq!((secrets.distinct(), secrets.replacements()), (2, 3));
     }
 
     #[test]
