@@ -282,7 +282,7 @@ impl<D: Daemon> Drive<D> {
         let mut digest = Digest::default();
         while let Some(output) = self.core.poll_output() {
             if self.recorder.is_some() {
-                digest.add(&output);
+                digest.add_from(&self.core, &output);
             }
             self.perform(now, output);
         }

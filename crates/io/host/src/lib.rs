@@ -41,6 +41,7 @@ pub mod replay;
 pub mod secret;
 mod starters;
 mod sys;
+pub mod tape;
 #[cfg(test)]
 mod testing;
 mod threads;
@@ -403,6 +404,9 @@ impl Process {
         let book = config.leftovers.as_deref().and_then(leftovers::Book::open_or_warn);
         let mut clock = clock::Clock::default();
         let now = clock.now();
+        if config.recorder.is_some() {
+            tape::record();
+        }
         let made = make(now, &self.handle);
         let Made { core, setup } = made.map_err(|why| (exits.cannot_start, why))?;
         let recorder = config.recorder.take().map(|c| self.record(c, config, setup));
@@ -461,10 +465,13 @@ impl Process {
 
     fn record(
         &self,
-        recording: recorder::Config,
+        mut recording: recorder::Config,
         config: &Config,
         setup: Vec<u8>,
     ) -> std::io::Result<Recorder> {
+        if let Ok(limit) = std::env::var(recorder::INPUT_LIMIT_VARIABLE) {
+            recording.set_input_limit(&limit);
+        }
         let header = Header {
             daemon: config.daemon.clone(),
             version: version(&config.version),

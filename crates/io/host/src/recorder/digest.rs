@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Debug, Write};
 
-use sansio::edge::{FileStep, Output};
+use sansio::edge::{Daemon, FileStep, Output};
 
 /// Folds outputs into 64 bits. Not cryptographic: it compares a program with
 /// itself, nobody gains by a collision.
@@ -21,9 +21,16 @@ impl Default for Digest {
 }
 
 impl Digest {
+    /// Adds an output of `core`, or the summary that the core gives in its place.
+    pub(crate) fn add_from<D: Daemon>(&mut self, core: &D, output: &D::Output) {
+        let Some(summary) = core.summarize(output) else { return self.add(output) };
+        self.count += 1;
+        self.bytes(summary.as_bytes());
+    }
+
     /// Adds an output with all its fields except texts for the log, so that rewording a message
     /// does not invalidate recordings. The frequent outputs with bytes in them are not formatted.
-    pub(crate) fn add<J: Debug>(&mut self, output: &Output<J>) {
+    fn add<J: Debug>(&mut self, output: &Output<J>) {
         self.count += 1;
         match output {
             Output::Send { link, to, bytes } => {

@@ -136,6 +136,9 @@ pub struct Input {
     /// What was left out.
     #[prost(message, optional, tag = "5")]
     pub elided: Option<Elided>,
+    /// Whether placeholders stand for values that may be secret.
+    #[prost(bool, tag = "6")]
+    pub redacted: bool,
 }
 
 /// Bulk that was left out.
@@ -163,8 +166,8 @@ pub struct Deadline {
     pub due: u64,
 }
 
-/// The outputs after one input or deadline.
-#[derive(Clone, Copy, PartialEq, Eq, Message)]
+/// The outputs after one input or deadline, and the machine's answers that led to them.
+#[derive(Clone, PartialEq, Eq, Message)]
 pub struct Outputs {
     /// How many.
     #[prost(uint64, tag = "1")]
@@ -172,6 +175,21 @@ pub struct Outputs {
     /// Their digest: the same core gives the same.
     #[prost(fixed64, tag = "2")]
     pub digest: u64,
+    /// In the order of the core's queries. They are a field and not an entry of their own,
+    /// because older readers skip unknown fields but stop at unknown entries.
+    #[prost(message, repeated, tag = "3")]
+    pub answers: Vec<Answer>,
+}
+
+/// The machine's answer to a query of the core; see [`crate::tape`].
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Answer {
+    /// The question with its arguments, such as `name of user 0`.
+    #[prost(string, tag = "1")]
+    pub query: String,
+    /// The values as text; none if the machine did not know.
+    #[prost(string, repeated, tag = "2")]
+    pub values: Vec<String>,
 }
 
 /// Records that are missing here.
@@ -309,9 +327,11 @@ mod tests {
         encode(Kind::Header(header), &mut bytes);
         encode(Kind::Snapshot(Snapshot { state: vec![7; 300] }), &mut bytes);
         let elided = Some(Elided { len: 9, hash: 10 });
-        let input = Input { number: 1, at, kind: "frame".into(), body: vec![1, 2], elided };
+        let (kind, body) = ("frame".into(), vec![1, 2]);
+        let input = Input { number: 1, at, kind, body, elided, redacted: true };
         encode(Kind::Input(input), &mut bytes);
-        encode(Kind::Outputs(Outputs { count: 1, digest: 77 }), &mut bytes);
+        let answers = vec![Answer { query: "load".into(), values: vec!["0.5".into()] }];
+        encode(Kind::Outputs(Outputs { count: 1, digest: 77, answers }), &mut bytes);
         encode(Kind::Deadline(Deadline { number: 2, at, due: 4 }), &mut bytes);
         encode(Kind::Dropped(Dropped { count: 3 }), &mut bytes);
         encode(Kind::End(End { why: "stopped".into() }), &mut bytes);

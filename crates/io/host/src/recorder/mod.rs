@@ -24,6 +24,15 @@ use format::{Dropped, End, Header, Kind, Outputs, Snapshot, Time};
 pub(crate) use writer::{Folder, Storage, segment_name, segment_numbers};
 use writer::{Shared, Tag};
 
+/// The environment variable that sets [`Config::bulk_max`].
+pub(crate) const INPUT_LIMIT_VARIABLE: &str = "SYSTOLE_RECORDING_MAX_INPUT";
+/// The default is small because long inputs are mostly whole CIBs, which can contain passwords.
+pub(crate) const INPUT_LIMIT_DEFAULT: usize = 16 << 10;
+/// An input must leave room for others in the ring and in a segment.
+const INPUT_LIMIT_MAX: usize = 1 << 20;
+/// Beyond this many secrets, a new segment numbers them afresh in order to bound the memory.
+const SECRETS_MAX: usize = 1 << 16;
+
 /// What is recorded, and how much of it is kept.
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -48,7 +57,19 @@ impl Config {
             segment_bytes: 4 << 20,
             segments: 8,
             ring_bytes: 4 << 20,
-            bulk_max: 16 << 10,
+            bulk_max: INPUT_LIMIT_DEFAULT,
+        }
+    }
+
+    /// Applies the value of [`INPUT_LIMIT_VARIABLE`], or warns that it is invalid.
+    pub(crate) fn set_input_limit(&mut self, value: &str) {
+        match value.parse() {
+            Ok(bytes @ INPUT_LIMIT_DEFAULT..=INPUT_LIMIT_MAX) => self.bulk_max = bytes,
+            _ if value.is_empty() => {}
+            _ => tracing::warn!(
+                "Ignoring invalid value '{value}' of {INPUT_LIMIT_VARIABLE}: use a number of bytes \
+                 from {INPUT_LIMIT_DEFAULT} to {INPUT_LIMIT_MAX}"
+            ),
         }
     }
 }
@@ -135,16 +156,18 @@ impl Recorder {
         if !self.prepare(now, core) {
             return self.lose(1, now.mono);
         }
+        let replacements = self.secrets.replacements();
         let record = C::redact(input, &mut self.secrets);
+        let redacted = self.secrets.replacements() != replacements;
         let (mut body, mut elided) = (record.body, record.elided);
         if body.len() > self.config.bulk_max {
             elided = Some(Elided::of(&body));
             body.clear();
         }
         let elided = elided.map(|e| format::Elided { len: e.len, hash: e.hash });
-        let number = self.number;
+        let (number, at) = (self.number, Some(time(now)));
         let kind = record.kind.to_string();
-        let entry = Kind::Input(format::Input { number, at: Some(time(now)), kind, body, elided });
+        let entry = Kind::Input(format::Input { number, at, kind, body, elided, redacted });
         if !self.push(RECORD, entry) {
             self.lose(1, now.mono);
         }
@@ -161,10 +184,11 @@ impl Recorder {
 
     /// After the outputs of the last record have been drained.
     pub(crate) fn outputs(&mut self, now: Mono, digest: Digest) {
-        if digest.count == 0 || self.state != State::Recording {
+        let answers = crate::tape::take();
+        if (digest.count == 0 && answers.is_empty()) || self.state != State::Recording {
             return;
         }
-        let outputs = Outputs { count: digest.count, digest: digest.hash };
+        let outputs = Outputs { count: digest.count, digest: digest.hash, answers };
         if !self.push(ENTRY, Kind::Outputs(outputs)) {
             // No record is lost, but without its outputs replay would find a difference.
             self.lose(0, now);
@@ -244,7 +268,11 @@ impl Recorder {
         if self.state == State::Recording {
             self.push(ENTRY, Kind::End(End { why: CONTINUED.into() }));
         }
-        self.secrets = Secrets::default();
+        // A replay carries its core over a boundary without a snapshot, so the placeholders that
+        // the core holds must keep their meaning.
+        if snapshot.is_some() || lost.is_some() || self.secrets.distinct() > SECRETS_MAX {
+            self.secrets = Secrets::default();
+        }
         self.push(Tag { new_segment: true, records: 0 }, Kind::Header(header));
         if let Some(state) = snapshot {
             self.push(ENTRY, Kind::Snapshot(Snapshot { state }));
@@ -295,6 +323,8 @@ impl Recorder {
 impl Drop for Recorder {
     /// Also when a core panics: its last input is what the recording is for.
     fn drop(&mut self) {
+        // A replay needs the answers that the core received before it panicked.
+        self.outputs(Mono(0), Digest::default());
         self.finish(PANICKED, Duration::from_secs(1));
     }
 }

@@ -5,10 +5,13 @@
 //! to be had, or inputs are missing, replay says so and goes on at the next
 //! segment that has one. After each record the digest of the outputs is
 //! compared with the recorded one, and at each snapshot the core's own with it.
-//! The wording of log lines is not compared.
+//! The wording of log lines is not compared. The core's queries to the machine
+//! are answered from the recording; see [`crate::tape`].
 
 mod read;
 mod show;
+#[cfg(test)]
+mod tests;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -16,8 +19,9 @@ use std::path::PathBuf;
 use sansio::edge::Daemon;
 use sansio::{Elided, Mono, Now, Wall};
 
-use crate::recorder::format::{self, Header, Kind, Time};
-use crate::recorder::{CONTINUED, Digest, PANICKED};
+use crate::recorder::format::{self, Answer, Header, Kind, Time};
+use crate::recorder::{CONTINUED, Digest, INPUT_LIMIT_DEFAULT, INPUT_LIMIT_VARIABLE, PANICKED};
+use crate::tape::{self, Mismatch};
 
 pub use read::{ReadError, Segment, read, segments};
 pub use show::{describe, show_time};
@@ -35,6 +39,8 @@ pub struct Report {
     pub verified: u64,
     /// Snapshots that were equal to the core's own.
     pub snapshots_verified: u64,
+    /// Inputs in which the core received placeholders instead of values that may be secret.
+    pub redacted: u64,
     /// Where the core did something else than recorded.
     pub differences: Vec<String>,
     /// What could not be replayed, and why.
@@ -71,6 +77,7 @@ pub fn replay<D: Daemon>(
         pending: Pending::None,
         life: None,
         digests_omit_log_text: false,
+        first_redacted: None,
         report: Report::default(),
     };
     for path in paths {
@@ -79,6 +86,7 @@ pub fn replay<D: Daemon>(
             Err(why) => player.miss(&format!("{}: {why}", path.display()), &mut tell),
         }
     }
+    tape::stop();
     player.report
 }
 
@@ -89,6 +97,8 @@ struct Player<D: Daemon> {
     life: Option<Life>,
     /// From the header of the current segment.
     digests_omit_log_text: bool,
+    /// The first record in which this core received a placeholder.
+    first_redacted: Option<u64>,
     report: Report,
 }
 
@@ -101,10 +111,9 @@ struct Life {
 }
 
 /// Outputs of the last record, not compared yet.
-#[derive(Clone, Copy)]
 enum Pending {
     None,
-    Outputs { number: u64, digest: Digest },
+    Outputs { number: u64, digest: Digest, mismatch: Option<Mismatch> },
 }
 
 impl<D: Daemon> Player<D> {
@@ -117,11 +126,13 @@ impl<D: Daemon> Player<D> {
         let name = segment.path.display().to_string();
         let header = &segment.header;
         self.digests_omit_log_text = header.digests_omit_log_text;
+        tape::play(answers(segment.entries.first()));
         self.begin(&name, header, make, tell);
         let next = header.segment.saturating_add(1);
         let life = Life { pid: header.pid, started_wall: header.started_wall, next };
-        for entry in &segment.entries {
+        for (index, entry) in segment.entries.iter().enumerate() {
             tell(Step::Record(entry));
+            tape::play(answers(segment.entries.get(index + 1)));
             self.entry(entry, &name, tell);
             let continues = matches!(entry, Kind::End(end) if end.why == CONTINUED);
             self.life = continues.then_some(life);
@@ -150,6 +161,7 @@ impl<D: Daemon> Player<D> {
         }
         self.core = None;
         self.pending = Pending::None;
+        self.first_redacted = None;
         if header.segment > 0 {
             if !header.has_snapshot {
                 let reason = match (header.after_loss, header.snapshot_missing.as_str()) {
@@ -226,11 +238,15 @@ impl<D: Daemon> Player<D> {
         let restored = match D::restore(&input.kind, &input.body, elided) {
             Ok(restored) => restored,
             Err(why) => {
-                let text =
-                    format!("record {} ({}) cannot be replayed: {why}", input.number, input.kind);
+                let (number, kind, hint) = (input.number, &input.kind, size_hint(elided));
+                let text = format!("record {number} ({kind}) cannot be replayed: {why}{hint}");
                 return self.lose_core(&text, tell);
             }
         };
+        if input.redacted {
+            self.report.redacted += 1;
+            self.first_redacted.get_or_insert(input.number);
+        }
         let handled = catch_unwind(AssertUnwindSafe(|| core.handle(now(input.at), restored)));
         self.report.inputs += 1;
         self.after(handled.is_ok(), input.number, tell);
@@ -261,7 +277,10 @@ impl<D: Daemon> Player<D> {
         if handled {
             return self.collect(number, tell);
         }
-        self.lose_core(&format!("record {number}: the core panicked"), tell);
+        match tape::stop() {
+            Some(mismatch) => self.differ(&format!("record {number}: {mismatch}"), tell),
+            None => self.lose_core(&format!("record {number}: the core panicked"), tell),
+        }
     }
 
     /// Drains the core and keeps the digest for comparison.
@@ -269,19 +288,24 @@ impl<D: Daemon> Player<D> {
         let Some(core) = &mut self.core else { return };
         let mut digest = Digest::default();
         while let Some(output) = core.poll_output() {
-            digest.add(&output);
+            digest.add_from(core, &output);
             tell(Step::Output(&output));
         }
         self.report.outputs += digest.count;
-        self.pending = Pending::Outputs { number, digest };
+        // A mismatch counts only when the recording continues. A daemon that was killed did not
+        // write the answers of its last input.
+        self.pending = Pending::Outputs { number, digest, mismatch: tape::stop() };
     }
 
     fn outputs(&mut self, outputs: &format::Outputs, tell: &mut impl FnMut(Step<'_, D::Output>)) {
-        let Pending::Outputs { number, digest } =
+        let Pending::Outputs { number, digest, mismatch } =
             std::mem::replace(&mut self.pending, Pending::None)
         else {
             return;
         };
+        if let Some(mismatch) = mismatch {
+            return self.differ(&format!("record {number}: {mismatch}"), tell);
+        }
         if (digest.count, digest.hash) == (outputs.count, outputs.digest) {
             self.report.verified += 1;
             return;
@@ -304,13 +328,21 @@ impl<D: Daemon> Player<D> {
 
     /// The next record comes without outputs in between: there were none.
     fn settle(&mut self, tell: &mut impl FnMut(Step<'_, D::Output>)) {
-        self.outputs(&format::Outputs { count: 0, digest: Digest::default().hash }, tell);
+        let none = format::Outputs { digest: Digest::default().hash, ..format::Outputs::default() };
+        self.outputs(&none, tell);
     }
 
     /// After a difference nothing that follows means anything.
     fn differ(&mut self, text: &str, tell: &mut impl FnMut(Step<'_, D::Output>)) {
-        tell(Step::Note(text));
-        self.report.differences.push(text.to_string());
+        let text = match self.first_redacted {
+            Some(number) => format!(
+                "{text}; this may be caused by the placeholders for secrets, first in record \
+                 {number}"
+            ),
+            None => text.to_string(),
+        };
+        tell(Step::Note(&text));
+        self.report.differences.push(text);
         self.core = None;
         self.pending = Pending::None;
     }
@@ -324,6 +356,24 @@ impl<D: Daemon> Player<D> {
     fn miss(&mut self, text: &str, tell: &mut impl FnMut(Step<'_, D::Output>)) {
         tell(Step::Note(text));
         self.report.missing.push(text.to_string());
+    }
+}
+
+/// The answers for a record, which are in the entry that follows it.
+fn answers(following: Option<&Kind>) -> &[Answer] {
+    match following {
+        Some(Kind::Outputs(outputs)) => &outputs.answers,
+        _ => &[],
+    }
+}
+
+/// Names the setting that would have kept an input that was left out for its size.
+fn size_hint(elided: Option<Elided>) -> String {
+    match elided {
+        Some(Elided { len, .. }) if len > INPUT_LIMIT_DEFAULT as u64 => {
+            format!(" ({len} bytes; see {INPUT_LIMIT_VARIABLE} in systole-replay(8))")
+        }
+        _ => String::new(),
     }
 }
 

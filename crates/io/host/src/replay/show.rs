@@ -4,7 +4,7 @@ use sansio::edge::{self, FileFound, Input};
 use sansio::{Mono, Wall};
 
 use crate::clock::Civil;
-use crate::recorder::format::{Kind, Time};
+use crate::recorder::format::{Answer, Kind, Time};
 
 /// Bytes that are shown of a payload.
 const BYTES_SHOWN: usize = 32;
@@ -28,7 +28,11 @@ pub fn describe(entry: &Kind) -> String {
             let late_us = at.saturating_sub(deadline.due) / 1000;
             format!("#{} deadline {} ({late_us} us late)", deadline.number, Mono(deadline.due))
         }
-        Kind::Outputs(outputs) => format!("   {} outputs", outputs.count),
+        Kind::Outputs(outputs) => {
+            let answer = |answer: &Answer| format!("; {}: {:?}", answer.query, answer.values);
+            let answers: String = outputs.answers.iter().map(answer).collect();
+            format!("   {} outputs{answers}", outputs.count)
+        }
         Kind::Dropped(dropped) => format!("{} records are missing before this", dropped.count),
         Kind::End(end) => format!("end: {}", end.why),
     }
