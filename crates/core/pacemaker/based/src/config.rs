@@ -1,7 +1,8 @@
-//! What the CIB manager is built from.
+//! What the CIB manager is built from, and its encoding for recordings.
 
 use cib::Level;
 use crm_ipc::Codec;
+use sansio::setup::{self, SetupError};
 use schema::Version;
 
 use crate::disk::Files;
@@ -23,4 +24,40 @@ pub struct Config {
     pub newest_schema: Version,
     /// The files that the CIB is read from and kept in.
     pub files: Files,
+}
+
+impl Config {
+    /// The setup for a flight recording.
+    pub fn encode(&self) -> Vec<u8> {
+        let Self { cluster, codec, cluster_uid, seed, feature_limit, newest_schema, files } = self;
+        let Files { folder, writes, keep_status, random } = files;
+        setup::encode(|w| {
+            w.put(cluster).put(&codec.buffer).put(cluster_uid).put(seed);
+            w.put(&feature_limit.to_string()).put(&newest_schema.major).put(&newest_schema.minor);
+            w.put(folder).put(writes).put(keep_status).put(random);
+        })
+    }
+
+    /// Reads what [`Config::encode`] wrote.
+    ///
+    /// # Errors
+    /// The setup is missing or is not this daemon's.
+    pub fn decode(bytes: &[u8]) -> Result<Self, SetupError> {
+        setup::decode(bytes, |r| {
+            Ok(Self {
+                cluster: r.get()?,
+                codec: Codec { buffer: r.get()? },
+                cluster_uid: r.get()?,
+                seed: r.get()?,
+                feature_limit: Level::parse(&r.get::<String>()?),
+                newest_schema: Version::new(r.get()?, r.get()?),
+                files: Files {
+                    folder: r.get()?,
+                    writes: r.get()?,
+                    keep_status: r.get()?,
+                    random: r.get()?,
+                },
+            })
+        })
+    }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use cib::Level as Feature;
 use crm_ipc::Codec;
 use election::ProcessorTime;
+use sansio::setup::{self, SetupError};
 
 /// What the machine is asked now and then; handed in, as a core cannot ask.
 pub trait Machine: ProcessorTime {
@@ -45,4 +46,47 @@ pub struct Config {
     /// How many actions this node takes at once, by the environment; else by the
     /// cluster's option.
     pub action_limit: Option<u32>,
+}
+
+impl Config {
+    /// The setup for a flight recording, with the names in the environment of agents.
+    pub fn encode(&self, agent_environment: &[(String, String)]) -> Vec<u8> {
+        let Self {
+            cluster,
+            codec,
+            cluster_uid,
+            seed,
+            uuid,
+            feature_limit,
+            sbd_timeout,
+            start_state,
+            action_limit,
+        } = self;
+        setup::encode(|w| {
+            w.put(cluster).put(&codec.buffer).put(cluster_uid).put(seed).put(uuid);
+            w.put(&feature_limit.to_string()).put(sbd_timeout).put(start_state).put(action_limit);
+            w.put_environment(agent_environment);
+        })
+    }
+
+    /// Reads what [`Config::encode`] wrote: the configuration, and the environment of agents.
+    ///
+    /// # Errors
+    /// The setup is missing or is not this daemon's.
+    pub fn decode(bytes: &[u8]) -> Result<(Self, Vec<(String, String)>), SetupError> {
+        setup::decode(bytes, |r| {
+            let config = Self {
+                cluster: r.get()?,
+                codec: Codec { buffer: r.get()? },
+                cluster_uid: r.get()?,
+                seed: r.get()?,
+                uuid: r.get()?,
+                feature_limit: Feature::parse(&r.get::<String>()?),
+                sbd_timeout: r.get()?,
+                start_state: r.get()?,
+                action_limit: r.get()?,
+            };
+            Ok((config, r.get()?))
+        })
+    }
 }

@@ -1,7 +1,7 @@
 //! How the flight recorder stores the controller's inputs.
 
-use sansio::edge::{self, Input};
-use sansio::{Elided, NoJob, Record, RecordError, Recorded, Secrets};
+use sansio::edge::{self, Input, Output, Spawn};
+use sansio::{Elided, NoJob, Record, RecordError, Recorded, Secrets, setup};
 
 use crate::Controller;
 
@@ -16,5 +16,12 @@ impl Recorded for Controller {
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
         edge::restore_whole(kind, body, elided)
+    }
+
+    /// The controller starts agents only for their metadata, in an environment that it inherited.
+    fn summarize(&self, output: &Self::Output) -> Option<String> {
+        let Output::Spawn(spawn) = output else { return None };
+        let env = setup::without_inherited_values(&spawn.env, &spawn.env);
+        Some(format!("{:?}", Spawn { env, ..spawn.clone() }))
     }
 }

@@ -1,6 +1,7 @@
-//! What the executor is built from.
+//! What the executor is built from, and its encoding for recordings.
 
 use sansio::edge::User;
+use sansio::setup::{self, SetupError};
 
 use crate::standard::Places;
 
@@ -19,4 +20,38 @@ pub struct Config {
     pub sbd_timeout_ms: Option<u64>,
     /// `PCMK_node_start_state`, told to clients.
     pub start_state: Option<String>,
+}
+
+impl Config {
+    /// The setup for a flight recording.
+    pub fn encode(&self) -> Vec<u8> {
+        let Self { places, cluster_user, buffer, seed, sbd_timeout_ms, start_state } = self;
+        let Places { ocf_path, ocf_root, secrets, environment } = places;
+        setup::encode(|w| {
+            w.put(ocf_path).put(ocf_root).put(secrets).put_environment(environment);
+            w.put(cluster_user).put(buffer).put(seed).put(sbd_timeout_ms).put(start_state);
+        })
+    }
+
+    /// Reads what [`Config::encode`] wrote.
+    ///
+    /// # Errors
+    /// The setup is missing or is not this daemon's.
+    pub fn decode(bytes: &[u8]) -> Result<Self, SetupError> {
+        setup::decode(bytes, |r| {
+            Ok(Self {
+                places: Places {
+                    ocf_path: r.get()?,
+                    ocf_root: r.get()?,
+                    secrets: r.get()?,
+                    environment: r.get()?,
+                },
+                cluster_user: r.get()?,
+                buffer: r.get()?,
+                seed: r.get()?,
+                sbd_timeout_ms: r.get()?,
+                start_state: r.get()?,
+            })
+        })
+    }
 }

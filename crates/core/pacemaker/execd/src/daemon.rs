@@ -81,7 +81,7 @@ enum Runs {
 
 /// The executor.
 pub struct Executor {
-    config: Config,
+    pub(crate) config: Config,
     started_wall_s: i64,
     clients: Clients,
     calls: i32,

@@ -1,8 +1,8 @@
-//! What the flight recorder keeps: all inputs. Secrets of resources are none of
-//! them: the driver hands them to agents itself.
+//! How the flight recorder stores the executor's inputs. They include the parameters of resources,
+//! but not the values that `cibsecret` has stashed: the driver hands those to agents itself.
 
-use sansio::edge::{self, Input};
-use sansio::{Core, Elided, NoJob, Record, RecordError, Recorded, Secrets};
+use sansio::edge::{self, Input, Output, Spawn};
+use sansio::{Core, Elided, NoJob, Record, RecordError, Recorded, Secrets, setup};
 
 use super::Executor;
 
@@ -17,5 +17,11 @@ impl Recorded for Executor {
         elided: Option<Elided>,
     ) -> Result<Input<NoJob>, RecordError> {
         edge::restore_whole(kind, body, elided)
+    }
+
+    fn summarize(&self, output: &Self::Output) -> Option<String> {
+        let Output::Spawn(spawn) = output else { return None };
+        let env = setup::without_inherited_values(&spawn.env, &self.config.places.environment);
+        Some(format!("{:?}", Spawn { env, ..spawn.clone() }))
     }
 }

@@ -2,16 +2,17 @@
 //!
 //! Passwords of fence devices stand in the CIB, and so in most of what comes in. Which
 //! parameters are secrets nobody can know: all of them are replaced by numbers, but for those
-//! that the fencer itself reads. So a replay tells agents something else, and no more differs.
+//! that the fencer itself reads. A replay therefore does not compare the parameters that
+//! agents receive, or the replies that list them.
 
 use crm_ipc::Codec;
 use ha_xml::{Document, Form, NodeId, NodeRef};
-use sansio::edge::{self, Frame, Input};
-use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};
+use sansio::edge::{self, Frame, Input, Output, Spawn};
+use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets, setup};
 use wire::{Malformed, Reader, Writer};
 
 use super::Fencer;
-use crate::configured::Configured;
+use crate::configured::{Configured, Reading};
 use crate::engine::{Definition, Level, Nodes, Whom};
 
 /// No recorded field is longer; a longer one is a damaged file.
@@ -51,13 +52,58 @@ impl Recorded for Fencer {
         }
         edge::restore(kind, body, |bytes| Ok(read(bytes)?))
     }
+
+    /// Leaves out what has placeholders in a replay. A digest of a password would also let a
+    /// reader of the recording guess it.
+    fn summarize(&self, output: &Self::Output) -> Option<String> {
+        match output {
+            Output::Job { id, job } => {
+                let Reading { own, now, utc_offset_s, sbd_timeout_ms, .. } = job;
+                Some(format!("{:?}", (id, own, now, utc_offset_s, sbd_timeout_ms)))
+            }
+            Output::Spawn(spawn) => {
+                let env = setup::without_inherited_values(&spawn.env, &spawn.env);
+                let stdin = public_lines(&spawn.stdin);
+                Some(format!("{:?}", Spawn { env, stdin, ..spawn.clone() }))
+            }
+            Output::Frame { conn, frame } if lists_parameters(frame) => {
+                Some(format!("{:?}", (conn, frame.channel, frame.id, frame.error)))
+            }
+            _ => None,
+        }
+    }
 }
 
 /// A parameter's value as it is written down, if it may be a secret.
 fn hidden(name: &str, value: &str, secrets: &mut Secrets) -> Option<String> {
-    let is_ours = ["pcmk_", "CRM_meta_"].iter().any(|known| name.starts_with(known));
-    let is_known = is_ours || matches!(name, "crm_feature_set" | "nodeid");
-    (!is_known).then(|| format!("secret-{}", secrets.number(value.as_bytes())))
+    // The fencer's decisions depend on the marker of a stashed secret.
+    let is_kept = is_public(name) || value == execd::standard::SECRET;
+    (!is_kept).then(|| format!("secret-{}", secrets.number(value.as_bytes())))
+}
+
+/// Whether the fencer itself reads or sets a parameter, which then is no secret.
+fn is_public(name: &str) -> bool {
+    ["pcmk_", "CRM_meta_"].iter().any(|prefix| name.starts_with(prefix))
+        || matches!(name, "action" | "crm_feature_set" | "nodeid" | "nodename")
+}
+
+/// The lines of an agent's standard input that a replay reproduces.
+fn public_lines(stdin: &[u8]) -> Vec<u8> {
+    let is_kept = |line: &&str| line.split_once('=').is_some_and(|(name, _)| is_public(name));
+    String::from_utf8_lossy(stdin).split_inclusive('\n').filter(is_kept).collect::<String>().into()
+}
+
+/// Whether a reply lists the parameters of a device.
+fn lists_parameters(frame: &Frame) -> bool {
+    const START: &[u8] = b"<attributes ";
+    frame.body.windows(START.len()).any(|bytes| bytes == START)
+}
+
+/// Whether a frame that is not XML comes from Corosync. Some of its replies and notifications pass
+/// for a Pacemaker header, but have a zero where Pacemaker's daemons put the version.
+fn is_from_corosync(frame: &Frame) -> bool {
+    const VERSION_AT: usize = 12;
+    frame.channel != edge::Channel::Request && frame.body.get(VERSION_AT) == Some(&0)
 }
 
 /// A message without secrets; what is no message of Pacemaker's (those of the membership daemon)
@@ -66,9 +112,14 @@ fn clean(frame: &Frame, secrets: &mut Secrets) -> Result<Frame, Elided> {
     let Ok(text) = CODEC.read(frame) else { return Ok(frame.clone()) };
     // Not its hash: a short one could be guessed.
     let left_out = Elided { len: frame.body.len() as u64, hash: 0 };
-    let mut doc = Document::parse(&text.text).map_err(|_| left_out)?;
+    let Ok(mut doc) = Document::parse(&text.text) else {
+        return if is_from_corosync(frame) { Ok(frame.clone()) } else { Err(left_out) };
+    };
     let mut found = Vec::new();
     find(doc.root(), false, secrets, &mut found);
+    if found.is_empty() {
+        return Ok(frame.clone());
+    }
     for (node, name, value) in found {
         doc.set_attr(node, &name, &value).map_err(|_| left_out)?;
     }
@@ -299,6 +350,24 @@ mod tests {
         let input = Input::Frame { conn: Conn(1), frame };
         let record = Fencer::redact(&input, &mut Secrets::default());
         assert!(record.body.is_empty() && record.elided.is_some_and(|elided| elided.hash == 0));
+    }
+
+    #[test]
+    fn frames_without_parameters_are_recorded_unchanged() {
+        // Corosync's reply for a key of its map: the value's length and type, then the value.
+        let body = [&4_u64.to_le_bytes()[..], &11_u64.to_le_bytes(), b"lab\0"].concat();
+        let of_corosync = Frame { channel: Channel::Response, id: 2, error: 1, body };
+        let message = Codec::default().event(1, crm_ipc::Flags::NONE, b"<a b='c' />").unwrap();
+        for frame in [of_corosync, message] {
+            let input = Input::Frame { conn: Conn(1), frame };
+            assert_eq!(kept(&input), input);
+        }
+    }
+
+    #[test]
+    fn only_the_action_and_the_target_of_an_agent_are_compared() {
+        let stdin = format!("action=off\nnodename=n2\npasswd={SECRET}\nkey=a\n{SECRET}\n");
+        assert_eq!(public_lines(stdin.as_bytes()), b"action=off\nnodename=n2\n");
     }
 
     #[test]

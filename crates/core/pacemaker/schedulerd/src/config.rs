@@ -1,6 +1,7 @@
-//! What the scheduler daemon is built from.
+//! What the scheduler daemon is built from, and its encoding for recordings.
 
 use sansio::edge::User;
+use sansio::setup::{self, SetupError};
 
 /// What a scheduler is told at its start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -11,4 +12,24 @@ pub struct Config {
     pub cluster_user: Option<User>,
     /// Makes the ids of clients, which grant nothing.
     pub seed: u64,
+}
+
+impl Config {
+    /// The setup for a flight recording.
+    pub fn encode(&self) -> Vec<u8> {
+        let Self { buffer, cluster_user, seed } = self;
+        setup::encode(|w| {
+            w.put(buffer).put(cluster_user).put(seed);
+        })
+    }
+
+    /// Reads what [`Config::encode`] wrote.
+    ///
+    /// # Errors
+    /// The setup is missing or is not this daemon's.
+    pub fn decode(bytes: &[u8]) -> Result<Self, SetupError> {
+        setup::decode(bytes, |r| {
+            Ok(Self { buffer: r.get()?, cluster_user: r.get()?, seed: r.get()? })
+        })
+    }
 }

@@ -1,11 +1,11 @@
 //! What the flight recorder keeps: all inputs. A CIB may hold what only the cluster may
 //! know; so may its recordings, which lie among the cluster's own files.
 
-use sansio::edge::{self, Input, Level};
+use sansio::edge::{self, Input, Level, Output};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};
 use wire::{Malformed, Reader, Writer};
 
-use crate::{Outcome, Schedulerd, Series};
+use crate::{Calculation, Outcome, Schedulerd, Series};
 
 /// No recorded field is longer; a longer one is a damaged file.
 const MOST: usize = 1 << 30;
@@ -35,6 +35,13 @@ impl Recorded for Schedulerd {
             return Err(RecordError::Elided);
         }
         edge::restore(kind, body, |bytes| Ok(read(bytes)?))
+    }
+
+    /// A calculation's request is a recorded input, and too large to format on the event loop.
+    fn summarize(&self, output: &Self::Output) -> Option<String> {
+        let Output::Job { id, job } = output else { return None };
+        let Calculation { transition, now, utc_offset_s, next, before, said, .. } = job;
+        Some(format!("{:?}", (id, transition, now, utc_offset_s, next, before, said)))
     }
 }
 

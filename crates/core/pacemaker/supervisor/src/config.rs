@@ -1,8 +1,9 @@
-//! What the supervisor is built from.
+//! What the supervisor is built from, and its encoding for recordings.
 
 use std::time::Duration;
 
 use sansio::edge::Account;
+use sansio::setup::{self, SetupError};
 
 use crate::panic::PanicAction;
 
@@ -35,4 +36,53 @@ pub struct Config {
     pub sbd_sync: Option<bool>,
     /// Between the last daemon's end and our own (`PCMK_shutdown_delay`).
     pub shutdown_delay: Option<Duration>,
+}
+
+impl Config {
+    /// The setup for a flight recording.
+    pub fn encode(&self) -> Vec<u8> {
+        let Self {
+            programs,
+            environment,
+            recordings,
+            cluster_user,
+            host_name,
+            pid,
+            buffer,
+            seed,
+            fail_fast,
+            panic_action,
+            sbd_sync,
+            shutdown_delay,
+        } = self;
+        let PanicAction { reset, flush } = panic_action;
+        setup::encode(|w| {
+            w.put(programs).put_environment(environment).put(recordings).put(cluster_user);
+            w.put(host_name).put(pid).put(buffer).put(seed).put(fail_fast);
+            w.put(reset).put(flush).put(sbd_sync).put(shutdown_delay);
+        })
+    }
+
+    /// Reads what [`Config::encode`] wrote.
+    ///
+    /// # Errors
+    /// The setup is missing or is not this daemon's.
+    pub fn decode(bytes: &[u8]) -> Result<Self, SetupError> {
+        setup::decode(bytes, |r| {
+            Ok(Self {
+                programs: r.get()?,
+                environment: r.get()?,
+                recordings: r.get()?,
+                cluster_user: r.get()?,
+                host_name: r.get()?,
+                pid: r.get()?,
+                buffer: r.get()?,
+                seed: r.get()?,
+                fail_fast: r.get()?,
+                panic_action: PanicAction { reset: r.get()?, flush: r.get()? },
+                sbd_sync: r.get()?,
+                shutdown_delay: r.get()?,
+            })
+        })
+    }
 }

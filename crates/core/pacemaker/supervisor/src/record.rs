@@ -1,7 +1,7 @@
 //! How the flight recorder stores the supervisor's inputs.
 
-use sansio::edge;
-use sansio::{Elided, Record, RecordError, Recorded, Secrets};
+use sansio::edge::{self, Launch, Output, ProcessOrder};
+use sansio::{Elided, Record, RecordError, Recorded, Secrets, setup};
 
 use crate::Supervisor;
 
@@ -16,5 +16,11 @@ impl Recorded for Supervisor {
         elided: Option<Elided>,
     ) -> Result<Self::Input, RecordError> {
         edge::restore_whole(kind, body, elided)
+    }
+
+    fn summarize(&self, output: &Self::Output) -> Option<String> {
+        let Output::Process(ProcessOrder::Start { process, launch }) = output else { return None };
+        let env = setup::without_inherited_values(&launch.env, &self.config.environment);
+        Some(format!("{process:?} {:?}", Launch { env, ..launch.clone() }))
     }
 }
