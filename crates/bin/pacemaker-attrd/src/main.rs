@@ -8,18 +8,14 @@ mod arguments;
 
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::Duration;
 
-use attrd::{Attrs, Config, Patterns, SERVICE};
+use attrd::{Attrs, Config, SERVICE};
 use cib::Level;
-use election::ProcessorTime;
 use host::privileges::{Capabilities, Role};
 use host::{Made, Service};
 use messages::Kind;
-use nix::sys::resource::{UsageWho, getrusage};
-use pcmk_daemon::{Arguments, Environment, Started};
-use pcmk_ipc::{ClusterUser, SystemUsers};
-use posix_regex::Regex;
+use pcmk_daemon::{Arguments, Environment, Machine, Started};
+use pcmk_ipc::ClusterUser;
 use sansio::Now;
 
 const DAEMON: &str = "pacemaker-attrd";
@@ -73,10 +69,10 @@ fn serve(given: &Arguments) -> ExitCode {
         }
         let text = "Starting Pacemaker node attribute manager";
         host::log::say("main", sansio::edge::Level::Notice, text);
-        let core = Attrs::new(config(now, stand_alone, user))
-            .respawned(respawned)
-            .with_zone_name(pcmk_daemon::zone_name);
-        Ok(Made { core, setup: Vec::new() })
+        let config = config(now, stand_alone, user);
+        let setup = config.encode(respawned);
+        let core = Attrs::new(config).respawned(respawned).with_zone_name(Machine::zone_name);
+        Ok(Made { core, setup })
     })
 }
 
@@ -84,6 +80,7 @@ fn config(now: Now, stand_alone: bool, user: ClusterUser) -> Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
     let feature_limit = pcmk_daemon::feature_limit()
         .map_or(Level::HIGHEST, |limit| Level::parse(&limit).min(Level::HIGHEST));
+    let machine = Arc::new(Machine::default());
     Config {
         cluster: cpg_client::Config {
             kind: Some(Kind::ATTRD),
@@ -100,31 +97,8 @@ fn config(now: Now, stand_alone: bool, user: ClusterUser) -> Config {
         cluster_uid: Some(user.uid),
         seed: pcmk_daemon::seed(now),
         feature_limit,
-        age: Arc::new(Process),
-        patterns: Arc::new(Extended),
-        users: Arc::new(SystemUsers::default()),
-    }
-}
-
-/// This process, as the kernel counts its time.
-struct Process;
-
-impl ProcessorTime for Process {
-    fn user_time(&self) -> Duration {
-        let Ok(usage) = getrusage(UsageWho::RUSAGE_SELF) else { return Duration::ZERO };
-        let time = usage.user_time();
-        let seconds = u64::try_from(time.tv_sec()).unwrap_or(0);
-        let micros = u64::try_from(time.tv_usec()).unwrap_or(0);
-        Duration::from_secs(seconds) + Duration::from_micros(micros)
-    }
-}
-
-/// Extended regular expressions of the C library.
-struct Extended;
-
-impl Patterns for Extended {
-    fn matching(&self, pattern: &str, names: &[&str]) -> Result<Vec<bool>, String> {
-        let pattern = Regex::new(pattern, false)?;
-        Ok(names.iter().map(|name| pattern.matches(name)).collect())
+        age: machine.clone(),
+        patterns: Arc::new(pcmk_daemon::patterns::matching),
+        users: machine,
     }
 }

@@ -14,8 +14,8 @@ mod start;
 use std::process::ExitCode;
 
 use arguments::{Command, Run};
+use host::Service;
 use host::privileges::Role;
-use host::{Made, Service};
 use pcmk_daemon::{Environment, Options, Started};
 use sansio::edge::Level;
 
@@ -77,8 +77,7 @@ fn serve(run: Run) -> ExitCode {
             host::log::say("main", Level::Warning, &warning);
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker CIB manager");
-        let core = start::core(now, &run, &environment)?;
-        Ok(Made { core, setup: Vec::new() })
+        start::core(now, &run, &environment)
     })
 }
 

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use based::{Based, Config, Files};
 use cib::Level;
+use host::Made;
 use messages::Kind;
-use pcmk_daemon::Environment;
-use pcmk_ipc::{ClusterUser, SystemUsers};
+use pcmk_daemon::{Environment, Machine};
+use pcmk_ipc::ClusterUser;
 use sansio::Now;
 
 use crate::arguments::Run;
@@ -17,11 +18,11 @@ use crate::schemas;
 
 const SCHEMAS: &str = "/usr/share/pacemaker";
 
-/// Makes the core.
+/// Makes the core and its setup for recordings.
 ///
 /// # Errors
 /// With what is missing and what to do.
-pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Based, String> {
+pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Made<Based>, String> {
     let schemas = environment.option("schema_directory").unwrap_or(SCHEMAS);
     let newest_schema = schemas::newest(Path::new(schemas))?;
     let feature_limit = pcmk_daemon::feature_limit()
@@ -41,7 +42,8 @@ pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Bas
         newest_schema,
         files,
     };
-    Ok(Based::new(now, config, Arc::new(SystemUsers::default())))
+    let setup = config.encode();
+    Ok(Made { core: Based::new(now, config, Arc::new(Machine::default())), setup })
 }
 
 /// By which journals are told from each other.

@@ -4,20 +4,19 @@
 //! Command line, exit status, environment and log lines are those of Pacemaker's
 //! controller, where tools and administrators depend on them.
 
-mod machine;
 mod metadata;
 
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::Duration;
 
 use cib::Level as Feature;
 use controld::{Config, Controller};
 use host::privileges::Role;
 use host::{Made, Service};
-use machine::ThisMachine;
 use messages::Kind;
-use pcmk_daemon::{Arguments, Environment, OUTPUT_OPTIONS, Program, Started, Word};
-use pcmk_ipc::{ClusterUser, SystemUsers};
+use pcmk_daemon::{Arguments, Environment, Machine, OUTPUT_OPTIONS, Program, Started, Word};
+use pcmk_ipc::ClusterUser;
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -86,10 +85,12 @@ fn serve(given: &Arguments) -> ExitCode {
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker controller");
         let config = core_config(now, &environment, user)?;
-        let machine = Arc::new(ThisMachine::default());
-        let core = Controller::new(config, machine, Arc::new(SystemUsers::default()))
-            .with_agent_environment(agent_environment());
-        Ok(Made { core, setup: Vec::new() })
+        let inherited = agent_environment();
+        let setup = config.encode(&inherited);
+        let machine = Arc::new(ControllerMachine(Machine::default()));
+        let core = Controller::new(config, machine, Arc::new(Machine::default()))
+            .with_agent_environment(inherited);
+        Ok(Made { core, setup })
     })
 }
 
@@ -142,4 +143,35 @@ fn uuid() -> Result<String, String> {
     let file = "/proc/sys/kernel/random/uuid";
     let text = std::fs::read_to_string(file).map_err(|why| format!("cannot read {file}: {why}"))?;
     Ok(text.trim().to_owned())
+}
+
+/// Presents the daemons' common [`Machine`] to the controller.
+struct ControllerMachine(Machine);
+
+impl election::ProcessorTime for ControllerMachine {
+    fn user_time(&self) -> Duration {
+        self.0.user_time()
+    }
+}
+
+impl controld::Machine for ControllerMachine {
+    fn zone_name(&self) -> Option<fn(i64) -> Option<String>> {
+        Some(Machine::zone_name)
+    }
+
+    fn processors(&self) -> u32 {
+        self.0.processors()
+    }
+
+    fn load(&self) -> Option<f64> {
+        self.0.load()
+    }
+
+    fn time_of(&self, daemon: &str) -> Option<Duration> {
+        self.0.time_of(daemon)
+    }
+
+    fn has_sbd(&self) -> bool {
+        self.0.has_sbd()
+    }
 }

@@ -73,7 +73,7 @@ fn serve(given: &Arguments) -> ExitCode {
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker local executor");
         let config = core_config(now, &environment, user);
-        Ok(Made { core: Executor::new(now, config), setup: Vec::new() })
+        Ok(Made { setup: config.encode(), core: Executor::new(now, config) })
     })
 }
 

@@ -18,9 +18,8 @@ use fenced::engine::Settings;
 use host::privileges::Role;
 use host::{Made, Service};
 use messages::Kind;
-use pcmk_daemon::{Arguments, Environment, Started};
-use pcmk_ipc::{ClusterUser, SystemUsers};
-use posix_regex::Regex;
+use pcmk_daemon::{Arguments, Environment, Machine, Started};
+use pcmk_ipc::ClusterUser;
 use sansio::edge::Level;
 use supervisor::PanicAction;
 
@@ -74,10 +73,7 @@ fn serve(given: &Arguments) -> ExitCode {
             alone: run.stand_alone,
             environment: inherited(),
             seed,
-            matches: |pattern, text| {
-                let regex = Regex::new(pattern, false).ok()?;
-                Some(regex.matches(text))
-            },
+            matches: pcmk_daemon::patterns::matches,
             sbd_timeout_ms: pcmk_daemon::sbd::configured_timeout_ms(),
         },
         reset: panic_action.reset,
@@ -88,9 +84,10 @@ fn serve(given: &Arguments) -> ExitCode {
             host::log::say("main", Level::Warning, &warning);
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker fencer");
-        let core = Fencer::new(now, config, Arc::new(SystemUsers::default()));
+        let setup = config.encode();
+        let core = Fencer::new(now, config, Arc::new(Machine::default()));
         let core = core.with_patterns(&posix_regex::Extended);
-        Ok(Made { core, setup: Vec::new() })
+        Ok(Made { core, setup })
     })
 }
 

@@ -59,8 +59,9 @@ fn serve(given: &Arguments) -> ExitCode {
             host::log::say("main", Level::Warning, &warning);
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker scheduler");
-        let core = Schedulerd::new(core_config(now, user), &posix_regex::Extended);
-        Ok(Made { core, setup: Vec::new() })
+        let config = core_config(now, user);
+        let core = Schedulerd::new(config, &posix_regex::Extended);
+        Ok(Made { core, setup: config.encode() })
     })
 }
 

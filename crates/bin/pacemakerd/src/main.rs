@@ -87,8 +87,8 @@ fn serve(run: Run) -> ExitCode {
         }
         let starting = format!("Starting Pacemaker {}", features::VERSION);
         host::log::say("main", Level::Notice, &starting);
-        let core = Supervisor::new(now, core_config(now, &environment, run, user));
-        Ok(Made { core, setup: Vec::new() })
+        let config = core_config(now, &environment, run, user);
+        Ok(Made { setup: config.encode(), core: Supervisor::new(now, config) })
     })
 }
 

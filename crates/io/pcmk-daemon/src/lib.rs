@@ -15,7 +15,9 @@
 
 mod environment;
 mod logs;
+mod machine;
 mod multipart;
+pub mod patterns;
 mod program;
 pub mod sbd;
 mod settings;
@@ -28,11 +30,11 @@ use nix::unistd::Uid;
 use sansio::Now;
 
 pub use environment::{Environment, is_true};
+pub use machine::Machine;
 pub use program::{
     Arguments, COMMON_OPTIONS, LOGFILE_OPTION, OUTPUT_OPTIONS, Program, Request, Word,
 };
 pub use settings::ignored_settings;
-pub use zone::zone_name;
 
 /// Where daemons stand, so that their core dumps lie together.
 pub const CORES: &str = "/var/lib/pacemaker/cores";

@@ -6,7 +6,7 @@ use std::ffi::CStr;
 use std::mem::MaybeUninit;
 
 /// The abbreviation of the local time zone, such as `CET`, at a time in seconds since 1970.
-pub fn zone_name(epoch_s: i64) -> Option<String> {
+pub(crate) fn zone_name(epoch_s: i64) -> Option<String> {
     let mut local = MaybeUninit::<libc::tm>::zeroed();
     // SAFETY: both pointers are valid for the call, and all-zero bytes are a valid `tm` should
     // localtime_r fail.
