@@ -1,6 +1,7 @@
 //! Reads flight recordings: prints them, merges those of several nodes into one
 //! timeline, and drives the same core again.
 
+mod cores;
 mod failover;
 mod print;
 mod run;
@@ -15,7 +16,7 @@ const USAGE: &str = "\
 Usage: systole-replay print RECORDING...
        systole-replay timeline RECORDING...
        systole-replay failover [--records DIR]... [LOG|DIR]...
-       systole-replay run --core CORE [--from SEGMENT] [--quiet] RECORDING
+       systole-replay run [--core CORE] [--from SEGMENT] [--quiet] RECORDING
 
 print     Print every record of the flight recordings.
 timeline  Merge the recordings of several daemons and nodes by wall-clock time.
@@ -38,7 +39,8 @@ const FAILOVER: &[Opt] = &[Opt::long_only(
 const RUN: &[Opt] = &[
     Opt::long_only(
         "core",
-        "Name the daemon that made the recording: corosync, mini-ring or mini-keeper (required)",
+        "Use this daemon's logic, such as corosync or pacemaker-controld (default: the daemon that \
+         made the recording)",
     )
     .takes("CORE"),
     Opt::long_only("from", "Start from the snapshot in the segment with this number")
@@ -75,7 +77,7 @@ enum Command {
     Print(Vec<PathBuf>),
     Timeline(Vec<PathBuf>),
     Failover { logs: Vec<PathBuf>, records: Vec<PathBuf> },
-    Run { core: String, from: Option<u64>, quiet: bool, path: PathBuf },
+    Run { core: Option<String>, from: Option<u64>, quiet: bool, path: PathBuf },
 }
 
 impl Command {
@@ -88,7 +90,7 @@ impl Command {
             Self::Print(paths) => Ok(print::print(&paths)),
             Self::Timeline(paths) => Ok(print::timeline(&paths)),
             Self::Failover { logs, records } => failover::run(&logs, &records),
-            Self::Run { core, from, quiet, path } => run::run(&core, from, quiet, &path),
+            Self::Run { core, from, quiet, path } => run::run(core, from, quiet, &path),
         }
     }
 }
@@ -133,10 +135,7 @@ fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, Error
         "print" => Ok(Command::Print(paths)),
         "timeline" => Ok(Command::Timeline(paths)),
         "run" if paths.len() > 1 => Err("run takes only one recording".into()),
-        "run" => {
-            let core = core.ok_or("run requires --core: corosync, mini-ring or mini-keeper")?;
-            Ok(Command::Run { core, from, quiet, path: paths.remove(0) })
-        }
+        "run" => Ok(Command::Run { core, from, quiet, path: paths.remove(0) }),
         other => Err(format!("unknown command \"{other}\": use {COMMANDS}").into()),
     }
 }

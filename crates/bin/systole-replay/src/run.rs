@@ -1,21 +1,19 @@
 //! Driving a core with its recording.
 
-use std::fmt::Debug;
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use host::replay::{Report, Step, describe, replay, segments, show_time};
-use membership::{Membership, Setup};
-use miniature::keeper::{self, Keeper};
-use miniature::ring::{self, Ring};
-use sansio::Now;
-use sansio::edge::Daemon;
+use host::replay::{Report, Step, describe, read, replay, segments, show_time};
+use sansio::edge::{Daemon, Output};
+use sansio::{Job, Now};
 
 use crate::Verdict;
+use crate::cores::CORES;
 use crate::print::Out;
 
-/// Replays the recording in `path` on the core of this name.
+/// Replays the recording in `path`. Without a `core`, the recording names its daemon.
 pub(crate) fn run(
-    core: &str,
+    core: Option<String>,
     from: Option<u64>,
     quiet: bool,
     path: &Path,
@@ -30,47 +28,59 @@ pub(crate) fn run(
     if files.is_empty() {
         return Err(format!("{} has no such segment", path.display()));
     }
-    match core {
-        "mini-ring" => Ok(play(&files, quiet, |now, setup| {
-            let config = ring::Config::decode(setup).map_err(|why| why.to_string())?;
-            Ok(Ring::new(now, config))
-        })),
-        "mini-keeper" => Ok(play(&files, quiet, |now, setup| {
-            let config = keeper::Config::decode(setup).map_err(|why| why.to_string())?;
-            Ok(Keeper::new(now, config))
-        })),
-        "corosync" => Ok(play(&files, quiet, |now, setup| {
-            let setup = Setup::decode(setup).map_err(|why| why.to_string())?;
-            Membership::new(now, setup)
-        })),
-        other => Err(format!("unknown core \"{other}\": use corosync, mini-ring or mini-keeper")),
-    }
+    let recorded = || files.iter().find_map(|file| Some(read(file).ok()?.header.daemon));
+    let Some(core) = core.or_else(recorded) else {
+        // No segment is readable, and printing reports the reason for each.
+        return Ok(crate::print::print(&files));
+    };
+    let Some((_, play)) = CORES.iter().find(|(name, _)| *name == core) else {
+        let names = CORES.map(|(name, _)| name).join(", ");
+        return Err(format!("unknown core \"{core}\": use one of {names}"));
+    };
+    Ok(play(&Replay { files, quiet }))
 }
 
-fn play<D: Daemon>(
-    files: &[PathBuf],
+/// The segments to replay, and how much to print.
+pub(crate) struct Replay {
+    files: Vec<PathBuf>,
     quiet: bool,
-    make: impl Fn(Now, &[u8]) -> Result<D, String>,
-) -> Verdict
-where
-    D::Output: Debug,
-{
-    let mut out = Out::new();
-    // A core that panics is part of what is shown; its backtrace is not.
-    std::panic::set_hook(Box::new(|panic| eprintln!("systole-replay: {panic}")));
-    let report = replay(files, make, |step| match step {
-        Step::Note(text) => out.line(&format!("!! {text}")),
-        _ if quiet => {}
-        Step::Record(entry) => out.line(&format!("{} {}", show_time(entry), describe(entry))),
-        Step::Output(output) => out.line(&format!("    -> {output:?}")),
-    });
-    out.line(&summary(&report));
-    let verdict = match (report.is_same(), report.missing.is_empty()) {
-        (false, _) => Verdict::Different,
-        (true, false) => Verdict::Incomplete,
-        (true, true) => Verdict::Same,
-    };
-    out.end(verdict)
+}
+
+impl Replay {
+    /// Replays the segments on the core that `make` builds from the recorded setup.
+    pub(crate) fn play<D: Daemon, E: Display>(
+        &self,
+        make: fn(Now, &[u8]) -> Result<D, E>,
+    ) -> Verdict {
+        let mut out = Out::new();
+        // A core that panics is part of what is shown; its backtrace is not.
+        std::panic::set_hook(Box::new(|panic| eprintln!("systole-replay: {panic}")));
+        let make = |now, setup: &[u8]| make(now, setup).map_err(|why| why.to_string());
+        let report = replay(&self.files, make, |step| match step {
+            Step::Note(text) => out.line(&format!("!! {text}")),
+            _ if self.quiet => {}
+            Step::Record(entry) => out.line(&format!("{} {}", show_time(entry), describe(entry))),
+            // A job holds a snapshot, which can be a whole CIB.
+            Step::Output(Output::Job { id, job }) => {
+                out.line(&format!("    -> Job {{ id: {id:?}, kind: {:?} }}", job.kind()));
+            }
+            Step::Output(output) => out.line(&format!("    -> {output:?}")),
+        });
+        if report.redacted > 0 {
+            out.line(&format!(
+                "!! {} inputs have placeholders for parameter values, which may be secret; these \
+                 values were not replayed or compared",
+                report.redacted
+            ));
+        }
+        out.line(&summary(&report));
+        let verdict = match (report.is_same(), report.missing.is_empty()) {
+            (false, _) => Verdict::Different,
+            (true, false) => Verdict::Incomplete,
+            (true, true) => Verdict::Same,
+        };
+        out.end(verdict)
+    }
 }
 
 fn summary(report: &Report) -> String {

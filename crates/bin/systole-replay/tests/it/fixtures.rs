@@ -35,3 +35,23 @@ fn every_input_of_version_1_reaches_the_membership_core() {
     assert_eq!((report.inputs, report.deadlines), (20, 148));
     assert_eq!(report.missing, [""; 0]);
 }
+
+#[test]
+fn run_finds_the_daemon_in_the_recording() {
+    let recording = fixture("v1/recordings/corosync");
+    let found = crate::run(&["run"], &recording);
+    assert!(found.1.contains("20 inputs, 148 deadlines"), "{found:?}");
+    assert_eq!(found, crate::run(&["run", "--core", "corosync"], &recording));
+}
+
+#[test]
+fn pacemaker_recordings_of_version_1_say_why_they_cannot_be_replayed() {
+    for (daemon, _) in RECORDS.into_iter().filter(|(daemon, _)| *daemon != "corosync") {
+        let recording = fixture("v1/recordings").join(daemon);
+        for arguments in [&["run", "-q"][..], &["run", "-q", "--core", daemon]] {
+            let (code, out, _) = crate::run(arguments, &recording);
+            assert_eq!(code, Some(2), "{daemon}: {out}");
+            assert!(out.contains("did not store the daemon's setup"), "{daemon}: {out}");
+        }
+    }
+}

@@ -65,7 +65,7 @@ fn header(node: u32) -> (Ring, Header) {
 fn paused(number: u64, ms: u64) -> Kind {
     let body = 700_u64.to_le_bytes().to_vec();
     let at = Some(time(ms));
-    Kind::Input(Input { number, at, kind: "paused".into(), body, elided: None })
+    Kind::Input(Input { number, at, kind: "paused".into(), body, elided: None, redacted: false })
 }
 
 fn run(arguments: &[&str], path: &Path) -> (Option<i32>, String, String) {
