@@ -30,6 +30,7 @@ mod layout;
 mod names;
 mod queue;
 mod quorum;
+mod setup;
 #[cfg(test)]
 mod tests;
 mod watch;
