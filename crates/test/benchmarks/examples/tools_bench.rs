@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use compare::xml::cib;
 use nix::sys::resource::{UsageWho, getrusage};
-use xml_compare::cib;
 
 /// A tool, its arguments, and what is to be said of them.
 const RUNS: &[(&str, &[&str], &str)] = &[

@@ -74,9 +74,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     }
     if wants("execd") {
         println!("\n## The executor compared with Pacemaker (`cargo xtask bench execd`)\n");
-        let mut build = workspace.cargo();
-        let packages = ["-p", "pacemaker-execd", "-p", "exec-compare"];
-        run_program(build.args(["build", "--locked", "--release"]).args(packages))?;
+        build_benchmark(workspace, "exec-bench", "pacemaker-execd")?;
         let programs = workspace.target().join("release");
         let mut bench = workspace.program(&programs.join("exec-bench"));
         run_program(bench.arg("--ours").arg(programs.join("pacemaker-execd")))?;
@@ -94,8 +92,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 /// The membership daemon beside Corosync's, on real nodes.
 fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
     let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
-    let mut build = workspace.cargo();
-    run_program(build.args(["build", "--locked", "--release", "-p", "lab", "-p", "ring-bench"]))?;
+    build_benchmark(workspace, "ring-bench", "lab")?;
     let programs = workspace.target().join("release");
     let mut bench = workspace.program(&programs.join("ring-bench"));
     bench.arg("--lab").arg(programs.join("lab")).arg("--dist").arg(dist);
@@ -113,9 +110,7 @@ fn cluster_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failur
 
 /// The scheduler beside Pacemaker's, on generated clusters.
 fn sched_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
-    let mut build = workspace.cargo();
-    let packages = ["-p", "pcmk-tools", "-p", "sched-bench"];
-    run_program(build.args(["build", "--locked", "--release"]).args(packages))?;
+    build_benchmark(workspace, "sched-bench", "pcmk-tools")?;
     let programs = workspace.target().join("release");
     // The name by which it is called says which tool it is.
     let ours = programs.join("crm_simulate");
@@ -123,6 +118,14 @@ fn sched_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure>
     std::os::unix::fs::symlink("pcmk-tools", &ours)?;
     let mut bench = workspace.program(&programs.join("sched-bench"));
     run_program(bench.arg(ours).args(options))
+}
+
+/// Builds one program of the `benchmarks` package, and the program that it runs, which has the
+/// name of its package.
+fn build_benchmark(workspace: &Workspace, benchmark: &str, program: &str) -> Result<(), Failure> {
+    let mut build = workspace.cargo();
+    build.args(["build", "--locked", "--release", "-p", "benchmarks", "--bin", benchmark]);
+    run_program(build.args(["-p", program, "--bin", program]))
 }
 
 fn ipc_bench(workspace: &Workspace, args: &[String]) -> Command {
@@ -134,7 +137,7 @@ fn ipc_bench(workspace: &Workspace, args: &[String]) -> Command {
 
 fn compare_bench(workspace: &Workspace, example: &str) -> Command {
     let mut command = workspace.cargo();
-    command.args(["run", "--locked", "--release", "--package", "xml-compare"]);
+    command.args(["run", "--locked", "--release", "--package", "benchmarks"]);
     command.args(["--example", example]);
     command
 }

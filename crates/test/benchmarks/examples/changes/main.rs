@@ -2,7 +2,7 @@
 //! on all of them beside Debian's, both on Debian's corosync, by connections that
 //! stay.
 //!
-//! `cargo run --release -p lone-based --example changes -- PROGRAM [KB [SECONDS]]`;
+//! `cargo run --release -p benchmarks --example changes -- PROGRAM [KB [SECONDS]]`;
 //! with `client NUMBER SECONDS` it is one of the clients. Needs root.
 
 use std::fs;
@@ -12,12 +12,12 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use cib_client::{Call, CallOptions, Channel, Client};
+use compare::based::{Folder, REFERENCE};
 use ha_types::codes::LegacyCode;
 use ha_xml::Document;
-use lone_based::{Folder, REFERENCE};
 
 const NODES: usize = 3;
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/ring-of-three.sh");
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/changes/ring-of-three.sh");
 const PATIENCE: Duration = Duration::from_secs(90);
 
 fn main() {

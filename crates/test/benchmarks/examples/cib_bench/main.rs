@@ -27,7 +27,7 @@ fn main() {
     });
     println!("| CIB | change | ours | Pacemaker 2.1.5 | ratio |\n|---:|---|---:|---:|---:|");
     for size in [90_000, 910_000, 9_000_000] {
-        let text = xml_compare::cib::sized(size);
+        let text = compare::xml::cib::sized(size);
         let path = folder.join("cib.xml");
         std::fs::write(&path, &text).expect("a file");
         let rounds = if size > 5_000_000 { 10 } else { 30 };

@@ -5,10 +5,10 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use compare::xml::cib;
 use ha_xml::xpath::XPath;
 use ha_xml::{Document, Form, patchset};
 use nix::time::{ClockId, clock_gettime};
-use xml_compare::cib;
 
 /// What daemons and tools ask.
 const EXPRESSIONS: [&str; 5] = [

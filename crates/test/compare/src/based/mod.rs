@@ -23,7 +23,7 @@ use nix::unistd::Pid;
 /// Debian's.
 pub const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-based";
 
-const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/start.sh");
+const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/based/start.sh");
 /// The last of its sockets to be opened.
 const SOCKETS: [&str; 3] = ["@cib_ro", "@cib_rw", "@cib_shm"];
 /// A daemon that is not there by then will not come.

@@ -20,7 +20,10 @@ use crate::setup::is_root;
 use crate::workspace::Workspace;
 use table::{Entry, Source, TABLE};
 
-/// The package and program that write the schema files.
+/// The package of the programs that generate files for the tree.
+const GENERATORS: &str = "dist-data";
+
+/// The program that writes the schema files.
 const SCHEMA_WRITER: &str = "schema-files";
 
 /// The directories that the files of a tree come from.
@@ -63,7 +66,14 @@ impl Profile {
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     match args {
         [flag, tree] if flag == "--check" => {
-            run_program(workspace.cargo().args(["build", "--locked", "-p", SCHEMA_WRITER]))?;
+            run_program(workspace.cargo().args([
+                "build",
+                "--locked",
+                "-p",
+                GENERATORS,
+                "--bin",
+                SCHEMA_WRITER,
+            ]))?;
             let generated = write_schemas(workspace, Profile::Dev)?;
             check(Path::new(tree), &generated, Profile::Release)
         }
@@ -111,8 +121,7 @@ pub(crate) fn build(
     if profile == Profile::Release && std::env::var_os("SOURCE_DATE_EPOCH").is_none() {
         cargo.env("SOURCE_DATE_EPOCH", "0");
     }
-    let generators = [SCHEMA_WRITER, manual::METADATA_READER];
-    for package in packages(&TABLE).iter().chain(&generators).chain(extra_packages) {
+    for package in packages(&TABLE).iter().chain(&[GENERATORS]).chain(extra_packages) {
         cargo.args(["--package", package]);
     }
     run_program(&mut cargo)

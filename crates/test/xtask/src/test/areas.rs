@@ -3,7 +3,7 @@
 /// Each area with its patterns. A test belongs to an area if its name contains one of them.
 const AREAS: &[(&str, &[&str])] = &[
     ("attributes", &["attr"]),
-    ("cib", &["cib", "based", "schema", "xml-compare", "writers"]),
+    ("cib", &["cib", "based", "schema", "compare xml::", "writers"]),
     ("controller", &["controller", "controld", "whole", "clocks::", "strangers::"]),
     ("executor", &["exec", "agent", "host ", "units::"]),
     ("fencing", &["fenc", "power::"]),
@@ -52,5 +52,22 @@ mod tests {
     #[test]
     fn areas_expand_and_other_words_stay() {
         assert_eq!(patterns("fencing,two_nodes"), ["fenc", "power::", "two_nodes"]);
+    }
+
+    #[test]
+    fn package_and_module_names_put_a_test_in_its_area() {
+        for (test, expected) in [
+            ("attrd tests::a", &["attributes"][..]),
+            ("controld tests::a", &["controller"]),
+            ("execd tests::a", &["executor"]),
+            ("fenced tests::a", &["fencing"]),
+            ("compare agents::cases::a", &["executor"]),
+            ("compare xml::trees::a", &["cib"]),
+            ("compare-live cib_manager::shells::all_lines_of_pcs_and_crmsh", &["cib", "tools"]),
+            ("compare-live fencer::same::a", &["fencing"]),
+        ] {
+            let selects = |area: &&str| patterns(area).iter().any(|part| test.contains(part));
+            assert_eq!(names().into_iter().filter(selects).collect::<Vec<_>>(), expected, "{test}");
+        }
     }
 }

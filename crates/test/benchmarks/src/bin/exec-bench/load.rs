@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use exec_compare::room;
+use compare::execd::room;
 use ha_xml::Document;
 
 use crate::runs::{self, Runs};

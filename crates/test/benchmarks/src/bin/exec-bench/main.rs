@@ -11,7 +11,7 @@ mod runs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-use exec_compare::room;
+use compare::execd::room;
 use load::Measured;
 
 const USAGE: &str = "usage: exec-bench --ours PROGRAM [--rounds N] [--seconds N]";

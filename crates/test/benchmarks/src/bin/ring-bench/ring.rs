@@ -262,7 +262,7 @@ impl Drop for Watch {
 
 /// Compiles the client.
 pub(crate) fn compile(to: &Path) -> Result<(), String> {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/load.c");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/bin/ring-bench/load.c");
     let mut command = Command::new("gcc");
     command.args(["-O2", "-Wall", "-o"]).arg(to).arg(source);
     command.args(["-lcpg", "-lquorum", "-lcorosync_common"]);

@@ -8,20 +8,20 @@ use std::fmt::Write;
 
 /// How large a cluster is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Size {
+pub(crate) struct Size {
     /// Cluster nodes.
-    pub nodes: usize,
+    pub(crate) nodes: usize,
     /// Resources, those in groups and of guests counted one by one, a clone as one.
-    pub resources: usize,
+    pub(crate) resources: usize,
     /// Of the resources, those that are guest nodes.
-    pub guests: usize,
+    pub(crate) guests: usize,
 }
 
 const GROUP: usize = 5;
 
 /// The configuration of a cluster of that size: all nodes online, nothing started.
 #[must_use]
-pub fn cold(size: Size) -> String {
+pub(crate) fn cold(size: Size) -> String {
     let mut text = String::from(
         "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" \
          admin_epoch=\"0\" have-quorum=\"1\" dc-uuid=\"1\">\n<configuration>\n<crm_config>\

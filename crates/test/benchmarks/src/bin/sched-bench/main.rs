@@ -1,12 +1,16 @@
-//! `cargo xtask bench sched`: see [`sched_bench`].
+//! `cargo xtask bench sched`: compares the CPU time and memory of `crm_simulate` with Debian's on
+//! generated clusters.
+
+mod clusters;
+mod measure;
 
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-use sched_bench::clusters::{Size, cold};
-use sched_bench::measure::{Cost, cost, run_alone};
+use clusters::{Size, cold};
+use measure::{Cost, cost, run_alone};
 
 const USAGE: &str = "usage: sched-bench OUR_CRM_SIMULATE [--reference PROGRAM] [--quick] [--ours-only] [--keep DIR]";
 

@@ -2,11 +2,11 @@
 //! it left.
 
 /// The CIB that `cibadmin` works on.
-pub(crate) const CIB: &str = include_str!("../../../../bin/pcmk-tools/tests/it/cib.xml");
+pub(crate) const CIB: &str = include_str!("../../../../../bin/pcmk-tools/tests/it/cib.xml");
 
 /// The CIB that the tools for single values work on.
 pub(crate) const CIB_OF_VALUES: &str =
-    include_str!("../../../../bin/pcmk-tools/tests/it/values.xml");
+    include_str!("../../../../../bin/pcmk-tools/tests/it/values.xml");
 
 /// What `cibadmin` and `crm_shadow` are asked, on [`CIB`].
 pub(crate) const CIBADMIN: &[&str] = &[

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use lone_based::{Mode, Setup};
+use compare::based::{Mode, Setup};
 
 use crate::OUR_BASED;
 use crate::beside::{Did, Place, Side, difference};

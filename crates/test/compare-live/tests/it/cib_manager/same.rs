@@ -6,13 +6,13 @@
 use std::time::Duration;
 
 use cib_client::{Call, CallOptions, Channel, Client, Error};
+use compare::based::Mode;
 use ha_xml::{Document, Escaping, Form, NodeRef, digest, patchset};
-use lone_based::Mode;
 use sansio::Rng;
 
+use super::pairs::setup;
 use crate::beside::{Place, Side};
 use crate::documents::{documents, with_scheduler_cases};
-use crate::pairs::setup;
 use crate::requests::{Request, request};
 
 const STEPS: usize = 8;

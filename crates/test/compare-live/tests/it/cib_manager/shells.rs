@@ -2,12 +2,12 @@
 
 use std::process::Stdio;
 
-use lone_based::Mode;
+use compare::based::Mode;
 
+use super::lines::{ALL_SHELLS, SHELLS};
+use super::pairs::{Pair, Pairs, none};
 use crate::OURS;
 use crate::beside::{Did, Side, comparable, words};
-use crate::lines::{ALL_SHELLS, SHELLS};
-use crate::pairs::{Pair, Pairs, none};
 
 /// What pcs and crmsh call.
 const TOOLS: &[&str] = &["cibadmin", "crm_diff", "crm_shadow", "crm_verify"];

@@ -1,10 +1,10 @@
 //! The tools, line by line.
 
-use lone_based::Mode;
+use compare::based::Mode;
 
+use super::lines::{CIB, CIB_OF_VALUES, CIBADMIN, VALUES};
+use super::pairs::{Pair, Pairs, none};
 use crate::beside::{Did, comparable, exactly, words};
-use crate::lines::{CIB, CIB_OF_VALUES, CIBADMIN, VALUES};
-use crate::pairs::{Pair, Pairs, none};
 
 /// Runs a line with this pair's tool.
 fn run(pair: &Pair, line: &str) -> Did {

@@ -32,11 +32,11 @@ fn play(fenced: &str, tool: &str, script: &Path) {
     let script = fs::read_to_string(script).expect("a script");
     let agent = fs::read(folder("agents/fence_test")).expect("an agent");
     let is_ours = fenced != DAEMONS[0].1;
-    let wrapper = if is_ours { crate::agent::LEGACY } else { "/usr/sbin/fence_legacy" };
+    let wrapper = if is_ours { super::agent::LEGACY } else { "/usr/sbin/fence_legacy" };
     let wrapper = fs::read(wrapper).expect("a wrapper for Linux-HA plugins");
     // What lies in a folder that is about to be another one is copied first.
     let (fenced, tool) = (fs::read(fenced).expect("a fencer"), fs::read(tool).expect("a tool"));
-    exec_compare::room::furnish(&folder("agents"));
+    compare::execd::room::furnish(&folder("agents"));
     let layers = "lowerdir=/usr/sbin,upperdir=/tmp/sbin,workdir=/tmp/sbin-work";
     for folder in ["/tmp/sbin", "/tmp/sbin-work", "/run/tools"] {
         fs::create_dir_all(folder).expect("a folder");
@@ -118,7 +118,7 @@ fn compare(name: &str) -> String {
     println!("{reference}");
     for (who, text) in &all[1..] {
         assert_eq!(
-            exec_compare::differences(reference, text),
+            compare::execd::differences(reference, text),
             "",
             "{name}: Debian's (-) and {who} (+)"
         );

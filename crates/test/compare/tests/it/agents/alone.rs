@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use agent_compare::{PLACE, Side, furnish};
+use compare::agents::{PLACE, Side, furnish};
 use nix::mount::{MsFlags, mount};
 use testkit::isolated;
 

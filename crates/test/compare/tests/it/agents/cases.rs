@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use agent_compare::{Play, Side, furnish};
+use compare::agents::{Play, Side, furnish};
 use testkit::{Subprocess, unshare};
 
 #[track_caller]

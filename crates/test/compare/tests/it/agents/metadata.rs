@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use agent_compare::Side;
+use compare::agents::Side;
 use ha_xml::{Document, NodeRef, ParseOptions};
 
 const AGENTS: [&str; 12] = [

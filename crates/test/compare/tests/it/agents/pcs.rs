@@ -3,7 +3,7 @@
 
 use std::process::{Command, Output};
 
-use agent_compare::{Side, furnish};
+use compare::agents::{Side, furnish};
 use nix::mount::{MsFlags, mount};
 use testkit::isolated;
 

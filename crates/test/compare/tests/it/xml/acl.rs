@@ -2,11 +2,11 @@
 //! changes it takes.
 
 use acl::{Acl, Act, Denied};
+use compare::xml::random::{self, Rng, Taste};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
-use xml_compare::random::{self, Rng, Taste};
 
-use crate::reference::{Folder, Ran, run_with, seeds};
+use super::reference::{Folder, Ran, run_with, seeds};
 
 const TASTE: Taste = Taste { specials: false, comments: true, twins: false };
 const USER: &str = "alice";

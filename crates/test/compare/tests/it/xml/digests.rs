@@ -1,9 +1,9 @@
 //! Digests equal `cibadmin`'s and the files' that it writes.
 
+use compare::xml::random::{Rng, cib};
 use ha_xml::{Document, Escaping, Form, digest};
-use xml_compare::random::{Rng, cib};
 
-use crate::reference::{ALL, Folder, run, seeds};
+use super::reference::{ALL, Folder, run, seeds};
 
 #[test]
 fn both_digests_of_cibadmin_are_ours() {

@@ -1,10 +1,10 @@
 //! Patchsets equal those of `crm_diff`, and each side applies the other's.
 
+use compare::xml::random::{Rng, Taste, change, cib};
 use ha_xml::patchset::{self, AttrOrder, Check};
 use ha_xml::{Document, Escaping, Form};
-use xml_compare::random::{Rng, Taste, change, cib};
 
-use crate::reference::{Folder, Ran, run, seeds};
+use super::reference::{Folder, Ran, run, seeds};
 
 const PLAIN: Taste = Taste { specials: false, comments: false, twins: false };
 

@@ -1,10 +1,10 @@
 //! What expressions select is what libxml2 selects.
 
+use compare::xml::random::{Rng, Taste, cib, xpath};
 use ha_xml::xpath::{Found, Value, XPath};
 use ha_xml::{Document, Form, NodeRef};
-use xml_compare::random::{Rng, Taste, cib, xpath};
 
-use crate::reference::{Folder, run, seeds};
+use super::reference::{Folder, run, seeds};
 
 /// Reads expressions, one a line, and prints where what they select stands.
 const PYTHON: &str = r"

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use xml_compare::random::Taste;
+use compare::xml::random::Taste;
 
 /// The seeds that a test takes.
 pub(crate) fn seeds(few: u64) -> std::ops::Range<u64> {

@@ -1,10 +1,10 @@
 //! What holds of every document and change, from seeds.
 
+use compare::xml::random::{Rng, Taste, change, cib};
 use ha_xml::patchset::{self, AttrOrder, Check};
 use ha_xml::{Document, Escaping, Form, ParseOptions};
-use xml_compare::random::{Rng, Taste, change, cib};
 
-use crate::reference::{ALL, Folder, run, seeds};
+use super::reference::{ALL, Folder, run, seeds};
 
 #[test]
 fn what_is_written_is_read_again_in_every_form() {

@@ -21,8 +21,8 @@ use super::{Inputs, within};
 use crate::run::{Failure, capture};
 use help::OptionGroup;
 
-/// The package and program that convert OCF metadata to JSON.
-pub(super) const METADATA_READER: &str = "metadata-json";
+/// The program that converts OCF metadata to JSON.
+const METADATA_READER: &str = "metadata-json";
 
 /// The directory of the page sources in the repository.
 const SOURCES: &str = "packaging/man";

@@ -1,0 +1,4 @@
+//! Compares Systole's agents and XML handling with Debian's.
+
+mod agents;
+mod xml;

@@ -1,1 +1,0 @@
-//! The programs that this package's tests run: our fencer, and our tools.
