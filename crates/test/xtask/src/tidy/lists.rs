@@ -2,10 +2,10 @@
 
 use super::{Finding, Tree};
 
-/// Where exceptions stand that are no edges between crates.
+/// The list of exceptions.
 pub(super) const EXCEPTIONS: &str = "crates/test/xtask/exceptions.txt";
 
-/// Where edges between crates of one tier stand.
+/// The page with the table of layers.
 pub(super) const ARCHITECTURE: &str = "docs/ARCHITECTURE.md";
 
 /// An exception: `kind | subject | reason`.

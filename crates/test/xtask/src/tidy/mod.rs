@@ -2,9 +2,10 @@
 //!
 //! Each rule is a function from a [`Tree`] to findings, and has tests that plant
 //! what it must find. Exceptions stand in lists with a reason each
-//! (`exceptions.txt`, `overlong.txt`, a table in docs/ARCHITECTURE.md); an entry
-//! that nothing needs any more is a finding too, so the lists shrink.
+//! (`exceptions.txt`, `overlong.txt`); an entry that nothing needs any more is a
+//! finding too, so the lists shrink.
 
+mod layers;
 mod length;
 mod lists;
 mod manifests;
@@ -57,6 +58,7 @@ impl fmt::Display for Finding {
 /// The rules, each by the name under which its findings appear.
 const RULES: &[fn(&Tree) -> Vec<Finding>] = &[
     tiers::check,
+    layers::check,
     purity::check,
     unsafety::check,
     length::check,

@@ -114,7 +114,10 @@ fn clippy_configuration(tree: &Tree) -> Vec<Finding> {
         let what = format!("differs from {}", CLIPPY[0]);
         findings.push(Finding::new(CLIPPY[1], RULE, what, "copy one over the other"));
     }
-    for path in tree.files.keys().filter(|path| is_pure(tree.tier_of(path))) {
+    // Clippy takes the nearest file, so one in a group's directory would also hide the tier's.
+    let is_below_core = |path: &str| path.starts_with("crates/core/") && !CLIPPY.contains(&path);
+    for path in tree.files.keys().filter(|path| is_pure(tree.tier_of(path)) || is_below_core(path))
+    {
         if path.ends_with("/clippy.toml") || path.ends_with("/.clippy.toml") {
             let what = "hides the tier's own clippy configuration";
             findings.push(Finding::new(path, RULE, what, "delete it"));

@@ -24,6 +24,11 @@ pub(super) fn package(tier: &str, name: &str) -> Package {
     }
 }
 
+/// A package in a group of the core tier.
+pub(super) fn core_package(group: &str, name: &str) -> Package {
+    Package { manifest: format!("crates/core/{group}/{name}/Cargo.toml"), ..package("core", name) }
+}
+
 /// A dependency on a crate of others.
 pub(super) fn foreign(name: &str) -> Dependency {
     Dependency { name: name.to_owned(), ..Dependency::default() }
@@ -55,7 +60,7 @@ fn every_rule_is_asked() {
     tree.packages =
         vec![Package { license: None, tier: Some("core".into()), ..package("bin", "x") }];
     let rules: Vec<&str> = check(&tree).iter().map(|finding| finding.rule).collect();
-    for rule in ["tiers", "purity", "unsafe", "manifests", "skips", "texts"] {
+    for rule in ["tiers", "layers", "purity", "unsafe", "manifests", "skips", "texts"] {
         assert!(rules.contains(&rule), "{rule} is not among {rules:?}");
     }
 }

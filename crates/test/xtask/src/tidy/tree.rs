@@ -76,6 +76,11 @@ impl Tree {
             || self.files.keys().chain(&self.others).any(|p| p == path || p.starts_with(&below))
     }
 
+    /// The package of the workspace with this name.
+    pub(super) fn package(&self, name: &str) -> Option<&Package> {
+        self.packages.iter().find(|package| package.name == name)
+    }
+
     /// The package that a file belongs to.
     pub(super) fn owner(&self, path: &str) -> Option<&Package> {
         self.packages.iter().find(|package| path.starts_with(package.folder()))

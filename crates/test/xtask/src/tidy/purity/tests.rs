@@ -110,3 +110,10 @@ mod tests { use std::env; }
     let test_file = [("crates/core/ring/src/view/tests.rs", "use std::fs;")];
     assert_eq!(check(&with_core("", &test_file)), []);
 }
+
+#[test]
+fn a_clippy_configuration_of_a_group_is_found() {
+    let tree = with_core("", &[("crates/core/pacemaker/clippy.toml", "")]);
+    let expected = "crates/core/pacemaker/clippy.toml: hides the tier's own clippy configuration";
+    assert_eq!(said(&check(&tree)), [expected]);
+}
