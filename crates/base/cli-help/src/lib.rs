@@ -2,10 +2,13 @@
 //!
 //! A program lists its options once, as [`Opt`] values. [`section`] formats them for the help, from
 //! which the option lists of the man pages are generated. [`Reader`] parses a command line by the
-//! same table. Tools that must match getopt or GLib pass the table to their own parsers.
+//! same table, and [`Getopt`] does so for programs that must behave like glibc's getopt. Tools that
+//! must match GLib pass the table to their own parser.
 
+mod getopt;
 mod reader;
 
+pub use getopt::{Getopt, GetoptError, Match};
 pub use lexopt::{Error, ValueExt};
 pub use reader::{Arg, Reader, unexpected};
 
@@ -46,6 +49,11 @@ impl Opt {
     /// The same option, taking a value that the help calls `name`.
     pub const fn takes(self, name: &'static str) -> Self {
         Self { value: Some(name), ..self }
+    }
+
+    /// Whether the option takes a value that is not optional.
+    fn needs_value(&self) -> bool {
+        self.value.is_some_and(|name| !name.starts_with('['))
     }
 
     /// The option as the help spells it, such as `-l, --logfile=FILE`.

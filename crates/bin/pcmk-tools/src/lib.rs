@@ -16,7 +16,6 @@ mod daemons;
 mod enquiry;
 mod explain;
 mod fencing;
-mod getopt;
 mod input;
 mod journal;
 mod launcher;

@@ -14,25 +14,17 @@ use crate::output::Output;
 use crate::print::print_error;
 use crate::xml::Element;
 
-const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
-    Opt { long, short, value: None, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Some(value), help }
-}
-
 const REQUIRED: Group = Group {
     help: "help-required",
     title: "Attribute Selection",
     options: &[
-        with("name", 'n', "NAME", "Name of the attribute"),
-        with(
+        Opt::new("name", 'n', "Name of the attribute").takes("NAME"),
+        Opt::new(
             "pattern",
             'P',
-            "PATTERN",
             "Update or delete all attributes whose names match this regular expression",
-        ),
+        )
+        .takes("PATTERN"),
     ],
 };
 
@@ -40,17 +32,18 @@ const COMMANDS: Group = Group {
     help: "help-command",
     title: "Commands",
     options: &[
-        with(
+        Opt::new(
             "update",
             'U',
-            "VALUE",
             "Set the attribute; the values \"value++\" and \"value+=N\" increment it",
-        ),
-        with("update-both", 'B', "VALUE", "Set the attribute and change its dampening to --delay"),
-        flag("update-delay", Some('Y'), "Change the attribute's dampening to --delay"),
-        flag("query", Some('Q'), "Print the attribute's value (the default command)"),
-        flag("delete", Some('D'), "Delete the attribute from the node"),
-        flag("refresh", Some('R'), "Write all attributes to the CIB again, without dampening"),
+        )
+        .takes("VALUE"),
+        Opt::new("update-both", 'B', "Set the attribute and change its dampening to --delay")
+            .takes("VALUE"),
+        Opt::new("update-delay", 'Y', "Change the attribute's dampening to --delay"),
+        Opt::new("query", 'Q', "Print the attribute's value (the default command)"),
+        Opt::new("delete", 'D', "Delete the attribute from the node"),
+        Opt::new("refresh", 'R', "Write all attributes to the CIB again, without dampening"),
     ],
 };
 
@@ -58,39 +51,40 @@ const ADDITIONAL: Group = Group {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
-        with(
+        Opt::new(
             "delay",
             'd',
-            "DURATION",
             "Dampening: how long to wait for further changes before writing to the CIB (default: \
              0)",
-        ),
-        with("set", 's', "SET", "ID of the attribute set in the CIB that receives a new attribute"),
-        with(
+        )
+        .takes("DURATION"),
+        Opt::new("set", 's', "ID of the attribute set in the CIB that receives a new attribute")
+            .takes("SET"),
+        Opt::new(
             "node",
             'N',
-            "NODE",
             "Node to act on (default: the local node for changes, all nodes for queries)",
-        ),
-        flag(
+        )
+        .takes("NODE"),
+        Opt::new(
             "all",
-            Some('A'),
+            'A',
             "With --query, print the values of all nodes, even inside a resource agent",
         ),
-        with(
+        Opt::new(
             "lifetime",
             'l',
-            "LIFETIME",
             "Accepted for compatibility; attributes always last until the node leaves the cluster",
-        ),
-        flag("private", Some('p'), "Make a new attribute private: it is never written to the CIB"),
-        with(
+        )
+        .takes("LIFETIME"),
+        Opt::new("private", 'p', "Make a new attribute private: it is never written to the CIB"),
+        Opt::new(
             "wait",
             'W',
-            "UNTIL",
             "Wait until this node (local) or all nodes (cluster) have the value (default: no)",
-        ),
-        flag("utilization", Some('z'), "Make a new attribute a utilization attribute"),
+        )
+        .takes("UNTIL"),
+        Opt::new("utilization", 'z', "Make a new attribute a utilization attribute"),
     ],
 };
 
@@ -98,9 +92,9 @@ const DEPRECATED: Group = Group {
     help: "help-deprecated",
     title: "Deprecated Options",
     options: &[
-        flag("quiet", Some('q'), ""),
-        with("update", 'v', "VALUE", ""),
-        with("section", 'S', "SECTION", ""),
+        Opt::new("quiet", 'q', ""),
+        Opt::new("update", 'v', "").takes("VALUE"),
+        Opt::new("section", 'S', "").takes("SECTION"),
     ],
 };
 

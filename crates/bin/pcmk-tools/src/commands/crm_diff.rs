@@ -15,35 +15,28 @@ use crate::level;
 use crate::print::{print, print_error};
 
 const XML: &[Opt] = &[
-    with("original", 'o', "FILE", "Read the original XML from this file (- for standard input)"),
-    with("original-string", 'O', "XML", "Use this string as the original XML"),
+    Opt::new("original", 'o', "Read the original XML from this file (- for standard input)")
+        .takes("FILE"),
+    Opt::new("original-string", 'O', "Use this string as the original XML").takes("XML"),
 ];
 
 const OPERATION: &[Opt] = &[
-    with(
-        "new",
-        'n',
-        "FILE",
-        "Compare the original with the XML in this file (- for standard input)",
-    ),
-    with("new-string", 'N', "XML", "Compare the original with this XML string"),
-    with(
-        "patch",
-        'p',
-        "FILE",
-        "Apply the patchset in this file to the original and print the result",
-    ),
+    Opt::new("new", 'n', "Compare the original with the XML in this file (- for standard input)")
+        .takes("FILE"),
+    Opt::new("new-string", 'N', "Compare the original with this XML string").takes("XML"),
+    Opt::new("patch", 'p', "Apply the patchset in this file to the original and print the result")
+        .takes("FILE"),
 ];
 
 const ADDITIONAL: &[Opt] = &[
-    flag(
+    Opt::new(
         "cib",
         'c',
         "Treat the inputs as CIBs: add a digest to a new patchset, or check the version before \
          patching",
     ),
-    flag("stdin", 's', "Read each input that is not given as a string from standard input"),
-    flag("no-version", 'u', "Ignore the CIB versions and omit them from the patchset"),
+    Opt::new("stdin", 's', "Read each input that is not given as a string from standard input"),
+    Opt::new("no-version", 'u', "Ignore the CIB versions and omit them from the patchset"),
 ];
 
 const GROUPS: &[Group] = &[
@@ -51,14 +44,6 @@ const GROUPS: &[Group] = &[
     Group { help: "help-operation", title: "Commands", options: OPERATION },
     Group { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
 ];
-
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: None, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Some(value), help }
-}
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = Tool {

@@ -20,45 +20,37 @@ use crate::xml::Element;
 
 const NAME: &str = "crm_node";
 
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: None, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Some(value), help }
-}
-
 const COMMANDS: Group = Group {
     help: "help-commands",
     title: "Commands",
     options: &[
-        flag("cluster-id", 'i', "Print the local node's ID"),
-        flag(
+        Opt::new("cluster-id", 'i', "Print the local node's ID"),
+        Opt::new(
             "list",
             'l',
             "List the ID, name and state of every cluster node that the controller knows",
         ),
-        flag("name", 'n', "Print the local node's name as the cluster knows it"),
-        flag("partition", 'p', "Print the names of the members of the local partition"),
-        flag("quorum", 'q', "Print 1 if the local partition has quorum, otherwise 0"),
-        with("name-for-id", 'N', "ID", "Print the name of the node with this ID"),
-        with(
+        Opt::new("name", 'n', "Print the local node's name as the cluster knows it"),
+        Opt::new("partition", 'p', "Print the names of the members of the local partition"),
+        Opt::new("quorum", 'q', "Print 1 if the local partition has quorum, otherwise 0"),
+        Opt::new("name-for-id", 'N', "Print the name of the node with this ID").takes("ID"),
+        Opt::new(
             "remove",
             'R',
-            "NODE",
             "Remove a stopped node, by name or ID, from the CIB and the daemons' caches (requires \
              --force)",
-        ),
+        )
+        .takes("NODE"),
     ],
 };
 
 const ADDITIONAL: Group = Group {
     help: "help-additional",
     title: "Command Modifiers",
-    options: &[flag("force", 'f', "Confirm --remove"), flag("corosync", 'C', "")],
+    options: &[Opt::new("force", 'f', "Confirm --remove"), Opt::new("corosync", 'C', "")],
 };
 
-const OPTIONS: &[Opt] = &[flag("quiet", 'Q', "Accepted for compatibility; has no effect")];
+const OPTIONS: &[Opt] = &[Opt::new("quiet", 'Q', "Accepted for compatibility; has no effect")];
 
 /// Why it ends: the status and the message.
 type End = (ExitCode, String);

@@ -7,89 +7,77 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use cib_client::{Call, CallOptions};
+use cli_help::{Getopt, Opt};
 use ha_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Form};
 
 use crate::cib_source::{ACTIVE, CibSource, Place, shadow_path};
-use crate::getopt::{self, Opt, Said, Value};
 use crate::output::{Format, Output};
 use crate::print::{print, print_error};
 use crate::xml::Element;
 use crate::{changes, common, input, schemas};
 
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Value::No, help }
-}
-
-const fn named(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Value::Needed("NAME"), help }
-}
-
 const GENERAL: &[Opt] = &[
-    flag("help", '?', "Print this help"),
-    flag("version", '$', "Print the version"),
-    flag("verbose", 'V', "Accepted for compatibility; has no effect"),
+    Opt::new("help", '?', "Print this help"),
+    Opt::new("version", '$', "Print the version"),
+    Opt::new("verbose", 'V', "Accepted for compatibility; has no effect"),
 ];
 
 const ACTIVE_COMMANDS: &[Opt] = &[
-    flag("which", 'w', "Print the name of the active shadow CIB"),
-    flag("display", 'p', "Print the contents of the active shadow CIB"),
-    flag("edit", 'E', "Open the active shadow CIB in $EDITOR"),
-    flag("diff", 'd', "Show how the active shadow CIB differs from the cluster's CIB"),
-    flag("file", 'F', "Print the path of the active shadow CIB's file"),
+    Opt::new("which", 'w', "Print the name of the active shadow CIB"),
+    Opt::new("display", 'p', "Print the contents of the active shadow CIB"),
+    Opt::new("edit", 'E', "Open the active shadow CIB in $EDITOR"),
+    Opt::new("diff", 'd', "Show how the active shadow CIB differs from the cluster's CIB"),
+    Opt::new("file", 'F', "Print the path of the active shadow CIB's file"),
 ];
 
 const NAMED_COMMANDS: &[Opt] = &[
-    named(
+    Opt::new(
         "create",
         'c',
         "Copy the cluster's CIB to a new shadow CIB and start a shell that uses it",
-    ),
-    named("create-empty", 'e', "Create an empty shadow CIB and start a shell that uses it"),
-    named(
+    )
+    .takes("NAME"),
+    Opt::new("create-empty", 'e', "Create an empty shadow CIB and start a shell that uses it")
+        .takes("NAME"),
+    Opt::new(
         "commit",
         'C',
         "Replace the cluster's configuration with that of a shadow CIB (requires --force)",
-    ),
-    named("delete", 'D', "Delete a shadow CIB (requires --force)"),
-    named(
+    )
+    .takes("NAME"),
+    Opt::new("delete", 'D', "Delete a shadow CIB (requires --force)").takes("NAME"),
+    Opt::new(
         "reset",
         'r',
         "Overwrite a shadow CIB with the cluster's CIB and start a shell that uses it",
-    ),
-    named("switch", 's', "Start a shell that uses an existing shadow CIB"),
+    )
+    .takes("NAME"),
+    Opt::new("switch", 's', "Start a shell that uses an existing shadow CIB").takes("NAME"),
 ];
 
 const MODIFIERS: &[Opt] = &[
-    flag("force", 'f', "Confirm --commit or --delete, or allow overwriting a shadow CIB"),
-    flag(
+    Opt::new("force", 'f', "Confirm --commit or --delete, or allow overwriting a shadow CIB"),
+    Opt::new(
         "batch",
         'b',
         "Print the command that activates the shadow CIB instead of starting a shell",
     ),
-    flag("all", 'a', "With --commit, replace the whole CIB, including the status section"),
-    Opt {
-        long: "validate-with",
-        short: Some('v'),
-        value: Value::Needed("SCHEMA"),
-        help: "With --create-empty, the schema to use (default: the newest installed)",
-    },
+    Opt::new("all", 'a', "With --commit, replace the whole CIB, including the status section"),
+    Opt::new(
+        "validate-with",
+        'v',
+        "With --create-empty, the schema to use (default: the newest installed)",
+    )
+    .takes("SCHEMA"),
 ];
 
 const OUTPUT: &[Opt] = &[
-    Opt {
-        long: "output-as",
-        short: None,
-        value: Value::Needed("FORMAT"),
-        help: "Set the output format: text (default), xml or none",
-    },
-    Opt {
-        long: "output-to",
-        short: None,
-        value: Value::Needed("FILE"),
-        help: "Write the output to this file (default: -, standard output)",
-    },
+    Opt::long_only("output-as", "Set the output format: text (default), xml or none")
+        .takes("FORMAT"),
+    Opt::long_only("output-to", "Write the output to this file (default: -, standard output)")
+        .takes("FILE"),
 ];
 
 const GROUPS: [(&str, &[Opt]); 5] = [
@@ -184,18 +172,15 @@ fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
     if args.is_empty() {
         return Err(usage());
     }
-    let line = getopt::parse(called, args, &GROUPS.map(|(_, options)| options).concat());
+    let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
     let mut asked = Asked { options: CallOptions::SYNC_CALL, ..Asked::default() };
-    for said in line.said {
-        let (name, value, as_letter) = match said {
-            Said::Option { name, value, as_letter, .. } => (name, value, as_letter),
-            Said::Mistake(what) => {
-                print_error(&format!("{what}\n"));
-                return Err(usage());
-            }
-        };
-        match name {
-            "help" if as_letter => return Err(usage()),
+    for found in &mut getopt {
+        let found = found.map_err(|error| {
+            print_error(&format!("{called}: {error}\n"));
+            usage()
+        })?;
+        match found.opt.long {
+            "help" if found.is_letter => return Err(usage()),
             "help" => {
                 print(&help());
                 return Err(ExitCode::OK);
@@ -204,11 +189,12 @@ fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
                 print(&common::version_text());
                 return Err(ExitCode::OK);
             }
-            _ => asked.option(name, value),
+            name => asked.option(name, found.text()),
         }
     }
-    if !line.rest.is_empty() {
-        print(&format!("non-option ARGV-elements: {} \n", line.rest.join(" ")));
+    let operands = getopt.text_operands();
+    if !operands.is_empty() {
+        print(&format!("non-option ARGV-elements: {} \n", operands.join(" ")));
         return Err(usage());
     }
     Ok(asked)
@@ -242,7 +228,7 @@ fn usage() -> ExitCode {
 }
 
 fn help() -> String {
-    let options = GROUPS.map(|(title, options)| getopt::section(title, options)).concat();
+    let options = GROUPS.map(|(title, options)| cli_help::section(title, options)).concat();
     format!(
         "crm_shadow - test configuration changes on a copy of the CIB\n\
          Usage: crm_shadow COMMAND [OPTION...]\n{options}"

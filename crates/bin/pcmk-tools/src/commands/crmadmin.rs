@@ -27,30 +27,23 @@ const RAISE: &str = "raise-feature-set";
 const RAISE_HELP: &str =
     "Raise the cluster's feature set to that of this release; this cannot be undone";
 
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: None, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Some(value), help }
-}
-
 const COMMANDS: Group = Group {
     help: "help-command",
     title: "Commands",
     options: &[
-        with("status", 'S', "NODE", "Print the state of the controller on the given node"),
-        flag("pacemakerd", 'P', "Print the state of the local pacemakerd"),
-        flag("dc_lookup", 'D', "Print the name of the DC (Designated Controller)"),
-        with(
+        Opt::new("status", 'S', "Print the state of the controller on the given node")
+            .takes("NODE"),
+        Opt::new("pacemakerd", 'P', "Print the state of the local pacemakerd"),
+        Opt::new("dc_lookup", 'D', "Print the name of the DC (Designated Controller)"),
+        Opt::new(
             "nodes",
             'N',
-            "[TYPES]",
             "List the configured nodes of these comma-separated types: cluster, guest, remote or \
              all (default)",
-        ),
-        flag("health", 'H', ""),
-        Opt { long: RAISE, short: None, value: None, help: RAISE_HELP },
+        )
+        .takes("[TYPES]"),
+        Opt::new("health", 'H', ""),
+        Opt::long_only(RAISE, RAISE_HELP),
     ],
 };
 
@@ -58,27 +51,23 @@ const ADDITIONAL: Group = Group {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
-        with(
+        Opt::new(
             "timeout",
             't',
-            "DURATION",
             "How long to wait for a reply; 0 waits indefinitely (default: 30s)",
-        ),
-        flag(
+        )
+        .takes("DURATION"),
+        Opt::new(
             "bash-export",
             'B',
             "With --nodes, print each node as a shell command: export NAME=ID",
         ),
-        with(
-            "ipc-name",
-            'i',
-            "NAME",
-            "With --pacemakerd, the client name to send (default: crmadmin)",
-        ),
+        Opt::new("ipc-name", 'i', "With --pacemakerd, the client name to send (default: crmadmin)")
+            .takes("NAME"),
     ],
 };
 
-const OPTIONS: &[Opt] = &[flag("quiet", 'q', "Print only the state, name or feature set")];
+const OPTIONS: &[Opt] = &[Opt::new("quiet", 'q', "Print only the state, name or feature set")];
 
 /// States of pacemakerd: as it says them, and for people.
 const STATES: [(&str, &str); 7] = [

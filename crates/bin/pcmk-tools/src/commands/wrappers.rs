@@ -6,43 +6,30 @@
 
 use std::process::{Command, Stdio};
 
+use cli_help::{Getopt, Opt};
 use ha_types::codes::ExitCode;
 
 use crate::attributes::{Wanted, find, search};
 use crate::cib_source::CibSource;
 use crate::common;
-use crate::getopt::{self, Opt, Said, Value};
 use crate::nodes;
 use crate::print::{print, print_error};
 
 use super::crm_attribute;
 
-const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
-    Opt { long, short, value: Value::No, help }
-}
-
-const fn with(
-    long: &'static str,
-    short: Option<char>,
-    value: &'static str,
-    help: &'static str,
-) -> Opt {
-    Opt { long, short, value: Value::Needed(value), help }
-}
-
 /// What the scripts have in common.
-const HELP: Opt = flag("help", None, "Print this help");
-const VERSION: Opt = flag("version", None, "Print the version");
-const VERBOSE: Opt = flag("verbose", Some('V'), "Accepted for compatibility; has no effect");
-const QUIET: Opt = flag("quiet", Some('q'), "Print only the value");
-const OLD_QUIET: Opt = flag("quiet", Some('Q'), "");
-const NODE: Opt = with("node", Some('N'), "NODE", "Node to act on (default: the local node)");
-const ID: Opt = with("id", Some('i'), "XML_ID", "Use the attribute (nvpair) with this XML ID");
-const UNAME: Opt = with("uname", Some('U'), "NODE", "");
-const GET_VALUE: Opt = flag("get-value", None, "");
-const DELETE_ATTR: Opt = flag("delete-attr", None, "");
-const ATTR_VALUE: Opt = with("attr-value", None, "VALUE", "");
-const ATTR_ID: Opt = with("attr-id", None, "XML_ID", "");
+const HELP: Opt = Opt::long_only("help", "Print this help");
+const VERSION: Opt = Opt::long_only("version", "Print the version");
+const VERBOSE: Opt = Opt::new("verbose", 'V', "Accepted for compatibility; has no effect");
+const QUIET: Opt = Opt::new("quiet", 'q', "Print only the value");
+const OLD_QUIET: Opt = Opt::new("quiet", 'Q', "");
+const NODE: Opt = Opt::new("node", 'N', "Node to act on (default: the local node)").takes("NODE");
+const ID: Opt = Opt::new("id", 'i', "Use the attribute (nvpair) with this XML ID").takes("XML_ID");
+const UNAME: Opt = Opt::new("uname", 'U', "").takes("NODE");
+const GET_VALUE: Opt = Opt::long_only("get-value", "");
+const DELETE_ATTR: Opt = Opt::long_only("delete-attr", "");
+const ATTR_VALUE: Opt = Opt::long_only("attr-value", "").takes("VALUE");
+const ATTR_ID: Opt = Opt::long_only("attr-id", "").takes("XML_ID");
 
 const STANDBY: &[Opt] = &[
     HELP,
@@ -50,17 +37,17 @@ const STANDBY: &[Opt] = &[
     VERBOSE,
     QUIET,
     OLD_QUIET,
-    flag("query", Some('G'), "Print the node's standby setting (the default command)"),
-    with("update", Some('v'), "VALUE", "Put the node in standby (on) or take it out (off)"),
-    flag("delete", Some('D'), "Delete the node's standby setting, which ends standby"),
+    Opt::new("query", 'G', "Print the node's standby setting (the default command)"),
+    Opt::new("update", 'v', "Put the node in standby (on) or take it out (off)").takes("VALUE"),
+    Opt::new("delete", 'D', "Delete the node's standby setting, which ends standby"),
     NODE,
-    with(
+    Opt::new(
         "lifetime",
-        Some('l'),
-        "LIFETIME",
+        'l',
         "Use only the permanent (forever) or transient (reboot) setting; --update defaults to \
          forever",
-    ),
+    )
+    .takes("LIFETIME"),
     ID,
     UNAME,
     GET_VALUE,
@@ -75,23 +62,19 @@ const MASTER: &[Opt] = &[
     VERBOSE,
     QUIET,
     OLD_QUIET,
-    flag("query", Some('G'), "Print the promotion score (the default command)"),
-    with("update", Some('v'), "SCORE", "Set the promotion score"),
-    flag("delete", Some('D'), "Delete the promotion score"),
+    Opt::new("query", 'G', "Print the promotion score (the default command)"),
+    Opt::new("update", 'v', "Set the promotion score").takes("SCORE"),
+    Opt::new("delete", 'D', "Delete the promotion score"),
     NODE,
-    with(
+    Opt::new(
         "lifetime",
-        Some('l'),
-        "LIFETIME",
+        'l',
         "Use the permanent (forever) or transient (reboot) score (default: forever)",
-    ),
+    )
+    .takes("LIFETIME"),
     ID,
-    with(
-        "resource",
-        Some('r'),
-        "RESOURCE",
-        "Resource to act on (default: the calling agent's resource)",
-    ),
+    Opt::new("resource", 'r', "Resource to act on (default: the calling agent's resource)")
+        .takes("RESOURCE"),
     UNAME,
     GET_VALUE,
     DELETE_ATTR,
@@ -105,29 +88,29 @@ const FAILCOUNT: &[Opt] = &[
     VERBOSE,
     QUIET,
     OLD_QUIET,
-    flag("query", Some('G'), "Print the resource's fail count on the node"),
-    flag("delete", Some('D'), "Clear the resource's failures on the node"),
-    with("resource", Some('r'), "RESOURCE", "Resource to act on (required)"),
-    with(
+    Opt::new("query", 'G', "Print the resource's fail count on the node"),
+    Opt::new("delete", 'D', "Clear the resource's failures on the node"),
+    Opt::new("resource", 'r', "Resource to act on (required)").takes("RESOURCE"),
+    Opt::new(
         "operation",
-        Some('n'),
-        "OPERATION",
+        'n',
         "Use only the failures of this operation, such as monitor (default: all)",
-    ),
-    with(
+    )
+    .takes("OPERATION"),
+    Opt::new(
         "interval",
-        Some('I'),
-        "DURATION",
+        'I',
         "With --operation, the operation's interval, such as 10s (default: 0)",
-    ),
+    )
+    .takes("DURATION"),
     NODE,
     UNAME,
     GET_VALUE,
     DELETE_ATTR,
-    with("resource-id", None, "RESOURCE", ""),
-    with("lifetime", Some('l'), "LIFETIME", ""),
-    with("attr-value", Some('v'), "VALUE", ""),
-    with("attr-id", Some('i'), "XML_ID", ""),
+    Opt::long_only("resource-id", "").takes("RESOURCE"),
+    Opt::new("lifetime", 'l', "").takes("LIFETIME"),
+    Opt::new("attr-value", 'v', "").takes("VALUE"),
+    Opt::new("attr-id", 'i', "").takes("XML_ID"),
 ];
 
 /// One of the scripts.
@@ -141,7 +124,7 @@ struct Script {
 
 impl Script {
     fn help(&self) -> String {
-        let (name, options) = (self.name, getopt::section("Options", self.options));
+        let (name, options) = (self.name, cli_help::section("Options", self.options));
         format!("Usage: {name} [OPTION...]\n{options}")
     }
 
@@ -154,16 +137,13 @@ impl Script {
     /// The options with their values, by the names that `crm_attribute` has for
     /// them, and how often `-V`.
     fn read(&self, args: &[String]) -> Result<Vec<(&'static str, String)>, ExitCode> {
-        let line = getopt::parse(self.name, args, self.options);
         let mut given = Vec::new();
         let mut is_wrong = false;
-        for said in line.said {
-            match said {
-                Said::Option { name, value, .. } => {
-                    given.push((known(name), value.unwrap_or_default()));
-                }
-                Said::Mistake(what) => {
-                    print_error(&format!("{what}\n"));
+        for found in Getopt::from_text(&[self.options], args) {
+            match found {
+                Ok(found) => given.push((known(found.opt.long), found.text().unwrap_or_default())),
+                Err(error) => {
+                    print_error(&format!("{}: {error}\n", self.name));
                     is_wrong = true;
                 }
             }

@@ -1,111 +1,107 @@
 //! The command line.
 
 use cib_client::CallOptions;
+use cli_help::{Getopt, Opt};
 use ha_types::codes::ExitCode;
 
-use crate::getopt::{self, Opt, Said, Value};
 use crate::input::Origin;
 use crate::print::{print, print_error};
 
 use super::access::How;
 
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Value::No, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Value::Needed(value), help }
-}
-
 const GENERAL: &[Opt] = &[
-    flag("help", '?', "Print this help"),
-    flag("version", '$', "Print the version"),
-    flag("verbose", 'V', "Accepted for compatibility; has no effect"),
+    Opt::new("help", '?', "Print this help"),
+    Opt::new("version", '$', "Print the version"),
+    Opt::new("verbose", 'V', "Accepted for compatibility; has no effect"),
 ];
 
 const COMMANDS: &[Opt] = &[
-    flag(
+    Opt::new(
         "upgrade",
         'u',
         "Upgrade the configuration to the newest usable schema (requires --force)",
     ),
-    flag("query", 'Q', "Print the CIB, or the part that --scope or --xpath selects"),
-    flag("erase", 'E', "Erase the whole CIB (requires --force)"),
-    flag("bump", 'B', "Increment epoch without changing the configuration"),
-    flag("create", 'C', "Add the input element to the CIB; fail if it already exists"),
-    flag(
+    Opt::new("query", 'Q', "Print the CIB, or the part that --scope or --xpath selects"),
+    Opt::new("erase", 'E', "Erase the whole CIB (requires --force)"),
+    Opt::new("bump", 'B', "Increment epoch without changing the configuration"),
+    Opt::new("create", 'C', "Add the input element to the CIB; fail if it already exists"),
+    Opt::new(
         "modify",
         'M',
         "Merge the input's attributes and children into the element with the same name and ID",
     ),
-    flag("patch", 'P', "Apply the input as a patchset, such as one from crm_diff"),
-    flag("replace", 'R', "Replace an element, a section or the whole CIB with the input"),
-    flag(
+    Opt::new("patch", 'P', "Apply the input as a patchset, such as one from crm_diff"),
+    Opt::new("replace", 'R', "Replace an element, a section or the whole CIB with the input"),
+    Opt::new(
         "delete",
         'D',
         "Delete the first element that matches --xpath, or the input's name and attributes",
     ),
-    flag("delete-all", 'd', "Delete all elements that match --xpath (requires --force)"),
-    flag("empty", 'a', "Print an empty CIB; a schema name may follow as the next argument"),
-    flag("md5-sum", '5', "Print the input's on-disk digest, as stored in cib.xml.sig"),
-    flag("md5-sum-versioned", '6', "Print the input's digest that nodes use to compare their CIBs"),
+    Opt::new("delete-all", 'd', "Delete all elements that match --xpath (requires --force)"),
+    Opt::new("empty", 'a', "Print an empty CIB; a schema name may follow as the next argument"),
+    Opt::new("md5-sum", '5', "Print the input's on-disk digest, as stored in cib.xml.sig"),
+    Opt::new(
+        "md5-sum-versioned",
+        '6',
+        "Print the input's digest that nodes use to compare their CIBs",
+    ),
 ];
 
 const MODIFIERS: &[Opt] = &[
-    Opt {
-        long: "show-access",
-        short: Some('S'),
-        value: Value::Perhaps("STYLE"),
-        help: "With --query and --user, mark the user's ACL access; STYLE is text, color, \
+    Opt::new(
+        "show-access",
+        'S',
+        "With --query and --user, mark the user's ACL access; STYLE is text, color, \
                namespace or auto (default)",
-    },
-    flag("force", 'f', "Confirm --erase, --delete-all or --upgrade"),
-    with("timeout", 't', "SECONDS", "How long to wait for the result (default: 30)"),
-    with(
+    )
+    .takes("[STYLE]"),
+    Opt::new("force", 'f', "Confirm --erase, --delete-all or --upgrade"),
+    Opt::new("timeout", 't', "How long to wait for the result (default: 30)").takes("SECONDS"),
+    Opt::new(
         "user",
         'U',
-        "USER",
         "Act with this user's ACLs; on a live cluster this requires root or hacluster",
-    ),
-    flag(
+    )
+    .takes("USER"),
+    Opt::new(
         "sync-call",
         's',
         "Send a synchronous request; cibadmin waits for the result in either case",
     ),
-    flag("local", 'l', "Query the local node's copy of the CIB; changes still go to all nodes"),
-    flag("allow-create", 'c', "With --modify, create the element if it does not exist"),
-    flag("no-children", 'n', "With --query, print the element without its children"),
-    flag("no-bcast", 'b', ""),
-    Opt {
-        long: "score",
-        short: None,
-        value: Value::No,
-        help: "Accepted for compatibility; --modify always expands \"NAME++\" and \"NAME+=N\"",
-    },
+    Opt::new("local", 'l', "Query the local node's copy of the CIB; changes still go to all nodes"),
+    Opt::new("allow-create", 'c', "With --modify, create the element if it does not exist"),
+    Opt::new("no-children", 'n', "With --query, print the element without its children"),
+    Opt::new("no-bcast", 'b', ""),
+    Opt::long_only(
+        "score",
+        "Accepted for compatibility; --modify always expands \"NAME++\" and \"NAME+=N\"",
+    ),
 ];
 
 const INPUT: &[Opt] = &[
-    with("xml-text", 'X', "XML", "Use this string as the input"),
-    with("xml-file", 'x', "FILE", "Read the input from this file, which may be compressed"),
-    flag("xml-pipe", 'p', "Read the input from standard input"),
+    Opt::new("xml-text", 'X', "Use this string as the input").takes("XML"),
+    Opt::new("xml-file", 'x', "Read the input from this file, which may be compressed")
+        .takes("FILE"),
+    Opt::new("xml-pipe", 'p', "Read the input from standard input"),
 ];
 
 const SELECTION: &[Opt] = &[
-    with(
+    Opt::new(
         "scope",
         'o',
-        "SECTION",
         "Limit the command to a section, such as crm_config, resources or constraints",
-    ),
-    with("xpath", 'A', "XPATH", "Apply the command to what this XPath expression selects"),
-    flag(
+    )
+    .takes("SECTION"),
+    Opt::new("xpath", 'A', "Apply the command to what this XPath expression selects")
+        .takes("XPATH"),
+    Opt::new(
         "node-path",
         'e',
         "With --query and --xpath, print the paths of the matches instead of their XML",
     ),
-    with("node", 'N', "NODE", "Send the request to the CIB manager on this node"),
-    with("host", 'h', "NODE", ""),
-    flag("-spacer-", '!', ""),
+    Opt::new("node", 'N', "Send the request to the CIB manager on this node").takes("NODE"),
+    Opt::new("host", 'h', "").takes("NODE"),
+    Opt::new("-spacer-", '!', ""),
 ];
 
 /// The order is the one in which an ambiguous abbreviation lists its candidates.
@@ -171,28 +167,28 @@ pub(super) fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
     if args.is_empty() {
         return Err(usage());
     }
-    let line = getopt::parse(called, args, &GROUPS.map(|(_, options)| options).concat());
+    let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
     let mut request = Request { timeout_s: 30, ..Request::default() };
-    for said in line.said {
-        let Said::Option { name, value, next, as_letter } = said else {
-            let Said::Mistake(what) = said else { continue };
-            print_error(&format!("{what}\n"));
-            return Err(usage());
-        };
-        match name {
-            "help" if as_letter => return Err(usage()),
+    while let Some(found) = getopt.next() {
+        let found = found.map_err(|error| {
+            print_error(&format!("{called}: {error}\n"));
+            usage()
+        })?;
+        match found.opt.long {
+            "help" if found.is_letter => return Err(usage()),
             "help" => {
                 print(&help());
                 return Err(ExitCode::OK);
             }
             "version" => return Ok(Asked::Version { extended: false }),
             "-spacer-" => return Ok(Asked::Version { extended: true }),
-            "empty" => return Ok(Asked::Empty(next)),
-            _ => request.option(name, value),
+            "empty" => return Ok(Asked::Empty(getopt.peek_text())),
+            name => request.option(name, found.text()),
         }
     }
-    if !line.rest.is_empty() {
-        print(&format!("non-option ARGV-elements: {} \n", line.rest.join(" ")));
+    let operands = getopt.text_operands();
+    if !operands.is_empty() {
+        print(&format!("non-option ARGV-elements: {} \n", operands.join(" ")));
         return Err(usage());
     }
     if request.operation.is_empty() || request.mistaken {
@@ -282,7 +278,7 @@ fn usage() -> ExitCode {
 }
 
 fn help() -> String {
-    let options = GROUPS.map(|(title, options)| getopt::section(title, options)).concat();
+    let options = GROUPS.map(|(title, options)| cli_help::section(title, options)).concat();
     format!(
         "cibadmin - query and edit the Cluster Information Base (CIB)\n\
          Usage: cibadmin COMMAND [OPTION...]\n{options}{NOTES}"

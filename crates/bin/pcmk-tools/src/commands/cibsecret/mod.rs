@@ -19,11 +19,11 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use cli_help::Opt;
 use ha_types::codes::ExitCode;
 use ha_xml::digest::md5_hex;
 
 use crate::common;
-use crate::getopt::{self, Opt, Value};
 use crate::print::{print, print_error};
 
 use peers::Remote;
@@ -32,15 +32,12 @@ const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
 /// What stands in the CIB instead of a secret.
 const MAGIC: &str = "lrm://";
 
-const NO_CIB: Opt = Opt {
-    long: "",
-    short: Some('C'),
-    value: Value::No,
-    help: "Do not read or change the resource in the CIB; must be the first argument",
-};
-const HELP: Opt = Opt { long: "help", short: None, value: Value::No, help: "Print this help" };
-const VERSION: Opt =
-    Opt { long: "version", short: None, value: Value::No, help: "Print the version" };
+const NO_CIB: Opt = Opt::letter_only(
+    'C',
+    "Do not read or change the resource in the CIB; must be the first argument",
+);
+const HELP: Opt = Opt::long_only("help", "Print this help");
+const VERSION: Opt = Opt::long_only("version", "Print the version");
 
 const USAGE: &str = "\
 cibsecret - keep sensitive resource parameters out of the CIB
@@ -160,7 +157,7 @@ fn is_option(arg: &str, option: Opt) -> bool {
 }
 
 fn help() -> String {
-    let options = getopt::section("Options", &[NO_CIB, HELP, VERSION]);
+    let options = cli_help::section("Options", &[NO_CIB, HELP, VERSION]);
     format!("{USAGE}{options}{NOTES}")
 }
 

@@ -20,43 +20,30 @@ use crate::output::Output;
 use crate::print::hint;
 use crate::xml::Element;
 
-const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
-    Opt { long, short, value: None, help }
-}
-
-const fn with(
-    long: &'static str,
-    short: Option<char>,
-    value: &'static str,
-    help: &'static str,
-) -> Opt {
-    Opt { long, short, value: Some(value), help }
-}
-
 const SELECTIONS: Group = Group {
     help: "help-selections",
     title: "Attribute Selection",
     options: &[
-        with("id", Some('i'), "XML_ID", "Select the attribute (nvpair) with this XML ID"),
-        with(
+        Opt::new("id", 'i', "Select the attribute (nvpair) with this XML ID").takes("XML_ID"),
+        Opt::new(
             "name",
-            Some('n'),
-            "NAME",
+            'n',
             "Name of the attribute or cluster option; a query without a name prints all",
-        ),
-        with(
+        )
+        .takes("NAME"),
+        Opt::new(
             "pattern",
-            Some('P'),
-            "PATTERN",
+            'P',
             "Select all attributes whose names match this extended regular expression",
-        ),
-        with(
+        )
+        .takes("PATTERN"),
+        Opt::new(
             "promotion",
-            Some('p'),
-            "[RESOURCE]",
+            'p',
             "Select a resource's promotion score (default: the calling agent's resource)",
-        ),
-        with("set-name", Some('s'), "XML_ID", "Use only the attribute set with this XML ID"),
+        )
+        .takes("[RESOURCE]"),
+        Opt::new("set-name", 's', "Use only the attribute set with this XML ID").takes("XML_ID"),
     ],
 };
 
@@ -64,24 +51,20 @@ const COMMANDS: Group = Group {
     help: "help-command",
     title: "Commands",
     options: &[
-        with(
+        Opt::new(
             "list-options",
-            Some('L'),
-            "TYPE",
+            'L',
             "List and describe the available options; TYPE must be cluster",
-        ),
-        flag("delete", Some('D'), "Delete the attribute or option"),
-        flag(
-            "query",
-            Some('G'),
-            "Print the value of the attribute or option (the default command)",
-        ),
-        with(
+        )
+        .takes("TYPE"),
+        Opt::new("delete", 'D', "Delete the attribute or option"),
+        Opt::new("query", 'G', "Print the value of the attribute or option (the default command)"),
+        Opt::new(
             "update",
-            Some('v'),
-            "VALUE",
+            'v',
             "Set the attribute or option; the values \"value++\" and \"value+=N\" increment it",
-        ),
+        )
+        .takes("VALUE"),
     ],
 };
 
@@ -89,46 +72,33 @@ const ADDITIONAL: Group = Group {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
-        with(
-            "default",
-            Some('d'),
-            "VALUE",
-            "With --query, print this value if the attribute is not set",
-        ),
-        with(
-            "lifetime",
-            Some('l'),
-            "LIFETIME",
-            "Use a permanent (forever) or transient (reboot) node attribute",
-        ),
-        with(
-            "node",
-            Some('N'),
-            "NODE",
-            "Use an attribute of this node instead of a cluster option",
-        ),
-        with(
+        Opt::new("default", 'd', "With --query, print this value if the attribute is not set")
+            .takes("VALUE"),
+        Opt::new("lifetime", 'l', "Use a permanent (forever) or transient (reboot) node attribute")
+            .takes("LIFETIME"),
+        Opt::new("node", 'N', "Use an attribute of this node instead of a cluster option")
+            .takes("NODE"),
+        Opt::new(
             "type",
-            Some('t'),
-            "SECTION",
+            't',
             "CIB section: crm_config (default), nodes, status, rsc_defaults, op_defaults or \
              tickets",
-        ),
-        flag("utilization", Some('z'), "Use the node's utilization attributes"),
-        with(
+        )
+        .takes("SECTION"),
+        Opt::new("utilization", 'z', "Use the node's utilization attributes"),
+        Opt::new(
             "wait",
-            Some('W'),
-            "UNTIL",
+            'W',
             "Wait until this node (local) or all nodes (cluster) have a new transient value \
              (default: no)",
-        ),
-        flag(
+        )
+        .takes("UNTIL"),
+        Opt::long_only(
             "score",
-            None,
             "Accepted for compatibility; \"value++\" and \"value+=N\" always increment",
         ),
-        flag("all", Some('a'), "With --list-options, include advanced and deprecated options"),
-        flag("inhibit-policy-engine", Some('!'), ""),
+        Opt::new("all", 'a', "With --list-options, include advanced and deprecated options"),
+        Opt::new("inhibit-policy-engine", '!', ""),
     ],
 };
 
@@ -136,19 +106,17 @@ const DEPRECATED: Group = Group {
     help: "help-deprecated",
     title: "Deprecated Options",
     options: &[
-        with("attr-id", None, "XML_ID", ""),
-        with("attr-name", None, "NAME", ""),
-        with("attr-value", None, "VALUE", ""),
-        with("delete-attr", None, "VALUE", ""),
-        flag("get-value", None, ""),
-        with("node-uname", Some('U'), "NODE", ""),
+        Opt::long_only("attr-id", "").takes("XML_ID"),
+        Opt::long_only("attr-name", "").takes("NAME"),
+        Opt::long_only("attr-value", "").takes("VALUE"),
+        Opt::long_only("delete-attr", "").takes("VALUE"),
+        Opt::long_only("get-value", ""),
+        Opt::new("node-uname", 'U', "").takes("NODE"),
     ],
 };
 
-const OPTIONS: &[Opt] = &[
-    flag("quiet", Some('q'), "Print only the value"),
-    Opt { long: "quiet", short: Some('Q'), value: None, help: "" },
-];
+const OPTIONS: &[Opt] =
+    &[Opt::new("quiet", 'q', "Print only the value"), Opt::new("quiet", 'Q', "")];
 
 /// What is to be done.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,136 +6,106 @@ use status::{Sections, Show};
 use crate::arguments::{Opt, Parsed};
 use crate::common::Group;
 
-const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
-    Opt { long, short, value: None, help }
-}
-
-const fn with(
-    long: &'static str,
-    short: Option<char>,
-    value: &'static str,
-    help: &'static str,
-) -> Opt {
-    Opt { long, short, value: Some(value), help }
-}
-
 const OUTPUT: &[Opt] = &[
-    with(
+    Opt::long_only(
         "output-as",
-        None,
-        "FORMAT",
         "Set the output format: console (default on a terminal), text, html, xml or none",
-    ),
-    with(
-        "output-to",
-        None,
-        "DEST",
-        "Write the output to the file DEST (default: -, standard output)",
-    ),
-    flag(
+    )
+    .takes("FORMAT"),
+    Opt::long_only("output-to", "Write the output to the file DEST (default: -, standard output)")
+        .takes("DEST"),
+    Opt::long_only(
         "html-cgi",
-        None,
         "Print a Content-Type header before HTML output, for use as a CGI program",
     ),
-    with("html-stylesheet", None, "URI", "Link HTML output to the style sheet at URI"),
-    with("html-title", None, "TITLE", "Title of the HTML page (default: Cluster Status)"),
-    flag("text-fancy", None, ""),
+    Opt::long_only("html-stylesheet", "Link HTML output to the style sheet at URI").takes("URI"),
+    Opt::long_only("html-title", "Title of the HTML page (default: Cluster Status)").takes("TITLE"),
+    Opt::long_only("text-fancy", ""),
 ];
 
 const DISPLAY: &[Opt] = &[
-    with(
+    Opt::new(
         "include",
-        Some('I'),
-        "SECTIONS",
+        'I',
         "Add comma-separated sections, such as attributes,bans or all; crm_mon(8) lists them",
-    ),
-    with(
+    )
+    .takes("SECTIONS"),
+    Opt::new(
         "exclude",
-        Some('U'),
-        "SECTIONS",
+        'U',
         "Omit comma-separated sections, such as summary,failures; crm_mon(8) lists them",
-    ),
-    with("node", None, "NODE", "Show only this node, or the nodes that have this tag"),
-    with("resource", None, "RSC", "Show only this resource, or the resources that have this tag"),
-    flag("group-by-node", Some('n'), "List resources under the nodes on which they run"),
-    flag("inactive", Some('r'), "Include inactive resources"),
-    flag("failcounts", Some('f'), "Show fail counts"),
-    flag("operations", Some('o'), "Show the operation history and fail counts"),
-    flag("timing-details", Some('t'), "Show the operation history with timestamps and durations"),
-    flag("tickets", Some('c'), "Show tickets"),
-    with(
+    )
+    .takes("SECTIONS"),
+    Opt::long_only("node", "Show only this node, or the nodes that have this tag").takes("NODE"),
+    Opt::long_only("resource", "Show only this resource, or the resources that have this tag")
+        .takes("RSC"),
+    Opt::new("group-by-node", 'n', "List resources under the nodes on which they run"),
+    Opt::new("inactive", 'r', "Include inactive resources"),
+    Opt::new("failcounts", 'f', "Show fail counts"),
+    Opt::new("operations", 'o', "Show the operation history and fail counts"),
+    Opt::new("timing-details", 't', "Show the operation history with timestamps and durations"),
+    Opt::new("tickets", 'c', "Show tickets"),
+    Opt::new(
         "fence-history",
-        Some('m'),
-        "[LEVEL]",
+        'm',
         "Fencing history to show: 0 none, 1 failed and pending (default), 2 or 3 all (if LEVEL is \
          omitted)",
-    ),
-    with(
+    )
+    .takes("[LEVEL]"),
+    Opt::new(
         "neg-locations",
-        Some('L'),
-        "[PREFIX]",
+        'L',
         "Show location constraints with negative scores, optionally only those whose ID starts \
          with PREFIX",
-    ),
-    flag("show-node-attributes", Some('A'), "Show node attributes"),
-    flag("explain", None, "Explain why resources are inactive and why nodes are being fenced"),
-    flag("hide-headers", Some('D'), "Omit the cluster summary"),
-    flag(
+    )
+    .takes("[PREFIX]"),
+    Opt::new("show-node-attributes", 'A', "Show node attributes"),
+    Opt::long_only("explain", "Explain why resources are inactive and why nodes are being fenced"),
+    Opt::new("hide-headers", 'D', "Omit the cluster summary"),
+    Opt::new(
         "show-detail",
-        Some('R'),
+        'R',
         "Show node IDs, feature sets, clone instances and resource descriptions",
     ),
-    flag("show-description", None, "Show resource descriptions"),
-    flag("brief", Some('b'), "Count resources by agent instead of listing each one"),
-    flag("pending", Some('j'), ""),
+    Opt::long_only("show-description", "Show resource descriptions"),
+    Opt::new("brief", 'b', "Count resources by agent instead of listing each one"),
+    Opt::new("pending", 'j', ""),
 ];
 
 const ADDITIONAL: &[Opt] = &[
-    with(
+    Opt::new(
         "interval",
-        Some('i'),
-        "TIME",
+        'i',
         "Time between reconnection attempts and HTML reloads (default: 5s); keeps an --output-to \
          file updated",
-    ),
-    flag("one-shot", Some('1'), "Print the status once and exit"),
-    flag("daemonize", Some('d'), "Run in the background; requires --output-to or --external-agent"),
-    with(
+    )
+    .takes("TIME"),
+    Opt::new("one-shot", '1', "Print the status once and exit"),
+    Opt::new("daemonize", 'd', "Run in the background; requires --output-to or --external-agent"),
+    Opt::new(
         "pid-file",
-        Some('p'),
-        "FILE",
+        'p',
         "With --daemonize, write the process ID to FILE (default: /tmp/ClusterMon.pid)",
-    ),
-    with(
-        "external-agent",
-        Some('E'),
-        "FILE",
-        "Run the program FILE for each resource operation result",
-    ),
-    with(
-        "external-recipient",
-        Some('e'),
-        "RCPT",
-        "Pass RCPT to the external agent as CRM_notify_recipient",
-    ),
-    flag(
+    )
+    .takes("FILE"),
+    Opt::new("external-agent", 'E', "Run the program FILE for each resource operation result")
+        .takes("FILE"),
+    Opt::new("external-recipient", 'e', "Pass RCPT to the external agent as CRM_notify_recipient")
+        .takes("RCPT"),
+    Opt::new(
         "watch-fencing",
-        Some('W'),
+        'W',
         "Run the external agent for fencing events too, and omit the fencing history",
     ),
-    with("xml-file", Some('x'), "FILE", ""),
+    Opt::new("xml-file", 'x', "").takes("FILE"),
 ];
 
 const DEPRECATED: &[Opt] = &[
-    with("as-html", Some('h'), "FILE", "Same as --output-as=html --output-to=FILE"),
-    flag("as-xml", Some('X'), "Print XML in the legacy format, whose root element is crm_mon"),
-    flag(
-        "simple-status",
-        Some('s'),
-        "Print a one-line status for Nagios-style monitoring and exit",
-    ),
-    flag("disable-ncurses", Some('N'), "Same as --output-as=text"),
-    flag("web-cgi", Some('w'), "Same as --output-as=html --html-cgi --one-shot"),
+    Opt::new("as-html", 'h', "Same as --output-as=html --output-to=FILE").takes("FILE"),
+    Opt::new("as-xml", 'X', "Print XML in the legacy format, whose root element is crm_mon"),
+    Opt::new("simple-status", 's', "Print a one-line status for Nagios-style monitoring and exit"),
+    Opt::new("disable-ncurses", 'N', "Same as --output-as=text"),
+    Opt::new("web-cgi", 'w', "Same as --output-as=html --html-cgi --one-shot"),
 ];
 
 pub(super) const GROUPS: &[Group] = &[
@@ -146,7 +116,7 @@ pub(super) const GROUPS: &[Group] = &[
 ];
 
 pub(super) const MAIN: &[Opt] =
-    &[flag("quiet", Some('Q'), "Omit the times of the last update and the last change")];
+    &[Opt::new("quiet", 'Q', "Omit the times of the last update and the last change")];
 
 /// How the cluster is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

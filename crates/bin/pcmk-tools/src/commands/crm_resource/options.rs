@@ -4,273 +4,247 @@ use crate::arguments::{Opt, Parsed};
 use crate::common::{Group, OUTPUT_GROUP};
 use crate::option_lists::Topic;
 
-const fn flag(long: &'static str, short: Option<char>, help: &'static str) -> Opt {
-    Opt { long, short, value: None, help }
-}
-
-const fn with(
-    long: &'static str,
-    short: Option<char>,
-    value: &'static str,
-    help: &'static str,
-) -> Opt {
-    Opt { long, short, value: Some(value), help }
-}
-
 const QUERIES: &[Opt] = &[
-    flag("list", Some('L'), "List all resources with their status (the default command)"),
-    flag(
+    Opt::new("list", 'L', "List all resources with their status (the default command)"),
+    Opt::new(
         "list-raw",
-        Some('l'),
+        'l',
         "List the IDs of all primitive resources and clone instances, one per line",
     ),
-    flag("list-cts", Some('c'), ""),
-    flag(
+    Opt::new("list-cts", 'c', ""),
+    Opt::new(
         "list-operations",
-        Some('O'),
+        'O',
         "List the operations of active resources since their last start; filter with --resource \
          and --node",
     ),
-    flag(
+    Opt::new(
         "list-all-operations",
-        Some('o'),
+        'o',
         "List all recorded operations; filter with --resource and --node",
     ),
-    with(
+    Opt::long_only(
         "list-options",
-        None,
-        "TYPE",
         "Describe resource meta-attributes (TYPE is primitive) or special fence device parameters \
          (fencing)",
-    ),
-    flag("list-standards", None, "List the agent standards that this node supports"),
-    flag("list-ocf-providers", None, "List the OCF providers that are installed on this node"),
-    with(
+    )
+    .takes("TYPE"),
+    Opt::long_only("list-standards", "List the agent standards that this node supports"),
+    Opt::long_only("list-ocf-providers", "List the OCF providers that are installed on this node"),
+    Opt::long_only(
         "list-agents",
-        None,
-        "STD[:PROV]",
         "List the installed agents of a standard, such as systemd or ocf:heartbeat",
-    ),
-    with(
+    )
+    .takes("STD[:PROV]"),
+    Opt::long_only(
         "list-ocf-alternatives",
-        None,
-        "AGENT",
         "List the OCF providers that have an agent named AGENT",
-    ),
-    with(
-        "show-metadata",
-        None,
-        "SPEC",
-        "Print the metadata of the agent STANDARD[:PROVIDER]:AGENT",
-    ),
-    flag(
+    )
+    .takes("AGENT"),
+    Opt::long_only("show-metadata", "Print the metadata of the agent STANDARD[:PROVIDER]:AGENT")
+        .takes("SPEC"),
+    Opt::new(
         "query-xml",
-        Some('q'),
+        'q',
         "Print the XML configuration of --resource, merged with its template",
     ),
-    flag(
+    Opt::new(
         "query-xml-raw",
-        Some('w'),
+        'w',
         "Print the XML configuration of --resource without expanding its template",
     ),
-    with("get-parameter", Some('g'), "PARAM", "Print the value of a parameter of --resource"),
-    with("get-property", Some('G'), "PROPERTY", ""),
-    flag("locate", Some('W'), "Print the nodes on which --resource is running"),
-    flag("stack", Some('A'), "Same as --constraints --recursive"),
-    flag(
+    Opt::new("get-parameter", 'g', "Print the value of a parameter of --resource").takes("PARAM"),
+    Opt::new("get-property", 'G', "").takes("PROPERTY"),
+    Opt::new("locate", 'W', "Print the nodes on which --resource is running"),
+    Opt::new("stack", 'A', "Same as --constraints --recursive"),
+    Opt::new(
         "constraints",
-        Some('a'),
+        'a',
         "Show the location and colocation constraints that affect --resource",
     ),
-    flag(
+    Opt::new(
         "why",
-        Some('Y'),
+        'Y',
         "Show whether resources are running, and which settings keep them stopped; see also \
          --explain",
     ),
 ];
 
 const COMMANDS: &[Opt] = &[
-    with(
+    Opt::long_only(
         "validate",
-        None,
-        "[LEVEL]",
         "Run the agent's validate-all action on this node, with LEVEL as OCF_CHECK_LEVEL",
-    ),
-    flag(
+    )
+    .takes("[LEVEL]"),
+    Opt::new(
         "cleanup",
-        Some('C'),
+        'C',
         "Clear the fail counts and history of failed resources; filter with --resource, --node \
          and --operation",
     ),
-    flag(
+    Opt::new(
         "refresh",
-        Some('R'),
+        'R',
         "Clear all resource history and probe again; filter with --resource and --node",
     ),
-    with("set-parameter", Some('p'), "PARAM", "Set a parameter of --resource to --parameter-value"),
-    with("delete-parameter", Some('d'), "PARAM", "Delete a parameter of --resource"),
-    with("set-property", Some('S'), "PROPERTY", ""),
+    Opt::new("set-parameter", 'p', "Set a parameter of --resource to --parameter-value")
+        .takes("PARAM"),
+    Opt::new("delete-parameter", 'd', "Delete a parameter of --resource").takes("PARAM"),
+    Opt::new("set-property", 'S', "").takes("PROPERTY"),
 ];
 
 const LOCATIONS: &[Opt] = &[
-    flag(
+    Opt::new(
         "move",
-        Some('M'),
+        'M',
         "Add a constraint that moves --resource to --node, or off its current node if --node is \
          omitted",
     ),
-    flag(
+    Opt::new(
         "ban",
-        Some('B'),
+        'B',
         "Add a constraint that keeps --resource off --node (default: its current node)",
     ),
-    flag(
+    Opt::new(
         "clear",
-        Some('U'),
+        'U',
         "Remove the --move and --ban constraints of --resource, for --node only if it is given",
     ),
-    flag(
+    Opt::new(
         "expired",
-        Some('e'),
+        'e',
         "With --clear, remove only expired constraints; --resource is then optional",
     ),
-    with(
+    Opt::new(
         "lifetime",
-        Some('u'),
-        "DURATION",
+        'u',
         "Make a --move or --ban constraint expire after an ISO 8601 duration, such as PT1H \
          (default: never)",
+    )
+    .takes("DURATION"),
+    Opt::long_only(
+        "promoted",
+        "Apply --move, --ban or --clear --expired to the promoted role only",
     ),
-    flag("promoted", None, "Apply --move, --ban or --clear --expired to the promoted role only"),
-    flag("master", None, ""),
+    Opt::long_only("master", ""),
 ];
 
 const ADVANCED: &[Opt] = &[
-    flag("delete", Some('D'), "Delete --resource from the CIB; requires --resource-type"),
-    flag(
+    Opt::new("delete", 'D', "Delete --resource from the CIB; requires --resource-type"),
+    Opt::new(
         "fail",
-        Some('F'),
+        'F',
         "Report a failure of --resource on --node, so that the cluster recovers it",
     ),
-    flag(
+    Opt::long_only(
         "restart",
-        None,
         "Have the cluster restart --resource and its dependents, and wait for the result",
     ),
-    flag("wait", None, "Wait until the cluster has no pending actions"),
-    flag("digests", None, "Print the parameter digests of --resource on --node"),
-    flag("force-demote", None, "Run the agent's demote action on this node, bypassing the cluster"),
-    flag("force-stop", None, "Run the agent's stop action on this node, bypassing the cluster"),
-    flag("force-start", None, "Run the agent's start action on this node, bypassing the cluster"),
-    flag(
+    Opt::long_only("wait", "Wait until the cluster has no pending actions"),
+    Opt::long_only("digests", "Print the parameter digests of --resource on --node"),
+    Opt::long_only(
+        "force-demote",
+        "Run the agent's demote action on this node, bypassing the cluster",
+    ),
+    Opt::long_only("force-stop", "Run the agent's stop action on this node, bypassing the cluster"),
+    Opt::long_only(
+        "force-start",
+        "Run the agent's start action on this node, bypassing the cluster",
+    ),
+    Opt::long_only(
         "force-promote",
-        None,
         "Run the agent's promote action on this node, bypassing the cluster",
     ),
-    with(
+    Opt::long_only(
         "force-check",
-        None,
-        "[LEVEL]",
         "Run the agent's monitor action on this node, bypassing the cluster, with LEVEL as \
          OCF_CHECK_LEVEL",
-    ),
+    )
+    .takes("[LEVEL]"),
 ];
 
 const ADDITIONAL: &[Opt] = &[
-    flag("all", None, "With --list-options, include advanced and deprecated options"),
-    with("node", Some('N'), "NAME", "Name of the node that the command applies to"),
-    flag(
+    Opt::long_only("all", "With --list-options, include advanced and deprecated options"),
+    Opt::new("node", 'N', "Name of the node that the command applies to").takes("NAME"),
+    Opt::long_only(
         "explain",
-        None,
         "Explain the scheduler's decision for --resource, or for all resources; implies --why",
     ),
-    flag(
+    Opt::long_only(
         "recursive",
-        None,
         "Follow colocation chains with --constraints, or with --set-parameter --meta",
     ),
-    with(
+    Opt::new(
         "resource-type",
-        Some('t'),
-        "ELEMENT",
+        't',
         "XML element of the resource to --delete: primitive, group, clone or bundle",
-    ),
-    with("parameter-value", Some('v'), "VALUE", "New value for --set-parameter"),
-    flag("meta", Some('m'), "Get, set or delete a meta-attribute instead of an agent parameter"),
-    flag(
+    )
+    .takes("ELEMENT"),
+    Opt::new("parameter-value", 'v', "New value for --set-parameter").takes("VALUE"),
+    Opt::new("meta", 'm', "Get, set or delete a meta-attribute instead of an agent parameter"),
+    Opt::new(
         "utilization",
-        Some('z'),
+        'z',
         "Get, set or delete a utilization attribute instead of an agent parameter",
     ),
-    flag(
+    Opt::long_only(
         "element",
-        None,
         "Get, set or delete an XML attribute of the resource instead of an agent parameter",
     ),
-    with(
+    Opt::new(
         "operation",
-        Some('n'),
-        "OPERATION",
+        'n',
         "With --cleanup, clear only failures of this operation, such as start or monitor",
-    ),
-    with(
+    )
+    .takes("OPERATION"),
+    Opt::new(
         "interval",
-        Some('I'),
-        "TIME",
+        'I',
         "Interval of --operation, such as 10s (default: 0, a non-recurring operation)",
-    ),
-    with(
+    )
+    .takes("TIME"),
+    Opt::long_only(
         "class",
-        None,
-        "CLASS",
         "Standard of an agent to run with --validate or --force-* instead of --resource: ocf, lsb \
          or service",
-    ),
-    with("agent", None, "AGENT", "With --class, the name of the agent, such as IPaddr2"),
-    with(
-        "provider",
-        None,
-        "PROVIDER",
-        "With --class=ocf, the provider of the agent, such as heartbeat",
-    ),
-    with(
-        "option",
-        None,
-        "NAME=VALUE",
-        "With --class, a parameter to pass to the agent; may be repeated",
-    ),
-    with(
+    )
+    .takes("CLASS"),
+    Opt::long_only("agent", "With --class, the name of the agent, such as IPaddr2").takes("AGENT"),
+    Opt::long_only("provider", "With --class=ocf, the provider of the agent, such as heartbeat")
+        .takes("PROVIDER"),
+    Opt::long_only("option", "With --class, a parameter to pass to the agent; may be repeated")
+        .takes("NAME=VALUE"),
+    Opt::new(
         "set-name",
-        Some('s'),
-        "ID",
+        's',
         "ID of the attribute set that --set-parameter or --delete-parameter changes",
-    ),
-    with(
+    )
+    .takes("ID"),
+    Opt::new(
         "nvpair",
-        Some('i'),
-        "ID",
+        'i',
         "ID of the nvpair element that --set-parameter or --delete-parameter changes",
-    ),
-    with(
+    )
+    .takes("ID"),
+    Opt::new(
         "timeout",
-        Some('T'),
-        "TIME",
+        'T',
         "Time limit, such as 90s, for --wait (default: 1h), --restart, --validate or --force-*",
-    ),
-    flag(
+    )
+    .takes("TIME"),
+    Opt::new(
         "force",
-        Some('f'),
+        'f',
         "Skip safety checks, and act on --resource itself instead of its parent; see \
          crm_resource(8)",
     ),
-    with("xml-file", Some('x'), "FILE", ""),
-    with("host-uname", Some('H'), "HOST", ""),
+    Opt::new("xml-file", 'x', "").takes("FILE"),
+    Opt::new("host-uname", 'H', "").takes("HOST"),
 ];
 
 pub(super) const MAIN: &[Opt] = &[
-    flag("quiet", Some('Q'), "Print results only, without progress messages"),
-    with("resource", Some('r'), "ID", "ID of the resource that the command applies to"),
+    Opt::new("quiet", 'Q', "Print results only, without progress messages"),
+    Opt::new("resource", 'r', "ID of the resource that the command applies to").takes("ID"),
 ];
 
 pub(super) const GROUPS: &[Group] = &[

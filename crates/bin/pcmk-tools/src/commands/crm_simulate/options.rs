@@ -7,112 +7,112 @@ use crate::cib_source::Place;
 use crate::common::{Group, OUTPUT_GROUP};
 use crate::explain::Asked;
 
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: None, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Some(value), help }
-}
-
 const OPERATIONS: &[Opt] = &[
-    flag("run", 'R', "Run the scheduler and show the actions that the cluster would take"),
-    flag("simulate", 'S', "Simulate the transition and show the resulting status; implies --run"),
-    flag(
+    Opt::new("run", 'R', "Run the scheduler and show the actions that the cluster would take"),
+    Opt::new(
+        "simulate",
+        'S',
+        "Simulate the transition and show the resulting status; implies --run",
+    ),
+    Opt::new(
         "in-place",
         'X',
         "Simulate the transition and write the resulting CIB back to the input file or shadow copy",
     ),
-    flag("show-attrs", 'A', "Include node attributes in the cluster status"),
-    flag("show-failcounts", 'c', "Include fail counts and failed actions in the cluster status"),
-    flag("show-scores", 's', "Show each resource's score on each node; implies --run"),
-    flag(
+    Opt::new("show-attrs", 'A', "Include node attributes in the cluster status"),
+    Opt::new(
+        "show-failcounts",
+        'c',
+        "Include fail counts and failed actions in the cluster status",
+    ),
+    Opt::new("show-scores", 's', "Show each resource's score on each node; implies --run"),
+    Opt::new(
         "show-utilization",
         'U',
         "Show node capacities and how much of them resources use; implies --run",
     ),
-    Opt {
-        long: "explain",
-        short: None,
-        value: Some("RESOURCE"),
-        help: "Explain the placement of RESOURCE; implies --run and may be repeated",
-    },
-    Opt {
-        long: "explain-all",
-        short: None,
-        value: None,
-        help: "Explain the placement of all resources and any fencing; implies --run",
-    },
-    with(
+    Opt::long_only(
+        "explain",
+        "Explain the placement of RESOURCE; implies --run and may be repeated",
+    )
+    .takes("RESOURCE"),
+    Opt::long_only(
+        "explain-all",
+        "Explain the placement of all resources and any fencing; implies --run",
+    ),
+    Opt::new(
         "profile",
         'P',
-        "DIR",
         "Run the scheduler on every .xml file in DIR and print the CPU time for each",
-    ),
-    with("repeat", 'N', "N", "With --profile, schedule each file N times (default: 1)"),
+    )
+    .takes("DIR"),
+    Opt::new("repeat", 'N', "With --profile, schedule each file N times (default: 1)").takes("N"),
     // From when it had to be asked for.
-    Opt { long: "pending", short: Some('j'), value: None, help: "" },
+    Opt::new("pending", 'j', ""),
 ];
 
 const SYNTHETIC: &[Opt] = &[
-    with("node-up", 'u', "NODE", "Simulate that NODE joins the cluster; an unknown node is added"),
-    with("node-down", 'd', "NODE", "Simulate that NODE leaves the cluster cleanly"),
-    with("node-fail", 'f', "NODE", "Simulate that NODE fails"),
-    with(
+    Opt::new("node-up", 'u', "Simulate that NODE joins the cluster; an unknown node is added")
+        .takes("NODE"),
+    Opt::new("node-down", 'd', "Simulate that NODE leaves the cluster cleanly").takes("NODE"),
+    Opt::new("node-fail", 'f', "Simulate that NODE fails").takes("NODE"),
+    Opt::new(
         "op-inject",
         'i',
-        "OPSPEC",
         "Record the result RESOURCE_ACTION_INTERVAL@NODE=RC, such as web_monitor_10000@n1=7, \
          before scheduling",
-    ),
-    with(
+    )
+    .takes("OPSPEC"),
+    Opt::new(
         "op-fail",
         'F',
-        "OPSPEC",
         "Make the action RESOURCE_ACTION_INTERVAL@NODE=RC fail if the transition runs it; implies \
          --simulate",
-    ),
-    with(
+    )
+    .takes("OPSPEC"),
+    Opt::new(
         "set-datetime",
         't',
-        "DATETIME",
         "Evaluate rules at this ISO 8601 time (default: the CIB's execution-date, or now)",
-    ),
-    with(
+    )
+    .takes("DATETIME"),
+    Opt::new(
         "quorum",
         'q',
-        "BOOLEAN",
         "Set quorum to true or false; ignored without a --node-*, --ticket-*, --op-inject or \
          --watchdog option",
-    ),
-    with("watchdog", 'w', "BOOLEAN", "Set the cluster option have-watchdog to true or false"),
-    with("ticket-grant", 'g', "TICKET", "Simulate that TICKET is granted"),
-    with("ticket-revoke", 'r', "TICKET", "Simulate that TICKET is revoked"),
-    with("ticket-standby", 'b', "TICKET", "Simulate that TICKET is put in standby"),
-    with("ticket-activate", 'e', "TICKET", "Simulate that TICKET leaves standby"),
+    )
+    .takes("BOOLEAN"),
+    Opt::new("watchdog", 'w', "Set the cluster option have-watchdog to true or false")
+        .takes("BOOLEAN"),
+    Opt::new("ticket-grant", 'g', "Simulate that TICKET is granted").takes("TICKET"),
+    Opt::new("ticket-revoke", 'r', "Simulate that TICKET is revoked").takes("TICKET"),
+    Opt::new("ticket-standby", 'b', "Simulate that TICKET is put in standby").takes("TICKET"),
+    Opt::new("ticket-activate", 'e', "Simulate that TICKET leaves standby").takes("TICKET"),
 ];
 
 const ARTIFACTS: &[Opt] = &[
-    with(
+    Opt::new(
         "save-input",
         'I',
-        "FILE",
         "Write the scheduler's input CIB, including the simulated events, to FILE",
-    ),
-    with(
+    )
+    .takes("FILE"),
+    Opt::new(
         "save-output",
         'O',
-        "FILE",
         "Write the resulting CIB to FILE; use --simulate to include the transition's results",
-    ),
-    with("save-graph", 'G', "FILE", "Write the transition graph to FILE as XML; implies --run"),
-    with(
+    )
+    .takes("FILE"),
+    Opt::new("save-graph", 'G', "Write the transition graph to FILE as XML; implies --run")
+        .takes("FILE"),
+    Opt::new(
         "save-dotfile",
         'D',
-        "FILE",
         "Write the transition graph to FILE in Graphviz DOT format; implies --run",
-    ),
-    flag(
+    )
+    .takes("FILE"),
+    Opt::new(
         "all-actions",
         'a',
         "With --save-dotfile, include actions that the transition does not need",
@@ -120,13 +120,14 @@ const ARTIFACTS: &[Opt] = &[
 ];
 
 const SOURCES: &[Opt] = &[
-    flag(
+    Opt::new(
         "live-check",
         'L',
         "Read the CIB from the running cluster, or from CIB_shadow or CIB_file if one is set",
     ),
-    with("xml-file", 'x', "FILE", "Read the CIB from FILE, which may be compressed with bzip2"),
-    flag("xml-pipe", 'p', "Read the CIB from standard input (the default)"),
+    Opt::new("xml-file", 'x', "Read the CIB from FILE, which may be compressed with bzip2")
+        .takes("FILE"),
+    Opt::new("xml-pipe", 'p', "Read the CIB from standard input (the default)"),
 ];
 
 /// Options by what they are about.
@@ -140,7 +141,7 @@ pub(super) const GROUPS: &[Group] = &[
 
 /// What belongs to all of them.
 pub(super) const OPTIONS: &[Opt] =
-    &[flag("quiet", 'Q', "Omit the cluster status and the lists of actions")];
+    &[Opt::new("quiet", 'Q', "Omit the cluster status and the lists of actions")];
 
 /// Where the CIB comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]

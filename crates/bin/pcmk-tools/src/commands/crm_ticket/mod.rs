@@ -22,23 +22,15 @@ use crate::xml::Element;
 
 use tickets::{Ticket, Tickets};
 
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: None, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Some(value), help }
-}
-
 const QUERIES: Group = Group {
     help: "help-queries",
     title: "Queries",
     options: &[
-        flag("info", 'l', "Show whether each ticket is granted and whether it is in standby"),
-        flag("details", 'L', "Like --info, and also show all ticket attributes"),
-        flag("raw", 'w', "List the ticket IDs, one per line"),
-        flag("query-xml", 'q', "Print the ticket state from the CIB as XML"),
-        flag("constraints", 'c', "Print the rsc_ticket constraints as XML"),
+        Opt::new("info", 'l', "Show whether each ticket is granted and whether it is in standby"),
+        Opt::new("details", 'L', "Like --info, and also show all ticket attributes"),
+        Opt::new("raw", 'w', "List the ticket IDs, one per line"),
+        Opt::new("query-xml", 'q', "Print the ticket state from the CIB as XML"),
+        Opt::new("constraints", 'c', "Print the rsc_ticket constraints as XML"),
     ],
 };
 
@@ -46,19 +38,19 @@ const COMMANDS: Group = Group {
     help: "help-commands",
     title: "Ticket Commands",
     options: &[
-        flag("grant", 'g', "Grant --ticket to this site; requires --force"),
-        flag(
+        Opt::new("grant", 'g', "Grant --ticket to this site; requires --force"),
+        Opt::new(
             "revoke",
             'r',
             "Revoke --ticket from this site, which triggers its loss-policy; requires --force",
         ),
-        flag(
+        Opt::new(
             "standby",
             's',
             "Stop or demote the resources that depend on --ticket, without triggering its \
              loss-policy",
         ),
-        flag("activate", 'a', "Take --ticket out of standby"),
+        Opt::new("activate", 'a', "Take --ticket out of standby"),
     ],
 };
 
@@ -66,10 +58,12 @@ const ADVANCED: Group = Group {
     help: "help-advanced",
     title: "Advanced Commands",
     options: &[
-        with("get-attr", 'G', "ATTRIBUTE", "Print the value of an attribute of --ticket"),
-        with("set-attr", 'S', "ATTRIBUTE", "Set an attribute of --ticket to --attr-value"),
-        with("delete-attr", 'D', "ATTRIBUTE", "Delete an attribute of --ticket; may be repeated"),
-        flag(
+        Opt::new("get-attr", 'G', "Print the value of an attribute of --ticket").takes("ATTRIBUTE"),
+        Opt::new("set-attr", 'S', "Set an attribute of --ticket to --attr-value")
+            .takes("ATTRIBUTE"),
+        Opt::new("delete-attr", 'D', "Delete an attribute of --ticket; may be repeated")
+            .takes("ATTRIBUTE"),
+        Opt::new(
             "cleanup",
             'C',
             "Delete the state of --ticket at this site; requires --force if it is granted",
@@ -81,11 +75,13 @@ const ADDITIONAL: Group = Group {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
-        with("attr-value", 'v', "VALUE", "New value for --set-attr"),
-        with("default", 'd', "VALUE", "Value that --get-attr prints if the attribute is not set"),
-        flag("force", 'f', "Confirm a change that grants or revokes a ticket"),
-        with("ticket", 't', "ID", "ID of the ticket; without it, queries cover all tickets"),
-        with("xml-file", 'x', "FILE", ""),
+        Opt::new("attr-value", 'v', "New value for --set-attr").takes("VALUE"),
+        Opt::new("default", 'd', "Value that --get-attr prints if the attribute is not set")
+            .takes("VALUE"),
+        Opt::new("force", 'f', "Confirm a change that grants or revokes a ticket"),
+        Opt::new("ticket", 't', "ID of the ticket; without it, queries cover all tickets")
+            .takes("ID"),
+        Opt::new("xml-file", 'x', "").takes("FILE"),
     ],
 };
 
@@ -93,9 +89,9 @@ const DEPRECATED: Group = Group {
     help: "help-deprecated",
     title: "Deprecated Options",
     options: &[
-        with("set-name", 'n', "ID", "Accepted for compatibility and ignored"),
-        with("nvpair", 'i', "ID", "Accepted for compatibility and ignored"),
-        flag("quiet", 'Q', "Accepted for compatibility and ignored"),
+        Opt::new("set-name", 'n', "Accepted for compatibility and ignored").takes("ID"),
+        Opt::new("nvpair", 'i', "Accepted for compatibility and ignored").takes("ID"),
+        Opt::new("quiet", 'Q', "Accepted for compatibility and ignored"),
     ],
 };
 

@@ -3,37 +3,19 @@
 use crate::arguments::{Opt, Parsed};
 use crate::common::{Group, Tool};
 
-const fn flag(long: &'static str, short: char, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: None, help }
-}
-
-const fn with(long: &'static str, short: char, value: &'static str, help: &'static str) -> Opt {
-    Opt { long, short: Some(short), value: Some(value), help }
-}
-
 /// Differs from the other tools' group in offering HTML.
 const OUTPUT: Group = Group {
     help: "help-output",
     title: "Output Options",
     options: &[
-        Opt {
-            long: "output-as",
-            short: None,
-            value: Some("FORMAT"),
-            help: "Set the output format: text (default), html, xml or none",
-        },
-        Opt {
-            long: "output-to",
-            short: None,
-            value: Some("DEST"),
-            help: "Write the output to the file DEST (default: -, standard output)",
-        },
-        Opt {
-            long: "text-fancy",
-            short: None,
-            value: None,
-            help: "Add headings and bullets to lists in text output",
-        },
+        Opt::long_only("output-as", "Set the output format: text (default), html, xml or none")
+            .takes("FORMAT"),
+        Opt::long_only(
+            "output-to",
+            "Write the output to the file DEST (default: -, standard output)",
+        )
+        .takes("DEST"),
+        Opt::long_only("text-fancy", "Add headings and bullets to lists in text output"),
     ],
 };
 
@@ -41,21 +23,23 @@ const DEFINITION: Group = Group {
     help: "help-definition",
     title: "Device and Topology Commands",
     options: &[
-        with(
+        Opt::new(
             "register",
             'R',
-            "DEVICE",
             "Register a fence device with this node's fencer; requires --agent",
-        ),
-        with("deregister", 'D', "DEVICE", "Remove a fence device from this node's fencer"),
-        with(
+        )
+        .takes("DEVICE"),
+        Opt::new("deregister", 'D', "Remove a fence device from this node's fencer")
+            .takes("DEVICE"),
+        Opt::new(
             "register-level",
             'r',
-            "TARGET",
             "Add a fencing level for TARGET (NODE, @PATTERN or ATTR=VALUE); requires --index and \
              --device",
-        ),
-        with("deregister-level", 'd', "TARGET", "Remove the fencing level --index of TARGET"),
+        )
+        .takes("TARGET"),
+        Opt::new("deregister-level", 'd', "Remove the fencing level --index of TARGET")
+            .takes("TARGET"),
     ],
 };
 
@@ -63,25 +47,26 @@ const QUERIES: Group = Group {
     help: "help-queries",
     title: "Queries",
     options: &[
-        with("list", 'l', "HOST", "List the registered devices that can fence HOST"),
-        flag(
+        Opt::new("list", 'l', "List the registered devices that can fence HOST").takes("HOST"),
+        Opt::new(
             "list-registered",
             'L',
             "List the devices that are registered with this node's fencer",
         ),
-        flag("list-installed", 'I', "List the fence agents that are installed on this node"),
-        with("list-targets", 's', "DEVICE", "List the targets that DEVICE reports it can fence"),
-        flag("metadata", 'M', "Print the metadata of --agent"),
-        with("query", 'Q', "DEVICE", "Check DEVICE, and exit with 0 if it responds"),
-        with(
+        Opt::new("list-installed", 'I', "List the fence agents that are installed on this node"),
+        Opt::new("list-targets", 's', "List the targets that DEVICE reports it can fence")
+            .takes("DEVICE"),
+        Opt::new("metadata", 'M', "Print the metadata of --agent"),
+        Opt::new("query", 'Q', "Check DEVICE, and exit with 0 if it responds").takes("DEVICE"),
+        Opt::new(
             "history",
             'H',
-            "NODE",
             "Show the last successful fencing of NODE ('*' for any node), or all events with \
              --verbose",
-        ),
-        with("last", 'h', "NODE", "Print when NODE was last fenced successfully"),
-        flag(
+        )
+        .takes("NODE"),
+        Opt::new("last", 'h', "Print when NODE was last fenced successfully").takes("NODE"),
+        Opt::new(
             "validate",
             'K',
             "Have --agent validate the parameters from --option and --env-option",
@@ -93,16 +78,19 @@ const FENCING: Group = Group {
     help: "help-fence",
     title: "Fencing Commands",
     options: &[
-        with("fence", 'F', "HOST", "Fence HOST with the off action, and wait for the result"),
-        with("unfence", 'U', "HOST", "Unfence HOST with the on action, and wait for the result"),
-        with("reboot", 'B', "HOST", "Fence HOST with the reboot action, and wait for the result"),
-        with(
+        Opt::new("fence", 'F', "Fence HOST with the off action, and wait for the result")
+            .takes("HOST"),
+        Opt::new("unfence", 'U', "Unfence HOST with the on action, and wait for the result")
+            .takes("HOST"),
+        Opt::new("reboot", 'B', "Fence HOST with the reboot action, and wait for the result")
+            .takes("HOST"),
+        Opt::new(
             "confirm",
             'C',
-            "HOST",
             "Declare HOST fenced without fencing it; this can corrupt data unless HOST is really \
              off",
-        ),
+        )
+        .takes("HOST"),
     ],
 };
 
@@ -110,69 +98,64 @@ const ADDITIONAL: Group = Group {
     help: "help-additional",
     title: "Command Modifiers",
     options: &[
-        flag("cleanup", 'c', "With --history, clear the fencing history instead of showing it"),
-        flag(
+        Opt::new("cleanup", 'c', "With --history, clear the fencing history instead of showing it"),
+        Opt::new(
             "broadcast",
             'b',
             "With --history, have all nodes synchronize their fencing histories",
         ),
-        with(
+        Opt::new(
             "agent",
             'a',
-            "AGENT",
             "Fence agent for --register, --metadata or --validate, such as fence_xvm",
-        ),
-        with(
+        )
+        .takes("AGENT"),
+        Opt::new(
             "option",
             'o',
-            "PARAM",
             "Device parameter NAME=VALUE for --register or --validate; may be repeated",
-        ),
-        with(
+        )
+        .takes("PARAM"),
+        Opt::new(
             "env-option",
             'e',
-            "PARAM",
             "Like --option, but read the value of PARAM from the environment variable \
              OCF_RESKEY_PARAM",
-        ),
-        with(
+        )
+        .takes("PARAM"),
+        Opt::new(
             "tag",
             'T',
-            "TAG",
             "Identify this client as stonith_admin.TAG in logs and the fencing history",
-        ),
-        with(
+        )
+        .takes("TAG"),
+        Opt::new(
             "device",
             'v',
-            "DEVICE",
             "Device for --register-level (may be repeated), or the one whose secrets --validate \
              uses",
-        ),
-        with("index", 'i', "LEVEL", "Number of the fencing level, from 1 to 9"),
-        with(
-            "timeout",
-            't',
-            "SECONDS",
-            "Timeout for fencing, queries and validation (default: 120)",
-        ),
-        with(
+        )
+        .takes("DEVICE"),
+        Opt::new("index", 'i', "Number of the fencing level, from 1 to 9").takes("LEVEL"),
+        Opt::new("timeout", 't', "Timeout for fencing, queries and validation (default: 120)")
+            .takes("SECONDS"),
+        Opt::new(
             "delay",
             'y',
-            "SECONDS",
             "Wait this long before fencing (default: 0); -1 also disables the devices' own delays",
-        ),
-        flag("as-node-id", 'n', "With --last, treat NODE as a node ID instead of a name"),
-        Opt {
-            long: "tolerance",
-            short: None,
-            value: Some("SECONDS"),
-            help: "Skip fencing if the same action on HOST succeeded within this time (default: 0)",
-        },
+        )
+        .takes("SECONDS"),
+        Opt::new("as-node-id", 'n', "With --last, treat NODE as a node ID instead of a name"),
+        Opt::long_only(
+            "tolerance",
+            "Skip fencing if the same action on HOST succeeded within this time (default: 0)",
+        )
+        .takes("SECONDS"),
     ],
 };
 
 const OWN: &[Opt] =
-    &[flag("quiet", 'q', "Omit progress messages, and print --history as seconds since 1970")];
+    &[Opt::new("quiet", 'q', "Omit progress messages, and print --history as seconds since 1970")];
 
 /// What the tool is.
 pub(super) fn tool(called: &str) -> Tool<'_> {
