@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::compare::{Depth, Difference, End, Program, difference};
 use crate::config::{self, Size, node_name};

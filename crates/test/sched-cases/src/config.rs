@@ -1,6 +1,6 @@
 //! Configurations from a seed: options, nodes, what is common to all resources.
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::constraints;
 use crate::rare;

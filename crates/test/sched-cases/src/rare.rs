@@ -1,7 +1,7 @@
 //! What is seldom configured: old spellings, sets under rules, references, devices in
 //! clones, containers of other kinds.
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::config::{node_name, nvset};
 use crate::tree::Element;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::config::{self, NOW, nvset};
 use crate::constraints;

@@ -1,6 +1,6 @@
 //! Resources of all kinds from a seed.
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::config::{node_name, nvset, pick};
 use crate::tree::Element;

@@ -3,7 +3,7 @@
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use lone_based::{Based, Folder, Mode, Setup};
+use compare::based::{Based, Folder, Mode, Setup};
 
 pub(crate) const REFERENCE: &str = "/usr/lib/pacemaker/pacemaker-attrd";
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-attrd");

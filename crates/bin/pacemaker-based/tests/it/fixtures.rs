@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use lone_based::{Based, Folder, Mode, Setup};
+use compare::based::{Based, Folder, Mode, Setup};
 use testkit::fixture;
 
 #[test]

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use cib_client::{Call, CallOptions, Channel, Client};
+use compare::based::{Based, Folder, Mode, Setup};
 use ha_types::codes::LegacyCode;
 use ha_xml::Document;
-use lone_based::{Based, Folder, Mode, Setup};
 use nix::sys::signal::Signal;
 
 const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-based");

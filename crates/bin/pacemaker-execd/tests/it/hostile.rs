@@ -6,7 +6,7 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixStream};
 use std::time::Duration;
 
-use exec_compare::Talk;
+use compare::execd::Talk;
 use pcmk_ipc::Client;
 
 use crate::room::{OURS, isolated};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use exec_compare::Talk;
+use compare::execd::Talk;
 
 use crate::room::{OURS, isolated};
 

@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use exec_compare::{Talk, runs};
+use compare::execd::{Talk, runs};
 
 use crate::room::{OURS, isolated, log_with};
 

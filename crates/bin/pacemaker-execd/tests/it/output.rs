@@ -1,6 +1,6 @@
 //! What becomes of a failing agent's output.
 
-use exec_compare::Talk;
+use compare::execd::Talk;
 
 use crate::room::{OURS, isolated, log_with};
 

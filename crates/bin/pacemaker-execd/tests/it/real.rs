@@ -1,7 +1,7 @@
 //! Debian's real agents through Debian's executor and ours: the same starts,
 //! monitors, stops, validations and descriptions, with the same results.
 //!
-//! Each talk of `tests/real` has lines of [`exec_compare::Talk`], and beside them
+//! Each talk of `tests/real` has lines of [`compare::execd::Talk`], and beside them
 //!
 //! ```text
 //! sh COMMAND LINE     something is done in the place, where it must succeed
@@ -16,7 +16,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use exec_compare::Talk;
+use compare::execd::Talk;
 use nix::mount::{MsFlags, mount};
 use testkit::Subprocess;
 

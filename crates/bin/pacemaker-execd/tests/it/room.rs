@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-pub(crate) use exec_compare::room::REFERENCE;
+pub(crate) use compare::execd::room::REFERENCE;
 
 /// Systole's executor.
 pub(crate) const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-execd");
@@ -19,7 +19,7 @@ pub(crate) fn isolated(body: impl FnOnce()) {
 /// Hides the host's directories and installs the test agents. Call it only in a subprocess
 /// that has its own namespaces.
 pub(crate) fn furnish() {
-    exec_compare::room::furnish(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/agents"));
+    compare::execd::room::furnish(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/agents"));
 }
 
 /// Waits until the executor's log contains `text`, and returns the whole log.

@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use exec_compare::differences;
+use compare::execd::differences;
 use testkit::{Subprocess, unshare};
 
 use crate::room::{OURS, REFERENCE, furnish};
@@ -18,11 +18,11 @@ fn compare(name: &str) {
     let kept = folder().join(format!("{name}.heard"));
     let client = Subprocess::new(|execd| {
         furnish();
-        exec_compare::play(execd, &script);
+        compare::execd::play(execd, &script);
     });
     let heard = |execd: &str| {
         let text = client.run(unshare(), execd);
-        exec_compare::heard(&text).unwrap_or_else(|| panic!("{text}")).to_owned()
+        compare::execd::heard(&text).unwrap_or_else(|| panic!("{text}")).to_owned()
     };
     let (reference, ours) = std::thread::scope(|scope| {
         let reference = scope.spawn(|| heard(REFERENCE));

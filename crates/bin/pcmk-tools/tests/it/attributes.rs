@@ -3,7 +3,7 @@
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use lone_based::{Mode, Setup};
+use compare::based::{Mode, Setup};
 
 use crate::beside::{Both, Place, words};
 

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use cib_client::{Call, CallOptions, Channel, Client};
-use lone_based::{Based, Folder, Setup};
+use compare::based::{Based, Folder, Setup};
 
 /// Our schema of what tools answer as XML: all that they say in these tests is held against it.
 pub(crate) const API: &str =

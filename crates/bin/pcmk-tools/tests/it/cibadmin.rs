@@ -1,6 +1,6 @@
 //! `cibadmin` beside Debian's.
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::beside::{Both, words};
 

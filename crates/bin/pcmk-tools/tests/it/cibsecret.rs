@@ -4,7 +4,7 @@
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
-use lone_based::Folder;
+use compare::based::Folder;
 
 /// Programs around it: each writes down its call. `crm_resource` keeps one
 /// parameter in a file.

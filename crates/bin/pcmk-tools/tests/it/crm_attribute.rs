@@ -1,6 +1,6 @@
 //! `crm_attribute` beside Debian's, on files.
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::beside::{Both, words};
 

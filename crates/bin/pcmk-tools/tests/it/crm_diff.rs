@@ -1,7 +1,7 @@
 //! `crm_diff` beside Debian's. That the patchsets are alike is shown by the
-//! tests of xml-compare; here it is the command line.
+//! tests of `compare`; here it is the command line.
 
-use xml_compare::random::{Rng, Taste, change, cib};
+use compare::xml::random::{Rng, Taste, change, cib};
 
 use ha_xml::Form;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Output};
 
-use lone_based::Folder;
+use compare::based::Folder;
 
 const REPORT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/crm_report");
 

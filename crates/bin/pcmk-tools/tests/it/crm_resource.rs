@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use lone_based::Folder;
+use compare::based::Folder;
 
 use crate::beside::words;
 

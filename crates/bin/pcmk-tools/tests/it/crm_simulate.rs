@@ -8,7 +8,7 @@
 //! printed (967701673c) and what is said of input that is no XML (e4b9104b61) are left out
 //! of the comparison.
 
-use lone_based::{Mode, Setup};
+use compare::based::{Mode, Setup};
 use sansio::Rng;
 
 use crate::beside::{Both, Did, Place, words};

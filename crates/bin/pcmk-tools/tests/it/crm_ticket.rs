@@ -1,6 +1,6 @@
 //! `crm_ticket` beside Debian's, on files.
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::beside::{Both, words};
 use crate::crm_attribute::on_fresh_files;

@@ -7,7 +7,7 @@
 
 use std::path::Path;
 
-use lone_based::Folder;
+use compare::based::Folder;
 use sched_cases::campaign::{Campaign, Outcome};
 use sched_cases::compare::{Depth, Program};
 

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use lone_based::{Mode, Setup};
+use compare::based::{Mode, Setup};
 
 use crate::beside::{Did, Place, Side, words};
 use crate::crm_attribute::CIB;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use lone_based::Folder;
+use compare::based::Folder;
 use testkit::fixture;
 
 use crate::{OURS, run};

@@ -1,10 +1,10 @@
 //! The tools where nobody serves, and on the live CIB's file. On running daemons of
-//! either kind: the package `cib-live`.
+//! either kind: the package `compare-live`.
 
 use std::os::unix::fs::MetadataExt;
 use std::time::{Duration, Instant};
 
-use lone_based::{Mode, Setup};
+use compare::based::{Mode, Setup};
 
 use crate::beside::{Both, Place, words};
 use crate::cibadmin::CIB;

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use lone_based::Folder;
+use compare::based::Folder;
 use sched_cases::campaign::invented;
 
 use crate::{OURS, run};

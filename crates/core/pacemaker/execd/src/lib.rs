@@ -18,7 +18,7 @@
 //!
 //! Sources: `daemons/execd`, `lib/services` and `lib/lrmd` of Pacemaker 2.1.9 and
 //! 2.1.5, and what Debian's 2.1.5 does when it is asked the same
-//! (`crates/test/exec-compare`).
+//! (`crates/test/compare/src/execd`).
 
 mod daemon;
 mod message;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use cib_client::{Call, CallOptions, Channel, Client, Error};
+use compare::based::{Based, Folder, Mode, Setup};
 use ha_types::codes::LegacyCode;
 use ha_xml::{Document, Form};
-use lone_based::{Based, Folder, Mode, Setup};
 
 /// Debian's daemon on an empty folder, and what is done beside it.
 fn beside<T: Send>(run: impl FnOnce(&Based) -> T + Send) -> T {

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use exec_compare::{differences, heard, play};
+use compare::execd::{differences, heard, play};
 use lab::{Kind, Lab, Spec};
 use testkit::Subprocess;
 

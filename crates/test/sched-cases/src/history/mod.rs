@@ -2,8 +2,8 @@
 
 mod rare;
 
+use compare::xml::random::Rng;
 use ha_xml::{Document, Escaping, digest};
-use xml_compare::random::Rng;
 
 use crate::config::{NOW, node_name, nvset};
 use crate::tree::Element;

@@ -1,7 +1,7 @@
 //! What seldom happened: half a migration, locks of nodes that shut down, resources on
 //! remote nodes, changed parameters that need no restart.
 
-use xml_compare::random::Rng;
+use compare::xml::random::Rng;
 
 use crate::config::{NOW, node_name};
 use crate::rare::remote_names;
