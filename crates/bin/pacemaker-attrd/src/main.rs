@@ -10,12 +10,12 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use attrd::{Attrs, Config, SERVICE};
-use pcmk_types::FeatureSet;
 use host::privileges::{Capabilities, Role};
 use host::{Made, Service};
 use messages::Kind;
 use pcmk_daemon::{Arguments, Environment, Machine, Started};
 use pcmk_ipc::ClusterUser;
+use pcmk_types::FeatureSet;
 use sansio::Now;
 
 const DAEMON: &str = "pacemaker-attrd";

@@ -6,11 +6,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use based::{Based, Config, Files};
-use pcmk_types::FeatureSet;
 use host::Made;
 use messages::Kind;
 use pcmk_daemon::{Environment, Machine};
 use pcmk_ipc::ClusterUser;
+use pcmk_types::FeatureSet;
 use sansio::Now;
 
 use crate::arguments::Run;

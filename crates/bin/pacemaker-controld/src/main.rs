@@ -4,7 +4,6 @@
 //! Command line, exit status, environment and log lines are those of Pacemaker's
 //! controller, where tools and administrators depend on them.
 
-
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use pcmk_types::FeatureSet;
 use crm_ipc::{Codec, Users};
 use election::ProcessorTime;
+use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 
 /// Reads patterns of clients: extended regular expressions, as the C library has

@@ -1,7 +1,7 @@
 //! What the CIB manager is built from, and its encoding for recordings.
 
-use pcmk_types::FeatureSet;
 use crm_ipc::Codec;
+use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 use schema::Version;
 

@@ -8,6 +8,7 @@ use cib::Cib;
 use cib_store::{BaseJob, BaseText};
 use cpg_client::{Cluster, Event, Routed};
 use crm_ipc::{Clients, Users};
+use pcmk_types::FeatureSet;
 use sansio::edge::{self, Conn, Input, Output};
 use sansio::{Core, Mono, Now, Outbox, TimerId, TimerTable};
 use schema::Version;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use cib_client::{Call, CallOptions, Channel, Client, Error};
+use compare::based::{Based, Folder, Mode, Setup};
 use ha_xml::{Document, Form};
-use lone_based::{Based, Folder, Mode, Setup};
 use pcmk_types::codes::LegacyCode;
 
 /// Debian's daemon on an empty folder, and what is done beside it.
