@@ -87,8 +87,8 @@ fn serve(run: Run) -> ExitCode {
         }
         let starting = format!("Starting Pacemaker {}", features::VERSION);
         host::log::say("main", Level::Notice, &starting);
-        let core = Supervisor::new(now, core_config(now, &environment, run, user));
-        Ok(Made { core, setup: Vec::new() })
+        let config = core_config(now, &environment, run, user);
+        Ok(Made { setup: config.encode(), core: Supervisor::new(now, config) })
     })
 }
 
@@ -126,8 +126,8 @@ fn core_config(
     cluster_user: Account,
 ) -> supervisor::Config {
     let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
-    let is_on = |name: &str| settings.option(name).is_some_and(pcmk_daemon::is_true);
-    let delay = settings.option("shutdown_delay").and_then(ha_time::interval::interval_ms);
+    let is_on = |name: &str| settings.option(name).is_some_and(pcmk_types::boolean::is_true);
+    let delay = settings.option("shutdown_delay").and_then(pcmk_types::interval::interval_ms);
     supervisor::Config {
         programs: PROGRAMS.into(),
         environment: place::environment(settings, run.standby),

@@ -18,17 +18,19 @@
 //!
 //! Sources: `daemons/execd`, `lib/services` and `lib/lrmd` of Pacemaker 2.1.9 and
 //! 2.1.5, and what Debian's 2.1.5 does when it is asked the same
-//! (`crates/test/exec-compare`).
+//! (`crates/test/compare/src/execd`).
 
+mod config;
 mod daemon;
 mod message;
 mod outcome;
 mod record;
 pub mod standard;
 
-pub use daemon::{Config, Executor};
+pub use config::Config;
+pub use daemon::Executor;
 pub use message::{Data, Text};
-pub use outcome::{ExecStatus, Outcome, ocf};
+pub use outcome::Outcome;
 
 /// The service's name.
 pub const SERVICE: &str = "lrmd";

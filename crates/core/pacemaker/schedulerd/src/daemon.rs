@@ -4,16 +4,18 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use crm_ipc::{Clients, Codec, Flags, Text, Users, acknowledgement};
-use ha_types::codes::{ExitCode, ReturnCode};
 use ha_xml::{Document, Form};
+use pcmk_types::FeatureSet;
+use pcmk_types::codes::{ExitCode, ReturnCode};
 use sansio::edge::{
     Conn, Credentials, Daemon, FileError, FileFound, FilesId, FilesOutcome, Frame, Input, Lane,
-    Level, Output, User,
+    Level, Output,
 };
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox, mutant};
 use sched_model::Patterns;
 
 use crate::calculation::{self, Calculation, Outcome};
+use crate::config::Config;
 use crate::reply::{Reply, Verdict};
 use crate::{SERVICE, Series};
 
@@ -35,17 +37,6 @@ const EAGAIN: i32 = 11;
 mod exit {
     pub(super) const ERROR: u8 = 1;
     pub(super) const FATAL: u8 = 100;
-}
-
-/// What a scheduler is told at its start.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Config {
-    /// The buffer of connections, in bytes.
-    pub buffer: usize,
-    /// The cluster's user.
-    pub cluster_user: Option<User>,
-    /// Makes the ids of clients, which grant nothing.
-    pub seed: u64,
 }
 
 /// A request that waits.
@@ -297,7 +288,7 @@ impl Schedulerd {
         });
         self.before = None;
         let verdict = Verdict { file, errors: true, ..Verdict::default() };
-        let reply = Reply::to(request.root(), sched_model::FEATURE_SET).and_then(|mut reply| {
+        let reply = Reply::to(request.root(), FeatureSet::HIGHEST_TEXT).and_then(|mut reply| {
             reply.empty_graph()?;
             reply.text(&verdict)
         });

@@ -1,0 +1,26 @@
+//! How the flight recorder stores the supervisor's inputs.
+
+use sansio::edge::{self, Launch, Output, ProcessOrder};
+use sansio::{Elided, Record, RecordError, Recorded, Secrets, setup};
+
+use crate::Supervisor;
+
+impl Recorded for Supervisor {
+    fn redact(input: &Self::Input, _: &mut Secrets) -> Record {
+        edge::record(input, |outcome| match *outcome {})
+    }
+
+    fn restore(
+        kind: &str,
+        body: &[u8],
+        elided: Option<Elided>,
+    ) -> Result<Self::Input, RecordError> {
+        edge::restore_whole(kind, body, elided)
+    }
+
+    fn summarize(&self, output: &Self::Output) -> Option<String> {
+        let Output::Process(ProcessOrder::Start { process, launch }) = output else { return None };
+        let env = setup::without_inherited_values(&launch.env, &self.config.environment);
+        Some(format!("{process:?} {:?}", Launch { env, ..launch.clone() }))
+    }
+}
