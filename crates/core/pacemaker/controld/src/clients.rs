@@ -1,120 +1,142 @@
-//! Clients on this node: `crm_node`, `crmadmin`, `crm_resource` and others that
-//! have something to say to a controller.
+//! The controller's local clients, such as `crm_node`, `crmadmin` and `crm_resource`.
 
-use crm_ipc::{Flags, acknowledgement};
-use ha_types::codes::ExitCode;
+use std::sync::Arc;
+
+use crm_ipc::{Clients, Flags, Users, acknowledgement};
 use ha_xml::{Document, Form, NodeRef};
-use sansio::Now;
-use sansio::edge::{Conn, Frame, Level, Output};
+use pcmk_types::codes::ExitCode;
+use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 
-use crate::Controller;
-use crate::line::parse;
-use crate::note::{data, set, system};
+use crate::message::{data, system};
+use crate::runtime::Runtime;
+use crate::xml::{number, parse, set_root};
 
 const NAME_MAX: usize = 256;
 
-impl Controller {
-    pub(crate) fn client_said(&mut self, now: Now, conn: Conn, frame: &Frame) {
-        if self.clients.get(conn).is_none() {
-            return;
+pub(crate) struct ClientServer {
+    clients: Clients,
+    users: Arc<dyn Users>,
+}
+
+impl ClientServer {
+    pub(crate) fn new(clients: Clients, users: Arc<dyn Users>) -> Self {
+        Self { clients, users }
+    }
+
+    pub(crate) fn on_accepted(&mut self, conn: Conn, service: &str, peer: Credentials) {
+        self.clients.accepted(conn, service, peer, &*self.users);
+    }
+
+    pub(crate) fn on_closed(&mut self, conn: Conn) {
+        self.clients.closed(conn);
+    }
+
+    /// Evicts a client whose queue is full.
+    pub(crate) fn on_blocked(&mut self, rt: &mut Runtime, conn: Conn) {
+        if self.clients.closed(conn).is_some() {
+            let why = "it is not reading its messages";
+            rt.log(Level::Warning, format!("Evicting a client because {why}"));
+            rt.push(Output::Close { conn, why: why.into() });
         }
+    }
+
+    /// Acknowledges a request. Returns it for routing if the client is allowed to make it.
+    pub(crate) fn on_frame(
+        &mut self,
+        rt: &mut Runtime,
+        conn: Conn,
+        frame: &Frame,
+    ) -> Option<Document> {
+        let mut request = self.receive(rt, conn, frame)?;
+        let client = self.clients.get(conn)?;
+        // Only root and the cluster user may act for another user.
+        let user = request.root().attr("crm_user").filter(|_| client.privileged);
+        let user = user.unwrap_or(&client.user).to_owned();
+        set_root(&mut request, "crm_user", &user);
+        // Upstream's controllers read this attribute first.
+        set_root(&mut request, "acl_target", &user);
+        set_root(&mut request, "crm_sys_from", &client.id);
+        // The receiving controller sets the source node, so a client cannot forge it.
+        let root = request.root().id();
+        request.remove_attr(root, "src");
+        let task = request.root().attr("crm_task").unwrap_or_default();
+        if task == "hello" {
+            self.on_hello(rt, conn, request.root());
+            return None;
+        }
+        if !client.privileged && !is_for_users(request.root()) {
+            let text = format!(
+                "Rejecting {task} request from user {}: it requires root or the cluster user",
+                client.user
+            );
+            rt.log(Level::Warning, text);
+            return None;
+        }
+        Some(request)
+    }
+
+    /// Sends a message to the client with this ID. `source` is the default for its `src`.
+    pub(crate) fn send(
+        &mut self,
+        rt: &mut Runtime,
+        id: &str,
+        message: &Document,
+        source: Option<&str>,
+    ) {
+        let Some(conn) = self.clients.by_id(id).map(|client| client.conn) else {
+            let text = format!("Received invalid request: unknown subsystem '{id}'");
+            return rt.log(Level::Info, text);
+        };
+        let mut message = message.snapshot();
+        if let Some(source) = source.filter(|_| message.root().attr("src").is_none()) {
+            set_root(&mut message, "src", source);
+        }
+        match self.clients.event(Flags::NONE, message.to_text(Form::UNFORMATTED).as_bytes()) {
+            Ok(frame) => rt.push(Output::Frame { conn, frame }),
+            Err(error) => {
+                rt.log(Level::Warning, format!("Could not reply to client {id}: {error}"));
+            }
+        }
+    }
+
+    fn receive(&mut self, rt: &mut Runtime, conn: Conn, frame: &Frame) -> Option<Document> {
+        self.clients.get(conn)?;
         let text = match self.clients.request(conn, frame) {
             Ok(text) => text,
-            Err(why) => {
-                let text = format!("Dropping invalid message from a client: {why}");
-                return self.log(Level::Warning, text);
+            Err(error) => {
+                rt.log(Level::Warning, format!("Dropping invalid message from a client: {error}"));
+                return None;
             }
         };
-        let parsed = parse(&text.text);
-        let status = if parsed.is_ok() { ExitCode::INDETERMINATE } else { ExitCode::PROTOCOL };
+        let request = parse(&text.text).ok();
+        let status = if request.is_some() { ExitCode::INDETERMINATE } else { ExitCode::PROTOCOL };
         if let Some(ack) = acknowledgement(text.flags, "ack", "controld", None, status)
             && let Ok(frame) = self.clients.response(conn, text.id, text.flags, ack.as_bytes())
         {
-            self.out.push(Output::Frame { conn, frame });
+            rt.push(Output::Frame { conn, frame });
         }
-        let Ok(mut doc) = parsed else { return };
-        let Some(client) = self.clients.get(conn) else { return };
-        let (id, user, privileged) = (client.id.clone(), client.user.clone(), client.privileged);
-        // Whose rights count: root and the cluster's user may name another.
-        let wanted = doc.root().attr("crm_user").filter(|_| privileged).unwrap_or(&user).to_owned();
-        let root = doc.root().id();
-        set(&mut doc, root, "crm_user", &wanted);
-        // The reference's controllers look here first.
-        set(&mut doc, root, "acl_target", &wanted);
-        set(&mut doc, root, "crm_sys_from", &id);
-        // Where it comes from is for those to say who pass it on.
-        doc.remove_attr(root, "src");
-        if doc.root().attr("crm_task") == Some("hello") {
-            return self.introduced(conn, &doc);
-        }
-        if !privileged && !is_for_users(doc.root()) {
-            let task = doc.root().attr("crm_task").unwrap_or_default();
-            let text = format!(
-                "Rejecting {task} request from user {user}: it requires root or the cluster user"
-            );
-            return self.log(Level::Warning, text);
-        }
-        self.route(now, doc, true);
+        request
     }
 
-    /// A client says its name and the version of what it speaks.
-    fn introduced(&mut self, conn: Conn, hello: &Document) {
-        let root = hello.root();
-        let source = data(root).unwrap_or(root);
-        let is_version = |name: &str| {
-            source
-                .attr(name)
-                .and_then(|text| text.trim().parse::<i64>().ok())
-                .is_some_and(|n| n >= 0)
-        };
-        let name =
-            source.attr("client_name").filter(|name| !name.is_empty() && name.len() <= NAME_MAX);
-        match name.filter(|_| is_version("major_version") && is_version("minor_version")) {
-            Some(name) => self.clients.set_name(conn, name),
-            None => {
-                let why = "its hello message lacks a valid name or version";
-                self.log(Level::Warning, format!("Rejecting a client: {why}"));
-                self.clients.closed(conn);
-                self.out.push(Output::Close { conn, why: why.into() });
-            }
+    /// A client states its name and protocol version.
+    fn on_hello(&mut self, rt: &mut Runtime, conn: Conn, hello: NodeRef<'_>) {
+        let source = data(hello).unwrap_or(hello);
+        let has_version = ["major_version", "minor_version"]
+            .iter()
+            .all(|name| number::<i64>(source, name).is_some_and(|version| version >= 0));
+        let name = source.attr("client_name").filter(|name| (1..=NAME_MAX).contains(&name.len()));
+        if let Some(name) = name.filter(|_| has_version) {
+            return self.clients.set_name(conn, name);
         }
-    }
-
-    /// Tells a client something, by its id.
-    pub(crate) fn tell_client(&mut self, id: &str, doc: &Document) {
-        let own = self.own_name().to_owned();
-        self.tell_client_as(id, doc, Some(&own));
-    }
-
-    /// With the node that says it, if one does.
-    pub(crate) fn tell_client_as(&mut self, id: &str, doc: &Document, from: Option<&str>) {
-        let Some(conn) = self.clients.by_id(id).map(|client| client.conn) else {
-            return self
-                .log(Level::Info, format!("Received invalid request: unknown subsystem '{id}'"));
-        };
-        let mut doc = doc.snapshot();
-        let root = doc.root().id();
-        if let Some(from) = from.filter(|_| doc.root().attr("src").is_none()) {
-            set(&mut doc, root, "src", from);
-        }
-        match self.clients.event(Flags::NONE, doc.to_text(Form::UNFORMATTED).as_bytes()) {
-            Ok(frame) => self.out.push(Output::Frame { conn, frame }),
-            Err(why) => self.log(Level::Warning, format!("Could not reply to client {id}: {why}")),
-        }
-    }
-
-    /// A client that does not take what is sent to it is given up.
-    pub(crate) fn client_is_slow(&mut self, conn: Conn) {
-        if self.clients.closed(conn).is_some() {
-            let why = "it is not reading its messages";
-            self.log(Level::Warning, format!("Evicting a client because {why}"));
-            self.out.push(Output::Close { conn, why: why.into() });
-        }
+        let why = "its hello message lacks a valid name or version";
+        rt.log(Level::Warning, format!("Rejecting a client: {why}"));
+        self.clients.closed(conn);
+        rt.push(Output::Close { conn, why: why.into() });
     }
 }
 
-/// [CTRL-46] What tools ask. All else is what controllers tell each other: with it any member of
-/// the cluster's group could run agents as root, or send nodes away.
+/// [CTRL-46] Whether a request is one that tools make. With the requests that controllers send
+/// each other, any member of the cluster's group could run agents as root or shut nodes down.
 fn is_for_users(request: NodeRef<'_>) -> bool {
     const TASKS: &[&str] = &[
         "ping",

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use cib::Level as Feature;
 use crm_ipc::Codec;
 use election::ProcessorTime;
+use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 
 /// What the machine is asked now and then; handed in, as a core cannot ask.
@@ -37,7 +37,7 @@ pub struct Config {
     /// By which transitions of this life are known; no other life has it.
     pub uuid: String,
     /// The highest feature set that is spoken.
-    pub feature_limit: Feature,
+    pub feature_limit: FeatureSet,
     /// After which time sbd's watchdog ends this node, by the environment.
     pub sbd_timeout: Option<String>,
     /// In which state the node joins for the first time, by the environment:
@@ -81,7 +81,7 @@ impl Config {
                 cluster_uid: r.get()?,
                 seed: r.get()?,
                 uuid: r.get()?,
-                feature_limit: Feature::parse(&r.get::<String>()?),
+                feature_limit: FeatureSet::parse(&r.get::<String>()?),
                 sbd_timeout: r.get()?,
                 start_state: r.get()?,
                 action_limit: r.get()?,

@@ -1,110 +1,107 @@
-//! Elections, and what the elected one does first.
+//! The election of the DC. The `election` crate counts the votes.
 
-use cib::{CallOptions, Operation};
-use election::{Output as Wish, Verdict};
+use std::time::Duration;
+
+use election::{Election, Output, Verdict};
 use ha_xml::NodeRef;
-use messages::{Destination, Kind};
-use sansio::Now;
-use sansio::edge::Level;
+use messages::Kind;
 
-use crate::Controller;
-use crate::manager::{Ask, Purpose};
-use crate::note::element;
-use crate::state::{Signal, State};
+use crate::fsm::{Fsm, Signal, State};
+use crate::nodes::{LocalNode, Nodes};
+use crate::runtime::Runtime;
 
-/// As which release the DC is known (`dc-version`).
-const VERSION: &str = concat!("2.1.9-", env!("CARGO_PKG_VERSION"));
+/// Does nothing until the local node is known.
+#[derive(Default)]
+pub(crate) struct DcElection(Option<Election>);
 
-impl Controller {
-    pub(crate) fn vote(&mut self, now: Now) {
-        if let Some(election) = &mut self.election {
-            election.vote(now, self.cluster.peers(), self.level);
+impl DcElection {
+    pub(crate) fn new(rt: &Runtime, local: &LocalNode, timeout: Duration) -> Self {
+        Self(Some(Election::new(election::Config {
+            office: "DC",
+            name: local.name.clone(),
+            uuid: local.id.to_string(),
+            timeout,
+            age: rt.machine().clone(),
+        })))
+    }
+
+    pub(crate) fn set_timeout(&mut self, timeout: Duration) {
+        self.0.iter_mut().for_each(|election| election.set_timeout(timeout));
+    }
+
+    /// Starts a round in which this node is a candidate.
+    pub(crate) fn vote(&mut self, rt: &Runtime, fsm: &Fsm, nodes: &Nodes) {
+        if let Some(election) = &mut self.0 {
+            election.vote(rt.now(), nodes.cache(), fsm.feature_set());
         }
     }
 
-    /// A vote, or an answer to one.
-    pub(crate) fn count_vote(&mut self, now: Now, message: NodeRef<'_>) {
-        let Some(from) = message.attr("src") else { return };
-        let may_win = !matches!(self.state, State::Starting | State::Stopping(_));
-        let Some(election) = &mut self.election else { return };
-        let peers = self.cluster.peers();
-        match election.count(now, peers, self.level, from, message, may_win) {
+    /// Handles a `vote` or `no-vote` message.
+    pub(crate) fn on_vote(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &mut Fsm,
+        nodes: &Nodes,
+        message: NodeRef<'_>,
+    ) {
+        let (Some(election), Some(from)) = (&mut self.0, message.attr("src")) else { return };
+        let may_win = fsm.state().is_running();
+        match election.count(rt.now(), nodes.cache(), fsm.feature_set(), from, message, may_win) {
             Verdict::Better => {
                 election.reset();
-                self.raise(Signal::Elect(format!("{from} is a weaker candidate")));
+                fsm.raise(Signal::Elect(format!("{from} is a weaker candidate")));
             }
             Verdict::Lost => {
-                self.forget_dc();
-                self.raise(Signal::Outvoted);
+                fsm.unset_dc(rt);
+                fsm.raise(Signal::ElectionLost);
             }
-            Verdict::Counted => self.check_election(),
+            Verdict::Counted => self.check(fsm, nodes),
             Verdict::Nothing => {}
         }
     }
 
-    pub(crate) fn check_election(&mut self) {
-        if self.state == State::Election
-            && let Some(election) = &mut self.election
-        {
-            election.check(self.cluster.peers());
+    /// Checks whether all remaining voters have conceded.
+    pub(crate) fn check(&mut self, fsm: &Fsm, nodes: &Nodes) {
+        if let Some(election) = self.0.as_mut().filter(|_| *fsm.state() == State::Election) {
+            election.check(nodes.cache());
         }
     }
 
-    pub(crate) fn election_wants(&mut self, now: Now, wish: Wish) {
-        match wish {
-            Wish::Won => self.raise(Signal::Elected),
-            Wish::Log { level, text } => self.log(level, text),
-            Wish::Send { to: None, text } => {
-                self.send(now, Destination::All, Kind::CRMD, &text);
+    /// If the voter was the DC, the next election is not delayed by the last lost one.
+    pub(crate) fn remove_voter(&mut self, fsm: &Fsm, name: &str) {
+        let Some(election) = &mut self.0 else { return };
+        election.remove(name);
+        if fsm.dc_is(name) {
+            election.clear_dampening();
+        }
+    }
+
+    pub(crate) fn reset(&mut self) {
+        self.0.iter_mut().for_each(Election::reset);
+    }
+
+    pub(crate) fn stop_timeout(&mut self) {
+        self.0.iter_mut().for_each(Election::stop_timeout);
+    }
+
+    pub(crate) fn deadline(&self) -> Option<sansio::Mono> {
+        self.0.as_ref()?.poll_timeout()
+    }
+
+    pub(crate) fn handle_timeout(&mut self, rt: &Runtime) {
+        self.0.iter_mut().for_each(|election| election.handle_timeout(rt.now()));
+    }
+
+    /// Performs one queued output of the election. Returns false if there is none.
+    pub(crate) fn step(&mut self, rt: &mut Runtime, fsm: &mut Fsm, nodes: &mut Nodes) -> bool {
+        let Some(output) = self.0.as_mut().and_then(Election::poll_output) else { return false };
+        match output {
+            Output::Won => fsm.raise(Signal::ElectionWon),
+            Output::Log { level, text } => rt.log(level, text),
+            Output::Send { to, text } => {
+                nodes.send_text(rt, to.as_deref(), Kind::CRMD, &text);
             }
-            Wish::Send { to: Some(name), text } => {
-                let node = self.number_of(&name).unwrap_or(0);
-                let to = Destination::Node { node, name: Some(name) };
-                self.send(now, to, Kind::CRMD, &text);
-            }
         }
-    }
-
-    /// We decide from now on.
-    pub(crate) fn take_over(&mut self, now: Now) {
-        self.log(Level::Info, "Taking over DC status for this partition");
-        self.leading = true;
-        self.complete_old_fencing(now);
-        if let Some(election) = &mut self.election {
-            election.reset();
-        }
-        let options = CallOptions::SCOPE_LOCAL;
-        let ask = Ask { options, ..Ask::new(Operation::Primary) };
-        self.change(now, ask, "Making the local CIB primary");
-        let level = self.level.to_string();
-        let cib = element("cib", &[("crm_feature_set", &level)]);
-        self.ask(now, Ask::modify("cib", &cib), Purpose::Essential("Feature update"));
-        let watchdog = if self.machine.has_sbd() { "true" } else { "false" };
-        let mut values = vec![
-            ("have-watchdog", watchdog),
-            ("dc-version", VERSION),
-            ("cluster-infrastructure", "corosync"),
-        ];
-        let name = self.cluster.cluster_name().map(str::to_owned);
-        if let Some(name) = name.as_deref().filter(|_| !self.options.has_cluster_name) {
-            values.push(("cluster-name", name));
-        }
-        self.set_options(now, &values);
-        self.read_options(now);
-        self.connect_scheduler();
-    }
-
-    /// We decide no longer, if we did.
-    pub(crate) fn resign(&mut self, now: Now) {
-        if std::mem::replace(&mut self.leading, false) {
-            self.log(Level::Info, "DC role released");
-            self.course.forget();
-            self.disconnect_scheduler();
-        }
-        if self.manager.line.is_ready() {
-            let options = CallOptions::SCOPE_LOCAL;
-            let ask = Ask { options, ..Ask::new(Operation::Secondary) };
-            self.change(now, ask, "Making the local CIB secondary");
-        }
+        true
     }
 }

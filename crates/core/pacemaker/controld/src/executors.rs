@@ -1,228 +1,281 @@
-//! The connection to this node's executor, and what the node's resources want of
-//! others.
+//! The executors that this controller drives, by node name. Each has a link and the resource
+//! history of its node.
 
-use cib::{CallOptions, Operation};
-use crm_ipc::Codec;
-use ha_xml::Document;
-use local_resources::{Answer, Asker, CibCall, CibRequest, Describe, Invocation, Output as Wish};
-use sansio::edge::{Channel, Child, ChildEvent, Frame, Level, Output};
-use sansio::{Now, mutant};
+mod metadata;
+
 use std::collections::BTreeMap;
 
-use crate::Controller;
-use crate::daemon::Timer;
-use crate::line::{Line, QUICK_ATTEMPTS, Stage};
-use crate::manager::{Ask, Purpose};
-use crate::note::{Heading, seconds, system};
-use crate::state::{State, Stopping};
+use alerts::Alert;
+use cib::{CallOptions, Operation};
+use crm_ipc::Codec;
+use ha_xml::NodeRef;
+use local_resources::{Answer, Asker, CibCall, Invocation, LocalResources, Output, Standing};
+use sansio::edge::{Channel, Child, ChildEvent, Level};
+use sansio::mutant;
 
-const SERVICE: &str = "lrmd";
+use self::metadata::{Completed, MetadataQueries};
+use crate::fsm::{Fsm, State};
+use crate::links::attrd::AttrdLink;
+use crate::links::cib::{CibLink, CibRequest, Purpose};
+use crate::links::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS};
+use crate::nodes::LocalNode;
+use crate::options::Options;
+use crate::runtime::{LinkId, Runtime, Timer};
+
 const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
+/// Stands in for the reply to a request that is too large to send: EMSGSIZE.
+const TOO_LARGE: &[u8] = b"<lrmd_reply lrmd_rc='-90'/>";
 
-/// The connection, and the agents that are asked what they are.
-#[derive(Clone, Debug)]
-pub(crate) struct Executor {
-    pub(crate) line: Line,
-    /// The question that a process answers, and what to run if it is not there.
-    asked: BTreeMap<Child, Describe>,
-    last_child: u64,
+/// What an executor has sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ExecutorEvent {
+    Response,
+    /// An action may have completed.
+    Notification,
+}
+
+/// The result of [`Executors::step`].
+#[derive(Debug)]
+pub(crate) enum Step {
+    Idle,
+    Performed,
+    /// The caller must route this reply to the sender of a request.
+    Reply(Box<Answer>),
+}
+
+/// What the resources of an executor act on.
+pub(crate) struct ExecutorContext<'a> {
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) options: &'a Options,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) attrd: &'a mut AttrdLink,
+}
+
+struct Executor {
+    ipc: IpcLink,
+    resources: LocalResources,
+}
+
+pub(crate) struct Executors {
+    by_node: BTreeMap<String, Executor>,
+    /// The key of the local executor, which is added when the local node's name is known.
+    local: String,
+    codec: Codec,
+    /// The variables that agents inherit when they print their metadata.
+    agent_environment: Vec<(String, String)>,
+    alerts: Vec<Alert>,
+    metadata: MetadataQueries,
+}
+
+impl Executors {
+    pub(crate) fn new(codec: Codec) -> Self {
+        Self {
+            by_node: BTreeMap::new(),
+            local: String::new(),
+            codec,
+            agent_environment: Vec::new(),
+            alerts: Vec::new(),
+            metadata: MetadataQueries::default(),
+        }
+    }
+
+    pub(crate) fn set_agent_environment(&mut self, variables: Vec<(String, String)>) {
+        self.agent_environment = variables;
+    }
+
+    pub(crate) fn add_local(&mut self, rt: &Runtime, local: &LocalNode) {
+        let name = local.name.clone();
+        let node = local_resources::Node { name, id: local.id.to_string(), is_remote: false };
+        let mut resources = LocalResources::new(node);
+        resources.inherit_environment(&self.agent_environment);
+        resources.set_alerts(self.alerts.clone(), rt.machine().zone_name());
+        self.local.clone_from(&local.name);
+        let id = LinkId::Executor(self.local.clone());
+        let ipc = IpcLink::new(id, "lrmd", "the executor", self.codec);
+        self.by_node.insert(self.local.clone(), Executor { ipc, resources });
+    }
+
+    pub(crate) fn connect_local(&mut self, rt: &mut Runtime) {
+        if let Some(executor) = self.by_node.get_mut(&self.local) {
+            executor.ipc.connect(rt);
+        }
+    }
+
+    /// Whether the controller is registered with the local executor.
+    pub(crate) fn is_local_ready(&self) -> bool {
+        self.by_node.get(&self.local).is_some_and(|executor| executor.resources.is_ready())
+    }
+
+    /// The resources of the local node.
+    pub(crate) fn local(&mut self) -> Option<&mut LocalResources> {
+        self.by_node.get_mut(&self.local).map(|executor| &mut executor.resources)
+    }
+
+    /// The resources of the local node, if its executor is connected.
+    pub(crate) fn connected_local(&mut self) -> Option<&mut LocalResources> {
+        let executor = self.by_node.get_mut(&self.local)?;
+        executor.ipc.is_ready().then_some(&mut executor.resources)
+    }
+
+    /// Executes a request about a resource of the local node.
+    pub(crate) fn invoke(&mut self, rt: &Runtime, task: &str, asker: &Asker, action: NodeRef<'_>) {
+        // On the wire, a reprobe is called `probe_again`.
+        let task = if task == "probe_again" { "reprobe" } else { task };
+        if let Some(resources) = self.local() {
+            resources.invoke(rt.now(), &Invocation { task, asker, action: Some(action) });
+        }
+    }
+
+    pub(crate) fn set_alerts(&mut self, rt: &Runtime, alerts: Vec<Alert>) {
+        for executor in self.by_node.values_mut() {
+            executor.resources.set_alerts(alerts.clone(), rt.machine().zone_name());
+        }
+        self.alerts = alerts;
+    }
+
+    /// Runs the alert agents for a node or fencing event.
+    pub(crate) fn alert(&mut self, rt: &Runtime, event: &alerts::Event<'_>) {
+        if let Some(resources) = self.local() {
+            resources.tell_of(rt.now(), event);
+        }
+    }
+
+    /// Updates the parts of the controller's state that decide which actions may run.
+    pub(crate) fn follow_state(&mut self, fsm: &Fsm, options: &Options) {
+        let state = fsm.state();
+        for executor in self.by_node.values_mut() {
+            executor.resources.set_standing(Standing {
+                is_settled: *state == State::Member || state.is_scheduling_cycle(),
+                is_leaving: fsm.is_shutting_down(),
+                has_no_primary: matches!(state, State::Election | State::Pending),
+                keeps_locks: options.shutdown_lock,
+                dc_level: fsm.dc_feature_set().to_string(),
+            });
+        }
+    }
+
+    pub(crate) fn handle(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        node: &str,
+        input: LinkInput<'_>,
+    ) -> Option<ExecutorEvent> {
+        let executor = self.by_node.get_mut(node)?;
+        match input {
+            LinkInput::Connected => {
+                executor.ipc.mark_ready();
+                executor.resources.connected(rt.now());
+                None
+            }
+            LinkInput::Frame(frame) => {
+                let (id, text) = executor.ipc.receive_text(rt, frame)?;
+                if frame.channel == Channel::Response {
+                    executor.resources.response(rt.now(), id, &text);
+                    return Some(ExecutorEvent::Response);
+                }
+                executor.resources.event(rt.now(), &text);
+                Some(ExecutorEvent::Notification)
+            }
+            LinkInput::Closed(reason) => {
+                executor.on_closed(rt, fsm, reason);
+                None
+            }
+        }
+    }
+
+    pub(crate) fn on_child(&mut self, rt: &mut Runtime, child: Child, event: ChildEvent) {
+        let completed = self.metadata.on_child(rt, child, event);
+        self.deliver_metadata(rt, completed);
+    }
+
+    pub(crate) fn on_cib_reply(&mut self, rt: &Runtime, node: &str, id: u64, rc: i32) {
+        if let Some(executor) = self.by_node.get_mut(node) {
+            executor.resources.cib_answered(rt.now(), id, rc);
+        }
+    }
+
+    /// Performs one queued output of any executor's resources.
+    pub(crate) fn step(&mut self, context: ExecutorContext<'_>) -> Step {
+        let ExecutorContext { rt, options, cib, attrd } = context;
+        let next = self.by_node.iter_mut().find_map(|(node, executor)| {
+            executor.resources.poll_output().map(|output| (node.clone(), executor, output))
+        });
+        let Some((node, executor, output)) = next else { return Step::Idle };
+        match output {
+            Output::Ask { id, text } => {
+                if !executor.ipc.send_numbered(rt, id, &text) {
+                    executor.resources.response(rt.now(), id, TOO_LARGE);
+                }
+            }
+            Output::Describe(query) => {
+                let completed = self.metadata.start(rt, node, query);
+                self.deliver_metadata(rt, completed);
+            }
+            Output::Cib(request) => {
+                cib.send(rt, history_request(&request), Purpose::Resource { node, id: request.id });
+            }
+            Output::Tell(answer) => return Step::Reply(Box::new(answer)),
+            Output::Refresh => options.write_last_refresh(rt, cib),
+            Output::ClearFailures { node, rsc, action, interval_ms, is_remote } => {
+                let action = action.as_deref().map(|action| (action, interval_ms));
+                attrd.clear_failures(rt, &node, &rsc, action, is_remote);
+            }
+            Output::Failed { why } => rt.fail(Level::Error, why),
+            Output::Log { level, text } => rt.log(level, text),
+        }
+        Step::Performed
+    }
+
+    fn deliver_metadata(&mut self, rt: &Runtime, completed: Option<Completed>) {
+        if let Some(Completed { node, id, event }) = completed
+            && let Some(executor) = self.by_node.get_mut(&node)
+        {
+            executor.resources.described(rt.now(), id, &event);
+        }
+    }
 }
 
 impl Executor {
-    pub(crate) fn new(codec: Codec) -> Self {
-        Self { line: Line::new(codec), asked: BTreeMap::new(), last_child: 0 }
+    /// [CTRL-32] Without its executor, a node can neither start nor stop anything. The controller
+    /// exits, and the DC recovers the node's resources.
+    fn on_closed(&mut self, rt: &mut Runtime, fsm: &Fsm, reason: &str) {
+        let was_ready = self.ipc.mark_closed(rt);
+        if fsm.is_stopping() {
+            return;
+        }
+        if was_ready {
+            self.resources.disconnected(rt.now(), reason);
+        }
+        if was_ready && !mutant::active("CTRL-32/remove") {
+            rt.fail(Level::Critical, format!("Lost connection to local executor: {reason}"));
+        } else if self.ipc.attempts() >= ATTEMPTS {
+            let text =
+                format!("Failed to connect to the local executor {ATTEMPTS} times: {reason}");
+            rt.fail(Level::Error, text);
+        } else {
+            rt.arm(Timer::ExecutorRetry, self.ipc.retry_delay());
+        }
     }
 }
 
-impl Controller {
-    pub(crate) fn connect_executor(&mut self) {
-        if self.executor.line.stage == Stage::Off {
-            let conn = self.new_conn();
-            self.executor.line.connecting(conn);
-            self.out.push(Output::Connect { conn, service: SERVICE.into() });
+fn history_request(request: &local_resources::CibRequest) -> CibRequest<'_> {
+    let when = |is_set: bool, option| if is_set { option } else { CallOptions::NONE };
+    let (operation, section, data, options) = match &request.call {
+        CibCall::Modify(data) => (Operation::Modify, "status", Some(data), CallOptions::CAN_CREATE),
+        CibCall::Delete(data) => (Operation::Delete, "status", Some(data), CallOptions::NONE),
+        CibCall::DeletePath { xpath, multiple } => {
+            let options = CallOptions::XPATH.with(when(*multiple, CallOptions::MULTIPLE));
+            (Operation::Delete, xpath.as_str(), None, options)
         }
+    };
+    CibRequest {
+        section: Some(section),
+        data: data.map(|data| data.0.root()),
+        user: request.user.as_deref(),
+        ..CibRequest::new(operation)
     }
-
-    pub(crate) fn executor_connected(&mut self, now: Now) {
-        self.executor.line.ready();
-        if let Some(resources) = &mut self.resources {
-            resources.connected(now);
-        }
-    }
-
-    /// [CTRL-32] Without its executor a node can neither start nor stop anything: the daemon
-    /// begins anew, and the DC sees to what ran here.
-    pub(crate) fn executor_closed(&mut self, now: Now, why: &str) {
-        let was_ready = self.executor.line.is_ready();
-        self.executor.line.stage = Stage::Off;
-        if self.is_over() {
-            return;
-        }
-        if let Some(resources) = self.resources.as_mut().filter(|_| was_ready) {
-            resources.disconnected(now, why);
-        }
-        if was_ready && !mutant::active("CTRL-32/remove") {
-            let text = format!("Lost connection to local executor: {why}");
-            return self.fail(now, Level::Critical, text);
-        }
-        if self.executor.line.attempts >= ATTEMPTS {
-            let text = format!("Failed to connect to the local executor {ATTEMPTS} times: {why}");
-            return self.fail(now, Level::Error, text);
-        }
-        self.timers.arm(Timer::Executor, now.mono + self.executor.line.retry_delay());
-    }
-
-    pub(crate) fn executor_said(&mut self, now: Now, frame: &Frame) {
-        let (id, text) = match self.executor.line.text(frame) {
-            Ok(read) => read,
-            Err(why) => {
-                let text = format!("Dropping invalid message from the executor: {why}");
-                return self.log(Level::Error, text);
-            }
-        };
-        let Some(resources) = &mut self.resources else { return };
-        match frame.channel {
-            Channel::Response => resources.response(now, id, &text),
-            Channel::Event | Channel::Request => {
-                resources.event(now, &text);
-                // It may have been the last that this node waited for.
-                if self.state == State::Stopping(Stopping::Resources) {
-                    self.wind_down(now);
-                }
-            }
-        }
-        self.start_when_ready(now);
-    }
-
-    /// A message about resources of this node.
-    pub(crate) fn invoke(
-        &mut self,
-        now: Now,
-        task: &str,
-        from: &str,
-        host: Option<&str>,
-        user: Option<&str>,
-        action: &Document,
-    ) {
-        let asker = Asker {
-            system: from.to_owned(),
-            host: host.map(str::to_owned),
-            user: user.map(str::to_owned),
-        };
-        let action = Some(action.root());
-        // Its name among controllers, and what is meant.
-        let task = if task == "probe_again" { "reprobe" } else { task };
-        if let Some(resources) = &mut self.resources {
-            resources.invoke(now, &Invocation { task, asker: &asker, action });
-        }
-    }
-
-    pub(crate) fn resources_want(&mut self, now: Now, wish: Wish) {
-        match wish {
-            Wish::Ask { id, text } => match self.executor.line.numbered(id, &text) {
-                Ok(frame) => {
-                    let conn = self.executor.line.conn();
-                    self.out.push(Output::Frame { conn, frame });
-                }
-                Err(why) => {
-                    self.log(
-                        Level::Error,
-                        format!("Could not send a request to the executor: {why}"),
-                    );
-                    if let Some(resources) = &mut self.resources {
-                        // EMSGSIZE, as if it had refused.
-                        resources.response(now, id, b"<lrmd_reply lrmd_rc='-90'/>");
-                    }
-                }
-            },
-            Wish::Describe(question) => self.describe(now, question),
-            Wish::Cib(request) => self.ask_for_resources(now, &request),
-            Wish::Tell(answer) => self.answer_for_resources(now, &answer),
-            Wish::Refresh => {
-                let at = seconds(now).to_string();
-                self.set_options(now, &[("last-lrm-refresh", &at)]);
-            }
-            Wish::ClearFailures { node, rsc, action, interval_ms, is_remote } => {
-                let action = action.as_deref().map(|action| (action, interval_ms));
-                self.forget_failures(&node, &rsc, action, is_remote);
-            }
-            Wish::Failed { why } => self.fail(now, Level::Error, why),
-            Wish::Log { level, text } => self.log(level, text),
-        }
-    }
-
-    /// Runs the first program that is there.
-    fn describe(&mut self, now: Now, mut question: Describe) {
-        let executor = &mut self.executor;
-        if question.programs.is_empty() {
-            let missing = ChildEvent::SpawnFailed { errno: 2, found: false };
-            if let Some(resources) = &mut self.resources {
-                resources.described(now, question.id, &missing);
-            }
-            return;
-        }
-        executor.last_child += 1;
-        let child = Child(executor.last_child);
-        let mut program = question.programs.remove(0);
-        program.child = child;
-        executor.asked.insert(child, question);
-        self.out.push(Output::Spawn(program));
-    }
-
-    pub(crate) fn child_ended(&mut self, now: Now, child: Child, event: &ChildEvent) {
-        let Some(question) = self.executor.asked.remove(&child) else { return };
-        let is_missing = matches!(event, ChildEvent::SpawnFailed { found: false, .. });
-        if is_missing && !question.programs.is_empty() {
-            return self.describe(now, question);
-        }
-        if let Some(resources) = &mut self.resources {
-            resources.described(now, question.id, event);
-        }
-    }
-
-    fn ask_for_resources(&mut self, now: Now, request: &CibRequest) {
-        let mut options = CallOptions::NONE;
-        for (wanted, option) in [
-            (request.is_local, CallOptions::SCOPE_LOCAL),
-            (request.is_dry_run, CallOptions::DRY_RUN),
-        ] {
-            options = if wanted { options.with(option) } else { options };
-        }
-        let user = request.user.as_deref();
-        let ask = match &request.call {
-            CibCall::Modify(data) => Ask {
-                section: Some("status"),
-                data: Some(data.0.root()),
-                options: options.with(CallOptions::CAN_CREATE),
-                ..Ask::new(Operation::Modify)
-            },
-            CibCall::Delete(data) => Ask {
-                section: Some("status"),
-                data: Some(data.0.root()),
-                options,
-                ..Ask::new(Operation::Delete)
-            },
-            CibCall::DeletePath { xpath, multiple } => {
-                let all = if *multiple { CallOptions::MULTIPLE } else { CallOptions::NONE };
-                let options = options.with(CallOptions::XPATH).with(all);
-                Ask { section: Some(xpath), options, ..Ask::new(Operation::Delete) }
-            }
-        };
-        self.ask(now, Ask { user, ..ask }, Purpose::Resource(request.id));
-    }
-
-    /// Whoever asked for something hears how it went.
-    fn answer_for_resources(&mut self, now: Now, answer: &Answer) {
-        let heading = Heading {
-            task: "lrm_invoke",
-            to: &answer.system,
-            from: system::EXECUTOR,
-            host: answer.host.as_deref(),
-        };
-        let mut note = self.request(now, heading);
-        if let Some(data) = &answer.data {
-            note = note.around(data.0.root());
-        }
-        self.route(now, note.document(), true);
-    }
+    .with(options)
+    .with(when(request.is_local, CallOptions::SCOPE_LOCAL))
+    .with(when(request.is_dry_run, CallOptions::DRY_RUN))
 }

@@ -1,83 +1,240 @@
-//! The states of a controller, and what moves it from one to another.
+//! The controller's states, its role, and the signals that move it between states.
+//!
+//! ```text
+//!   Starting ─▶ Pending ◀───────────────▶ Member (another node is the DC)
+//!                 │  ▲
+//!                 ▼  │ lost
+//!              Election ─── won ───▶ Integration ─▶ Finalizing ─▶ Scheduling ─▶ Transition
+//!                                        ▲  a node joins            ▲              │
+//!                                        └──────────────────────── Idle ◀──────────┘
+//! ```
+//!
+//! Parts raise signals; `daemon::signals` handles them after the current input.
+
+use std::collections::VecDeque;
 
 use ha_xml::Document;
+use pcmk_types::FeatureSet;
 use sansio::Mono;
 use sansio::edge::Level;
 
-/// Where a controller stands. The names are those of the reference: `crmadmin`
-/// shows them, and tools read them in the log.
+use crate::runtime::Runtime;
+
+/// The state, the role of this node, and the signals that are not handled yet.
+#[derive(Debug)]
+pub(crate) struct Fsm {
+    state: State,
+    signals: VecDeque<Signal>,
+    is_dc: bool,
+    /// The name of the DC whose join offer this node accepted. The DC joins itself, too.
+    dc: Option<String>,
+    is_shutting_down: bool,
+    /// The feature set that the cluster runs at.
+    feature_set: FeatureSet,
+    /// The feature set in the DC's messages.
+    dc_feature_set: FeatureSet,
+    /// The highest feature set that this node supports.
+    max_feature_set: FeatureSet,
+}
+
+impl Fsm {
+    pub(crate) fn new(max_feature_set: FeatureSet) -> Self {
+        Self {
+            state: State::Starting,
+            signals: VecDeque::new(),
+            is_dc: false,
+            dc: None,
+            is_shutting_down: false,
+            feature_set: max_feature_set,
+            dc_feature_set: max_feature_set,
+            max_feature_set,
+        }
+    }
+
+    pub(crate) fn state(&self) -> &State {
+        &self.state
+    }
+
+    pub(crate) fn is_stopping(&self) -> bool {
+        matches!(self.state, State::Stopping(_))
+    }
+
+    /// Changes the state and logs the cause. Returns false if at most the step changed.
+    pub(crate) fn enter(&mut self, rt: &mut Runtime, next: State, cause: &str) -> bool {
+        let previous = std::mem::replace(&mut self.state, next);
+        let (from, to) = (previous.name(), self.state.name());
+        if from == to {
+            return false;
+        }
+        let is_stable = |state: &State| matches!(state, State::Idle | State::Member);
+        let is_notable = is_stable(&previous)
+            || is_stable(&self.state)
+            || matches!(previous, State::Election | State::Starting);
+        let level = if is_notable { Level::Notice } else { Level::Info };
+        rt.log(level, format!("State transition {from} -> {to} | input={cause}"));
+        true
+    }
+
+    /// Moves to another step of the current state.
+    pub(crate) fn set_step(&mut self, state: State) {
+        debug_assert_eq!(state.name(), self.state.name());
+        self.state = state;
+    }
+
+    /// Marks a pending calculation as outdated. Returns whether there is one.
+    pub(crate) fn invalidate_calculation(&mut self) -> bool {
+        let State::Scheduling(Scheduling::Calculating { is_stale, .. }) = &mut self.state else {
+            return false;
+        };
+        *is_stale = true;
+        true
+    }
+
+    pub(crate) fn raise(&mut self, signal: Signal) {
+        self.signals.push_back(signal);
+    }
+
+    /// Queues a signal ahead of all others.
+    pub(crate) fn raise_first(&mut self, signal: Signal) {
+        self.signals.push_front(signal);
+    }
+
+    /// Requests a calculation, unless the last queued signal does so already.
+    pub(crate) fn request_calculation(&mut self, reason: &'static str) {
+        if !matches!(self.signals.back(), Some(Signal::Calculate(_))) {
+            self.raise(Signal::Calculate(reason));
+        }
+    }
+
+    pub(crate) fn next_signal(&mut self) -> Option<Signal> {
+        self.signals.pop_front()
+    }
+
+    pub(crate) fn is_dc(&self) -> bool {
+        self.is_dc
+    }
+
+    /// Returns the previous value.
+    pub(crate) fn set_is_dc(&mut self, is_dc: bool) -> bool {
+        std::mem::replace(&mut self.is_dc, is_dc)
+    }
+
+    pub(crate) fn dc(&self) -> Option<&str> {
+        self.dc.as_deref()
+    }
+
+    pub(crate) fn dc_is(&self, name: &str) -> bool {
+        self.dc().is_some_and(|dc| dc.eq_ignore_ascii_case(name))
+    }
+
+    /// Whether a DC is known and is not this node.
+    pub(crate) fn dc_is_not(&self, name: &str) -> bool {
+        self.dc.is_some() && !self.dc_is(name)
+    }
+
+    pub(crate) fn set_dc(&mut self, name: &str) {
+        self.dc = Some(name.to_owned());
+    }
+
+    pub(crate) fn unset_dc(&mut self, rt: &mut Runtime) {
+        if let Some(previous) = self.dc.take() {
+            rt.log(Level::Info, format!("Unset DC (was {previous})"));
+        }
+    }
+
+    /// Whether this node has been asked to leave the cluster.
+    pub(crate) fn is_shutting_down(&self) -> bool {
+        self.is_shutting_down
+    }
+
+    pub(crate) fn begin_shutdown(&mut self) {
+        self.is_shutting_down = true;
+    }
+
+    pub(crate) fn feature_set(&self) -> FeatureSet {
+        self.feature_set
+    }
+
+    pub(crate) fn max_feature_set(&self) -> FeatureSet {
+        self.max_feature_set
+    }
+
+    /// Adopts the cluster's feature set, as far as this node supports it.
+    pub(crate) fn set_feature_set(&mut self, feature_set: FeatureSet) {
+        self.feature_set = feature_set.clamp(FeatureSet::LOWEST, self.max_feature_set);
+    }
+
+    /// The feature set that decides the format of the status section.
+    pub(crate) fn dc_feature_set(&self) -> FeatureSet {
+        if self.is_dc { self.feature_set } else { self.dc_feature_set }
+    }
+
+    pub(crate) fn set_dc_feature_set(&mut self, feature_set: FeatureSet) {
+        self.dc_feature_set = feature_set;
+    }
+}
+
+/// A state of the controller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum State {
-    /// It looks for the other daemons of its node.
+    /// Connecting to the other daemons of the node.
     Starting,
-    /// Nobody is known who decides; somebody may make himself known.
+    /// Waiting for a DC to make contact, or for the result of a join request.
     Pending,
-    /// It is being found out who decides.
     Election,
-    /// Another decides.
+    /// Joined to another node's DC.
     Member,
-    /// We decide, and ask who takes part.
+    /// As the DC, waiting for join requests.
     Integration,
-    /// They all get the same CIB and tell of their resources.
+    /// As the DC, distributing the best CIB and collecting resource histories.
     Finalizing(Finalizing),
-    /// The scheduler is asked what is to be done.
+    /// As the DC, waiting for a transition graph.
     Scheduling(Scheduling),
-    /// It is being done.
+    /// As the DC, executing a transition graph.
     Transition,
-    /// Nothing is to be done.
+    /// As the DC, with nothing to do.
     Idle,
-    /// The node leaves the cluster in good order.
+    /// Leaving the cluster cleanly.
     Stopping(Stopping),
 }
 
-/// Steps of [`State::Finalizing`].
+/// The steps of [`State::Finalizing`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Finalizing {
-    /// What was begun on nodes must end before the CIB is exchanged.
-    Halting,
-    /// The best CIB goes to all.
+    /// Pending actions must complete before the CIB is synchronized.
+    AwaitingTransition,
     Syncing,
-    /// It could not be reached; all are asked again in a moment.
-    Unreached,
-    /// Nodes are told, and answer.
-    Answering,
+    /// The node with the best CIB was unreachable. A new round starts after a delay.
+    RetryingSync,
+    /// The nodes have their join results and send their confirmations.
+    Confirming,
 }
 
-/// Steps of [`State::Scheduling`].
+/// The steps of [`State::Scheduling`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scheduling {
-    /// Something has to happen before: the connection, or answers to our own
-    /// changes of the CIB.
+    /// Waiting for the scheduler connection, for pending CIB updates or for a timer.
     Waiting,
-    /// The CIB was asked for by this call.
-    Reading {
-        /// The call's number.
-        call: i32,
-    },
-    /// The scheduler is at work.
-    Calculating {
-        /// The request's reference.
-        reference: String,
-        /// When it is given up.
-        until: Mono,
-        /// Something has changed since: its answer does not count.
-        stale: bool,
-    },
+    /// Waiting for the CIB query with this call ID.
+    Reading { call: i32 },
+    /// Waiting for the scheduler's reply with this reference. It is stale if the cluster has
+    /// changed since the request.
+    Calculating { reference: String, deadline: Mono, is_stale: bool },
 }
 
-/// Steps of [`State::Stopping`].
+/// The steps of [`State::Stopping`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stopping {
-    /// Actions on this node are under way.
+    /// Waiting for pending actions on this node.
     Resources,
-    /// The CIB has not confirmed all results.
+    /// Waiting for the CIB manager to confirm their results.
     Results,
-    /// The group is being left.
+    /// Leaving the CPG group.
     Group,
 }
 
 impl State {
-    /// The reference's name.
+    /// Upstream's name, which `crmadmin` prints and tools look for in the log.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Starting => "S_STARTING",
@@ -93,103 +250,91 @@ impl State {
         }
     }
 
-    /// Whether it is the same state, whatever the step.
-    pub(crate) fn is(&self, other: &Self) -> bool {
-        std::mem::discriminant(self) == std::mem::discriminant(other)
+    /// Whether the controller takes part in elections and joins.
+    pub(crate) fn is_running(&self) -> bool {
+        !matches!(self, Self::Starting | Self::Stopping(_))
     }
 
-    /// Whether results and changes concern a transition of ours.
-    pub(crate) fn carries_out(&self) -> bool {
-        match self {
-            Self::Starting | Self::Pending | Self::Member | Self::Stopping(_) => false,
-            Self::Election
-            | Self::Integration
-            | Self::Finalizing(_)
-            | Self::Scheduling(_)
-            | Self::Transition
-            | Self::Idle => true,
-        }
+    /// Whether only a DC can be in this state.
+    pub(crate) fn is_dc_state(&self) -> bool {
+        matches!(self, Self::Integration | Self::Finalizing(_)) || self.is_scheduling_cycle()
     }
 
-    /// How loud a change between two states is told.
-    pub(crate) fn loudness(&self, next: &Self) -> Level {
-        let loud = |state: &Self| matches!(state, Self::Idle | Self::Member);
-        let begins = matches!(self, Self::Election | Self::Starting);
-        if loud(self) || loud(next) || begins { Level::Notice } else { Level::Info }
+    /// Whether the DC has completed its join round.
+    pub(crate) fn is_scheduling_cycle(&self) -> bool {
+        matches!(self, Self::Scheduling(_) | Self::Transition | Self::Idle)
+    }
+
+    /// Whether a DC in this state may have a transition. It keeps it during an election.
+    pub(crate) fn runs_transitions(&self) -> bool {
+        *self == Self::Election || self.is_dc_state()
     }
 }
 
-/// What moves a controller. Signals are handled one after the other, when what
-/// raised them is done.
+/// An input of the state machine.
 #[derive(Clone, Debug)]
 pub(crate) enum Signal {
-    /// All daemons of the node are there.
+    /// The controller is connected to the daemons that it needs.
     Started,
-    /// Nobody has made himself known who decides.
-    NoDc,
-    /// It must be found out who decides.
+    DcTimeout,
+    /// An election is needed, for this reason.
     Elect(String),
-    /// We do.
-    Elected,
-    /// Another does.
-    Outvoted,
-    /// A DC asks us to join.
-    Offer(Document),
-    /// A DC says whether we may.
-    Verdict(Document),
-    /// A node is new, by name; or somebody is, and it is not known who.
-    Newcomer(Option<String>),
-    /// A node was fenced and is there all the same: back already, or cut off from its disks.
-    MayBeBack(String),
-    /// A node wants to join.
-    Request(Document),
-    /// A node has joined and tells of its resources.
-    Confirm(Document),
-    /// All that were asked have answered.
+    ElectionWon,
+    ElectionLost,
+    JoinOffer(Document),
+    /// The DC accepted or rejected this node's join request.
+    JoinResult(Document),
+    /// The named node must join. Without a name, every node that has not joined must.
+    NodeJoin(Option<String>),
+    /// A fenced node is still a member: it has rebooted already, or only lost its storage.
+    FencedNodeActive(String),
+    JoinRequest(Document),
+    /// A node confirmed its join and sent its resource history.
+    JoinConfirm(Document),
+    /// All join offers are answered.
     Integrated,
-    /// All have joined.
+    /// All joins are confirmed.
     Finalized,
-    /// The scheduler must look again.
+    /// The scheduler must run, for this reason.
     Calculate(&'static str),
-    /// It has answered.
+    /// The scheduler's reply.
     Calculated(Document),
-    /// All is done.
-    Done,
-    /// This node is to leave the cluster.
-    Leave,
-    /// It may.
+    TransitionComplete,
+    /// This node should ask the DC for permission to leave.
+    Shutdown,
+    /// This node may leave.
     Stop,
 }
 
 impl Signal {
-    /// The reference's name, for the log.
-    pub(crate) fn name(&self) -> &'static str {
+    /// Upstream's name of the signal, with its reason if it has one.
+    pub(crate) fn cause(&self) -> String {
+        let reason = match self {
+            Self::Elect(reason) => reason.as_str(),
+            Self::Calculate(reason) => reason,
+            Self::NodeJoin(Some(node)) | Self::FencedNodeActive(node) => node,
+            _ => return self.name().to_owned(),
+        };
+        format!("{} reason={reason}", self.name())
+    }
+
+    fn name(&self) -> &'static str {
         match self {
-            Self::Started | Self::Outvoted => "I_PENDING",
-            Self::NoDc => "I_DC_TIMEOUT",
+            Self::Started | Self::ElectionLost => "I_PENDING",
+            Self::DcTimeout => "I_DC_TIMEOUT",
             Self::Elect(_) => "I_ELECTION",
-            Self::Elected => "I_ELECTION_DC",
-            Self::Offer(_) => "I_JOIN_OFFER",
-            Self::Verdict(_) | Self::Confirm(_) => "I_JOIN_RESULT",
-            Self::Newcomer(_) | Self::MayBeBack(_) => "I_NODE_JOIN",
-            Self::Request(_) => "I_JOIN_REQUEST",
+            Self::ElectionWon => "I_ELECTION_DC",
+            Self::JoinOffer(_) => "I_JOIN_OFFER",
+            Self::JoinResult(_) | Self::JoinConfirm(_) => "I_JOIN_RESULT",
+            Self::NodeJoin(_) | Self::FencedNodeActive(_) => "I_NODE_JOIN",
+            Self::JoinRequest(_) => "I_JOIN_REQUEST",
             Self::Integrated => "I_INTEGRATED",
             Self::Finalized => "I_FINALIZED",
             Self::Calculate(_) => "I_PE_CALC",
             Self::Calculated(_) => "I_PE_SUCCESS",
-            Self::Done => "I_TE_SUCCESS",
-            Self::Leave => "I_SHUTDOWN",
+            Self::TransitionComplete => "I_TE_SUCCESS",
+            Self::Shutdown => "I_SHUTDOWN",
             Self::Stop => "I_STOP",
-        }
-    }
-
-    /// Why, where more is known than the name says.
-    pub(crate) fn reason(&self) -> Option<&str> {
-        match self {
-            Self::Elect(why) => Some(why),
-            Self::Calculate(why) => Some(why),
-            Self::Newcomer(Some(node)) | Self::MayBeBack(node) => Some(node),
-            _ => None,
         }
     }
 }

@@ -1,92 +1,50 @@
-//! The controller: who decides for the cluster, who is in it, and what is done next.
+//! The controller, `pacemaker-controld`, as a core.
 //!
-//! ```text
-//!   membership ─▶ elect ─▶ join ─▶ scheduling ─▶ course ─▶ dispatch ─▶ executors, fencer
-//!                                     ▲                                     │
-//!                                     └── news, results ◀── CIB ◀───────────┘
-//! ```
+//! One controller runs on each cluster node. They elect a DC, which has all nodes join, gives
+//! them the same CIB, gets a transition graph from the scheduler and executes it. Results come
+//! back through the CIB. Any other change there aborts the transition.
 //!
-//! One controller runs on each node. They elect one among them, the DC, who asks the
-//! others to join, gives all the same CIB, has the scheduler look at it, and walks the
-//! graph that comes back: each action goes to the node that it concerns, each result
-//! comes back by the CIB. Whatever else changes there makes the plan pointless, and the
-//! scheduler looks again.
+//! | modules | job |
+//! |---|---|
+//! | `daemon` | owns the parts, routes inputs, events and messages, and changes the state |
+//! | `membership`, `join`, `election`, `shutdown`, `watchdog` | what every controller does |
+//! | `dc` | join rounds, scheduling, the transition, results, fencing, throttling |
+//! | `nodes`, `executors`, `options`, `clients` | what the controller knows |
+//! | `links` | connections to the CIB manager, fencer, attribute manager and scheduler |
+//! | `runtime`, `fsm`, `message` | time, timers and outputs; states and signals; the wire format |
 //!
-//! Everything is driven by [`Controller`], whose parts are split by phase; `react` has
-//! the states and what moves it between them. Clients (`crm_node`, `crmadmin`,
-//! `crm_resource`) speak to it on the service [`SERVICE`]. `docs/spec/controller.md` has
-//! the rules.
+//! A part keeps its fields private and never sees the [`Controller`]. A part that acts on others
+//! gets a context with just those, such as `Results`; `daemon::contexts` builds them.
 //!
-//! Invariants: only the DC asks the scheduler and walks a graph; a node joins with the CIB
-//! of all; nothing is planned while what is under way is not known to have ended.
+//! Only the DC calls the scheduler and executes a graph, and it calls the scheduler only when no
+//! action is pending. `docs/spec/controller.md` has the rules.
 //!
-//! Sources: `daemons/controld` of Pacemaker 2.1.9 and 2.1.5, and Debian's 2.1.5 as observed
-//! in clusters with it.
+//! Sources: `daemons/controld` of Pacemaker 2.1.9 and 2.1.5, and observation of Debian's 2.1.5.
 
-#[path = "dc/sched_input/migrations.rs"]
-mod arrivals;
-#[path = "links/attrd.rs"]
-mod attributes;
 mod clients;
 mod config;
-#[path = "dc/transition.rs"]
-mod course;
 mod daemon;
-#[path = "dc/dispatch.rs"]
-mod dispatch;
-#[path = "election.rs"]
-mod elect;
-#[path = "executors.rs"]
-mod executor;
-#[path = "dc/sched_input/expiry.rs"]
-mod expiry;
-#[path = "dc/fencing.rs"]
-mod fencing;
-#[path = "daemon/inspect.rs"]
-mod inspect;
-#[path = "dc/join/round.rs"]
+mod dc;
+mod election;
+mod executors;
+mod fsm;
 mod join;
-#[path = "shutdown.rs"]
-mod leaving;
-#[path = "dc/feature_set.rs"]
-mod level;
-#[path = "links/ipc.rs"]
-mod line;
-#[path = "dc/throttle.rs"]
-mod load;
-#[path = "links/cib.rs"]
-mod manager;
+mod links;
 mod membership;
-#[path = "dc/cib_diff.rs"]
-mod news;
-#[path = "message.rs"]
-mod note;
-#[path = "options/reader.rs"]
-mod option_reader;
+mod message;
+mod nodes;
 mod options;
-#[path = "dc/sched_input/absent.rs"]
-mod partition;
-#[path = "daemon/signals.rs"]
-mod react;
+mod queries;
 mod record;
-#[path = "daemon/requests.rs"]
-mod requests;
-#[path = "dc/results.rs"]
-mod results;
-#[path = "nodes/roster.rs"]
-mod roster;
 mod route;
-#[path = "dc/scheduling.rs"]
-mod scheduling;
-#[path = "dc/sched_input.rs"]
-mod seen;
-#[path = "fsm.rs"]
-mod state;
+mod runtime;
+mod shutdown;
 mod watchdog;
+mod xml;
 
 pub use config::{Config, Machine};
 pub use daemon::{Controller, SERVICE};
-pub use scheduling::FOLDER;
+pub use dc::scheduling::FOLDER;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[
@@ -147,7 +105,3 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-54/remove",
     "CTRL-54/weaken",
 ];
-
-#[cfg(test)]
-#[path = "daemon/tests.rs"]
-mod tests;

@@ -1,180 +1,131 @@
-//! What controllers say to each other, to their clients and to the scheduler:
-//! requests and responses of one form, with the sender's feature set in each.
+//! The messages that controllers exchange with each other, their clients and the scheduler.
 //!
 //! ```text
 //!   <create_request_adv t="crmd" version= subt="request" reference= crm_task=
 //!       crm_sys_to= crm_sys_from= [crm_host_to=] ...><crm_xml>data</crm_xml></...>
 //! ```
 
-use cib::Level;
-use ha_xml::{Document, Form, NodeId, NodeRef};
-use sansio::Now;
+use ha_xml::{Document, Form, NodeRef};
+use pcmk_types::FeatureSet;
 
-/// Subsystems: between which parts of the cluster a message goes.
+use crate::fsm::Fsm;
+use crate::runtime::Runtime;
+use crate::xml::{element, set_root};
+
+/// The subsystems that messages are addressed to.
 pub(crate) mod system {
-    /// The controller that decides for all.
     pub(crate) const DC: &str = "dc";
-    /// The CIB manager beside the DC.
+    /// The CIB manager on the DC.
     pub(crate) const DCIB: &str = "dcib";
-    /// Any controller.
     pub(crate) const CONTROLLER: &str = "crmd";
-    /// What carries a transition out.
+    /// The part of the DC that executes transitions.
     pub(crate) const TRANSITIONER: &str = "tengine";
-    /// The scheduler.
     pub(crate) const SCHEDULER: &str = "pengine";
-    /// A node's resources.
     pub(crate) const EXECUTOR: &str = "lrmd";
-    /// The CIB manager.
     pub(crate) const CIB: &str = "cib";
 }
 
-/// Where a message goes, from whom, and what it wants.
+/// The task and the addresses of a request.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Heading<'a> {
+pub(crate) struct Header<'a> {
     pub(crate) task: &'a str,
     pub(crate) to: &'a str,
     pub(crate) from: &'a str,
-    /// A node by name; else whoever it concerns.
+    /// The destination node. Without one, every node that runs the subsystem is addressed.
     pub(crate) host: Option<&'a str>,
 }
 
-/// Counts messages, so that no two of a process have the same reference.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct References(u32);
-
-impl References {
-    fn next(&mut self, now: Now, task: &str, from: &str) -> String {
-        self.0 = self.0.wrapping_add(1);
-        format!("{task}-{from}-{}-{}", seconds(now), self.0)
+impl<'a> Header<'a> {
+    /// A request from this controller to all controllers.
+    pub(crate) fn to_controllers(task: &'a str) -> Self {
+        Self { task, to: system::CONTROLLER, from: system::CONTROLLER, host: None }
     }
 }
 
-/// Seconds since 1970.
-pub(crate) fn seconds(now: Now) -> i64 {
-    now.wall.0.div_euclid(1_000_000_000)
-}
-
-/// A message that is made up.
+/// An outgoing message.
 #[derive(Clone, Debug)]
-pub(crate) struct Note {
+pub(crate) struct CrmMessage {
     doc: Document,
 }
 
-impl Note {
-    /// A request of a controller that speaks `level`.
-    pub(crate) fn request(
-        references: &mut References,
-        now: Now,
-        level: Level,
-        heading: Heading<'_>,
-    ) -> Self {
-        let reference = references.next(now, heading.task, heading.from);
-        let version = level.to_string();
-        Self { doc: element("create_request_adv", &[("origin", "controller"), ("t", "crmd")]) }
-            .with("version", &version)
-            .with("subt", "request")
-            .with("reference", &reference)
-            .with("crm_task", heading.task)
-            .with("crm_sys_to", heading.to)
-            .with("crm_sys_from", heading.from)
-            .with_some("crm_host_to", heading.host.filter(|host| !host.is_empty()))
+impl CrmMessage {
+    /// A request with a new reference.
+    pub(crate) fn request(rt: &mut Runtime, fsm: &Fsm, header: Header<'_>) -> Self {
+        let Header { task, from, .. } = header;
+        let reference = format!("{task}-{from}-{}-{}", rt.epoch_s(), rt.next_reference());
+        Self::with_reference(&reference, fsm.feature_set(), header)
     }
 
-    /// The response to a request.
-    pub(crate) fn response(request: NodeRef<'_>, level: Level) -> Self {
-        let version = level.to_string();
-        let host = request.attr("src").filter(|host| !host.is_empty());
-        Self { doc: element("create_reply_adv", &[("origin", "controller"), ("t", "crmd")]) }
-            .with("version", &version)
-            .with("subt", "response")
-            .with_some("reference", request.attr("reference"))
-            .with_some("crm_task", request.attr("crm_task"))
-            .with_some("crm_sys_to", request.attr("crm_sys_from"))
-            .with_some("crm_sys_from", request.attr("crm_sys_to"))
-            .with_some("crm_host_to", host)
+    fn with_reference(reference: &str, feature_set: FeatureSet, header: Header<'_>) -> Self {
+        Self::new("create_request_adv", "request", feature_set)
+            .with("reference", reference)
+            .with("crm_task", header.task)
+            .with("crm_sys_to", header.to)
+            .with("crm_sys_from", header.from)
+            .with_optional("crm_host_to", header.host.filter(|host| !host.is_empty()))
     }
 
-    /// With an attribute.
+    /// The response to `request`, addressed to its sender.
+    pub(crate) fn response(request: NodeRef<'_>, feature_set: FeatureSet, data: &Document) -> Self {
+        Self::new("create_reply_adv", "response", feature_set)
+            .with_optional("reference", request.attr("reference"))
+            .with_optional("crm_task", request.attr("crm_task"))
+            .with_optional("crm_sys_to", request.attr("crm_sys_from"))
+            .with_optional("crm_sys_from", request.attr("crm_sys_to"))
+            .with_optional("crm_host_to", request.attr("src").filter(|host| !host.is_empty()))
+            .with_data(data.root())
+    }
+
+    fn new(name: &str, kind: &str, feature_set: FeatureSet) -> Self {
+        let version = feature_set.to_string();
+        let attributes =
+            [("origin", "controller"), ("t", "crmd"), ("version", &version), ("subt", kind)];
+        Self { doc: element(name, &attributes) }
+    }
+
     pub(crate) fn with(mut self, name: &str, value: &str) -> Self {
-        let root = self.doc.root().id();
-        set(&mut self.doc, root, name, value);
+        set_root(&mut self.doc, name, value);
         self
     }
 
-    fn with_some(self, name: &str, value: Option<&str>) -> Self {
+    pub(crate) fn with_optional(self, name: &str, value: Option<&str>) -> Self {
         match value {
             Some(value) => self.with(name, value),
             None => self,
         }
     }
 
-    /// With data in it.
-    pub(crate) fn around(mut self, data: NodeRef<'_>) -> Self {
+    pub(crate) fn with_data(mut self, data: NodeRef<'_>) -> Self {
         let root = self.doc.root().id();
         if let Ok(wrapper) = self.doc.add_element(root, "crm_xml") {
-            // What comes from a message can stand in one.
+            // The data was parsed or built within the limits of a message, so it fits into one.
             let _ = self.doc.insert_copy(wrapper, None, data);
         }
         self
     }
 
-    /// As a tree.
-    pub(crate) fn document(self) -> Document {
+    pub(crate) fn into_document(self) -> Document {
         self.doc
     }
 
-    /// As it is sent.
     pub(crate) fn text(&self) -> String {
         self.doc.to_text(Form::UNFORMATTED)
     }
 
-    /// The number that an answer names.
+    /// The ID that the response will repeat.
     pub(crate) fn reference(&self) -> String {
         self.doc.root().attr("reference").unwrap_or_default().to_owned()
     }
 }
 
-/// The data in a message.
+/// The payload of a received message.
 pub(crate) fn data(message: NodeRef<'_>) -> Option<NodeRef<'_>> {
     message.child("crm_xml")?.elements().next()
 }
 
-/// An element with attributes; names are the program's own.
-pub(crate) fn element(name: &str, attributes: &[(&str, &str)]) -> Document {
-    let mut doc = Document::new(name).expect("names of elements are ours");
-    let root = doc.root().id();
-    for (name, value) in attributes {
-        set(&mut doc, root, name, value);
-    }
-    doc
-}
-
-/// Sets an attribute. Values come from messages, files and names of nodes: what
-/// XML cannot hold is left out.
-pub(crate) fn set(doc: &mut Document, node: NodeId, name: &str, value: &str) {
-    if doc.set_attr(node, name, value).is_err() {
-        let clean: String = value.chars().filter(|c| *c >= ' ' || "\t\n\r".contains(*c)).collect();
-        let _ = doc.set_attr(node, name, &clean);
-    }
-}
-
-/// A new element with attributes.
-pub(crate) fn add(
-    doc: &mut Document,
-    parent: NodeId,
-    name: &str,
-    attributes: &[(&str, &str)],
-) -> NodeId {
-    let node = doc.add_element(parent, name).unwrap_or(parent);
-    for (name, value) in attributes {
-        set(doc, node, name, value);
-    }
-    node
-}
-
-/// Pacemaker's words for yes.
-pub(crate) fn is_true(text: &str) -> bool {
-    ["true", "on", "yes", "y", "1"].iter().any(|yes| text.eq_ignore_ascii_case(yes))
+/// Whether a request concerns only the history in the CIB, which any node can delete.
+pub(crate) fn is_cib_only(message: NodeRef<'_>) -> bool {
+    data(message).is_some_and(|data| data.attr("mode") == Some("cib"))
 }
 
 #[cfg(test)]
@@ -182,20 +133,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_response_goes_back_to_who_asked() {
-        let heading = Heading { task: "ping", to: system::DC, from: "client", host: None };
-        let now = Now::default();
-        let note = Note::request(&mut References::default(), now, Level::LOWEST, heading);
+    fn a_response_is_addressed_to_the_sender_of_the_request() {
+        let header = Header { task: "ping", to: system::DC, from: "client", host: None };
+        let request = CrmMessage::with_reference("ping-client-0-1", FeatureSet::LOWEST, header);
         assert_eq!(
-            note.text(),
+            request.text(),
             r#"<create_request_adv origin="controller" t="crmd" version="3.16.1" subt="request" reference="ping-client-0-1" crm_task="ping" crm_sys_to="dc" crm_sys_from="client"/>"#
         );
-        let data = element("ping_response", &[("result", "ok")]);
-        let request = note.with("src", "n1").document();
-        let response = Note::response(request.root(), Level::LOWEST).around(data.root()).document();
+        let pong = element("ping_response", &[("result", "ok")]);
+        let request = request.with("src", "n1").into_document();
+        let response = CrmMessage::response(request.root(), FeatureSet::LOWEST, &pong);
+        let response = response.into_document();
         let attr = |name| response.root().attr(name);
         assert_eq!((attr("crm_sys_to"), attr("crm_host_to")), (Some("client"), Some("n1")));
-        let found = super::data(response.root()).expect("data");
-        assert_eq!(found.attr("result"), Some("ok"));
+        assert_eq!(data(response.root()).expect("data").attr("result"), Some("ok"));
     }
 }

@@ -1,30 +1,30 @@
-//! The cluster's options that the controller goes by.
+//! The cluster options that the controller uses.
+
+mod reader;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cib::{CallOptions, Operation};
+use alerts::Alert;
+use cib::CallOptions;
 use ha_time::{Here, Time};
 use ha_xml::NodeRef;
-use rules::value::score;
+use pcmk_types::options::cluster as spec;
 use rules::{Facts, Findings, Sets};
 use sansio::Now;
 use sansio::edge::Level;
 
-use crate::Controller;
-use crate::daemon::exit;
-use crate::manager::{Ask, Purpose};
-use crate::note::{add, element, seconds};
-use crate::option_reader::OptionReader;
+use self::reader::OptionReader;
+use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
+use crate::runtime::Runtime;
+use crate::xml::{add, element};
 
-/// The set that options are written to, and that counts before all others.
+/// The property set that takes precedence, and to which new options are added.
 const BOOTSTRAP: &str = "cib-bootstrap-options";
-/// What the controller reads of the configuration.
-const READ: &str = "//crm_config | //alerts";
 const EACCES: i32 = -13;
 const SCHEMA_VALIDATION: i32 = -203;
 
-/// Values as they count now.
+/// The effective values. Other parts only get a shared reference.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Options {
     pub(crate) dc_deadtime: Duration,
@@ -37,26 +37,25 @@ pub(crate) struct Options {
     pub(crate) node_pending_timeout: Duration,
     pub(crate) shutdown_lock: bool,
     pub(crate) fencing_max_attempts: u32,
-    /// A node that hears that it was fenced panics instead of ending its cluster.
+    /// `fence-reaction` is `panic`.
     pub(crate) panics_when_fenced: bool,
-    /// A node that loses quorum resets itself: `no-quorum-policy` is `suicide` or
-    /// `fence`. Counts only where a watchdog daemon runs.
+    /// `no-quorum-policy` is `suicide` or `fence`. It takes effect only where sbd runs.
     pub(crate) panics_without_quorum: bool,
-    /// Without quorum, what runs goes on and nothing else is started.
+    /// `no-quorum-policy` is `freeze`.
     pub(crate) freezes: bool,
     /// `no-quorum-policy` is `ignore`.
     pub(crate) ignores_quorum: bool,
     /// `startup-fencing`
     pub(crate) fences_unseen: bool,
-    /// From 0; 0 does not look at the load at all.
+    /// As a fraction. With 0, the system load is ignored.
     pub(crate) load_threshold: f64,
     pub(crate) node_action_limit: u32,
     pub(crate) has_cluster_name: bool,
-    /// After which time a node that is fenced by its watchdog is held for dead.
+    /// `stonith-watchdog-timeout`, as it was written.
     pub(crate) watchdog_timeout: Option<String>,
     /// A warning for each invalid value of an option or an alert.
     invalid: Vec<String>,
-    /// Where each option stands: the ids of its set and of itself.
+    /// For each option, the IDs of its set and of its `nvpair`.
     places: BTreeMap<String, (String, String)>,
 }
 
@@ -69,35 +68,25 @@ impl Default for Options {
 impl Options {
     fn of(values: &BTreeMap<String, String>, places: BTreeMap<String, (String, String)>) -> Self {
         let mut read = OptionReader::new(values);
-        let quorum_policy = read.choice(
-            "no-quorum-policy",
-            &["stop", "freeze", "ignore", "demote", "fence", "suicide"],
-        );
-        let positive = |text: &str| u32::try_from(score(text)?).ok().filter(|number| *number > 0);
-        // A negative limit is valid and means the same as 0.
-        let limit = |text: &str| score(text).map(|number| u32::try_from(number).unwrap_or(0));
+        let quorum_policy = read.choice(&spec::NO_QUORUM_POLICY);
         Self {
-            dc_deadtime: read.timeout(&["dc-deadtime"], 20),
-            recheck_interval: read.duration(&["cluster-recheck-interval"], 15 * 60),
-            election_timeout: read.timeout(&["election-timeout"], 2 * 60),
-            shutdown_escalation: read.timeout(&["shutdown-escalation"], 20 * 60),
-            integration_timeout: read
-                .timeout(&["join-integration-timeout", "crmd-integration-timeout"], 3 * 60),
-            finalization_timeout: read
-                .timeout(&["join-finalization-timeout", "crmd-finalization-timeout"], 30 * 60),
-            transition_delay: read.duration(&["transition-delay", "crmd-transition-delay"], 0),
-            node_pending_timeout: read.duration(&["node-pending-timeout"], 0),
-            shutdown_lock: read.boolean("shutdown-lock", false),
-            fencing_max_attempts: read
-                .parse(&["stonith-max-attempts"], "a positive number", positive)
-                .unwrap_or(10),
-            panics_when_fenced: read.choice("fence-reaction", &["stop", "panic"]) == "panic",
+            dc_deadtime: read.timeout(&spec::DC_DEADTIME),
+            recheck_interval: read.duration(&spec::CLUSTER_RECHECK_INTERVAL),
+            election_timeout: read.timeout(&spec::ELECTION_TIMEOUT),
+            shutdown_escalation: read.timeout(&spec::SHUTDOWN_ESCALATION),
+            integration_timeout: read.timeout(&spec::JOIN_INTEGRATION_TIMEOUT),
+            finalization_timeout: read.timeout(&spec::JOIN_FINALIZATION_TIMEOUT),
+            transition_delay: read.duration(&spec::TRANSITION_DELAY),
+            node_pending_timeout: read.duration(&spec::NODE_PENDING_TIMEOUT),
+            shutdown_lock: read.boolean(&spec::SHUTDOWN_LOCK),
+            fencing_max_attempts: read.positive(&spec::STONITH_MAX_ATTEMPTS),
+            panics_when_fenced: read.choice(&spec::FENCE_REACTION) == "panic",
             panics_without_quorum: matches!(quorum_policy, "suicide" | "fence"),
             freezes: quorum_policy == "freeze",
             ignores_quorum: quorum_policy == "ignore",
-            fences_unseen: read.boolean("startup-fencing", true),
-            load_threshold: read.fraction("load-threshold", 0.8),
-            node_action_limit: read.parse(&["node-action-limit"], "a number", limit).unwrap_or(0),
+            fences_unseen: read.boolean(&spec::STARTUP_FENCING),
+            load_threshold: read.fraction(&spec::LOAD_THRESHOLD),
+            node_action_limit: read.limit(&spec::NODE_ACTION_LIMIT),
             has_cluster_name: values.contains_key("cluster-name"),
             watchdog_timeout: read.watchdog_timeout(),
             invalid: read.into_warnings(),
@@ -117,7 +106,7 @@ impl Options {
                 if let (Some(name), Some(id), Some(of)) =
                     (pair.attr("name"), pair.xml_id(), set.xml_id())
                 {
-                    // Of several the one counts that stands in the first set.
+                    // If an option is set twice, update the one that takes precedence.
                     let place = (of.to_owned(), id.to_owned());
                     if of == BOOTSTRAP || !places.contains_key(name) {
                         places.insert(name.to_owned(), place);
@@ -130,73 +119,65 @@ impl Options {
 }
 
 fn local_time(now: Now) -> Time {
-    Time::at(Here { epoch_s: seconds(now), utc_offset_s: now.utc_offset_s })
+    Time::at(Here { epoch_s: now.wall.0.div_euclid(1_000_000_000), utc_offset_s: now.utc_offset_s })
 }
 
-impl Controller {
-    /// The options may have changed, or rules in them say something else now.
-    pub(crate) fn read_options(&mut self, now: Now) {
-        let options = CallOptions::XPATH.with(CallOptions::SCOPE_LOCAL);
-        let ask = Ask { section: Some(READ), options, ..Ask::new(Operation::Query) };
-        self.ask(now, ask, Purpose::Options);
+impl Options {
+    /// Queries the options and alerts, after a change or because rules may apply differently.
+    pub(crate) fn query(rt: &mut Runtime, cib: &mut CibLink) {
+        let request = CibRequest::query("//crm_config | //alerts").with(CallOptions::XPATH);
+        cib.send(rt, request, Purpose::Options);
     }
 
-    pub(crate) fn options_read(&mut self, now: Now, rc: i32, output: Option<NodeRef<'_>>) {
+    /// Takes the values from the reply to [`Options::query`], and returns the alerts. If the
+    /// query failed, the controller exits.
+    pub(crate) fn reload(&mut self, rt: &mut Runtime, reply: &CibReply) -> Option<Vec<Alert>> {
         let find = |name: &str| {
-            let root = output?;
+            let root = reply.output()?;
             if root.is(name) { Some(root) } else { root.child(name) }
         };
-        let Some(section) = find("crm_config").filter(|_| rc >= 0) else {
-            let why = ha_types::codes::LegacyCode(rc).text();
-            let text = format!("Could not read the cluster options from the local CIB: {why}");
-            self.stays_down |= rc == EACCES || rc == SCHEMA_VALIDATION;
-            return self.fail(now, Level::Error, text);
+        let Some(section) = find("crm_config").filter(|_| reply.is_ok()) else {
+            if matches!(reply.rc, EACCES | SCHEMA_VALIDATION) {
+                rt.stay_down();
+            }
+            let error = reply.error();
+            let text = format!("Could not read the cluster options from the local CIB: {error}");
+            rt.fail(Level::Error, text);
+            return None;
         };
-        let mut options = Options::read(section, now);
-        let (facts, mut findings) = (Facts::at(local_time(now)), Findings::default());
+        let mut options = Self::read(section, rt.now());
+        let (facts, mut findings) = (Facts::at(local_time(rt.now())), Findings::default());
         let alerts = find("alerts").map(|list| alerts::unpack(list, &facts, &mut findings));
         options.invalid.extend(findings.complaints.into_iter().map(|complaint| complaint.text));
-        for warning in &options.invalid {
-            if !self.options.invalid.contains(warning) {
-                self.log(Level::Warning, warning.clone());
-            }
+        for warning in options.invalid.iter().filter(|warning| !self.invalid.contains(warning)) {
+            rt.log(Level::Warning, warning.clone());
         }
-        self.options = options;
-        if let Some(election) = &mut self.election {
-            election.set_timeout(self.options.election_timeout);
-        }
-        self.alerts = alerts.unwrap_or_default();
-        if let Some(resources) = &mut self.resources {
-            resources.set_alerts(self.alerts.clone(), self.machine.zone_name());
-        }
-        self.has_options = true;
-        self.update_job_max(now);
-        self.check_watchdog(now);
-        self.start_when_ready(now);
+        *self = options;
+        Some(alerts.unwrap_or_default())
     }
 
-    /// Sets options of the cluster, each where it stands.
-    pub(crate) fn set_options(&mut self, now: Now, values: &[(&str, &str)]) {
+    /// Sets options in the CIB, each in the set that has it already.
+    pub(crate) fn write(&self, rt: &mut Runtime, cib: &mut CibLink, values: &[(&str, &str)]) {
         let mut section = element("crm_config", &[]);
         let root = section.root().id();
         let mut sets = BTreeMap::new();
         for (name, value) in values {
-            let fresh = || (BOOTSTRAP.to_owned(), format!("{BOOTSTRAP}-{name}"));
-            let (set, id) = self.options.places.get(*name).cloned().unwrap_or_else(fresh);
+            let new = || (BOOTSTRAP.to_owned(), format!("{BOOTSTRAP}-{name}"));
+            let (set, id) = self.places.get(*name).cloned().unwrap_or_else(new);
             let node = *sets.entry(set.clone()).or_insert_with(|| {
                 add(&mut section, root, "cluster_property_set", &[("id", &set)])
             });
-            let attributes = [("id", id.as_str()), ("name", name), ("value", value)];
-            add(&mut section, node, "nvpair", &attributes);
+            add(&mut section, node, "nvpair", &[("id", &id), ("name", name), ("value", value)]);
         }
-        let ask = Ask::modify("crm_config", &section);
         let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
-        self.change(now, ask, format!("Update of {}", names.join(", ")));
+        let request = CibRequest::modify("crm_config", &section);
+        cib.update(rt, request, format!("Update of {}", names.join(", ")));
     }
 
-    /// How the process ends.
-    pub(crate) fn exit_status(&self, wanted: u8) -> u8 {
-        if self.stays_down { exit::FATAL } else { wanted }
+    /// Changes `last-lrm-refresh`, so that the DC schedules again after a cleanup.
+    pub(crate) fn write_last_refresh(&self, rt: &mut Runtime, cib: &mut CibLink) {
+        let time = rt.epoch_s().to_string();
+        self.write(rt, cib, &[("last-lrm-refresh", &time)]);
     }
 }
 

@@ -1,97 +1,127 @@
-//! The beginning and the end: when the daemon serves, and how a node leaves.
+//! The clean shutdown of the local controller.
 
 use std::time::Duration;
 
-use cib::{CallOptions, Operation};
-use sansio::edge::{Level, Output};
-use sansio::{Now, mutant};
+use ha_xml::NodeRef;
+use sansio::edge::Level;
+use sansio::mutant;
 
-use crate::Controller;
-use crate::daemon::{Timer, exit};
-use crate::manager::{Ask, Purpose};
-use crate::state::{Signal, State, Stopping};
+use crate::executors::Executors;
+use crate::fsm::{Fsm, Signal, State, Stopping};
+use crate::message::{CrmMessage, Header};
+use crate::nodes::Nodes;
+use crate::runtime::{Exit, Runtime, Timer};
 
-/// How long actions, results and the group may take at the end.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The timeout for pending actions and their results, and then again for leaving the group.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
-impl Controller {
-    /// The CIB manager is there: what it says comes first, then the cluster.
-    pub(crate) fn manager_ready(&mut self, now: Now) {
-        let options = CallOptions::SCOPE_LOCAL.with(CallOptions::NO_CHILDREN);
-        let ask = Ask { options, ..Ask::new(Operation::Query) };
-        self.ask(now, ask, Purpose::Level);
-        self.read_options(now);
-        self.cluster.start();
-    }
+#[derive(Debug, Default)]
+pub(crate) struct Shutdown {
+    /// The controller stops without the DC's approval.
+    is_escalated: bool,
+}
 
-    /// Serves when all is there that it takes.
-    pub(crate) fn start_when_ready(&mut self, now: Now) {
-        let knows_nodes = self.membership.seq > 0 && self.own.is_some();
-        let resources =
-            self.resources.as_ref().is_some_and(local_resources::LocalResources::is_ready);
-        let ready = self.state == State::Starting && self.has_options && knows_nodes && resources;
-        if !ready || self.has_started {
-            return;
-        }
-        self.has_started = true;
-        let text = "Pacemaker controller successfully started and accepting connections";
-        self.log(Level::Notice, text);
-        self.out.push(Output::Ready);
-        self.watch_load(now);
-        self.connect_fencer();
-        self.raise(Signal::Started);
-    }
-
-    /// [CTRL-31] This node may leave: what is under way here ends first, then the CIB hears of
-    /// it, then the others.
-    pub(crate) fn wind_down(&mut self, now: Now) {
-        let State::Stopping(step) = self.state else { return };
-        if step == Stopping::Group {
-            return;
-        }
-        self.timers.arm_if_idle(Timer::Exit, now.mono + PATIENCE);
-        if let Some(resources) = self.resources.as_mut().filter(|_| self.executor.line.is_ready()) {
-            let rest = resources.wind_down(now);
-            if !rest.is_over() && !mutant::active("CTRL-31/remove") {
-                let text = format!(
-                    "Waiting for {} pending actions before shutting down",
-                    rest.pending.len()
-                );
-                return self.log(Level::Info, text);
-            }
-            let has_unwritten = resources.has_unwritten();
-            if !rest.active.is_empty() && step == Stopping::Resources {
-                let text =
-                    format!("Resources are still active at shutdown: {}", rest.active.join(" "));
-                self.log(Level::Error, text);
-            }
-            if has_unwritten && !mutant::active("CTRL-31/weaken") {
-                self.state = State::Stopping(Stopping::Results);
-                return;
-            }
-        }
-        self.state = State::Stopping(Stopping::Group);
-        // [CTRL-34] A good-bye says that nothing runs here any more, which only the DC knows.
-        if self.own.is_none() || self.escalated {
-            return self.has_left();
-        }
-        self.timers.arm(Timer::Exit, now.mono + PATIENCE);
-        self.cluster.leave(now);
-    }
-
-    pub(crate) fn has_left(&mut self) {
-        self.log(Level::Info, "Disconnected from the cluster");
-        let status = self.exit_status(0);
-        self.end(status);
-    }
-
-    pub(crate) fn patience_ends(&mut self, _: Now) {
-        self.log(
+impl Shutdown {
+    /// `shutdown-escalation` has expired.
+    pub(crate) fn escalate(&mut self, rt: &mut Runtime, fsm: &Fsm) {
+        rt.log(
             Level::Error,
-            "Exiting: timed out waiting for pending actions, CIB updates or Corosync during \
-             shutdown",
+            "Shutdown Escalation just popped: the DC did not approve the shutdown within \
+             shutdown-escalation, exiting anyway",
         );
-        let status = self.exit_status(exit::ERROR);
-        self.end(status);
+        self.is_escalated = !fsm.is_stopping();
     }
+
+    /// [CTRL-31] Pending actions complete first, then their results reach the CIB, and only then
+    /// does the controller leave the group.
+    pub(crate) fn advance(
+        &self,
+        rt: &mut Runtime,
+        fsm: &mut Fsm,
+        nodes: &mut Nodes,
+        executors: &mut Executors,
+    ) {
+        let State::Stopping(step @ (Stopping::Resources | Stopping::Results)) = *fsm.state() else {
+            return;
+        };
+        if rt.deadline(Timer::Exit).is_none() {
+            rt.arm(Timer::Exit, EXIT_TIMEOUT);
+        }
+        if let Some(resources) = executors.connected_local() {
+            let rest = resources.wind_down(rt.now());
+            if !rest.is_over() && !mutant::active("CTRL-31/remove") {
+                let count = rest.pending.len();
+                let text = format!("Waiting for {count} pending actions before shutting down");
+                return rt.log(Level::Info, text);
+            }
+            if !rest.active.is_empty() && step == Stopping::Resources {
+                let active = rest.active.join(" ");
+                rt.log(Level::Error, format!("Resources are still active at shutdown: {active}"));
+            }
+            if resources.has_unwritten() && !mutant::active("CTRL-31/weaken") {
+                return fsm.set_step(State::Stopping(Stopping::Results));
+            }
+        }
+        fsm.set_step(State::Stopping(Stopping::Group));
+        // [CTRL-34] Leaving the group cleanly tells peers that no resource runs here any more,
+        // which only the DC can know.
+        if nodes.local().is_none() || self.is_escalated {
+            return finish(rt);
+        }
+        rt.arm(Timer::Exit, EXIT_TIMEOUT);
+        nodes.leave(rt.now());
+    }
+}
+
+/// [CTRL-30] SIGTERM starts a clean shutdown. A second one makes the controller exit at once.
+pub(crate) fn on_signal(rt: &mut Runtime, fsm: &mut Fsm, escalation: Duration) {
+    if fsm.is_shutting_down() {
+        let text = "Escalating shutdown: received a second shutdown signal, exiting immediately";
+        rt.log(Level::Error, text);
+        return rt.exit(Exit::Error);
+    }
+    fsm.begin_shutdown();
+    let limit_ms = escalation.as_millis();
+    rt.log(Level::Notice, format!("Initiating controller shutdown sequence | limit={limit_ms}ms"));
+    rt.arm(Timer::Escalation, escalation);
+    let needs_approval = *fsm.state() != State::Starting && !mutant::active("CTRL-30/remove");
+    fsm.raise(if needs_approval { Signal::Shutdown } else { Signal::Stop });
+}
+
+/// Asks for approval. The request goes to all nodes, because the DC may be changing.
+pub(crate) fn request_approval(rt: &mut Runtime, fsm: &Fsm, nodes: &mut Nodes) {
+    let dc = fsm.dc().unwrap_or("not set");
+    rt.log(Level::Info, format!("Sending shutdown request to all peers (DC is {dc})"));
+    let request = CrmMessage::request(rt, fsm, Header::to_controllers("req_shutdown"));
+    nodes.broadcast(rt, &request);
+}
+
+/// [CTRL-30] Handles `do_shutdown`, the DC's approval.
+pub(crate) fn on_approval(rt: &mut Runtime, fsm: &mut Fsm, message: NodeRef<'_>) {
+    let from = message.attr("src").unwrap_or_default();
+    // While no DC is known, only a node that is shutting down accepts it.
+    let is_from_dc = fsm.dc_is(from) || (fsm.dc().is_none() && fsm.is_shutting_down());
+    if !is_from_dc && !mutant::active("CTRL-30/weaken") {
+        let text = format!("Ignoring shutdown request from {from}, which is not our DC");
+        return rt.log(Level::Warning, text);
+    }
+    if !fsm.is_shutting_down() {
+        // [CTRL-18] An earlier controller on this node asked. The next one withdraws the request.
+        let text = format!("Restarting controller after unexpected shutdown request from {from}");
+        rt.log(Level::Error, text);
+    }
+    fsm.raise(Signal::Stop);
+}
+
+/// The controller has left the group.
+pub(crate) fn finish(rt: &mut Runtime) {
+    rt.log(Level::Info, "Disconnected from the cluster");
+    rt.exit_or_stay_down(Exit::Ok);
+}
+
+pub(crate) fn on_timeout(rt: &mut Runtime) {
+    rt.fail(
+        Level::Error,
+        "Exiting: timed out waiting for pending actions, CIB updates or Corosync during shutdown",
+    );
 }

@@ -1,85 +1,115 @@
-//! Whether the others may rely on this node's watchdog.
+//! Checks that other nodes can rely on this node's watchdog.
 //!
-//! With `stonith-watchdog-timeout` they hold a lost node for dead after so long. If sbd
-//! gives its watchdog more time than that, or does not run, the node may still be alive
-//! and its resources run twice: then it must not take part.
+//! With `stonith-watchdog-timeout`, they assume that a lost node is down after that time. If sbd
+//! does not run here, or has a longer timeout, resources could run twice. The controller then exits.
 
+use std::fmt;
 use std::time::Duration;
 
-use ha_time::interval::{interval_ms, stonith_watchdog_ms};
-use ha_xml::NodeRef;
+use pcmk_types::interval::{interval_ms, stonith_watchdog_ms};
 use sansio::edge::Level;
-use sansio::{Now, mutant};
+use sansio::mutant;
 
-use crate::Controller;
-use crate::daemon::{Timer, exit};
+use crate::links::fencer::FencerLink;
+use crate::options::Options;
+use crate::runtime::{Exit, Runtime, Timer};
 
-/// The fencer may not have read the option yet of which we ask.
-const AGAIN: Duration = Duration::from_secs(5);
+/// The query fails if the fencer has not seen the option yet, so it is retried.
+const RETRY: Duration = Duration::from_secs(5);
 const ATTEMPTS: u32 = 3;
 
-/// A question to the fencer.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Asked {
-    /// Its number, while it is not answered.
-    pub(crate) call: Option<i32>,
+#[derive(Debug)]
+pub(crate) struct WatchdogCheck {
+    /// `SBD_WATCHDOG_TIMEOUT`, or 0.
+    sbd_timeout_ms: u32,
+    /// The call ID of the pending query to the fencer.
+    call: Option<i32>,
     attempts: u32,
 }
 
-/// Why a node must not take part, or nothing.
-fn objection(text: &str, sbd_ms: u32, has_sbd: bool) -> Option<String> {
-    let wait_ms = stonith_watchdog_ms(text, sbd_ms);
-    if wait_ms == 0 || mutant::active("CTRL-33/remove") {
-        return None;
-    }
-    if !has_sbd {
-        return Some(format!("configured ({text}) but SBD not active"));
-    }
-    let is_short = wait_ms < sbd_ms && !mutant::active("CTRL-33/weaken");
-    is_short.then(|| format!("({text}) too short (must be >{sbd_ms}ms)"))
-}
-
-impl Controller {
-    /// [CTRL-33] The option, or the fencer, is new: is this node fenced by its watchdog?
-    pub(crate) fn check_watchdog(&mut self, now: Now) {
-        self.fencing.watchdog = Asked::default();
-        self.ask_about_watchdog(now);
+impl WatchdogCheck {
+    pub(crate) fn new(sbd_timeout: Option<&str>) -> Self {
+        let sbd_timeout_ms = sbd_timeout.and_then(interval_ms).unwrap_or(0);
+        Self { sbd_timeout_ms, call: None, attempts: 0 }
     }
 
-    pub(crate) fn ask_about_watchdog(&mut self, _: Now) {
-        let wanted = self.options.watchdog_timeout.as_deref();
-        let is_wanted = wanted.is_some_and(|text| stonith_watchdog_ms(text, self.sbd_ms()) > 0);
-        if is_wanted && self.fencing.line.is_ready() {
-            self.fencing.watchdog.attempts += 1;
-            self.fencing.watchdog.call = Some(self.ask_who_has_watchdogs());
+    /// [CTRL-33] Starts the check, after the options were read or the fencer has connected.
+    pub(crate) fn start(&mut self, rt: &mut Runtime, options: &Options, fencer: &mut FencerLink) {
+        (self.call, self.attempts) = (None, 0);
+        self.query(rt, options, fencer);
+    }
+
+    /// Asks the fencer which nodes use watchdog fencing.
+    pub(crate) fn query(&mut self, rt: &mut Runtime, options: &Options, fencer: &mut FencerLink) {
+        let timeout = options.watchdog_timeout.as_deref();
+        let is_enabled =
+            timeout.is_some_and(|text| stonith_watchdog_ms(text, self.sbd_timeout_ms) > 0);
+        if is_enabled && fencer.is_ready() {
+            self.attempts += 1;
+            self.call = Some(fencer.list_watchdog_nodes(rt));
         }
     }
 
-    fn sbd_ms(&self) -> u32 {
-        self.config.sbd_timeout.as_deref().and_then(interval_ms).unwrap_or(0)
+    pub(crate) fn is_waiting_for(&self, call: i32) -> bool {
+        self.call == Some(call)
     }
 
-    /// The fencer names those that are fenced so; nobody means all.
-    pub(crate) fn watchdogs_told(&mut self, now: Now, is_there: bool, answer: NodeRef<'_>) {
-        self.fencing.watchdog.call = None;
-        if !is_there {
-            if self.fencing.watchdog.attempts < ATTEMPTS {
-                self.timers.arm(Timer::Watchdog, now.mono + AGAIN);
+    /// `list` is `None` if the query failed. An empty list stands for all nodes.
+    pub(crate) fn on_reply(
+        &mut self,
+        rt: &mut Runtime,
+        options: &Options,
+        local_name: &str,
+        list: Option<&str>,
+    ) {
+        self.call = None;
+        let Some(list) = list else {
+            if self.attempts < ATTEMPTS {
+                rt.arm(Timer::WatchdogQuery, RETRY);
             }
             return;
+        };
+        let mut names = list.split([',', ';', ' ', '\n', '\t']);
+        let is_listed =
+            list.trim().is_empty() || names.any(|name| name.eq_ignore_ascii_case(local_name));
+        let Some(timeout) = options.watchdog_timeout.as_deref().filter(|_| is_listed) else {
+            return;
+        };
+        if let Err(error) = validate(timeout, self.sbd_timeout_ms, rt.machine().has_sbd()) {
+            rt.log(Level::Critical, format!("Shutting down: stonith-watchdog-timeout {error}"));
+            rt.exit(Exit::Fatal);
         }
-        let mut all = std::iter::once(answer).chain(answer.descendants());
-        let list = all.find_map(|node| node.is_element().then(|| node.attr("st_output"))?);
-        let mut names = list.unwrap_or_default().split([',', ';', ' ', '\n', '\t']);
-        let own = self.own_name();
-        let is_ours = list.unwrap_or_default().trim().is_empty()
-            || names.any(|name| name.eq_ignore_ascii_case(own));
-        let Some(text) = self.options.watchdog_timeout.clone().filter(|_| is_ours) else { return };
-        if let Some(why) = objection(&text, self.sbd_ms(), self.machine.has_sbd()) {
-            let text = format!("Shutting down: stonith-watchdog-timeout {why}");
-            self.log(Level::Critical, text);
-            self.end(exit::FATAL);
+    }
+}
+
+/// Why the value of `stonith-watchdog-timeout` is unsafe on this node.
+#[derive(Debug, PartialEq, Eq)]
+enum UnsafeTimeout<'a> {
+    NoSbd(&'a str),
+    TooShort { timeout: &'a str, sbd_ms: u32 },
+}
+
+impl fmt::Display for UnsafeTimeout<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoSbd(timeout) => write!(f, "configured ({timeout}) but SBD not active"),
+            Self::TooShort { timeout, sbd_ms } => {
+                write!(f, "({timeout}) too short (must be >{sbd_ms}ms)")
+            }
         }
+    }
+}
+
+fn validate(timeout: &str, sbd_ms: u32, has_sbd: bool) -> Result<(), UnsafeTimeout<'_>> {
+    let timeout_ms = stonith_watchdog_ms(timeout, sbd_ms);
+    if timeout_ms == 0 || mutant::active("CTRL-33/remove") {
+        Ok(())
+    } else if !has_sbd {
+        Err(UnsafeTimeout::NoSbd(timeout))
+    } else if timeout_ms < sbd_ms && !mutant::active("CTRL-33/weaken") {
+        Err(UnsafeTimeout::TooShort { timeout, sbd_ms })
+    } else {
+        Ok(())
     }
 }
 
@@ -88,14 +118,14 @@ pub(crate) mod tests {
     use super::*;
 
     #[test]
-    pub(crate) fn a_watchdog_is_faster_than_who_relies_on_it() {
-        assert_eq!(objection("0", 5000, false), None);
-        assert_eq!(objection("auto", 5000, true), None);
-        assert!(objection("auto", 5000, false).is_some());
-        assert_eq!(objection("10s", 5000, true), None);
-        assert_eq!(objection("-1", 5000, true), None);
-        assert!(objection("3s", 5000, true).is_some());
-        assert!(objection("10s", 5000, false).is_some());
-        assert!(objection("-1", 5000, false).is_some());
+    pub(crate) fn the_timeout_must_cover_the_watchdog() {
+        assert_eq!(validate("0", 5000, false), Ok(()));
+        assert_eq!(validate("auto", 5000, true), Ok(()));
+        assert!(validate("auto", 5000, false).is_err());
+        assert_eq!(validate("10s", 5000, true), Ok(()));
+        assert_eq!(validate("-1", 5000, true), Ok(()));
+        assert!(validate("3s", 5000, true).is_err());
+        assert!(validate("10s", 5000, false).is_err());
+        assert!(validate("-1", 5000, false).is_err());
     }
 }

@@ -1,10 +1,10 @@
-//! What a campaign wants to know: the state the controller is in, and what woke it.
+//! The controller's state and last timer, for the simulator's coverage.
 
 use cpg_client::Cluster;
 use sansio::{Inspect, TimerId};
 
-use crate::Controller;
-use crate::daemon::Timer;
+use super::Controller;
+use crate::runtime::Timer;
 
 const STATES: &[&str] = &[
     "S_STARTING",
@@ -29,7 +29,7 @@ impl Inspect for Controller {
     }
 
     fn state(&self) -> &'static str {
-        self.state.name()
+        self.fsm.state().name()
     }
 
     fn last_timer(&self) -> Option<&'static str> {

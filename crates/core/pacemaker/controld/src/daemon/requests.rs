@@ -1,301 +1,268 @@
-//! What other controllers and clients ask of this one.
+//! Routes controller messages, and dispatches the requests that are for this controller.
 
-use ha_xml::{Document, NodeRef};
-use messages::{Known, Peer, State as Presence};
+use cib::{CallOptions, Operation};
+use ha_xml::{Document, Form, NodeRef};
+use local_resources::{Answer, Asker};
+use messages::{Kind, Received, State as Presence};
+use pcmk_types::boolean::is_true;
 use sansio::edge::Level;
-use sansio::{Now, mutant};
-use transition::Next;
 
-use crate::Controller;
-use crate::daemon::exit;
-use crate::note::{Heading, Note, add, data, element, set, system};
-use crate::roster::Expected;
-use crate::state::{Signal, State};
+use super::Controller;
+use crate::fsm::{Signal, State};
+use crate::links::cib::CibRequest;
+use crate::message::{CrmMessage, Header, data, is_cib_only, system};
+use crate::nodes::Expected;
+use crate::route::{Envelope, Route, route};
+use crate::xml::{element, number, parse, set_root};
+use crate::{queries, shutdown};
+
+/// A direct reply has one result, and perhaps its copy as a failure.
+const RESULTS_MAX: usize = 16;
 
 impl Controller {
-    /// A message for this controller.
-    pub(crate) fn handle(&mut self, now: Now, doc: Document, is_ours: bool) {
-        let root = doc.root();
+    /// Handles a CPG message, which may be this controller's own.
+    pub(super) fn on_peer_message(&mut self, received: &Received) {
+        let node = received.node.0;
+        let mut message = match parse(&received.text) {
+            Ok(message) => message,
+            Err(error) => {
+                let text = format!("Dropping message with invalid XML from node {node}: {error}");
+                return self.rt.log(Level::Error, text);
+            }
+        };
+        // Corosync identifies the sender. What the text claims is overwritten.
+        let Some(name) = self.nodes.name_of(node).or_else(|| received.name.clone()) else { return };
+        set_root(&mut message, "src", &name);
+        let attr = |name: &str| message.root().attr(name).unwrap_or_default();
+        if self.fsm.is_dc() && attr("crm_sys_from") == system::DC && !self.nodes.is_local(&name) {
+            let text = format!("Another DC detected: {name} (op={})", attr("crm_task"));
+            self.rt.log(Level::Warning, text);
+            if *self.fsm.state() != State::Election {
+                self.fsm.raise(Signal::Elect(format!("{name} also claims to be DC")));
+            }
+        } else if self.fsm.is_dc() || attr("crm_sys_to") != system::DC {
+            self.route(message, false);
+        }
+    }
+
+    /// Delivers or forwards a message. `is_local_origin` is false for one from the CPG group.
+    pub(super) fn route(&mut self, message: Document, is_local_origin: bool) {
+        let root = message.root();
+        let attr = |name: &str| root.attr(name).unwrap_or_default();
+        let (to, from, task) = (attr("crm_sys_to"), attr("crm_sys_from"), attr("crm_task"));
+        if task == "hello" {
+            return;
+        }
+        if attr("t") != "crmd" || to.is_empty() {
+            let text = format!("Ignoring invalid message {}", attr("reference"));
+            return self.rt.log(Level::Warning, text);
+        }
+        if to == system::DC && task == "ping" && self.fsm.dc().is_none() && is_local_origin {
+            return self.on_ping(root);
+        }
+        let host = root.attr("crm_host_to").filter(|host| !host.is_empty());
+        let (local_name, is_dc) = (self.nodes.local_name(), self.fsm.is_dc());
+        let is_cib_only = is_cib_only(root);
+        match route(&Envelope {
+            to,
+            from,
+            task,
+            host,
+            local_name,
+            is_local_origin,
+            is_dc,
+            is_cib_only,
+        }) {
+            Route::Here => self.on_request(message, is_local_origin),
+            // [CTRL-46] No client can have the executor's name.
+            Route::Transition if task != "lrm_invoke" || from != system::EXECUTOR => {
+                let text = format!("Ignoring action results from {from}, which is not an executor");
+                self.rt.log(Level::Warning, text);
+            }
+            Route::Transition => {
+                let entries = root.descendants().filter(|n| n.is_element() && n.is("lrm_rsc_op"));
+                for entry in entries.take(RESULTS_MAX) {
+                    let state = entry.ancestors().find(|node| node.is("node_state"));
+                    self.results().on_entry(entry, state.and_then(NodeRef::xml_id));
+                }
+            }
+            Route::Local if to == system::EXECUTOR => self.invoke_executor(root),
+            Route::Local => {
+                self.clients.send(&mut self.rt, to, &message, Some(self.nodes.local_name()));
+            }
+            Route::Peers => {
+                let kind = Some(Kind::named(to)).filter(|kind| *kind != Kind::NONE);
+                let text = message.to_text(Form::UNFORMATTED);
+                self.nodes.send_text(&mut self.rt, host, kind.unwrap_or(Kind::CRMD), &text);
+            }
+            Route::Drop => {}
+        }
+    }
+
+    pub(super) fn route_response(&mut self, response: Option<CrmMessage>) {
+        if let Some(response) = response {
+            self.route(response.into_document(), true);
+        }
+    }
+
+    /// Tells the sender of a request about a resource how it went.
+    pub(super) fn route_executor_reply(&mut self, answer: &Answer) {
+        let (to, host) = (answer.system.as_str(), answer.host.as_deref());
+        let header = Header { task: "lrm_invoke", to, from: system::EXECUTOR, host };
+        let mut reply = CrmMessage::request(&mut self.rt, &self.fsm, header);
+        if let Some(data) = &answer.data {
+            reply = reply.with_data(data.0.root());
+        }
+        self.route(reply.into_document(), true);
+    }
+
+    fn on_request(&mut self, mut message: Document, is_local_origin: bool) {
+        let Self { rt, fsm, nodes, .. } = self;
+        let root = message.root();
         if root.attr("subt") != Some("request") {
             return;
         }
-        let task = root.attr("crm_task").unwrap_or_default().to_owned();
-        match task.as_str() {
-            "vote" | "no-vote" => self.count_vote(now, root),
-            "noop" => {}
-            "join_offer" => self.raise(Signal::Offer(doc)),
-            "join_ack_nack" => self.raise(Signal::Verdict(doc)),
-            "join_announce" if self.leading => {
-                self.warn_of_older(root);
-                let from = root.attr("src").map(str::to_owned);
-                self.raise(Signal::Newcomer(from));
+        match root.attr("crm_task").unwrap_or_default() {
+            "vote" | "no-vote" => self.election.on_vote(rt, fsm, nodes, root),
+            "join_offer" => fsm.raise(Signal::JoinOffer(message)),
+            "join_ack_nack" => fsm.raise(Signal::JoinResult(message)),
+            "join_announce" if fsm.is_dc() => {
+                fsm.raise(Signal::NodeJoin(root.attr("src").map(str::to_owned)));
+                self.dc_join().warn_if_incompatible(root);
             }
-            "join_request" if self.leading => self.raise(Signal::Request(doc)),
-            "join_confirm" if self.leading => self.raise(Signal::Confirm(doc)),
-            "req_shutdown" => self.wants_to_leave(now, root),
-            "do_shutdown" => self.may_leave(now, root),
-            "throttle" => self.load_told(root),
-            "remote_state" => self.remote_changed(now, root),
-            "clear_failcount" => {
-                if let Some(action) = data(root)
-                    && let Some(resources) = &mut self.resources
-                {
-                    resources.clear_failures(now, action);
+            "join_request" if fsm.is_dc() => fsm.raise(Signal::JoinRequest(message)),
+            "join_confirm" if fsm.is_dc() => fsm.raise(Signal::JoinConfirm(message)),
+            "req_shutdown" => self.on_shutdown_request(root),
+            "do_shutdown" => shutdown::on_approval(rt, fsm, root),
+            "throttle" => {
+                if let Some(from) = root.attr("src") {
+                    self.throttle.on_report(from, root);
+                    self.transition.request_pass();
                 }
             }
+            "remote_state" => self.on_remote_state(root),
+            "clear_failcount" => {
+                if let Some((action, resources)) = data(root).zip(self.executors.local()) {
+                    resources.clear_failures(rt.now(), action);
+                }
+            }
+            "lrm_delete" if is_cib_only(root) => self.delete_history(root),
             "lrm_delete" | "lrm_fail" | "lrm_refresh" | "probe_again" => {
-                self.pass_on(now, doc, &task, is_ours);
+                set_root(&mut message, "crm_sys_to", system::EXECUTOR);
+                self.route(message, is_local_origin);
             }
-            "ping" => self.answer_ping(now, root),
-            "node-info" => self.answer_node_info(now, root),
-            "list-nodes" => self.answer_node_list(now, root),
-            "rm_node_cache" => self.forget_node(now, root, is_ours),
-            "raise_feature_set" => self.asked_to_raise(now, doc),
-            "maintenance_nodes" | "join_announce" | "join_request" | "join_confirm" => {}
-            _ => {
+            "ping" => self.on_ping(root),
+            "node-info" => {
+                let info = queries::node_info(nodes, root);
+                self.respond(root, &info);
+            }
+            "list-nodes" => self.respond(root, &queries::node_list(&self.nodes)),
+            "rm_node_cache" => self.remove_node(root, is_local_origin),
+            "raise_feature_set" => {
+                let response = self.feature_set_raise.on_request(rt, fsm, &mut self.cib, message);
+                self.route_response(response);
+            }
+            "noop" | "maintenance_nodes" | "join_announce" | "join_request" | "join_confirm" => {}
+            task => {
                 let from = root.attr("src").unwrap_or("a client");
-                self.log(Level::Warning, format!("Unexpected request ({task}) from {from}"));
+                rt.log(Level::Warning, format!("Unexpected request ({task}) from {from}"));
             }
         }
     }
 
-    /// Something about a node's resources, which are handled there. What concerns the
-    /// CIB alone is done here.
-    fn pass_on(&mut self, now: Now, mut doc: Document, task: &str, is_ours: bool) {
-        let is_about_cib = data(doc.root()).is_some_and(|data| data.attr("mode") == Some("cib"));
-        if task == "lrm_delete" && is_about_cib {
-            return self.delete_history(now, doc.root());
-        }
-        let root = doc.root().id();
-        set(&mut doc, root, "crm_sys_to", system::EXECUTOR);
-        self.route(now, doc, is_ours);
+    fn respond(&mut self, request: NodeRef<'_>, data: &Document) {
+        self.route(
+            CrmMessage::response(request, self.fsm.feature_set(), data).into_document(),
+            true,
+        );
     }
 
-    /// Deletes the history of a resource on a node that is not there.
-    fn delete_history(&mut self, now: Now, message: NodeRef<'_>) {
-        let Some(action) = data(message) else { return };
-        let rsc = action.child("primitive").and_then(NodeRef::xml_id).unwrap_or_default();
-        let node = self.canonical_name(action.attr("on_node").unwrap_or_default());
-        let xpath =
-            format!("//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{rsc}']");
-        let options = cib::CallOptions::XPATH;
-        let ask = crate::manager::Ask {
-            section: Some(&xpath),
-            options,
-            user: message.attr("crm_user"),
-            ..crate::manager::Ask::new(cib::Operation::Delete)
+    fn invoke_executor(&mut self, message: NodeRef<'_>) {
+        let from = message.attr("crm_sys_from").unwrap_or_default();
+        // A transition's results go through the CIB, or to whichever node is the DC by then.
+        let host = message.attr("src").filter(|_| from != system::TRANSITIONER);
+        let asker = Asker {
+            system: from.to_owned(),
+            host: host.map(str::to_owned),
+            user: message.attr("crm_user").map(str::to_owned),
         };
-        self.change(now, ask, format!("Deletion of resource history for {rsc} on {node}"));
-        let key = message.attr("transition-key").or_else(|| action.attr("transition-key"));
-        if let Some((id, transition, _, uuid)) =
-            key.and_then(sched_model::key::parse_transition_key)
-            && message.attr("crm_sys_from") == Some(system::TRANSITIONER)
-        {
-            let found = u32::try_from(id).ok().and_then(|id| self.course.walk()?.find(id));
-            // [CTRL-21] It confirms what we ordered in this plan, and never a fencing.
-            let is_ours = uuid == self.config.uuid && transition == i64::from(self.course.number());
-            let ordered = found.and_then(|at| self.course.action(at));
-            let deletes = ordered.is_some_and(|action| &*action.header.operation == "lrm_delete");
-            if let Some(at) = found.filter(|_| is_ours && deletes) {
-                self.confirm_action(at, false);
-            }
-            return;
-        }
-        let own = self.own_name().to_owned();
-        let heading = Heading {
-            task: "lrm_invoke",
-            to: message.attr("crm_sys_from").unwrap_or_default(),
-            from: system::EXECUTOR,
-            host: message.attr("src").or(Some(&own)),
-        };
-        let note = self.request(now, heading);
-        self.route(now, note.document(), true);
-        let at = crate::note::seconds(now).to_string();
-        self.set_options(now, &[("last-lrm-refresh", &at)]);
+        let action = data(message).map_or_else(|| element("none", &[]), Document::from_node);
+        let task = message.attr("crm_task").unwrap_or_default();
+        self.executors.invoke(&self.rt, task, &asker, action.root());
     }
 
-    /// A node wants to leave: the scheduler sees it by an attribute, and stops what
-    /// runs there.
-    fn wants_to_leave(&mut self, now: Now, request: NodeRef<'_>) {
-        let Some((node, name)) = self.sender(request) else { return };
-        self.expect(node, Expected::Leaving);
-        if self.leading {
-            let text =
-                format!("Creating shutdown request for {name} (state={})", self.state.name());
-            self.log(Level::Info, text);
-            let at = crate::note::seconds(now).to_string();
-            self.set_attribute(now, &name, "shutdown", Some(&at), false);
+    fn on_ping(&mut self, request: NodeRef<'_>) {
+        self.rt.log(Level::Notice, format!("Current ping state: {}", self.fsm.state().name()));
+        let pong = queries::ping(self.fsm.state(), request);
+        if self.fsm.dc().is_some() || request.attr("crm_sys_to") != Some(system::DC) {
+            return self.respond(request, &pong);
+        }
+        // A response without `src` tells the client that there is no DC yet.
+        let response = CrmMessage::response(request, self.fsm.feature_set(), &pong).into_document();
+        let client = request.attr("crm_sys_from").unwrap_or_default();
+        self.clients.send(&mut self.rt, client, &response, None);
+    }
+
+    fn on_shutdown_request(&mut self, request: NodeRef<'_>) {
+        let Some((node, name)) = self.nodes.sender(request) else { return };
+        self.nodes.roster_mut().expect(node, Expected::Leaving);
+        if self.fsm.is_dc() {
+            let state = self.fsm.state().name();
+            self.rt
+                .log(Level::Info, format!("Creating shutdown request for {name} (state={state})"));
+            self.attrd.request_shutdown(&mut self.rt, name);
         }
     }
 
-    /// [CTRL-30] Whoever decides says that this node may leave.
-    fn may_leave(&mut self, _: Now, message: NodeRef<'_>) {
-        let from = message.attr("src").unwrap_or_default().to_owned();
-        // While nobody is known who decides, only who wants to leave believes it.
-        let is_dc = match &self.dc {
-            Some(dc) => dc.eq_ignore_ascii_case(&from),
-            None => self.leaving,
-        };
-        if !is_dc && !mutant::active("CTRL-30/weaken") {
-            let text = format!("Ignoring shutdown request from {from}, which is not our DC");
-            return self.log(Level::Warning, text);
-        }
-        if !self.leaving {
-            // [CTRL-18] An earlier life has asked for it; the next one takes that back.
-            let text =
-                format!("Restarting controller after unexpected shutdown request from {from}");
-            self.log(Level::Error, text);
-        }
-        self.raise(Signal::Stop);
-    }
-
-    fn remote_changed(&mut self, now: Now, message: NodeRef<'_>) {
+    fn on_remote_state(&mut self, message: NodeRef<'_>) {
         let Some(name) = message.xml_id() else { return };
-        let is_up = message.attr("in_ccm").is_some_and(crate::note::is_true);
+        let is_up = message.attr("in_ccm").is_some_and(is_true);
         let state = if is_up { Presence::Member } else { Presence::Lost };
-        self.cluster.with_peers(|peers| {
+        self.nodes.with_cache(|peers| {
             peers.remote(name);
-            peers.set_remote_state(now, name, state);
+            peers.set_remote_state(self.rt.now(), name, state);
         });
     }
 
-    /// A client hears an answer; one on another node by its controller.
-    pub(crate) fn answer(&mut self, now: Now, request: NodeRef<'_>, data: &Document) {
-        let note = Note::response(request, self.level).around(data.root());
-        self.route(now, note.document(), true);
-    }
-
-    pub(crate) fn answer_ping(&mut self, now: Now, request: NodeRef<'_>) {
-        let state = self.state.name();
-        self.log(Level::Notice, format!("Current ping state: {state}"));
-        let to = request.attr("crm_sys_to").unwrap_or_default();
-        let pong = element(
-            "ping_response",
-            &[("crm_subsystem", to), ("crmd_state", state), ("result", "ok")],
+    /// Deletes the history of a resource on a node that is down.
+    fn delete_history(&mut self, message: NodeRef<'_>) {
+        let Some(action) = data(message) else { return };
+        let resource = action.child("primitive").and_then(NodeRef::xml_id).unwrap_or_default();
+        let node = self.nodes.canonical_name(action.attr("on_node").unwrap_or_default());
+        let xpath = format!(
+            "//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']"
         );
-        if self.dc.is_none() && to == system::DC {
-            let note = Note::response(request, self.level).around(pong.root()).document();
-            let client = request.attr("crm_sys_from").unwrap_or_default();
-            return self.tell_client_as(client, &note, None);
-        }
-        self.answer(now, request, &pong);
-    }
-
-    /// What `crm_node` asks: a node by number or name, else this one.
-    fn answer_node_info(&mut self, now: Now, request: NodeRef<'_>) {
-        let quorate = if self.membership.quorate { "true" } else { "false" };
-        let mut info =
-            element("node", &[("crm_subsystem", system::CONTROLLER), ("have-quorum", quorate)]);
-        let number = request.attr("id").and_then(|id| id.trim().parse::<u32>().ok()).unwrap_or(0);
-        let own = self.own_name().to_owned();
-        let name = request.attr("uname").or_else(|| (number == 0).then_some(own.as_str()));
-        let known = self.cluster.with_peers(|peers| peers.known(number, name, true));
-        let root = info.root().id();
-        let mut fill = |id: Option<&str>, name: Option<&str>, state: Option<&str>, remote: bool| {
-            let remote = if remote { "true" } else { "false" };
-            for (key, value) in
-                [("id", id), ("uname", name), ("crmd", state), ("remote_node", Some(remote))]
-            {
-                if let Some(value) = value {
-                    set(&mut info, root, key, value);
-                }
-            }
+        let request = CibRequest {
+            section: Some(&xpath),
+            user: message.attr("crm_user"),
+            ..CibRequest::new(Operation::Delete).with(CallOptions::XPATH)
         };
-        match known {
-            Some(Known::Peer(key)) => {
-                if let Some(peer) = self.cluster.peers().peer(key) {
-                    let state = peer.state.map(Presence::name);
-                    fill(peer.uuid.as_deref(), peer.name.as_deref(), state, peer.remote);
-                }
-            }
-            Some(Known::Configured(node)) => fill(Some(&node.uuid), Some(&node.name), None, false),
-            None => {}
-        }
-        self.answer(now, request, &info);
-    }
-
-    fn answer_node_list(&mut self, now: Now, request: NodeRef<'_>) {
-        let mut list = element("nodes", &[]);
-        let root = list.root().id();
-        for peer in self.peers() {
-            let Peer { node: Some(node), name, state, .. } = peer else { continue };
-            let entry = add(&mut list, root, "node", &[("id", &node.0.to_string())]);
-            if let Some(name) = &name {
-                set(&mut list, entry, "uname", name);
-            }
-            if let Some(state) = state {
-                set(&mut list, entry, "in_ccm", state.name());
-            }
-        }
-        self.answer(now, request, &list);
-    }
-
-    /// A node was removed from the cluster: everybody forgets it.
-    fn forget_node(&mut self, now: Now, request: NodeRef<'_>, is_ours: bool) {
-        let number = request.attr("id").and_then(|id| id.trim().parse::<u32>().ok()).unwrap_or(0);
-        let name = request.attr("uname");
-        let label = format!("{}/{number}", name.unwrap_or("?"));
-        if is_ours {
-            let (to, from) = (system::CONTROLLER, system::CONTROLLER);
-            let mut note =
-                self.request(now, Heading { task: "rm_node_cache", to, from, host: None });
-            if number > 0 {
-                note = note.with("id", &number.to_string());
-            }
-            if let Some(name) = name {
-                note = note.with("uname", name);
-            }
-            self.log(
-                Level::Notice,
-                format!("Instructing peers to remove references to node {label}"),
-            );
-            self.tell_all(now, &note);
+        let description = format!("Deletion of resource history for {resource} on {node}");
+        self.cib.update(&mut self.rt, request, description);
+        let from = message.attr("crm_sys_from").unwrap_or_default();
+        let key = message.attr("transition-key").or_else(|| action.attr("transition-key"));
+        if from == system::TRANSITIONER && key.is_some_and(|key| self.results().on_deletion(key)) {
             return;
         }
-        self.cluster.with_peers(|peers| peers.purge(number, name));
-        if let Some(name) = name {
-            self.fencing.forget_failures(name);
-        }
+        let host = Some(message.attr("src").unwrap_or(self.nodes.local_name()).to_owned());
+        self.route_executor_reply(&Answer { host, system: from.to_owned(), data: None });
+        self.options.write_last_refresh(&mut self.rt, &mut self.cib);
     }
 
-    /// [CTRL-30] SIGTERM: the node leaves the cluster in good order, or at once when it is said
-    /// again.
-    pub(crate) fn asked_to_leave(&mut self, now: Now) {
-        if std::mem::replace(&mut self.leaving, true) {
-            let text =
-                "Escalating shutdown: received a second shutdown signal, exiting immediately";
-            self.log(Level::Error, text);
-            return self.end(exit::ERROR);
+    /// Handles `crm_node --remove`. A client's request is broadcast, and takes effect on receipt.
+    fn remove_node(&mut self, request: NodeRef<'_>, is_local_origin: bool) {
+        let (id, name) = (number::<u32>(request, "id").unwrap_or(0), request.attr("uname"));
+        if !is_local_origin {
+            self.nodes.with_cache(|peers| peers.purge(id, name));
+            return name.into_iter().for_each(|name| self.fencing.clear_failures(name));
         }
-        let limit = self.options.shutdown_escalation;
-        let text =
-            format!("Initiating controller shutdown sequence | limit={}ms", limit.as_millis());
-        self.log(Level::Notice, text);
-        self.timers.arm(crate::daemon::Timer::Escalation, now.mono + limit);
-        if self.state == State::Starting || mutant::active("CTRL-30/remove") {
-            return self.raise(Signal::Stop);
-        }
-        self.raise(Signal::Leave);
-    }
-
-    /// All hear it: whoever decides sees to it.
-    pub(crate) fn ask_to_leave(&mut self, now: Now) {
-        let dc = self.dc.as_deref().unwrap_or("not set");
-        self.log(Level::Info, format!("Sending shutdown request to all peers (DC is {dc})"));
-        let (to, from) = (system::CONTROLLER, system::CONTROLLER);
-        let note = self.request(now, Heading { task: "req_shutdown", to, from, host: None });
-        self.tell_all(now, &note);
-    }
-
-    /// Nobody has let this node go in time.
-    pub(crate) fn escalate(&mut self, now: Now) {
-        self.log(
-            Level::Error,
-            "Shutdown Escalation just popped: the DC did not approve the shutdown within \
-             shutdown-escalation, exiting anyway",
-        );
-        self.escalated = !matches!(self.state, State::Stopping(_));
-        self.abort(now, Next::Shutdown, "Shutdown Escalation", None);
-        self.raise(Signal::Stop);
+        let header = Header::to_controllers("rm_node_cache");
+        let message = CrmMessage::request(&mut self.rt, &self.fsm, header)
+            .with_optional("id", (id > 0).then(|| id.to_string()).as_deref())
+            .with_optional("uname", name);
+        let name = name.unwrap_or("?");
+        let text = format!("Instructing peers to remove references to node {name}/{id}");
+        self.rt.log(Level::Notice, text);
+        self.nodes.broadcast(&mut self.rt, &message);
     }
 }

@@ -1,359 +1,314 @@
-//! What each signal means in each state.
-//!
-//! ```text
-//!   Starting ─▶ Pending ◀───────────────▶ Member (another decides)
-//!                 │  ▲
-//!                 ▼  │ outvoted
-//!              Election ─ elected ─▶ Integration ─▶ Finalizing ─▶ Scheduling ─▶ Transition
-//!                                        ▲  somebody is new         ▲              │
-//!                                        └──────────────────────── Idle ◀──────────┘
-//! ```
+//! What each signal does in each state. This is the only place where the state changes.
 
-use std::time::Duration;
-
-use local_resources::Standing;
-use sansio::Now;
+use cib::Operation;
+use ha_xml::NodeRef;
+use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use transition::Next;
 
-use crate::Controller;
-use crate::daemon::Timer;
-use crate::state::{Finalizing, Scheduling, Signal, State, Stopping};
+use super::Controller;
+use crate::dc::join::RestartRound;
+use crate::dc::transition::{Abort, Limits, Order};
+use crate::dc::{feature_set, scheduling};
+use crate::fsm::{Finalizing, Scheduling, Signal, State, Stopping};
+use crate::links::cib::{CibRequest, Purpose};
+use crate::options::Options;
+use crate::runtime::{Exit, Timer};
+use crate::shutdown;
 
-/// How long a node that was fenced has to say that it is back; later it joins in a round of its own.
-const FENCED_ANSWERS: Duration = Duration::from_secs(2);
+/// The value of `dc-version`.
+const VERSION: &str = concat!("2.1.9-", env!("CARGO_PKG_VERSION"));
 
 impl Controller {
-    pub(crate) fn react(&mut self, now: Now, signal: Signal) {
-        let cause = match signal.reason() {
-            Some(why) => format!("{} reason={why}", signal.name()),
-            None => signal.name().to_owned(),
-        };
+    pub(super) fn on_signal(&mut self, signal: Signal) {
+        let cause = &signal.cause();
+        let state = self.fsm.state();
         match signal {
-            Signal::Started => self.begin(now, &cause),
-            Signal::NoDc | Signal::Elect(_) => self.elect(now, &cause),
-            Signal::Elected => self.elected(now, &cause),
-            Signal::Outvoted => self.outvoted(now, &cause),
-            Signal::Offer(offer) => self.offer_came(now, offer.root(), &cause),
-            Signal::Verdict(verdict) => self.verdict_came(now, verdict.root()),
-            Signal::Newcomer(name) => self.newcomer(now, name.as_deref(), &cause),
-            Signal::MayBeBack(name) => self.ask_the_fenced(now, &name, &cause),
-            Signal::Request(request) => self.request_came(now, request.root(), &cause),
-            Signal::Confirm(message) => self.confirm_came(now, message.root(), &cause),
-            Signal::Integrated => {
-                if self.state == State::Integration {
-                    self.enter(now, State::Finalizing(Finalizing::Halting), &cause);
-                    self.finalize(now);
-                }
+            Signal::Started if *state == State::Starting => {
+                self.enter(State::Pending, cause);
+                self.member_join().announce();
             }
-            Signal::Finalized => {
-                if matches!(self.state, State::Finalizing(_)) {
-                    self.enter(now, State::Scheduling(Scheduling::Waiting), &cause);
-                    self.all_joined(now);
-                    // Who decided before may not have written it down; without it all is
-                    // planned on this node, which takes nothing any more, again and again.
-                    if self.leaving {
-                        self.ask_to_leave(now);
-                    }
-                    if !self.options.transition_delay.is_zero() {
-                        self.timers.arm(Timer::Delay, now.mono + self.options.transition_delay);
-                    }
-                    self.schedule(now);
-                }
+            Signal::DcTimeout | Signal::Elect(_) if state.is_running() => {
+                self.enter(State::Election, cause);
+                self.election.vote(&self.rt, &self.fsm, &self.nodes);
             }
-            Signal::Calculate(_) => self.calculate(now, &cause),
-            Signal::Calculated(reply) => {
-                if matches!(self.state, State::Scheduling(_)) {
-                    self.enter(now, State::Transition, &cause);
-                    self.carry_out(now, &reply);
-                }
+            Signal::ElectionWon if *state == State::Election => {
+                self.enter(State::Integration, cause);
+                self.take_over();
+                self.dc_join().offer_all();
             }
-            Signal::Done => {
-                if self.state == State::Transition {
-                    self.enter(now, State::Idle, &cause);
-                }
+            Signal::ElectionLost if state.is_running() => {
+                self.enter(State::Pending, cause);
+                self.rt.arm(Timer::DcDeadtime, self.options.dc_deadtime);
             }
-            Signal::Leave => self.leave(now, &cause),
-            Signal::Stop => self.stop(now, &cause),
+            Signal::JoinOffer(offer) => self.on_join_offer(offer.root(), cause),
+            Signal::JoinResult(result) => self.on_join_result(result.root()),
+            Signal::NodeJoin(name) => self.on_node_join(name.as_deref(), cause),
+            Signal::FencedNodeActive(name) => {
+                self.on_node_join(Some(&name), cause);
+                self.dc_join().limit_wait_for_fenced(&name);
+            }
+            Signal::JoinRequest(request) => self.on_join_request(request.root(), cause),
+            Signal::JoinConfirm(message) => self.on_join_confirm(message.root(), cause),
+            Signal::Integrated if *state == State::Integration => {
+                self.enter(State::Finalizing(Finalizing::AwaitingTransition), cause);
+                self.dc_join().finalize();
+            }
+            Signal::Finalized if matches!(state, State::Finalizing(_)) => self.on_finalized(cause),
+            Signal::Calculate(_) => self.on_calculate(cause),
+            Signal::Calculated(reply) if matches!(state, State::Scheduling(_)) => {
+                self.enter(State::Transition, cause);
+                self.transition.start(&mut self.rt, reply.root());
+            }
+            Signal::TransitionComplete if *state == State::Transition => {
+                self.enter(State::Idle, cause);
+            }
+            Signal::Shutdown if state.is_running() => {
+                shutdown::request_approval(&mut self.rt, &self.fsm, &mut self.nodes);
+            }
+            Signal::Shutdown | Signal::Stop if !self.fsm.is_stopping() => {
+                self.enter(State::Stopping(Stopping::Resources), cause);
+                self.resign();
+                self.advance_shutdown();
+            }
+            // The signal has no meaning in this state.
+            _ => {}
         }
     }
 
-    /// Enters a state, and does what that means whatever the cause.
-    pub(crate) fn enter(&mut self, now: Now, next: State, cause: &str) {
-        let last = std::mem::replace(&mut self.state, next);
-        if last.is(&self.state) {
+    /// Enters a state, with the actions that do not depend on the cause.
+    fn enter(&mut self, next: State, cause: &str) {
+        if !self.fsm.enter(&mut self.rt, next, cause) {
             return;
         }
-        let (from, to) = (last.name(), self.state.name());
-        let level = last.loudness(&self.state);
-        self.log(level, format!("State transition {from} -> {to} | input={cause}"));
-        if self.state != State::Election
-            && let Some(election) = &mut self.election
-        {
-            election.stop_timeout();
+        let Self { rt, options, .. } = self;
+        let state = self.fsm.state();
+        if *state != State::Election {
+            self.election.stop_timeout();
+        }
+        if *state != State::Pending {
+            rt.disarm(Timer::DcDeadtime);
         }
         for timer in [Timer::Integration, Timer::Finalization, Timer::Recheck] {
-            self.timers.disarm(timer);
+            rt.disarm(timer);
         }
-        if self.state != State::Pending {
-            self.timers.disarm(Timer::Dc);
-        }
-        match self.state {
+        match state {
             State::Pending => {
-                self.resign(now);
-                self.forget_dc();
+                self.resign();
+                self.fsm.unset_dc(&mut self.rt);
             }
-            State::Election => self.forget_dc(),
-            State::Integration => {
-                self.timers.arm(Timer::Integration, now.mono + self.options.integration_timeout);
+            State::Election => self.fsm.unset_dc(rt),
+            State::Integration => rt.arm(Timer::Integration, options.integration_timeout),
+            State::Finalizing(_) => rt.arm(Timer::Finalization, options.finalization_timeout),
+            State::Member => {
+                self.fencing.clear_unrecorded();
+                self.repeat_shutdown_request();
             }
-            State::Finalizing(_) => {
-                self.timers.arm(Timer::Finalization, now.mono + self.options.finalization_timeout);
-            }
-            State::Member | State::Idle => {
-                if self.state == State::Member {
-                    self.fencing.forget_all_pending();
-                } else {
-                    self.wait_for_recheck(now);
-                }
-                // Whoever decides now may not know of it.
-                if self.leaving {
-                    self.ask_to_leave(now);
-                }
+            State::Idle => {
+                scheduling::arm_recheck(rt, options, &self.transition);
+                self.repeat_shutdown_request();
             }
             State::Starting | State::Scheduling(_) | State::Transition | State::Stopping(_) => {}
         }
     }
 
-    fn begin(&mut self, now: Now, cause: &str) {
-        if self.state != State::Starting {
-            return;
+    fn take_over(&mut self) {
+        self.rt.log(Level::Info, "Taking over DC status for this partition");
+        self.fsm.set_is_dc(true);
+        self.fencing().record_earlier_fencing();
+        self.election.reset();
+        let Self { rt, options, cib, .. } = self;
+        cib.update(rt, CibRequest::local(Operation::Primary), "Making the local CIB primary");
+        let root = feature_set::root_with(self.fsm.feature_set());
+        cib.send(rt, CibRequest::modify("cib", &root), Purpose::Essential("Feature update"));
+        let mut values = vec![
+            ("have-watchdog", if rt.machine().has_sbd() { "true" } else { "false" }),
+            ("dc-version", VERSION),
+            ("cluster-infrastructure", "corosync"),
+        ];
+        let name = self.nodes.cluster_name().filter(|_| !options.has_cluster_name);
+        values.extend(name.map(|name| ("cluster-name", name)));
+        options.write(rt, cib, &values);
+        Options::query(rt, cib);
+        self.scheduler.connect(rt);
+    }
+
+    fn resign(&mut self) {
+        if self.fsm.set_is_dc(false) {
+            self.rt.log(Level::Info, "DC role released");
+            self.transition.discard();
+            self.scheduler.disconnect(&mut self.rt);
         }
-        self.enter(now, State::Pending, cause);
-        self.wait_for_dc(now);
-        self.announce(now);
-    }
-
-    /// Who decides has so long to make himself known.
-    pub(crate) fn wait_for_dc(&mut self, now: Now) {
-        self.timers.arm(Timer::Dc, now.mono + self.options.dc_deadtime);
-    }
-
-    pub(crate) fn nobody_decides(&mut self) {
-        self.log(Level::Info, "Election Trigger just popped: no DC made contact in time");
-        self.raise(Signal::NoDc);
-    }
-
-    fn elect(&mut self, now: Now, cause: &str) {
-        if !self.takes_part() {
-            return;
+        if self.cib.is_ready() {
+            let request = CibRequest::local(Operation::Secondary);
+            self.cib.update(&mut self.rt, request, "Making the local CIB secondary");
         }
-        self.enter(now, State::Election, cause);
-        self.vote(now);
     }
 
-    fn elected(&mut self, now: Now, cause: &str) {
-        if self.state != State::Election {
-            return;
+    fn on_join_offer(&mut self, offer: NodeRef<'_>, cause: &str) {
+        let from = offer.attr("src").unwrap_or_default();
+        if self.member_join().is_stray(from) {
+            let text = format!("Discarding join offer from {from}, which is not the DC");
+            return self.rt.log(Level::Info, text);
         }
-        self.enter(now, State::Integration, cause);
-        self.take_over(now);
-        self.offer_all(now);
-    }
-
-    /// Another is better. Who has decided until now lets go.
-    fn outvoted(&mut self, now: Now, cause: &str) {
-        if !self.takes_part() {
-            return;
-        }
-        self.enter(now, State::Pending, cause);
-        self.wait_for_dc(now);
-    }
-
-    fn offer_came(&mut self, now: Now, offer: ha_xml::NodeRef<'_>, cause: &str) {
-        if self.is_stray(offer) {
-            let from = offer.attr("src").unwrap_or_default();
-            return self.log(
-                Level::Info,
-                format!("Discarding join offer from {from}, which is not the DC"),
-            );
-        }
-        match self.state {
+        match self.fsm.state() {
             State::Starting | State::Stopping(_) => return,
-            // Who asks does not know that it is being found out who decides.
-            State::Election => return self.vote(now),
-            State::Member => self.enter(now, State::Pending, cause),
-            State::Pending => self.timers.disarm(Timer::Dc),
-            State::Integration
-            | State::Finalizing(_)
-            | State::Scheduling(_)
-            | State::Transition
-            | State::Idle => {}
+            // The sender has missed the election.
+            State::Election => return self.election.vote(&self.rt, &self.fsm, &self.nodes),
+            State::Member => self.enter(State::Pending, cause),
+            _ => {}
         }
-        if self.adopt_level(offer) {
-            self.offered(now, offer);
-            if self.state == State::Pending {
-                // He may go away before he answers.
-                self.wait_for_verdict(now);
-            }
+        self.member_join().on_offer(offer);
+    }
+
+    fn on_join_result(&mut self, result: NodeRef<'_>) {
+        let state = self.fsm.state();
+        if !matches!(state, State::Pending | State::Integration | State::Finalizing(_)) {
+            let text = format!("Ignoring a join result in state {}", state.name());
+            return self.rt.log(Level::Info, text);
+        }
+        if self.member_join().on_result(result) && !self.fsm.is_dc() {
+            self.enter(State::Member, "I_NOT_DC");
         }
     }
 
-    /// Joining takes as long as the DC gives all others to answer.
-    fn wait_for_verdict(&mut self, now: Now) {
-        let limit = self.options.integration_timeout + self.options.finalization_timeout;
-        self.timers.arm(Timer::Dc, now.mono + limit);
-    }
-
-    fn verdict_came(&mut self, now: Now, verdict: ha_xml::NodeRef<'_>) {
-        match self.state {
-            State::Pending | State::Integration | State::Finalizing(_) => self.judged(now, verdict),
-            State::Starting
-            | State::Election
-            | State::Member
-            | State::Scheduling(_)
-            | State::Transition
-            | State::Idle
-            | State::Stopping(_) => {
-                let text = format!("Ignoring a join result in state {}", self.state.name());
-                self.log(Level::Info, text);
-            }
+    fn on_node_join(&mut self, name: Option<&str>, cause: &str) {
+        if self.is_acting_dc() {
+            self.halt_transition("Peer Halt");
+            self.enter(State::Integration, cause);
+            self.dc_join().offer_new(name);
         }
     }
 
-    /// As the DC: somebody is new, and all begin anew with what they know.
-    fn newcomer(&mut self, now: Now, name: Option<&str>, cause: &str) {
-        if !self.leads_a_round() {
-            return;
-        }
-        if matches!(self.state, State::Idle | State::Transition) {
-            self.abort(now, Next::Wait, "Peer Halt", None);
-        }
-        self.enter(now, State::Integration, cause);
-        self.offer_new(now, name);
-    }
-
-    /// [CTRL-17] It may as well hang, and what ran there must not wait for that.
-    fn ask_the_fenced(&mut self, now: Now, name: &str, cause: &str) {
-        self.newcomer(now, Some(name), cause);
-        if self.state == State::Integration {
-            let node = self.number_of(name);
-            self.round.fenced.extend(node);
-            self.timers.arm(Timer::Fenced, now.mono + FENCED_ANSWERS);
+    fn on_join_request(&mut self, request: NodeRef<'_>, cause: &str) {
+        if *self.fsm.state() == State::Integration {
+            self.dc_join().on_request(request);
+        } else if self.is_acting_dc() {
+            self.enter(State::Integration, cause);
+            self.dc_join().offer_new(request.attr("src"));
         }
     }
 
-    fn request_came(&mut self, now: Now, request: ha_xml::NodeRef<'_>, cause: &str) {
-        if self.state == State::Integration {
-            return self.consider(now, request);
-        }
-        if self.leads_a_round() {
-            let from = request.attr("src").map(str::to_owned);
-            self.enter(now, State::Integration, cause);
-            self.offer_new(now, from.as_deref());
-        }
-    }
-
-    fn confirm_came(&mut self, now: Now, message: ha_xml::NodeRef<'_>, cause: &str) {
-        match self.state {
-            State::Integration | State::Finalizing(_) => self.confirmed(now, message),
-            State::Scheduling(_) | State::Transition | State::Idle => {
-                // Whose answer came too late has not joined.
-                let text = "Received a join confirmation after the round completed, starting a \
-                            new join round";
-                self.log(Level::Warning, text);
-                self.enter(now, State::Integration, cause);
-                self.offer_all(now);
-            }
-            State::Starting
-            | State::Pending
-            | State::Election
-            | State::Member
-            | State::Stopping(_) => {}
+    fn on_join_confirm(&mut self, message: NodeRef<'_>, cause: &str) {
+        if self.fsm.state().is_scheduling_cycle() {
+            let text = "Received a join confirmation after the round completed, starting a new \
+                        join round";
+            self.rt.log(Level::Warning, text);
+            self.start_round(cause);
+        } else if self.fsm.state().is_dc_state() {
+            self.dc_join().on_confirm(message);
         }
     }
 
-    /// Whether it is one of those who elect and are led.
-    fn takes_part(&self) -> bool {
-        match self.state {
-            State::Pending
-            | State::Member
-            | State::Election
-            | State::Integration
-            | State::Finalizing(_)
-            | State::Scheduling(_)
-            | State::Transition
-            | State::Idle => true,
-            State::Starting | State::Stopping(_) => false,
+    fn on_finalized(&mut self, cause: &str) {
+        self.enter(State::Scheduling(Scheduling::Waiting), cause);
+        self.dc_join().complete();
+        // Without the request, every transition would plan actions that this node refuses.
+        self.repeat_shutdown_request();
+        self.transition.start_delay(&mut self.rt);
+        self.scheduler().schedule();
+    }
+
+    fn on_calculate(&mut self, cause: &str) {
+        let is_between_calculations = matches!(self.fsm.state(), State::Idle | State::Transition);
+        if is_between_calculations && self.transition.is_complete() {
+            self.enter(State::Scheduling(Scheduling::Waiting), cause);
+        }
+        self.scheduler().schedule();
+    }
+
+    /// The CIB has a new feature set. The format of node states depends on it, so the DC has all
+    /// nodes join again. During an election, the winner does that anyway.
+    pub(super) fn on_feature_set(&mut self, raised: FeatureSet) {
+        let Self { rt, fsm, nodes, cib, .. } = self;
+        if feature_set::adopt_raised(rt, fsm, nodes, cib, raised) && self.is_acting_dc() {
+            self.halt_transition("Feature set raised");
+            self.start_round("feature set raised");
         }
     }
 
-    fn leads_a_round(&self) -> bool {
-        match self.state {
-            State::Integration
-            | State::Finalizing(_)
-            | State::Scheduling(_)
-            | State::Transition
-            | State::Idle => self.leading,
-            State::Starting
-            | State::Pending
-            | State::Election
-            | State::Member
-            | State::Stopping(_) => false,
+    pub(super) fn restart_round_if(&mut self, restart: Option<&RestartRound>) {
+        if restart.is_some() {
+            self.start_round("I_ELECTION_DC");
         }
     }
 
-    fn calculate(&mut self, now: Now, cause: &str) {
-        match self.state {
-            State::Idle | State::Transition => {
-                if !self.course.is_complete() {
-                    return;
-                }
-                self.enter(now, State::Scheduling(Scheduling::Waiting), cause);
-                self.schedule(now);
-            }
-            State::Scheduling(_) => self.schedule(now),
-            State::Starting
-            | State::Pending
-            | State::Election
-            | State::Member
-            | State::Integration
-            | State::Finalizing(_)
-            | State::Stopping(_) => {}
+    fn start_round(&mut self, cause: &str) {
+        self.enter(State::Integration, cause);
+        self.dc_join().offer_all();
+    }
+
+    /// Whether this node is the DC and no election is in progress.
+    fn is_acting_dc(&self) -> bool {
+        self.fsm.is_dc() && self.fsm.state().is_dc_state()
+    }
+
+    fn halt_transition(&mut self, reason: &'static str) {
+        if matches!(self.fsm.state(), State::Idle | State::Transition) {
+            self.abort(Abort::new(Next::Wait, reason));
         }
     }
 
-    fn leave(&mut self, now: Now, cause: &str) {
-        if self.state == State::Starting {
-            self.stop(now, cause);
-        } else if self.takes_part() {
-            self.ask_to_leave(now);
-        }
-    }
-
-    fn stop(&mut self, now: Now, cause: &str) {
-        if matches!(self.state, State::Stopping(_)) {
-            return;
-        }
-        self.enter(now, State::Stopping(Stopping::Resources), cause);
-        self.resign(now);
-        self.wind_down(now);
-    }
-
-    /// What the node's resources must know of us.
-    pub(crate) fn tell_standing(&mut self) {
-        let standing = Standing {
-            is_settled: matches!(
-                self.state,
-                State::Member | State::Scheduling(_) | State::Transition | State::Idle
-            ),
-            is_leaving: self.leaving,
-            has_no_primary: matches!(self.state, State::Election | State::Pending),
-            keeps_locks: self.options.shutdown_lock,
-            dc_level: if self.leading { self.level } else { self.dc_level }.to_string(),
+    /// Makes one pass over the transition graph. Returns false if none was needed.
+    pub(super) fn run_transition(&mut self) -> bool {
+        let limits = Limits {
+            local_name: self.nodes.local_name(),
+            active_nodes: self.nodes.cache().active(),
+            throttle: &self.throttle,
+            has_fencing_failed: &|node| self.fencing.has_failed(node),
         };
-        if let Some(resources) = &mut self.resources {
-            resources.set_standing(standing);
+        let Some(pass) = self.transition.pass(&self.fsm, limits) else { return false };
+        for order in &pass.orders {
+            match *order {
+                Order::Resource(index) => self.dispatcher().send_to_executor(index),
+                Order::Controller(index) => self.dispatcher().send_to_controller(index),
+                Order::Maintenance(index) => self.dispatcher().broadcast_maintenance(index),
+                Order::Fence(index) => self.fencing().request(index),
+                // The DC stops only after the rest of the graph has run.
+                Order::LocalShutdown => {
+                    self.abort(Abort::new(Next::Shutdown, "local shutdown").below(0));
+                }
+            }
         }
+        if let Some(next) = self.transition.finish_pass(&mut self.rt, pass) {
+            self.on_transition_end(next);
+        }
+        true
+    }
+
+    fn on_transition_end(&mut self, next: Next) {
+        match (next, self.fsm.state()) {
+            (Next::Shutdown, _) if self.fsm.is_shutting_down() => self.fsm.raise(Signal::Stop),
+            (Next::Shutdown, _) => {
+                let text = "We didn't ask to be shut down, yet the scheduler is telling us to";
+                self.rt.log(Level::Error, text);
+                self.rt.exit(Exit::Error);
+            }
+            (_, State::Finalizing(Finalizing::AwaitingTransition)) => self.dc_join().finalize(),
+            (Next::Restart, State::Transition) => {
+                self.transition.recalculate(&mut self.rt, &mut self.fsm, "Transition aborted");
+            }
+            (Next::Done | Next::Wait, State::Transition) => {
+                self.fsm.raise(Signal::TransitionComplete);
+            }
+            _ => {}
+        }
+    }
+
+    /// A new DC may not have seen this node's shutdown request.
+    fn repeat_shutdown_request(&mut self) {
+        if self.fsm.is_shutting_down() {
+            shutdown::request_approval(&mut self.rt, &self.fsm, &mut self.nodes);
+        }
+    }
+
+    pub(super) fn escalate_shutdown(&mut self) {
+        self.shutdown.escalate(&mut self.rt, &self.fsm);
+        self.abort(Abort::new(Next::Shutdown, "Shutdown Escalation"));
+        self.fsm.raise(Signal::Stop);
+    }
+
+    pub(super) fn advance_shutdown(&mut self) {
+        self.shutdown.advance(&mut self.rt, &mut self.fsm, &mut self.nodes, &mut self.executors);
     }
 }

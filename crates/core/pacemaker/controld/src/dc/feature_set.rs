@@ -1,164 +1,168 @@
-//! The feature set that the cluster speaks, and how an administrator raises it
-//! (`docs/spec/feature-level.md`).
+//! Raises the cluster's feature set at an administrator's request (`docs/spec/feature-level.md`).
 
-use cib::{CallOptions, Level as Feature, Operation};
+use std::fmt;
+
 use ha_xml::{Document, NodeRef};
-use sansio::Now;
+use pcmk_types::FeatureSet;
 use sansio::edge::Level;
-use transition::Next;
 
-use crate::Controller;
-use crate::join::may_join;
-use crate::manager::{Ask, Purpose};
-use crate::note::element;
-use crate::roster::Join;
-use crate::state::State;
+use crate::fsm::Fsm;
+use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
+use crate::message::CrmMessage;
+use crate::nodes::status::is_cluster_node;
+use crate::nodes::{JoinPhase, Nodes};
+use crate::runtime::Runtime;
+use crate::xml::{element, set_root};
 
-impl Controller {
-    /// The cluster's feature set is what its CIB says, until a DC says something else.
-    pub(crate) fn level_read(&mut self, _: Now, cib: Option<NodeRef<'_>>) {
-        if let Some(level) = cib.and_then(|cib| cib.attr("crm_feature_set")) {
-            let level = Feature::parse(level);
-            self.level = level.clamp(Feature::LOWEST, self.config.feature_limit);
-            self.dc_level = self.level;
-        }
-    }
+/// Why the feature set was not raised.
+#[derive(Debug)]
+enum RaiseError {
+    InProgress,
+    NoNodeList,
+    DcChanged,
+    /// Nodes that prevent it, each with its highest feature set if it has joined.
+    Nodes(Vec<(String, Option<FeatureSet>)>),
+    /// The CIB manager's description of the error.
+    Update(String),
+}
 
-    /// [CTRL-5] As the DC: an administrator wants all to speak what this release can.
-    pub(crate) fn asked_to_raise(&mut self, now: Now, request: Document) {
-        let (level, limit) = (self.level, self.config.feature_limit);
-        if level >= limit {
-            return self.answer_raise(now, request.root(), Ok(level));
-        }
-        if self.raising.is_some() {
-            let why = "another request to raise it is in progress".to_owned();
-            return self.answer_raise(now, request.root(), Err(why));
-        }
-        self.raising = Some(request);
-        let options = CallOptions::SCOPE_LOCAL;
-        let ask = Ask { section: Some("nodes"), options, ..Ask::new(Operation::Query) };
-        self.ask(now, ask, Purpose::Followers);
-    }
-
-    /// Every node that the CIB knows must be able to follow.
-    pub(crate) fn followers_read(&mut self, now: Now, rc: i32, list: Option<NodeRef<'_>>) {
-        let Some(request) = self.raising.take() else { return };
-        let limit = self.config.feature_limit;
-        let answer = match list.filter(|_| rc >= 0) {
-            None => Err("the node list could not be read from the CIB".to_owned()),
-            Some(_) if !self.leading => {
-                Err("the DC changed during the request; try again".to_owned())
+impl fmt::Display for RaiseError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::InProgress => f.write_str("another request to raise it is in progress"),
+            Self::NoNodeList => f.write_str("the node list could not be read from the CIB"),
+            Self::DcChanged => f.write_str("the DC changed during the request; try again"),
+            Self::Update(error) => write!(f, "the CIB update failed: {error}"),
+            Self::Nodes(nodes) => {
+                let advice = nodes.iter().map(|(name, max)| match max {
+                    None => format!("{name} has not joined the cluster: start it or remove it"),
+                    Some(max) => format!("{name} supports only feature set {max}: upgrade it"),
+                });
+                f.write_str(&advice.collect::<Vec<_>>().join("; "))
             }
-            Some(list) => match self.hindrances(limit, list) {
-                hindrances if hindrances.is_empty() => Ok(()),
-                hindrances => Err(hindrances.join("; ")),
-            },
-        };
-        if let Err(why) = answer {
-            return self.answer_raise(now, request.root(), Err(why));
         }
-        let text = format!("Raising the cluster's feature set from {} to {limit}", self.level);
-        self.log(Level::Notice, text);
-        let user = request.root().attr("crm_user").map(str::to_owned);
-        let level = limit.to_string();
-        let cib = element("cib", &[("crm_feature_set", &level)]);
-        let ask = Ask { user: user.as_deref(), ..Ask::modify("cib", &cib) };
-        self.raising = Some(request);
-        self.ask(now, ask, Purpose::Raised);
+    }
+}
+
+/// Each method returns the response to the client, once there is one.
+#[derive(Debug, Default)]
+pub(crate) struct FeatureSetRaise {
+    request: Option<Document>,
+}
+
+impl FeatureSetRaise {
+    /// [CTRL-5] Handles `raise_feature_set`.
+    pub(crate) fn on_request(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        cib: &mut CibLink,
+        request: Document,
+    ) -> Option<CrmMessage> {
+        if fsm.feature_set() >= fsm.max_feature_set() {
+            return Some(response(fsm, &request, Ok(fsm.feature_set())));
+        }
+        if self.request.is_some() {
+            return Some(response(fsm, &request, Err(RaiseError::InProgress)));
+        }
+        self.request = Some(request);
+        cib.send(rt, CibRequest::query("nodes"), Purpose::NodesForRaise);
+        None
     }
 
-    /// The CIB says so now, or refuses it.
-    pub(crate) fn raised(&mut self, now: Now, rc: i32) {
-        let Some(request) = self.raising.take() else { return };
-        let answer = match rc {
-            0.. => Ok(self.config.feature_limit),
-            _ => Err(format!("the CIB update failed: {}", ha_types::codes::LegacyCode(rc).text())),
+    /// Updates the CIB if every configured node supports the new feature set.
+    pub(crate) fn on_node_list(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        nodes: &Nodes,
+        cib: &mut CibLink,
+        reply: &CibReply,
+    ) -> Option<CrmMessage> {
+        let request = self.request.take()?;
+        let (current, max) = (fsm.feature_set(), fsm.max_feature_set());
+        let checked = match reply.output().filter(|_| reply.is_ok()) {
+            None => Err(RaiseError::NoNodeList),
+            Some(_) if !fsm.is_dc() => Err(RaiseError::DcChanged),
+            Some(list) => check_nodes(nodes, list, max),
         };
-        self.answer_raise(now, request.root(), answer);
+        if let Err(error) = checked {
+            return Some(response(fsm, &request, Err(error)));
+        }
+        rt.log(Level::Notice, format!("Raising the cluster's feature set from {current} to {max}"));
+        let root = root_with(max);
+        let user = request.root().attr("crm_user");
+        let update = CibRequest { user, ..CibRequest::modify("cib", &root) };
+        cib.send(rt, update, Purpose::RaiseFeatureSet);
+        self.request = Some(request);
+        None
     }
 
-    fn answer_raise(&mut self, now: Now, request: NodeRef<'_>, answer: Result<Feature, String>) {
-        let level = self.level.to_string();
-        let mut said = element("feature_set", &[("level", &level)]);
-        let root = said.root().id();
-        let (name, value) = match answer {
-            Ok(level) => ("level", level.to_string()),
-            Err(why) => ("refused", why),
-        };
-        crate::note::set(&mut said, root, name, &value);
-        self.answer(now, request, &said);
+    pub(crate) fn on_updated(&mut self, fsm: &Fsm, reply: &CibReply) -> Option<CrmMessage> {
+        let request = self.request.take()?;
+        let failure = || RaiseError::Update(reply.error());
+        let result = reply.is_ok().then(|| fsm.max_feature_set()).ok_or_else(failure);
+        Some(response(fsm, &request, result))
     }
+}
 
-    /// Nodes that cannot speak this, or cannot be asked, each with what to do.
-    fn hindrances(&self, wanted: Feature, list: NodeRef<'_>) -> Vec<String> {
-        let is_member =
-            |node: &NodeRef<'_>| node.is("node") && node.attr("type").is_none_or(|t| t == "member");
-        let hindrance = |node: NodeRef<'_>| {
-            let name = node.attr("uname").unwrap_or_default();
-            let number = node.xml_id().and_then(|id| id.parse().ok()).unwrap_or(0);
-            let standing = self.roster.get(number);
-            let has_joined = self.is_active(number) && standing.join == Join::Confirmed;
-            match standing.limit.filter(|_| has_joined) {
-                None => Some(format!("{name} has not joined the cluster: start it or remove it")),
-                Some(limit) if limit < wanted => {
-                    Some(format!("{name} supports only feature set {limit}: upgrade it"))
-                }
-                Some(_) => None,
-            }
-        };
-        list.elements().filter(is_member).filter_map(hindrance).collect()
-    }
+/// The update of the `<cib>` element that sets a feature set.
+pub(crate) fn root_with(feature_set: FeatureSet) -> Document {
+    element("cib", &[("crm_feature_set", &feature_set.to_string())])
+}
 
-    /// Who is older ends when he is asked to join, and only his own log would say why.
-    pub(crate) fn warn_of_older(&mut self, message: NodeRef<'_>) {
-        let (Some(name), Some(theirs)) = (message.attr("src"), message.attr("version")) else {
-            return;
-        };
-        if !may_join(&self.level.to_string(), theirs) {
-            let text = format!(
-                "Node {name} cannot join: its feature set {theirs} is incompatible with the \
-                 cluster's ({}). Upgrade the node",
-                self.level
-            );
-            self.log(Level::Warning, text);
-        }
+/// Adopts the feature set of the local CIB at startup. It applies until a DC makes an offer.
+pub(crate) fn adopt_initial(fsm: &mut Fsm, reply: &CibReply) {
+    if let Some(text) = reply.output().and_then(|cib| cib.attr("crm_feature_set")) {
+        fsm.set_feature_set(FeatureSet::parse(text));
+        fsm.set_dc_feature_set(fsm.feature_set());
     }
+}
 
-    /// The CIB says that the cluster speaks a higher feature set from now on. All learn it by
-    /// the same change: whoever is DC next does not go back.
-    pub(crate) fn follow_level(&mut self, now: Now, told: &str) {
-        let told = Feature::parse(told);
-        if told <= self.level || told > self.config.feature_limit {
-            return;
-        }
-        let last = self.level;
-        let cannot = |node: &u32| self.roster.get(*node).limit.is_some_and(|limit| limit < told);
-        if self.leading && self.roster.at(Join::Confirmed).iter().any(cannot) {
-            let text = format!("Keeping feature set {last}: not all nodes support {told}");
-            self.log(Level::Warning, text);
-            let last = last.to_string();
-            let cib = element("cib", &[("crm_feature_set", &last)]);
-            return self.change(now, Ask::modify("cib", &cib), "Feature update");
-        }
-        self.level = told;
-        self.log(Level::Notice, format!("The cluster's feature set is now {told} (was {last})"));
-        if !self.leading {
-            return;
-        }
-        match self.state {
-            State::Idle | State::Transition => {
-                self.abort(now, Next::Wait, "Feature set raised", None);
-            }
-            State::Scheduling(_) | State::Integration | State::Finalizing(_) => {}
-            // Whoever is elected asks all.
-            State::Starting
-            | State::Pending
-            | State::Member
-            | State::Election
-            | State::Stopping(_) => return,
-        }
-        // What nodes say of themselves depends on it.
-        self.enter(now, State::Integration, "feature set raised");
-        self.offer_all(now);
+/// Adopts a feature set that was raised in the CIB, and returns whether it did. All nodes see the
+/// same update, so that no later DC goes back to the old one.
+pub(crate) fn adopt_raised(
+    rt: &mut Runtime,
+    fsm: &mut Fsm,
+    nodes: &Nodes,
+    cib: &mut CibLink,
+    raised: FeatureSet,
+) -> bool {
+    let previous = fsm.feature_set();
+    if raised <= previous || raised > fsm.max_feature_set() {
+        return false;
     }
+    let roster = nodes.roster();
+    let is_too_old = |node: u32| roster.get(node).max_feature_set.is_some_and(|max| max < raised);
+    if fsm.is_dc() && roster.in_phase(JoinPhase::Confirmed).into_iter().any(is_too_old) {
+        let text = format!("Keeping feature set {previous}: not all nodes support {raised}");
+        rt.log(Level::Warning, text);
+        cib.update(rt, CibRequest::modify("cib", &root_with(previous)), "Feature update");
+        return false;
+    }
+    fsm.set_feature_set(raised);
+    rt.log(Level::Notice, format!("The cluster's feature set is now {raised} (was {previous})"));
+    true
+}
+
+fn check_nodes(nodes: &Nodes, list: NodeRef<'_>, wanted: FeatureSet) -> Result<(), RaiseError> {
+    let blocking = list.elements().filter(|entry| is_cluster_node(*entry)).filter_map(|entry| {
+        let node = entry.xml_id().and_then(|id| id.parse().ok()).unwrap_or(0);
+        let record = nodes.roster().get(node);
+        let has_joined = nodes.is_active(node) && record.join == JoinPhase::Confirmed;
+        let max = record.max_feature_set.filter(|_| has_joined);
+        let name = entry.attr("uname").unwrap_or_default();
+        max.is_none_or(|max| max < wanted).then(|| (name.to_owned(), max))
+    });
+    let blocking: Vec<_> = blocking.collect();
+    if blocking.is_empty() { Ok(()) } else { Err(RaiseError::Nodes(blocking)) }
+}
+
+fn response(fsm: &Fsm, request: &Document, result: Result<FeatureSet, RaiseError>) -> CrmMessage {
+    let feature_set = *result.as_ref().unwrap_or(&fsm.feature_set());
+    let mut data = element("feature_set", &[("level", &feature_set.to_string())]);
+    if let Err(error) = result {
+        set_root(&mut data, "refused", &error.to_string());
+    }
+    CrmMessage::response(request.root(), fsm.feature_set(), &data)
 }

@@ -1,487 +1,300 @@
-//! The DC's side.
+//! The DC's side of a join round. The DC takes part in its own round like any other node.
+//!
+//! ```text
+//!   DC     offer ──▶            ──▶ best CIB to all ──▶ result ──▶
+//!   node          ◀── request                                   ◀── confirm, with its history
+//! ```
+//!
+//! This file has the offers and requests (integration), and `finalize` has the rest.
+
+mod admission;
+mod finalize;
 
 use std::time::Duration;
 
-use cib::{CallOptions, Operation};
-use ha_xml::{Document, NodeRef};
-use messages::{Kind, Peer, State as Presence};
+use cib::CallOptions;
+use ha_xml::NodeRef;
+use messages::{Peer, State as Presence};
+use pcmk_types::FeatureSet;
 use sansio::edge::Level;
-use sansio::{Now, mutant};
-use transition::Next;
+use sansio::mutant;
 
-use super::{Best, FEATURE_LIMIT, may_join};
-use crate::Controller;
-use crate::daemon::Timer;
-use crate::manager::{Ask, Purpose, transaction};
-use crate::membership::NodeUpdate;
-use crate::note::{Heading, Note, data, element, system};
-use crate::roster::{Expected, Join};
-use crate::state::{Finalizing, Signal, State};
+use self::admission::Admission;
+pub(crate) use self::finalize::RestartRound;
+use super::transition::{Abort, Transition};
+use crate::executors::Executors;
+use crate::fsm::{Finalizing, Fsm, Signal, State};
+use crate::join::FEATURE_LIMIT;
+use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
+use crate::message::{CrmMessage, Header, system};
+use crate::nodes::{Expected, JoinPhase, Nodes};
+use crate::options::Options;
+use crate::runtime::{Runtime, Timer};
 
-/// What is older than our own: no failure of the node that it came from.
-const OLD_DATA: i32 = -205;
-/// Our CIB manager knows no other on that node: "node not found", "no route to host".
-const UNREACHED: [i32; 2] = [-214, -113];
-/// How often and how soon a CIB is asked for again that could not be reached.
-const SYNC_ATTEMPTS: u32 = 30;
-const SYNC_RETRY: Duration = Duration::from_secs(1);
-/// Nodes that a DC has known.
-const KNOWN: &str = "//node_state[@in_ccm]";
-/// Who is older is not told that he may not join: he would not understand it.
-const TOLD_FROM: cib::Level = cib::Level::new(3, 17, 0);
+/// How long a fenced node has to answer its offer. Later it joins in a round of its own.
+const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
 
-impl Controller {
-    /// All nodes are asked, in a new round.
-    pub(crate) fn offer_all(&mut self, now: Now) {
-        self.round.id = self.round.id.checked_add(1).unwrap_or(1);
-        self.log(Level::Debug, format!("Starting new join round join-{}", self.round.id));
-        self.roster.restart();
-        self.round.best = None;
-        self.forget_dc();
-        for peer in self.peers() {
-            self.offer(now, &peer, false);
-        }
-        if !self.lost_with_the_last().is_empty() {
-            let options = CallOptions::XPATH.with(CallOptions::SCOPE_LOCAL);
-            let ask = Ask { section: Some(KNOWN), options, ..Ask::new(Operation::Query) };
-            self.ask(now, ask, Purpose::Expectations);
-        }
-        self.log_outstanding();
+#[derive(Debug, Default)]
+pub(crate) struct JoinRound {
+    id: i32,
+    admission: Admission,
+    /// Nodes that got an offer although they were fenced.
+    fenced: Vec<u32>,
+    /// Consecutive rounds in which the node with the best CIB was unreachable.
+    sync_retries: u32,
+    /// The membership for which the offers were made.
+    offered_membership: u64,
+    /// The latest membership for which new offers were requested.
+    noticed_membership: u64,
+}
+
+impl JoinRound {
+    /// A node whose CIB could not be synchronized gets another chance after it has left.
+    pub(crate) fn on_node_left(&mut self, name: &str) {
+        self.admission.clear_failed_sync(name);
     }
 
-    /// A node is asked that is new, or all that take no part if it is not known
-    /// which one is; and this node with it, whose CIB counts, too.
-    pub(crate) fn offer_new(&mut self, now: Now, newcomer: Option<&str>) {
-        let peers = self.peers();
-        let Some(newcomer) = newcomer else {
-            for peer in &peers {
-                self.offer(now, peer, true);
-            }
-            self.check_join(now);
-            return;
-        };
-        let own = self.own_name().to_owned();
-        for name in [newcomer, own.as_str()] {
-            if let Some(peer) = peers.iter().find(|peer| is_named(peer, name)) {
-                self.offer(now, peer, false);
-            }
-            if own.eq_ignore_ascii_case(newcomer) {
-                break;
-            }
-        }
-        self.abort(now, Next::Restart, "Node join", None);
-        self.log_outstanding();
-    }
-
-    fn offer(&mut self, now: Now, peer: &Peer, only_new: bool) {
-        let Some(node) = peer.node else { return };
-        let join = self.round.id;
-        let Some(name) = peer.name.as_deref().filter(|_| peer.is_active()) else {
-            let label = peer.name.as_deref().unwrap_or("with unknown name");
-            let text = format!("Not making join-{join} offer to inactive node {label}");
-            self.log(Level::Info, text);
-            return;
-        };
-        self.round.membership = self.membership.seq;
-        let standing = self.roster.get(node.0).join;
-        if only_new && standing > Join::None {
+    /// Raises the signal for the next phase if no node is outstanding, or for new offers if the
+    /// membership has changed.
+    pub(crate) fn check(&mut self, fsm: &mut Fsm, nodes: &Nodes, cib: &CibLink) {
+        if !fsm.is_dc() {
             return;
         }
-        self.set_join(node.0, Join::None);
-        let level = self.level.to_string();
-        let offer = self.for_member(now, "join_offer", name).with("crm_feature_set", &level);
-        self.log(Level::Info, format!("Sending join-{join} offer to {name}"));
-        self.tell(now, name, Kind::CRMD, &offer);
-        self.set_join(node.0, Join::Welcomed);
-    }
-
-    /// Nodes that this one saw leave without a word, and of which no DC has told it.
-    fn lost_with_the_last(&self) -> Vec<u32> {
-        let peers = self.peers().into_iter().filter(|peer| peer.state == Some(Presence::Lost));
-        let nodes = peers.filter_map(|peer| peer.node).map(|node| node.0);
-        nodes.filter(|node| self.roster.get(*node).expected.is_none()).collect()
-    }
-
-    /// [CTRL-35] Of who was lost with the last DC the CIB says what that one expected. Where it
-    /// says nothing there was none, and the node may decide for itself by now. What it says of
-    /// who was lost with its controller may be from before that one came: nobody had taken it in
-    /// yet, and it decides for itself, too.
-    pub(crate) fn expectations_found(&mut self, found: Option<NodeRef<'_>>) {
-        let all =
-            found.into_iter().flat_map(|root| std::iter::once(root).chain(root.descendants()));
-        let states = all.filter(|node| node.is_element() && node.is("node_state"));
-        let known: Vec<u32> = states.filter_map(|state| state.xml_id()?.parse().ok()).collect();
-        for node in self.lost_with_the_last() {
-            if mutant::active("CTRL-35/remove") {
-                self.expect(node, Expected::Down);
-                continue;
-            }
-            let is_told = known.contains(&node) && !self.roster.get(node).vanished;
-            if !is_told && !mutant::active("CTRL-35/weaken") {
-                self.expect(node, Expected::Member);
-            }
-        }
-    }
-
-    /// A message of the DC about the present round.
-    fn for_member(&mut self, now: Now, task: &str, name: &str) -> Note {
-        let heading = Heading { task, to: system::CONTROLLER, from: system::DC, host: Some(name) };
-        let leaving = if self.leaving { "true" } else { "false" };
-        let join = self.round.id.to_string();
-        self.request(now, heading).with("join_id", &join).with("dc-leaving", leaving)
-    }
-
-    fn log_outstanding(&mut self) {
-        let (join, count) = (self.round.id, self.roster.count(Join::Welcomed));
-        let text = format!("Waiting on join-{join} requests from {count} outstanding nodes");
-        self.log(Level::Info, text);
-    }
-
-    /// [CTRL-10] A node wants to join.
-    pub(crate) fn consider(&mut self, now: Now, request: NodeRef<'_>) {
-        let Some((node, name)) = self.sender(request) else {
-            return self.log(Level::Error, "Ignoring invalid join request without node name");
-        };
-        let round = self.round.id;
-        let join = request.attr("join_id").and_then(|text| text.parse::<i32>().ok());
-        if join != Some(round) && !mutant::active("CTRL-10/remove") {
-            let text =
-                format!("Ignoring join request from {name}: the current round is join-{round}");
-            self.log(Level::Debug, text);
-            self.check_join(now);
-            return;
-        }
-        let limit = request.attr(FEATURE_LIMIT).or(request.attr("crm_feature_set"));
-        self.roster.entry(node).limit = limit.map(cib::Level::parse);
-        match self.refusal(node, &name, request) {
-            None => {
-                self.set_join(node, Join::Integrated);
-                self.expect(node, Expected::Member);
-            }
-            Some(why) => {
-                let text = format!("Rejecting join-{round} request from node {name} because {why}");
-                self.log(Level::Error, text);
-                let level = cib::Level::parse(request.attr("crm_feature_set").unwrap_or_default());
-                let told = level >= TOLD_FROM;
-                self.set_join(node, if told { Join::Nack } else { Join::NackQuiet });
-                self.expect(node, Expected::Banned);
-            }
-        }
-        self.check_join(now);
-    }
-
-    /// [CTRL-15] Why a node may not join, or nothing; its CIB counts from now on.
-    fn refusal(&mut self, node: u32, name: &str, request: NodeRef<'_>) -> Option<String> {
-        if let Some(round) = self.round.failed.get(&name.to_ascii_lowercase()) {
-            return Some(format!("we failed to sync its CIB in join-{round}"));
-        }
-        if !self.is_active(node) {
-            return Some("it is not active".into());
-        }
-        let Some(tuple) = data(request) else {
-            return Some("its CIB generation is missing".into());
-        };
-        let theirs = request.attr("crm_feature_set").unwrap_or_default();
-        let ours = self.level.to_string();
-        if !may_join(&ours, theirs) {
-            return Some(format!("feature set {theirs} is incompatible with ours ({ours})"));
-        }
-        let number = |name: &str| tuple.attr(name).and_then(|text| text.parse().ok()).unwrap_or(-1);
-        let version = [number("admin_epoch"), number("epoch"), number("num_updates")];
-        let is_own = self.own_name().eq_ignore_ascii_case(name);
-        let better = self.round.best.as_ref().is_none_or(|best| {
-            is_newer(version, best.version) || (version == best.version && is_own)
-        });
-        if better {
-            let schema = tuple.attr("validate-with").unwrap_or("none");
-            if !is_schema(schema) {
-                return Some(format!("its CIB uses the unknown schema version {schema}"));
-            }
-            self.round.best = Some(Best { node: name.to_owned(), version });
-        }
-        None
-    }
-
-    /// [CTRL-14] All have answered: the best CIB goes to all.
-    pub(crate) fn finalize(&mut self, now: Now) {
-        let join = self.round.id;
-        let refused = self.roster.count(Join::Nack) + self.roster.count(Join::NackQuiet);
-        let count = self.roster.count(Join::Integrated) + refused;
-        if self.roster.count(Join::Welcomed) > 0 {
-            return;
-        }
-        // Also where nobody is to join: the scheduler must not be asked while the
-        // result of an action is unknown, or the action is done a second time.
-        let goes_on =
-            mutant::active("CTRL-14/remove") || (mutant::active("CTRL-14/weaken") && count == 0);
-        if !self.course.is_complete() && !goes_on {
-            let text = format!("Delaying join-{join} finalization while transition in progress");
-            self.log(Level::Info, text);
-            self.state = State::Finalizing(Finalizing::Halting);
-            return self.abort(now, Next::Restart, "Node join", None);
-        }
-        if count == 0 {
-            self.state = State::Finalizing(Finalizing::Answering);
-            self.check_join(now);
-            return;
-        }
-        let own = self.own_name().to_owned();
-        let from = self.round.best.as_ref().map_or(own.clone(), |best| best.node.clone());
-        let is_own = from.eq_ignore_ascii_case(&own);
-        let level = if is_own { Level::Debug } else { Level::Notice };
-        let text = format!("Finalizing join-{join} for {count} nodes (sync'ing CIB from {from})");
-        self.log(level, text);
-        self.state = State::Finalizing(Finalizing::Syncing);
-        let ask = Ask { host: Some(&from), ..Ask::new(Operation::SyncAll) };
-        self.ask(now, ask, Purpose::Sync(from.clone()));
-    }
-
-    /// All have the same CIB, or it could not be had.
-    pub(crate) fn synced(&mut self, now: Now, from: &str, rc: i32) {
-        let join = self.round.id;
-        if !self.leading || self.state != State::Finalizing(Finalizing::Syncing) {
-            return self.log(
-                Level::Debug,
-                format!("Ignoring CIB sync result for join-{join}: no sync is pending"),
-            );
-        }
-        if rc < 0 {
-            return self.sync_failed(now, from, rc);
-        }
-        self.round.unreached = 0;
-        self.state = State::Finalizing(Finalizing::Answering);
-        let waiting = [Join::Integrated, Join::Nack, Join::NackQuiet];
-        let waiting: Vec<u32> = waiting.iter().flat_map(|join| self.roster.at(*join)).collect();
-        for node in waiting {
-            self.answer_request(now, node);
-        }
-        self.check_join(now);
-    }
-
-    /// [CTRL-16] A CIB that is of no use keeps its node out, for good. One that could not be
-    /// reached does not: its node may be gone, or its manager not yet among the others.
-    fn sync_failed(&mut self, now: Now, from: &str, rc: i32) {
-        let (join, why) = (self.round.id, ha_types::codes::LegacyCode(rc).text());
-        let level = if rc == OLD_DATA { Level::Warning } else { Level::Error };
-        self.log(level, format!("Could not sync CIB from {from} in join-{join}: {why}"));
-        let is_here = self.number_of(from).is_some_and(|node| self.is_active(node));
-        if is_here && UNREACHED.contains(&rc) && self.round.unreached < SYNC_ATTEMPTS {
-            self.round.unreached += 1;
-            self.state = State::Finalizing(Finalizing::Unreached);
-            return self.timers.arm(Timer::Finalization, now.mono + SYNC_RETRY);
-        }
-        if is_here && rc != OLD_DATA {
-            self.round.failed.insert(from.to_ascii_lowercase(), join);
-        }
-        self.begin_anew(now);
-    }
-
-    fn begin_anew(&mut self, now: Now) {
-        self.enter(now, State::Integration, "I_ELECTION_DC");
-        self.offer_all(now);
-    }
-
-    /// Tells a node whether it may join.
-    fn answer_request(&mut self, now: Now, node: u32) {
-        let Some(name) = self.name_of(node) else { return };
-        let (uuid, standing) = (node.to_string(), self.roster.get(node).join);
-        let entry = element("node", &[("id", &uuid), ("uname", &name)]);
-        self.change(
-            now,
-            Ask::modify("nodes", &entry),
-            format!("Update of the node entry for {name}"),
-        );
-        if standing == Join::NackQuiet {
-            return;
-        }
-        if !self.is_active(node) {
-            return self.expect(node, Expected::Pending);
-        }
-        let may = standing == Join::Integrated;
-        let verdict = self.for_member(now, "join_ack_nack", &name);
-        let verdict = verdict.with("join_ack_nack", if may { "true" } else { "false" });
-        self.tell(now, &name, Kind::CRMD, &verdict);
-        if may {
-            self.set_join(node, Join::Finalized);
-            self.expect(node, Expected::Member);
-        }
-    }
-
-    /// [CTRL-10] A node has joined and tells of its resources.
-    pub(crate) fn confirmed(&mut self, now: Now, message: NodeRef<'_>) {
-        let Some((node, name)) = self.sender(message) else { return };
-        let (round, standing) = (self.round.id, self.roster.get(node).join);
-        let join = message.attr("join_id").and_then(|text| text.parse::<i32>().ok());
-        if standing != Join::Finalized {
-            let text = format!(
-                "Ignoring out-of-sequence join-{round} confirmation from {name} (currently {} not \
-                 finalized)",
-                standing.name()
-            );
-            return self.log(Level::Info, text);
-        }
-        if join != Some(round) && !mutant::active("CTRL-10/weaken") {
-            let text = format!(
-                "Rejecting join confirmation from {name} because currently on join-{round}"
-            );
-            self.log(Level::Error, text);
-            return self.set_join(node, Join::Nack);
-        }
-        self.set_join(node, Join::Confirmed);
-        // What this node says of itself may have changed since.
-        let own = self.own_name().eq_ignore_ascii_case(&name).then(|| self.own_state()).flatten();
-        let state = own.or_else(|| data(message).map(Document::from_node));
-        let Some(state) = state.filter(|state| state.root().is("node_state")) else {
-            let text = format!("The join-{round} confirmation from {name} has no node history");
-            self.log(Level::Error, text);
-            return self.set_join(node, Join::Nack);
-        };
-        let xpath = self.history_path(&name);
-        let (deletion, update) = (Ask::delete(&xpath), Ask::modify("status", &state));
-        if self.level.has_transactions() {
-            // Nobody ever sees the node without what it runs.
-            let both = transaction(&[deletion, update]);
-            let options = CallOptions::SCOPE_LOCAL;
-            let data = Some(both.root());
-            let ask = Ask { data, options, ..Ask::new(Operation::CommitTransaction) };
-            self.ask(now, ask, Purpose::History(name));
-            return;
-        }
-        self.change(now, deletion, format!("Deletion of resource history of {name}"));
-        self.ask(now, update, Purpose::History(name));
-    }
-
-    /// Where the history of a node stands, but for resources that are kept for it
-    /// while it is shut down. Whether that has lasted too long the scheduler says.
-    fn history_path(&self, name: &str) -> String {
-        let state = format!("//node_state[@uname='{name}']");
-        if !self.options.shutdown_lock {
-            return format!("{state}/lrm");
-        }
-        format!(
-            "{state}//lrm_rsc_op|{state}//lrm_resource[not(@shutdown-lock) or @shutdown-lock=0]"
-        )
-    }
-
-    pub(crate) fn history_written(&mut self, now: Now, node: &str, rc: i32) {
-        if rc < 0 {
-            let (join, why) = (self.round.id, ha_types::codes::LegacyCode(rc).text());
-            let text = format!("join-{join} node history update for node {node} failed: {why}");
-            return self.fail(now, Level::Critical, text);
-        }
-        self.check_join(now);
-    }
-
-    /// Whether a round goes on: nothing has changed since the nodes were asked, and
-    /// nobody is waited for.
-    pub(crate) fn check_join(&mut self, _: Now) {
-        if !self.leading {
-            return;
-        }
-        if self.round.membership != self.membership.seq {
-            if self.round.noticed < self.membership.seq {
-                self.round.noticed = self.membership.seq;
-                self.signals.push_front(Signal::Newcomer(None));
+        let membership = nodes.membership_id();
+        if self.offered_membership != membership {
+            if self.noticed_membership < membership {
+                self.noticed_membership = membership;
+                fsm.raise_first(Signal::NodeJoin(None));
             }
             return;
         }
-        let nobody = |joins: &[Join]| joins.iter().all(|join| self.roster.count(*join) == 0);
-        match self.state {
-            State::Integration if nobody(&[Join::Welcomed]) => {
-                self.signals.push_front(Signal::Integrated);
+        let is_empty = |phase| nodes.roster().count(phase) == 0;
+        let outstanding = [JoinPhase::Welcomed, JoinPhase::Integrated, JoinPhase::Finalized];
+        match fsm.state() {
+            State::Integration if is_empty(JoinPhase::Welcomed) => {
+                fsm.raise_first(Signal::Integrated);
             }
-            State::Finalizing(Finalizing::Answering)
-                if nobody(&[Join::Welcomed, Join::Integrated, Join::Finalized])
-                    && !self.manager.has_changes_under_way() =>
+            State::Finalizing(Finalizing::Confirming)
+                if outstanding.into_iter().all(is_empty) && !cib.has_pending_updates() =>
             {
-                self.raise(Signal::Finalized);
+                fsm.raise(Signal::Finalized);
             }
             _ => {}
         }
     }
 
-    /// The time to answer is over: it goes on with those that did.
-    pub(crate) fn integration_is_late(&mut self) {
-        let silent = self.roster.at(Join::Welcomed);
-        if self.roster.count(Join::Integrated) == 0 {
-            let why = "no node responded to the join offer".to_owned();
-            return self.raise(Signal::Elect(why));
+    #[cfg(test)]
+    pub(crate) fn id(&self) -> i32 {
+        self.id
+    }
+}
+
+pub(crate) struct DcJoin<'a> {
+    pub(crate) round: &'a mut JoinRound,
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) fsm: &'a mut Fsm,
+    pub(crate) options: &'a Options,
+    pub(crate) nodes: &'a mut Nodes,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) executors: &'a mut Executors,
+    pub(crate) transition: &'a mut Transition,
+}
+
+impl DcJoin<'_> {
+    /// Starts a new round with all nodes.
+    pub(crate) fn offer_all(&mut self) {
+        self.round.id = self.round.id.checked_add(1).unwrap_or(1);
+        self.rt.log(Level::Debug, format!("Starting new join round join-{}", self.round.id));
+        self.nodes.roster_mut().reset_joins();
+        self.round.admission.start_round();
+        self.fsm.unset_dc(self.rt);
+        for peer in self.nodes.peers() {
+            self.offer(&peer, false);
         }
-        self.go_on_without(silent);
-        self.raise(Signal::Integrated);
+        if !self.lost_without_expectation().is_empty() {
+            let query = CibRequest::query("//node_state[@in_ccm]").with(CallOptions::XPATH);
+            self.cib.send(self.rt, query, Purpose::ExpectedStates);
+        }
+        self.log_outstanding();
     }
 
-    /// [CTRL-17] All others have their full time.
-    pub(crate) fn fenced_are_late(&mut self, now: Now) {
+    /// Adds a node to the round, or without a name every node that has not joined.
+    pub(crate) fn offer_new(&mut self, name: Option<&str>) {
+        let Some(name) = name else {
+            for peer in self.nodes.peers() {
+                self.offer(&peer, true);
+            }
+            return self.check();
+        };
+        // The DC joins again too, so that its own CIB is compared with the new node's.
+        let local = (!self.nodes.is_local(name)).then(|| self.nodes.local_name().to_owned());
+        for name in std::iter::once(name).chain(local.as_deref()) {
+            if let Some(peer) = self.nodes.peer_named(name).cloned() {
+                self.offer(&peer, false);
+            }
+        }
+        self.transition.abort(self.rt, self.fsm, Abort::restart("Node join"));
+        self.log_outstanding();
+    }
+
+    /// [CTRL-17] A fenced node may be hung, and the recovery of its resources must not wait for
+    /// the full integration timeout.
+    pub(crate) fn limit_wait_for_fenced(&mut self, name: &str) {
+        if *self.fsm.state() == State::Integration {
+            self.round.fenced.extend(self.nodes.id_of(name));
+            self.rt.arm(Timer::FencedJoin, FENCED_TIMEOUT);
+        }
+    }
+
+    /// [CTRL-35] For a node that was lost together with the previous DC, the CIB holds what that
+    /// DC expected. If the CIB has nothing, the node may be the DC of another partition, and must
+    /// be fenced. So must a node that was lost with a controller that no DC had admitted yet,
+    /// because its entry may be older than that controller.
+    pub(crate) fn on_expected_states(&mut self, reply: &CibReply) {
+        let root = reply.output();
+        let all = root.into_iter().flat_map(|root| std::iter::once(root).chain(root.descendants()));
+        let states = all.filter(|node| node.is_element() && node.is("node_state"));
+        let listed: Vec<u32> = states.filter_map(|state| state.xml_id()?.parse().ok()).collect();
+        for node in self.lost_without_expectation() {
+            let roster = self.nodes.roster_mut();
+            let is_reliable = listed.contains(&node) && !roster.get(node).lost_with_controller;
+            if mutant::active("CTRL-35/remove") {
+                roster.expect(node, Expected::Down);
+            } else if !is_reliable && !mutant::active("CTRL-35/weaken") {
+                roster.expect(node, Expected::Member);
+            }
+        }
+    }
+
+    /// An incompatible node exits when it gets an offer, and only its own log would say why.
+    pub(crate) fn warn_if_incompatible(&mut self, announcement: NodeRef<'_>) {
+        let ours = self.fsm.feature_set();
+        if let Some((name, theirs)) = announcement.attr("src").zip(announcement.attr("version"))
+            && !ours.accepts_joiner(FeatureSet::parse(theirs))
+        {
+            let text = format!(
+                "Node {name} cannot join: its feature set {theirs} is incompatible with the \
+                 cluster's ({ours}). Upgrade the node"
+            );
+            self.rt.log(Level::Warning, text);
+        }
+    }
+
+    /// [CTRL-10] Only a request of the current round counts.
+    pub(crate) fn on_request(&mut self, request: NodeRef<'_>) {
+        let Some((node, name)) = self.nodes.sender(request) else {
+            return self.rt.log(Level::Error, "Ignoring invalid join request without node name");
+        };
+        let round = self.round.id;
+        if !self.is_current_round(request) && !mutant::active("CTRL-10/remove") {
+            let text =
+                format!("Ignoring join request from {name}: the current round is join-{round}");
+            self.rt.log(Level::Debug, text);
+            return self.check();
+        }
+        let theirs = request.attr("crm_feature_set");
+        let max = request.attr(FEATURE_LIMIT).or(theirs).map(FeatureSet::parse);
+        self.nodes.roster_mut().set_max_feature_set(node, max);
+        let verdict = self.round.admission.admit(self.nodes, self.fsm.feature_set(), name, request);
+        let (phase, expected) = match verdict {
+            Ok(()) => (JoinPhase::Integrated, Expected::Member),
+            Err(why) => {
+                let text = format!("Rejecting join-{round} request from node {name} because {why}");
+                self.rt.log(Level::Error, text);
+                let understands = FeatureSet::parse_or_zero(theirs).has_join_nack();
+                (if understands { JoinPhase::Nack } else { JoinPhase::NackQuiet }, Expected::Banned)
+            }
+        };
+        self.set_phase(node, phase);
+        self.nodes.roster_mut().expect(node, expected);
+        self.check();
+    }
+
+    /// The round continues with the nodes that have answered.
+    pub(crate) fn on_integration_timeout(&mut self) {
+        if self.nodes.roster().count(JoinPhase::Integrated) == 0 {
+            return self.fsm.raise(Signal::Elect("no node responded to the join offer".to_owned()));
+        }
+        self.continue_without(self.nodes.roster().in_phase(JoinPhase::Welcomed));
+        self.fsm.raise(Signal::Integrated);
+    }
+
+    /// [CTRL-17] Only fenced nodes are dropped. All others keep their full timeout.
+    pub(crate) fn on_fenced_timeout(&mut self) {
         let mut silent = std::mem::take(&mut self.round.fenced);
-        silent.retain(|node| self.roster.get(*node).join == Join::Welcomed);
-        if self.state == State::Integration && !silent.is_empty() {
-            self.go_on_without(silent);
-            self.check_join(now);
+        silent.retain(|node| self.nodes.roster().get(*node).join == JoinPhase::Welcomed);
+        if *self.fsm.state() == State::Integration && !silent.is_empty() {
+            self.continue_without(silent);
+            self.check();
         }
     }
 
-    fn go_on_without(&mut self, silent: Vec<u32>) {
+    pub(crate) fn check(&mut self) {
+        self.round.check(self.fsm, self.nodes, self.cib);
+    }
+
+    fn offer(&mut self, peer: &Peer, only_if_new: bool) {
+        let Some(node) = peer.node.map(|node| node.0) else { return };
+        let round = self.round.id;
+        let Some(name) = peer.name.as_deref().filter(|_| peer.is_active()) else {
+            let name = peer.name.as_deref().unwrap_or("with unknown name");
+            let text = format!("Not making join-{round} offer to inactive node {name}");
+            return self.rt.log(Level::Info, text);
+        };
+        self.round.offered_membership = self.nodes.membership_id();
+        if only_if_new && self.nodes.roster().get(node).join > JoinPhase::None {
+            return;
+        }
+        let feature_set = self.fsm.feature_set().to_string();
+        let offer = self.message("join_offer", name).with("crm_feature_set", &feature_set);
+        self.rt.log(Level::Info, format!("Sending join-{round} offer to {name}"));
+        self.nodes.send(self.rt, name, &offer);
+        self.nodes.roster_mut().set_join(node, JoinPhase::Welcomed);
+    }
+
+    /// The nodes that this controller saw leave uncleanly while it was not the DC.
+    fn lost_without_expectation(&self) -> Vec<u32> {
+        let lost = self.nodes.iter().filter(|peer| peer.state == Some(Presence::Lost));
+        let ids = lost.filter_map(|peer| peer.node).map(|node| node.0);
+        ids.filter(|node| self.nodes.roster().get(*node).expected.is_none()).collect()
+    }
+
+    fn continue_without(&mut self, silent: Vec<u32>) {
         for node in silent {
-            let name = self.name_of(node).unwrap_or_else(|| node.to_string());
+            let name = self.nodes.name_of(node).unwrap_or_else(|| node.to_string());
             let text =
                 format!("Node {name} failed to respond to join offer, continuing without it");
-            self.log(Level::Warning, text);
-            self.set_join(node, Join::None);
+            self.rt.log(Level::Warning, text);
+            self.set_phase(node, JoinPhase::None);
         }
     }
 
-    pub(crate) fn finalization_is_late(&mut self, now: Now) {
-        if self.state == State::Finalizing(Finalizing::Unreached) {
-            return self.begin_anew(now);
-        }
-        let count = self.roster.count(Join::Finalized);
-        self.raise(Signal::Elect(format!("{count} nodes failed to confirm join")));
+    /// A message of the current round to one node.
+    fn message(&mut self, task: &str, node: &str) -> CrmMessage {
+        let header = Header { task, to: system::CONTROLLER, from: system::DC, host: Some(node) };
+        CrmMessage::request(self.rt, self.fsm, header)
+            .with("join_id", &self.round.id.to_string())
+            .with("dc-leaving", &self.fsm.is_shutting_down().to_string())
     }
 
-    /// All have joined: the CIB says how the nodes are, and whether we may act.
-    pub(crate) fn all_joined(&mut self, now: Now) {
-        self.write_nodes(now, NodeUpdate::ALL);
-        self.write_quorum(now);
-        let (active, joined) = (self.cluster.peers().active(), self.roster.count(Join::Confirmed));
-        if joined < active {
-            let text = format!("Only {joined} of {active} active cluster nodes fully joined");
-            self.log(Level::Warning, text);
-        }
+    fn is_current_round(&self, message: NodeRef<'_>) -> bool {
+        message.attr("join_id").and_then(|text| text.parse().ok()) == Some(self.round.id)
     }
 
-    fn set_join(&mut self, node: u32, join: Join) {
-        let standing = self.roster.entry(node);
-        let last = standing.join;
-        if last == join {
-            return;
-        }
-        if last.may_become(join) {
-            standing.join = join;
-            return;
-        }
-        let (round, last, join) = (self.round.id, last.name(), join.name());
-        let text = format!("Rejecting join-{round} phase update for node {node}: {last} to {join}");
-        self.log(Level::Warning, text);
+    fn log_outstanding(&mut self) {
+        let (round, count) = (self.round.id, self.nodes.roster().count(JoinPhase::Welcomed));
+        let text = format!("Waiting on join-{round} requests from {count} outstanding nodes");
+        self.rt.log(Level::Info, text);
     }
-}
 
-/// Whether a CIB of one version is newer than one of another.
-fn is_newer(version: [i64; 3], best: [i64; 3]) -> bool {
-    if mutant::active("CTRL-15/remove") {
-        return false;
+    fn set_phase(&mut self, node: u32, next: JoinPhase) {
+        let current = self.nodes.roster().get(node).join;
+        if current == next || current.may_become(next) {
+            return self.nodes.roster_mut().set_join(node, next);
+        }
+        let (round, current, next) = (self.round.id, current.name(), next.name());
+        let text =
+            format!("Rejecting join-{round} phase update for node {node}: {current} to {next}");
+        self.rt.log(Level::Warning, text);
     }
-    let from = usize::from(mutant::active("CTRL-15/weaken"));
-    version[from..] > best[from..]
-}
-
-fn is_named(peer: &Peer, name: &str) -> bool {
-    peer.name.as_deref().is_some_and(|own| own.eq_ignore_ascii_case(name))
-}
-
-/// Whether a CIB's `validate-with` is a version that this release knows.
-fn is_schema(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    schema::OTHER_NAMES.contains(&name.as_str())
-        || schema::Version::named(&name).is_some_and(|version| schema::VERSIONS.contains(&version))
 }

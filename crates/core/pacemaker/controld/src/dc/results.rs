@@ -1,318 +1,296 @@
-//! Results of actions, from the CIB or directly from the node that has them.
+//! Matches action results to the transition, and counts failures.
+
+mod lost;
+mod patch;
 
 use ha_xml::NodeRef;
+use pcmk_types::key::{parse_op_key, parse_transition_key};
+use pcmk_types::ocf::agent_status_text;
+use pcmk_types::score::{INFINITY, parse_score};
+use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
-use sansio::{Now, mutant};
-use sched_model::key::{op_key, parse_op_key, parse_transition_key};
-use transition::{Action, Kind, Next};
+use sansio::mutant;
+use transition::Kind;
 
-use crate::Controller;
-use crate::note::{add, element, seconds};
-use crate::roster::{Expected, Join};
-use crate::state::{Signal, State};
+use super::transition::{Abort, Transition, target};
+use crate::fsm::{Fsm, Signal, State};
+use crate::links::attrd::AttrdLink;
+use crate::links::cib::{CibLink, CibRequest};
+use crate::nodes::{Expected, JoinPhase, Nodes};
+use crate::runtime::Runtime;
 
-const PENDING: i32 = -1;
-const CANCELLED: i32 = 1;
-const TIMED_OUT: i32 = 2;
-const INVALID: i32 = 9;
+/// The transition number of an action that a tool requested.
+const EXTERNAL: i64 = -1;
 
-/// Working, but likely to fail, is working.
-fn effective(rc: i32) -> i32 {
-    match rc {
-        190 => 0,
-        191 => 8,
-        other => other,
-    }
-}
-
-/// An entry of a history.
-struct Entry<'a> {
-    /// Resource, action and interval.
+/// An `<lrm_rsc_op>`.
+struct ActionResult<'a> {
+    /// The operation key: resource, action and interval.
     key: &'a str,
     node: &'a str,
-    status: i32,
+    /// The ID of the `<node_state>` that holds the entry.
+    node_id: Option<&'a str>,
+    status: ExecStatus,
     rc: i32,
     call: i32,
-    /// It only repeats what was known, at a join.
-    is_old: bool,
+    /// The node has repeated its history at a join.
+    is_replayed: bool,
 }
 
-impl<'a> Entry<'a> {
-    fn read(entry: NodeRef<'a>) -> Self {
-        let number = |name: &str| entry.attr(name).and_then(|text| text.parse().ok()).unwrap_or(-1);
+impl<'a> ActionResult<'a> {
+    fn read(entry: NodeRef<'a>, node_id: Option<&'a str>) -> Self {
+        let number = |name: &str| entry.attr(name).and_then(|text| text.parse().ok());
+        // A degraded resource counts as healthy.
+        let rc = match number("rc-code").unwrap_or(-1) {
+            ocf::DEGRADED => ocf::OK,
+            ocf::DEGRADED_PROMOTED => ocf::PROMOTED,
+            other => other,
+        };
         Self {
             key: entry.attr("operation_key").unwrap_or_default(),
             node: entry.attr("on_node").unwrap_or("unknown node"),
-            status: entry.attr("op-status").and_then(|text| text.parse().ok()).unwrap_or(0),
-            rc: effective(number("rc-code")),
-            call: number("call-id"),
-            is_old: entry.attr("crm-debug-origin") == Some("build_active_RAs"),
+            node_id,
+            status: ExecStatus::from_history(number("op-status").unwrap_or(0)),
+            rc,
+            call: number("call-id").unwrap_or(-1),
+            is_replayed: entry.attr("crm-debug-origin") == Some("build_active_RAs"),
         }
     }
 }
 
-impl Controller {
-    /// [CTRL-21] An entry of a node's history, new or changed.
-    pub(crate) fn result(&mut self, now: Now, entry: NodeRef<'_>, node: Option<&str>) {
+/// How a failure is counted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Counting {
+    /// Only recurring actions, starts, stops, promotions and demotions count.
+    Normal,
+    /// Every action counts, so that `crm_resource --fail` takes effect.
+    External,
+    /// With `on-fail=ignore`, only the time of the failure is recorded.
+    Ignored,
+}
+
+pub(crate) struct Results<'a> {
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) fsm: &'a mut Fsm,
+    pub(crate) nodes: &'a Nodes,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) attrd: &'a mut AttrdLink,
+    pub(crate) transition: &'a mut Transition,
+}
+
+impl Results<'_> {
+    /// [CTRL-21] Handles a new or changed history entry, from the CIB or directly from its node.
+    pub(crate) fn on_entry(&mut self, entry: NodeRef<'_>, node_id: Option<&str>) {
         let Some(key) = entry.attr("transition-key").filter(|_| entry.is("lrm_rsc_op")) else {
             return;
         };
-        let result = Entry::read(entry);
-        if result.status == PENDING {
+        let result = ActionResult::read(entry, node_id);
+        if result.status == ExecStatus::Pending {
             return;
         }
-        let Some((action, transition, target_rc, uuid)) = parse_transition_key(key) else {
+        let Some((action, number, target_rc, uuid)) = parse_transition_key(key) else {
             let text = format!("Can't process action {} result: bad key '{key}'", result.key);
-            self.log(Level::Error, text);
-            return self.abort(now, Next::Restart, "Bad event", Some(result.key));
+            self.rt.log(Level::Error, text);
+            return self.abort(Abort::restart("Bad event").by(result.key));
         };
-        let is_outside = transition == -1;
-        let is_foreign = uuid != self.config.uuid && !mutant::active("CTRL-21/remove");
-        let is_late =
-            i64::from(self.course.number()) != transition && !mutant::active("CTRL-21/weaken");
-        let surprise = if is_outside {
-            if !self.course.outside.insert(action) {
+        let is_foreign = uuid != self.transition.uuid() && !mutant::active("CTRL-21/remove");
+        let is_earlier = i64::from(self.transition.number()) != number;
+        let is_late = is_earlier && !mutant::active("CTRL-21/weaken");
+        let (reason, description) = if number == EXTERNAL {
+            if !self.transition.note_external_action(action) {
                 return;
             }
-            self.abort(now, Next::Restart, "Unexpected event", Some(result.key));
-            Some("initiated outside of the cluster")
+            ("Unexpected event", "initiated outside of the cluster")
         } else if action < 0 || is_foreign {
-            self.abort(now, Next::Restart, "Foreign event", Some(result.key));
-            Some("initiated by a different DC")
-        } else if is_late || self.course.is_complete() {
-            match self.late_result(now, &result, transition, node) {
-                None => return,
-                surprise => surprise,
-            }
-        } else {
-            return self.expected_result(now, &result, action, target_rc, node);
-        };
-        let label =
-            format!("Transition {transition} action {action} ({} on {})", result.key, result.node);
-        let why = surprise.unwrap_or_default();
-        if result.status != INVALID
-            && self.count_failure(now, &result, target_rc, node, is_outside, false)
-        {
-            self.log_failure(&label, &result, target_rc, &format!(" event='{why}'"));
-        } else {
-            let text = format!("{label}: {why} | rc={} target-rc={target_rc}", result.rc);
-            self.log(Level::Info, text);
-        }
-    }
-
-    /// A result of an earlier transition of ours, or of one that has ended. None if
-    /// it is the end of a recurring action that we wanted.
-    fn late_result(
-        &mut self,
-        now: Now,
-        result: &Entry<'_>,
-        transition: i64,
-        node: Option<&str>,
-    ) -> Option<&'static str> {
-        let recurs = parse_op_key(result.key).is_some_and(|(_, _, interval)| interval > 0);
-        let (why, surprise) = if recurs {
-            if result.status == CANCELLED {
-                self.cancelled(result.key, node);
-                return None;
+            ("Foreign event", "initiated by a different DC")
+        } else if !is_late && !self.transition.is_complete() {
+            return self.on_expected(&result, action, target_rc);
+        } else if parse_op_key(result.key).is_some_and(|(_, _, interval)| interval > 0) {
+            if result.status == ExecStatus::Cancelled {
+                self.confirm_cancellation(result.key, node_id);
+                return;
             }
             ("Change in recurring result", "arrived after initial scheduling")
-        } else if i64::from(self.course.number()) != transition {
+        } else if is_earlier {
             ("Old event", "arrived really late")
         } else {
             ("Inactive graph", "arrived late")
         };
-        self.abort(now, Next::Restart, why, Some(result.key));
-        Some(surprise)
+        self.abort(Abort::restart(reason).by(result.key));
+        let label = label(number, action, &result);
+        if result.status != ExecStatus::Invalid && result.rc != target_rc && !result.is_replayed {
+            let counting = if number == EXTERNAL { Counting::External } else { Counting::Normal };
+            self.count_failure(&result, counting);
+            self.log_failure(&label, &result, target_rc, &format!(" event='{description}'"));
+        } else {
+            let text = format!("{label}: {description} | rc={} target-rc={target_rc}", result.rc);
+            self.rt.log(Level::Info, text);
+        }
     }
 
-    /// A result of the present transition.
-    fn expected_result(
-        &mut self,
-        now: Now,
-        result: &Entry<'_>,
-        id: i64,
-        target_rc: i32,
-        node: Option<&str>,
-    ) {
-        let found = u32::try_from(id).ok().and_then(|id| self.course.walk()?.find(id));
-        let Some(at) = found else {
-            return self.abort(now, Next::Restart, "Unknown event", Some(result.key));
-        };
-        let Some(walk) = self.course.walk().filter(|walk| !walk.is_confirmed(at)) else { return };
-        let action = walk.action(at);
-        // What the fencer or a controller does is not told by a resource's history.
-        if action.header.kind != Kind::Resource {
-            return self.abort(
-                now,
-                Next::Restart,
-                "Resource result for a non-resource action",
-                Some(result.key),
-            );
-        }
-        let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
-        let synapses = &walk.graph().synapses;
-        let holds = |synapse: &&transition::Synapse| {
-            synapse.actions.iter().any(|other| other.header.id == action.header.id)
-        };
-        let priority = synapses.iter().find(holds).map_or(0, |synapse| synapse.priority);
-        let failed = result.rc != target_rc && !is_ignored;
-        self.confirm_action(at, failed);
-        if failed {
-            let below = priority.saturating_add(1);
-            self.abort_below(now, below, Next::Restart, "Event failed", Some(result.key));
-        }
-        let number = self.course.number();
-        let label = format!("Transition {number} action {id} ({} on {})", result.key, result.node);
-        let Entry { rc, call, .. } = *result;
-        if result.status == INVALID {
-            self.declined_by(now, result.node);
-            return self.log(Level::Info, format!("{label}: Cannot execute now"));
-        }
-        if rc == target_rc {
-            let status = ha_types::codes::agent_status_text(rc);
-            let text = format!("{label} confirmed: {status} | rc={rc} call-id={call}");
-            return self.log(Level::Info, text);
-        }
-        self.count_failure(now, result, target_rc, node, false, is_ignored);
-        self.log_failure(&label, result, target_rc, "");
-    }
-
-    /// [CTRL-19] Who declines and is not leaving does not take itself for a member: it would
-    /// decline the next plan, too, and the one after.
-    /// Of one who leaves, the scheduler has not heard so.
-    fn declined_by(&mut self, now: Now, name: &str) {
-        let Some(standing) = self.number_of(name).map(|node| self.roster.get(node)) else { return };
-        if standing.join != Join::Confirmed || self.state != State::Transition {
+    /// [CTRL-23] An action whose result does not arrive in time has failed.
+    pub(crate) fn on_timeout(&mut self) {
+        let Some(index) = self.transition.pop_timed_out(self.rt.now().mono) else { return };
+        let Some(action) = self.transition.action(index).cloned() else { return };
+        let (node, key, timeout) = (target(&action), &action.header.key, action.timeout_ms());
+        let text = format!(
+            "Node {node} did not send {key} result within {timeout}ms (action timeout plus \
+             cluster-delay)"
+        );
+        self.rt.log(Level::Error, text);
+        if self.transition.is_complete() {
             return;
         }
-        match standing.expected {
-            Some(Expected::Member) => self.raise(Signal::Newcomer(Some(name.to_owned()))),
-            Some(Expected::Leaving) => {
-                self.set_attribute(now, name, "shutdown", Some(&seconds(now).to_string()), false);
+        if mutant::active("CTRL-23/remove") {
+            return self.transition.confirm(index, false);
+        }
+        self.transition.confirm(index, true);
+        self.abort(Abort::restart("Action lost"));
+        if action.header.kind != Kind::Resource || mutant::active("CTRL-23/weaken") {
+            return;
+        }
+        // Without an entry in the CIB, the scheduler would still see the action as pending.
+        let key = self.transition.key_of(&action);
+        let entry = lost::timeout_entry(&action, &key, self.fsm.feature_set(), self.rt.epoch_s());
+        if let Some((operation, state)) = entry {
+            let description = format!("Recording the timeout of {operation}");
+            self.cib.update(self.rt, CibRequest::modify("status", &state), description);
+        }
+    }
+
+    /// [CTRL-21] The history that the action with this key was to delete is gone. That confirms
+    /// only an `lrm_delete` of the current transition. Returns false if the key is invalid.
+    pub(crate) fn on_deletion(&mut self, key: &str) -> bool {
+        let Some((id, number, _, uuid)) = parse_transition_key(key) else { return false };
+        let transition = &mut *self.transition;
+        let is_current = uuid == transition.uuid() && number == i64::from(transition.number());
+        let deletion = transition.find(id).filter(|index| {
+            transition
+                .action(*index)
+                .is_some_and(|action| &*action.header.operation == "lrm_delete")
+        });
+        if let Some(index) = deletion.filter(|_| is_current) {
+            transition.confirm(index, false);
+        }
+        true
+    }
+
+    /// Handles a result that has the number of the running transition.
+    fn on_expected(&mut self, result: &ActionResult<'_>, id: i64, target_rc: i32) {
+        let Some((walk, index)) = self.transition.walk().zip(self.transition.find(id)) else {
+            return self.abort(Abort::restart("Unknown event").by(result.key));
+        };
+        if walk.is_confirmed(index) {
+            return;
+        }
+        let action = walk.action(index);
+        // A resource's history must never confirm a fencing or a shutdown.
+        if action.header.kind != Kind::Resource {
+            let abort = Abort::restart("Resource result for a non-resource action");
+            return self.abort(abort.by(result.key));
+        }
+        let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
+        if result.rc != target_rc && !is_ignored {
+            let synapse = walk.graph().synapses.iter().find(|synapse| {
+                synapse.actions.iter().any(|other| other.header.id == action.header.id)
+            });
+            let priority = synapse.map_or(0, |synapse| synapse.priority).saturating_add(1);
+            self.transition.confirm(index, true);
+            self.abort(Abort::restart("Event failed").by(result.key).below(priority));
+        } else {
+            self.transition.confirm(index, false);
+        }
+        let label = label(self.transition.number().into(), id, result);
+        let ActionResult { rc, call, .. } = *result;
+        if result.status == ExecStatus::Invalid {
+            self.on_refusal(result.node);
+            self.rt.log(Level::Info, format!("{label}: Cannot execute now"));
+        } else if rc == target_rc {
+            let status = agent_status_text(rc);
+            let text = format!("{label} confirmed: {status} | rc={rc} call-id={call}");
+            self.rt.log(Level::Info, text);
+        } else {
+            if !result.is_replayed {
+                let counting = if is_ignored { Counting::Ignored } else { Counting::Normal };
+                self.count_failure(result, counting);
             }
+            self.log_failure(&label, result, target_rc, "");
+        }
+    }
+
+    /// [CTRL-19] A joined node has refused an action, and would refuse it in every transition.
+    /// Either it does not consider itself joined, or the scheduler has missed its shutdown.
+    fn on_refusal(&mut self, name: &str) {
+        let Some(node) = self.nodes.id_of(name) else { return };
+        let record = self.nodes.roster().get(node);
+        if record.join != JoinPhase::Confirmed || *self.fsm.state() != State::Transition {
+            return;
+        }
+        match record.expected {
+            Some(Expected::Member) => self.fsm.raise(Signal::NodeJoin(Some(name.to_owned()))),
+            Some(Expected::Leaving) => self.attrd.request_shutdown(self.rt, name),
             _ => {}
         }
     }
 
-    fn log_failure(&mut self, label: &str, result: &Entry<'_>, target_rc: i32, more: &str) {
-        let text = ha_types::codes::agent_status_text;
-        let Entry { rc, call, .. } = *result;
-        let (wanted, got) = (text(target_rc), text(rc));
-        let text = format!(
-            "{label}: expected '{wanted}' but got '{got}' | target-rc={target_rc} rc={rc} \
-             call-id={call}{more}"
-        );
-        self.log(Level::Notice, text);
-    }
-
-    /// A recurring action has ended that somebody wanted to end.
-    pub(crate) fn cancelled(&mut self, key: &str, node: Option<&str>) -> bool {
-        let Some(at) = self.course.cancellation(key, node) else { return false };
-        self.confirm_action(at, false);
-        self.log(Level::Info, format!("Cancellation of {key} confirmed"));
+    /// Returns whether the transition has an action that cancels this operation.
+    fn confirm_cancellation(&mut self, key: &str, node_id: Option<&str>) -> bool {
+        let Some(index) = self.transition.cancellation(key, node_id) else { return false };
+        self.transition.confirm(index, false);
+        self.rt.log(Level::Info, format!("Cancellation of {key} confirmed"));
         true
     }
 
-    /// Failures are counted as attributes of the node, which the scheduler reads.
-    /// Says whether it was one.
-    fn count_failure(
-        &mut self,
-        now: Now,
-        result: &Entry<'_>,
-        target_rc: i32,
-        node: Option<&str>,
-        always: bool,
-        is_ignored: bool,
-    ) -> bool {
-        if result.rc == target_rc || result.is_old {
-            return false;
-        }
-        let Some((rsc, task, interval)) = parse_op_key(result.key) else { return true };
-        let number = node.and_then(|node| node.parse().ok());
-        let name = number.and_then(|node| self.name_of(node));
-        let Some(name) = name.or_else(|| node.map(str::to_owned)) else { return true };
-        let counts = ["promote", "demote", "start", "stop"].contains(&task);
-        if !(always || interval > 0 || counts) {
-            return true;
-        }
-        let offset = if interval == 0 { self.course.failed_offset(task) } else { None };
-        let offset = offset.filter(|offset| rules::value::score(offset) == Some(1_000_000));
-        let value = offset.map_or("value++", |_| "INFINITY");
-        let (of, at) = (format!("{rsc}#{task}_{interval}"), seconds(now).to_string());
-        let what = if is_ignored { "last failure" } else { "failcount" };
-        let text = format!(
-            "Updating {what} for {rsc} on {name} after failed {task}: rc={} (update={value}, time={at})",
-            result.rc
-        );
-        self.log(Level::Info, text);
-        if !is_ignored {
-            self.set_attribute(now, &name, &format!("fail-count-{of}"), Some(value), false);
-        }
-        self.set_attribute(now, &name, &format!("last-failure-{of}"), Some(&at), false);
-        true
-    }
-
-    /// The CIB learns that a result was lost, or the scheduler would wait for it, too.
-    pub(crate) fn record_loss(&mut self, now: Now, action: &Action) {
-        let header = &action.header;
-        let unrecorded = ["cancel", "delete", "notify", "meta-data"];
-        let (Some(place), Some(rsc)) = (&header.node, &action.resource) else { return };
-        if unrecorded.contains(&&*header.operation) {
+    /// Updates the node attributes from which the scheduler reads failures.
+    fn count_failure(&mut self, result: &ActionResult<'_>, counting: Counting) {
+        let Some((resource, task, interval)) = parse_op_key(result.key) else { return };
+        let Some(node_id) = result.node_id else { return };
+        let name = node_id.parse().ok().and_then(|node| self.nodes.name_of(node));
+        let node = name.as_deref().unwrap_or(node_id);
+        let changes_state = ["promote", "demote", "start", "stop"].contains(&task);
+        if !(counting == Counting::External || interval > 0 || changes_state) {
             return;
         }
-        let expected = action.meta("op_target_rc").and_then(|rc| rc.parse().ok()).unwrap_or(0);
-        let key = self.transition_key(header.id, expected);
-        let (at, level) = (seconds(now).to_string(), self.level.to_string());
-        let interval = action.interval_ms();
-        let operation = op_key(&rsc.id, &header.operation, interval);
-        let failure = format!("{}_last_failure_0", rsc.id);
-        let ids = match &*header.operation {
-            "migrate_to" | "migrate_from" => vec![operation.clone()],
-            _ if interval > 0 => vec![failure],
-            _ => vec![format!("{}_last_0", rsc.id), failure],
-        };
-        // Without both ends of a migration the scheduler would stop the resource at one only.
-        let ends = ["migrate_source", "migrate_target"].map(|end| Some((end, action.meta(end)?)));
-        let (status, rc) = (TIMED_OUT.to_string(), "1");
-        let magic = format!("{status}:{rc};{key}");
-        let router = header.router.as_deref().unwrap_or(&place.name);
-        let reason = format!("Controller on {router} did not return result in time");
-        let mut state = element("node_state", &[("id", &place.uuid), ("uname", &place.name)]);
-        let root = state.root().id();
-        let lrm = add(&mut state, root, "lrm", &[("id", &place.uuid)]);
-        let list = add(&mut state, lrm, "lrm_resources", &[]);
-        let resource = add(&mut state, list, "lrm_resource", &[("id", &rsc.id)]);
-        for (name, value) in
-            [("type", &rsc.agent), ("class", &rsc.class), ("provider", &rsc.provider)]
-        {
-            if let Some(value) = value {
-                crate::note::set(&mut state, resource, name, value);
-            }
+        let value = if interval == 0 && self.is_fatal(task) { "INFINITY" } else { "value++" };
+        let (suffix, time) = (format!("{resource}#{task}_{interval}"), self.rt.epoch_s());
+        let what = if counting == Counting::Ignored { "last failure" } else { "failcount" };
+        let text = format!(
+            "Updating {what} for {resource} on {node} after failed {task}: rc={} (update={value}, \
+             time={time})",
+            result.rc
+        );
+        self.rt.log(Level::Info, text);
+        if counting != Counting::Ignored {
+            self.attrd.set(self.rt, node, &format!("fail-count-{suffix}"), Some(value));
         }
-        let attributes = [
-            ("operation_key", operation.as_str()),
-            ("operation", &header.operation),
-            ("crm-debug-origin", "controller"),
-            ("crm_feature_set", &level),
-            ("transition-key", &key),
-            ("transition-magic", &magic),
-            ("exit-reason", &reason),
-            ("on_node", &place.name),
-            ("call-id", "-1"),
-            ("rc-code", rc),
-            ("op-status", &status),
-            ("interval", &interval.to_string()),
-            ("last-rc-change", &at),
-            ("exec-time", "0"),
-            ("queue-time", "0"),
-        ];
-        for id in ids {
-            let entry = add(&mut state, resource, "lrm_rsc_op", &[("id", &id)]);
-            for (name, value) in attributes.into_iter().chain(ends.into_iter().flatten()) {
-                crate::note::set(&mut state, entry, name, value);
-            }
-        }
-        let ask = crate::manager::Ask::modify("status", &state);
-        self.change(now, ask, format!("Recording the timeout of {operation}"));
+        self.attrd.set(self.rt, node, &format!("last-failure-{suffix}"), Some(&time.to_string()));
     }
+
+    /// Whether one failure of this action sets the fail count to infinity.
+    fn is_fatal(&self, task: &str) -> bool {
+        let Some(walk) = self.transition.walk() else { return false };
+        let offset = match task {
+            "start" => &walk.graph().settings.failed_start_offset,
+            "stop" => &walk.graph().settings.failed_stop_offset,
+            _ => return false,
+        };
+        offset.as_deref().is_none_or(|offset| parse_score(offset) == Some(INFINITY))
+    }
+
+    fn log_failure(&mut self, label: &str, result: &ActionResult<'_>, target_rc: i32, more: &str) {
+        let ActionResult { rc, call, .. } = *result;
+        let (expected, actual) = (agent_status_text(target_rc), agent_status_text(rc));
+        let text = format!(
+            "{label}: expected '{expected}' but got '{actual}' | target-rc={target_rc} rc={rc} \
+             call-id={call}{more}"
+        );
+        self.rt.log(Level::Notice, text);
+    }
+
+    fn abort(&mut self, abort: Abort<'_>) {
+        self.transition.abort(self.rt, self.fsm, abort);
+    }
+}
+
+fn label(transition: i64, action: i64, result: &ActionResult<'_>) -> String {
+    format!("Transition {transition} action {action} ({} on {})", result.key, result.node)
 }

@@ -1,284 +1,226 @@
-//! The client of the scheduler: it gets the CIB as we see it, and says what is to
-//! be done.
+//! Gets a transition graph: queries the CIB, sends it to the scheduler, and checks the reply.
 
 use std::time::Duration;
 
-use cib::{CallOptions, Operation};
-use crm_ipc::Codec;
-use ha_xml::{Form, NodeRef};
+use cib::Operation;
+use ha_xml::{Document, Form, NodeRef};
 use messages::ConfiguredNode;
-use sansio::edge::{Channel, Frame, Level, Output, PersistId};
-use sansio::{Mono, Now, mutant};
+use sansio::edge::{Level, Output, PersistId};
+use sansio::{Mono, mutant};
 
-use crate::Controller;
-use crate::daemon::{Timer, exit};
-use crate::line::{Line, Stage};
-use crate::manager::{Ask, Purpose};
-use crate::note::{Heading, seconds, system};
-use crate::seen::Promotions;
-use crate::state::{Finalizing, Scheduling, Signal, State, Stopping};
+use super::sched_input::{self, DcView};
+use super::transition::Transition;
+use crate::fsm::{Fsm, Scheduling, Signal, State};
+use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
+use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
+use crate::message::{CrmMessage, Header, system};
+use crate::nodes::Nodes;
+use crate::options::Options;
+use crate::runtime::{Exit, Runtime, Timer};
 
-const SERVICE: &str = "pengine";
-/// Where the scheduler keeps its inputs, too.
+/// The directory of the scheduler's saved inputs. The controller saves one there after a crash.
 pub const FOLDER: &str = "/var/lib/pacemaker/pengine";
-const ATTEMPTS: u32 = 30;
-const RETRY: Duration = Duration::from_secs(1);
-/// How long a calculation may take before another node may try to do better.
-const PATIENCE: Duration = Duration::from_secs(120);
-/// The scheduler wanted to look again at a time that is past.
-const AT_ONCE: Duration = Duration::from_millis(500);
+/// How long a calculation may take before another node gets the chance to be DC.
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// The delay if the scheduler asks for a recheck at a time that has passed.
+const RECHECK_MIN: Duration = Duration::from_millis(500);
 
-/// The connection to the scheduler; there is one while we decide.
-#[derive(Clone, Debug)]
-pub(crate) struct Scheduler {
-    pub(crate) line: Line,
-    /// The CIB with which it was lost is kept, or was.
-    has_wreck: bool,
+/// Saves the CIB after a scheduler crash, only once because it may crash on every attempt.
+#[derive(Debug, Default)]
+pub(crate) struct CrashReport {
+    is_requested: bool,
 }
 
-impl Scheduler {
-    pub(crate) fn new(codec: Codec) -> Self {
-        Self { line: Line::new(codec), has_wreck: false }
-    }
+pub(crate) struct Scheduler<'a> {
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) fsm: &'a mut Fsm,
+    pub(crate) nodes: &'a mut Nodes,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) link: &'a mut SchedulerLink,
+    pub(crate) transition: &'a mut Transition,
+    pub(crate) crash_report: &'a mut CrashReport,
 }
 
-impl Controller {
-    pub(crate) fn connect_scheduler(&mut self) {
-        if self.scheduler.line.stage == Stage::Off && self.leading {
-            let conn = self.new_conn();
-            self.scheduler.line.connecting(conn);
-            self.out.push(Output::Connect { conn, service: SERVICE.into() });
+impl Scheduler<'_> {
+    /// [CTRL-20] Starts a calculation on a CIB that has all of this controller's updates.
+    pub(crate) fn schedule(&mut self) {
+        if self.fsm.invalidate_calculation() {
+            // The scheduler handles one request at a time. Its stale reply triggers the next.
+            return;
         }
-    }
-
-    pub(crate) fn scheduler_connected(&mut self, now: Now) {
-        self.scheduler.line.ready();
-        if matches!(self.state, State::Scheduling(_)) {
-            self.schedule(now);
-        }
-    }
-
-    pub(crate) fn disconnect_scheduler(&mut self) {
-        self.timers.disarm(Timer::Scheduler);
-        if self.scheduler.line.stage != Stage::Off {
-            let conn = self.scheduler.line.conn();
-            self.scheduler.line.stage = Stage::Off;
-            self.out.push(Output::Close { conn, why: "this node is no longer the DC".into() });
-        }
-    }
-
-    /// The scheduler is gone, or not there yet. It is started again; so is what it
-    /// was asked.
-    pub(crate) fn scheduler_closed(&mut self, now: Now, why: &str) {
-        let was_ready = self.scheduler.line.is_ready();
-        self.scheduler.line.stage = Stage::Off;
-        if was_ready {
-            let text =
-                format!("Lost connection to the scheduler (will attempt to reconnect): {why}");
-            self.log(Level::Critical, text);
-        } else if self.scheduler.line.attempts >= ATTEMPTS {
-            let text = format!("Could not connect to the scheduler {ATTEMPTS} times: {why}");
-            return self.fail(now, Level::Error, text);
-        }
-        let was_at_work = matches!(self.state, State::Scheduling(Scheduling::Calculating { .. }));
-        if was_at_work && !std::mem::replace(&mut self.scheduler.has_wreck, true) {
-            let ask = Ask { options: CallOptions::SCOPE_LOCAL, ..Ask::new(Operation::Query) };
-            self.ask(now, ask, Purpose::Wreck);
-        }
-        if let State::Scheduling(step) = &mut self.state {
-            *step = Scheduling::Waiting;
-        }
-        self.timers.arm(Timer::Scheduler, now.mono + RETRY);
-    }
-
-    /// The scheduler may have ended because of what it was asked: whoever finds out why
-    /// needs it. Once in a life, as it may end each time.
-    pub(crate) fn wreck_read(&mut self, cib: Option<NodeRef<'_>>) {
-        let Some(cib) = cib.filter(|cib| cib.is("cib")) else { return };
-        let name = format!("pe-core-{}.bz2", self.config.uuid);
-        let text = format!(
-            "Saving the CIB to {FOLDER}/{name} because the scheduler disconnected during a \
-             calculation"
-        );
-        self.log(Level::Notice, text);
-        let mut text = String::new();
-        cib.write(Form::FORMATTED, &mut text);
-        let bytes = messages::compress(text.as_bytes());
-        self.out.push(Output::Persist { id: PersistId(1), name, bytes });
-    }
-
-    pub(crate) fn wreck_is_lost(&mut self, errno: i32) {
-        let text = format!(
-            "Could not save the CIB in {FOLDER} after the scheduler disconnected: errno {errno}"
-        );
-        self.log(Level::Error, text);
-    }
-
-    /// [CTRL-20] The scheduler is to look at the cluster as it is now.
-    pub(crate) fn schedule(&mut self, now: Now) {
-        let is_quiet = !self.manager.has_changes_under_way() || mutant::active("CTRL-20/remove");
-        match &mut self.state {
-            State::Scheduling(Scheduling::Calculating { stale, .. }) => {
-                // It works on one thing at a time.
-                *stale = true;
-                return;
-            }
-            // What has changed was told before the answer comes: it has it.
-            State::Scheduling(Scheduling::Reading { .. }) if is_quiet => return,
-            State::Scheduling(step) => *step = Scheduling::Waiting,
+        let is_settled = !self.cib.has_pending_updates() || mutant::active("CTRL-20/remove");
+        match self.fsm.state() {
+            // The change was notified before the reply to the query, so the reply includes it.
+            State::Scheduling(Scheduling::Reading { .. }) if is_settled => return,
+            State::Scheduling(_) => self.set_step(Scheduling::Waiting),
             _ => return,
         }
-        if !self.scheduler.line.is_ready() {
-            return self.connect_scheduler();
+        if !self.link.is_ready() {
+            return self.connect();
         }
-        if let Some(until) = self.roster.all_back_by(now.mono) {
-            return self.timers.arm(Timer::Return, until);
+        if let Some(deadline) = self.nodes.roster().respawn_deadline(self.rt.now().mono) {
+            return self.rt.arm_at(Timer::Respawn, deadline);
         }
-        if is_quiet && self.timers.deadline(Timer::Delay).is_none() {
-            let options = CallOptions::SCOPE_LOCAL;
-            let ask = Ask { options, ..Ask::new(Operation::Query) };
-            let call = self.ask(now, ask, Purpose::Input);
-            self.state = State::Scheduling(Scheduling::Reading { call });
+        if is_settled && self.rt.deadline(Timer::TransitionDelay).is_none() {
+            let query = CibRequest::local(Operation::Query);
+            let call = self.cib.send(self.rt, query, Purpose::SchedulerInput);
+            self.set_step(Scheduling::Reading { call });
         }
     }
 
-    /// The CIB manager has answered something: what waited for all answers goes on.
-    pub(crate) fn cib_is_quiet(&mut self, now: Now) {
-        if self.manager.has_changes_under_way() {
+    pub(crate) fn connect(&mut self) {
+        if self.fsm.is_dc() {
+            self.link.connect(self.rt);
+        }
+    }
+
+    /// Sends the queried CIB to the scheduler.
+    pub(crate) fn on_input(&mut self, reply: &CibReply) {
+        if *self.fsm.state() != State::Scheduling(Scheduling::Reading { call: reply.call }) {
             return;
         }
-        match self.state {
-            State::Scheduling(Scheduling::Waiting) => self.schedule(now),
-            State::Finalizing(Finalizing::Answering) => self.check_join(now),
-            State::Stopping(Stopping::Resources | Stopping::Results) => self.wind_down(now),
-            _ => {}
+        let Some(cib) = reply.output().filter(|cib| reply.is_ok() && cib.is("cib")) else {
+            let text =
+                format!("Could not retrieve the Cluster Information Base: {}", reply.error());
+            return self.rt.fail(Level::Error, text);
+        };
+        let configured = configured_nodes(cib);
+        self.nodes.with_cache(|peers| peers.set_configured(&configured));
+        let has_sbd = self.rt.machine().has_sbd();
+        let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
+        let input = sched_input::build(view, cib);
+        self.transition.set_holds(input.holds);
+        let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };
+        let request = CrmMessage::request(self.rt, self.fsm, header).with_data(input.cib.root());
+        if let Err(error) = self.link.send(self.rt, &request) {
+            return self.rt.fail(Level::Error, format!("Could not contact the scheduler: {error}"));
+        }
+        let (reference, deadline) = (request.reference(), self.rt.now().mono + TIMEOUT);
+        self.set_step(Scheduling::Calculating { reference, deadline, is_stale: false });
+        for state in &input.absent {
+            let name = state.root().attr("uname").unwrap_or_default();
+            let text = format!("Node {name} is absent and is not known to have shut down cleanly");
+            self.rt.log(Level::Notice, text);
+            let description = format!("Status update for absent node {name}");
+            self.cib.update(self.rt, CibRequest::modify("status", state), description);
+        }
+        for state in &input.rejoined {
+            let description = "Correction of a member's expected state";
+            self.cib.update(self.rt, CibRequest::modify("status", state), description);
         }
     }
 
-    pub(crate) fn input_read(&mut self, now: Now, call: i32, rc: i32, cib: Option<NodeRef<'_>>) {
-        if self.state != State::Scheduling(Scheduling::Reading { call }) {
-            return;
-        }
-        let Some(cib) = cib.filter(|cib| rc >= 0 && cib.is("cib")) else {
-            let why = ha_types::codes::LegacyCode(rc).text();
-            let text = format!("Could not retrieve the Cluster Information Base: {why}");
-            return self.fail(now, Level::Error, text);
-        };
-        self.learn_nodes(cib);
-        self.unattended = Promotions::unattended(cib);
-        let (absent, given_up) = (self.absent(now, cib), self.given_up(cib));
-        let input = self.as_we_see_it(now, cib, &[&absent[..], &given_up].concat());
-        let heading = Heading {
-            task: "pe_calc",
-            to: system::SCHEDULER,
-            from: system::CONTROLLER,
-            host: None,
-        };
-        let note = self.request(now, heading).around(input.root());
-        let reference = note.reference();
-        let conn = self.scheduler.line.conn();
-        match self.scheduler.line.request(true, note.text().as_bytes()) {
-            Ok((_, frame)) => {
-                self.out.push(Output::Frame { conn, frame });
-                let until = now.mono + PATIENCE;
-                let step = Scheduling::Calculating { reference, until, stale: false };
-                self.state = State::Scheduling(step);
-            }
-            Err(why) => {
-                let text = format!("Could not contact the scheduler: {why}");
-                return self.fail(now, Level::Error, text);
-            }
-        }
-        self.write_absent(now, &absent);
-        for state in &given_up {
-            self.change(
-                now,
-                Ask::modify("status", state),
-                "Correction of a member's expected state",
-            );
+    pub(crate) fn on_event(&mut self, event: SchedulerEvent) {
+        match event {
+            SchedulerEvent::Ready => self.schedule(),
+            SchedulerEvent::Reply(reply) => self.on_reply(reply),
+            SchedulerEvent::Disconnected => self.on_disconnected(),
         }
     }
 
-    /// Nodes of the configuration are known also when they have never been seen.
-    fn learn_nodes(&mut self, cib: NodeRef<'_>) {
-        let nodes = cib.child("configuration").and_then(|section| section.child("nodes"));
-        let entries = nodes.into_iter().flat_map(NodeRef::elements).filter_map(|node| {
-            let (uuid, name) = (node.xml_id()?.to_owned(), node.attr("uname")?.to_owned());
-            Some(ConfiguredNode { uuid, name })
-        });
-        let entries: Vec<ConfiguredNode> = entries.collect();
-        self.cluster.with_peers(|peers| peers.set_configured(&entries));
-    }
-
-    pub(crate) fn scheduler_said(&mut self, now: Now, frame: &Frame) {
-        if frame.channel == Channel::Response {
-            return;
-        }
-        let reply = match self.scheduler.line.read(frame) {
-            Ok((_, reply)) => reply,
-            Err(why) => {
-                let text = format!("Dropping invalid message from the scheduler: {why}");
-                return self.log(Level::Error, text);
-            }
-        };
-        let State::Scheduling(Scheduling::Calculating { reference, stale, .. }) = &self.state
+    /// [CTRL-20] A graph is executed only if nothing has changed since its input was read.
+    fn on_reply(&mut self, reply: Document) {
+        let State::Scheduling(Scheduling::Calculating { reference, is_stale, .. }) =
+            self.fsm.state()
         else {
             return;
         };
         if reply.root().attr("reference") != Some(reference) {
-            return self.log(Level::Info, "Ignoring an obsolete scheduler calculation");
-        }
-        if *stale && !mutant::active("CTRL-20/weaken") {
-            self.state = State::Scheduling(Scheduling::Waiting);
-            return self.schedule(now);
-        }
-        self.raise(Signal::Calculated(reply));
-    }
-
-    pub(crate) fn scheduler_deadline(&self) -> Option<Mono> {
-        match &self.state {
-            State::Scheduling(Scheduling::Calculating { until, .. }) => Some(*until),
-            _ => None,
+            self.rt.log(Level::Info, "Ignoring an obsolete scheduler calculation");
+        } else if *is_stale && !mutant::active("CTRL-20/weaken") {
+            self.set_step(Scheduling::Waiting);
+            self.schedule();
+        } else {
+            self.fsm.raise(Signal::Calculated(reply));
         }
     }
 
-    pub(crate) fn scheduler_is_late(&mut self, _: Now) {
-        let limit = PATIENCE.as_secs();
+    /// pacemakerd respawns the scheduler, and the request is repeated after the reconnect.
+    fn on_disconnected(&mut self) {
+        let State::Scheduling(step) = self.fsm.state() else { return };
+        let was_calculating = matches!(step, Scheduling::Calculating { .. });
+        if was_calculating && !std::mem::replace(&mut self.crash_report.is_requested, true) {
+            self.cib.send(self.rt, CibRequest::local(Operation::Query), Purpose::CrashInput);
+        }
+        self.set_step(Scheduling::Waiting);
+    }
+
+    /// Saves the CIB that the scheduler may have crashed on.
+    pub(crate) fn on_crash_input(&mut self, reply: &CibReply) {
+        let Some(cib) = reply.output().filter(|cib| cib.is("cib")) else { return };
+        let name = format!("pe-core-{}.bz2", self.transition.uuid());
         let text = format!(
-            "The scheduler did not respond within {limit}s: exiting so that another node can \
-             become DC"
+            "Saving the CIB to {FOLDER}/{name} because the scheduler disconnected during a \
+             calculation"
         );
-        self.log(Level::Error, text);
-        self.end(exit::FATAL);
+        self.rt.log(Level::Notice, text);
+        let mut text = String::new();
+        cib.write(Form::FORMATTED, &mut text);
+        let bytes = messages::compress(text.as_bytes());
+        self.rt.push(Output::Persist { id: PersistId(1), name, bytes });
     }
 
-    /// Rules may say something else later: the scheduler says when, and looks again
-    /// at the latest after `cluster-recheck-interval`.
-    pub(crate) fn wait_for_recheck(&mut self, now: Now) {
-        // An interval of 0 turns off polling only. Failure timeouts and rules still expire.
-        let interval = Some(self.options.recheck_interval).filter(|interval| !interval.is_zero());
-        let wanted = self.course.recheck_by().map(|at| {
-            let left = u64::try_from(at.saturating_sub(seconds(now))).unwrap_or(0);
-            if left == 0 { AT_ONCE } else { Duration::from_secs(left) }
-        });
-        if let Some(wait) = wanted.into_iter().chain(interval).min() {
-            self.timers.arm(Timer::Recheck, now.mono + wait);
-        }
+    fn set_step(&mut self, step: Scheduling) {
+        self.fsm.set_step(State::Scheduling(step));
     }
+}
 
-    /// The recheck timer is monotonic, but rules and failure timeouts follow the wall clock.
-    /// This check runs every `period` and catches a forward step of that clock.
-    pub(crate) fn recheck_if_clock_stepped(&mut self, now: Now, period: Duration) {
-        let is_overdue = self.course.recheck_by().is_some_and(|at| at <= seconds(now));
-        let deadline = self.timers.deadline(Timer::Recheck);
-        if is_overdue && deadline.is_some_and(|at| at > now.mono + period) {
-            self.recheck(now);
-        }
-    }
+pub(crate) fn on_save_failed(rt: &mut Runtime, errno: i32) {
+    let text = format!(
+        "Could not save the CIB in {FOLDER} after the scheduler disconnected: errno {errno}"
+    );
+    rt.log(Level::Error, text);
+}
 
-    pub(crate) fn recheck(&mut self, now: Now) {
-        self.log(Level::Info, "Cluster Recheck Timer just popped");
-        self.read_options(now);
-        self.raise(Signal::Calculate("Cluster Recheck Timer"));
+/// When the pending calculation times out.
+pub(crate) fn deadline(fsm: &Fsm) -> Option<Mono> {
+    match fsm.state() {
+        State::Scheduling(Scheduling::Calculating { deadline, .. }) => Some(*deadline),
+        _ => None,
     }
+}
+
+pub(crate) fn on_timeout(rt: &mut Runtime) {
+    let text = format!(
+        "The scheduler did not respond within {}s: exiting so that another node can become DC",
+        TIMEOUT.as_secs()
+    );
+    rt.log(Level::Error, text);
+    rt.exit(Exit::Fatal);
+}
+
+/// Arms the recheck for the time that the scheduler asked for, or `cluster-recheck-interval`.
+pub(crate) fn arm_recheck(rt: &mut Runtime, options: &Options, transition: &Transition) {
+    // An interval of 0 turns off polling only. Failure timeouts and rules still expire.
+    let interval = Some(options.recheck_interval).filter(|interval| !interval.is_zero());
+    let requested = transition.recheck_by().map(|time| {
+        let left_s = u64::try_from(time.saturating_sub(rt.epoch_s())).unwrap_or(0);
+        Duration::from_secs(left_s).max(RECHECK_MIN)
+    });
+    if let Some(delay) = requested.into_iter().chain(interval).min() {
+        rt.arm(Timer::Recheck, delay);
+    }
+}
+
+/// The recheck timer is monotonic, but rules and failure timeouts follow the wall clock.
+/// This check runs every `period` and catches a forward step of that clock.
+pub(crate) fn has_clock_stepped(rt: &Runtime, transition: &Transition, period: Duration) -> bool {
+    let is_overdue = transition.recheck_by().is_some_and(|time| time <= rt.epoch_s());
+    is_overdue && rt.deadline(Timer::Recheck).is_some_and(|at| at > rt.now().mono + period)
+}
+
+pub(crate) fn recheck(rt: &mut Runtime, fsm: &mut Fsm, cib: &mut CibLink) {
+    rt.log(Level::Info, "Cluster Recheck Timer just popped");
+    Options::query(rt, cib);
+    fsm.raise(Signal::Calculate("Cluster Recheck Timer"));
+}
+
+/// The nodes in the configuration, which includes those that were never seen.
+fn configured_nodes(cib: NodeRef<'_>) -> Vec<ConfiguredNode> {
+    let list = cib.child("configuration").and_then(|section| section.child("nodes"));
+    let nodes = list.into_iter().flat_map(NodeRef::elements).filter_map(|node| {
+        let (uuid, name) = (node.xml_id()?.to_owned(), node.attr("uname")?.to_owned());
+        Some(ConfiguredNode { uuid, name })
+    });
+    nodes.collect()
 }

@@ -1,20 +1,23 @@
-//! How busy the nodes are, and how much may be done on them at once.
+//! Load throttling. Every node reports its load, and the DC limits pending actions by it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ha_xml::NodeRef;
 use sansio::edge::Level;
 use sansio::{Mono, Now};
 
-use crate::Controller;
 use crate::config::Machine;
-use crate::daemon::Timer;
-use crate::note::{Heading, system};
+use crate::fsm::Fsm;
+use crate::message::{CrmMessage, Header};
+use crate::nodes::Nodes;
+use crate::options::Options;
+use crate::runtime::{Runtime, Timer};
 
-/// How often a node tells the others.
-const INTERVAL: Duration = Duration::from_secs(30);
+/// How often the load is measured.
+pub(crate) const INTERVAL: Duration = Duration::from_secs(30);
 
-/// How busy a node is, by the numbers of the messages.
+/// The load of a node. The values are those of `crm-limit-mode`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Mode {
     Negligible = 0,
@@ -42,42 +45,47 @@ impl Mode {
         }
     }
 
-    /// By four thresholds that grow.
+    /// The thresholds are in ascending order.
     fn of(load: f64, thresholds: [f64; 4]) -> Self {
         let above = thresholds.iter().filter(|threshold| load > **threshold).count();
         Self::ALL[above]
     }
 }
 
-/// How busy this node is, and by what.
+/// The local load, and which measure decided it.
 struct Reading {
     mode: Mode,
     what: &'static str,
     load: f64,
 }
 
-/// What is known of a node.
+/// What a node has reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Node {
+struct NodeLoad {
     mode: Mode,
     max: u32,
 }
 
-/// What is known of all nodes.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Load {
-    nodes: BTreeMap<String, Node>,
-    /// How many actions a node takes that has not said it.
+pub(crate) struct Throttle {
+    nodes: BTreeMap<String, NodeLoad>,
+    /// `PCMK_node_action_limit`, which overrides the cluster option.
+    configured_max: Option<u32>,
+    /// The local job limit, which is also assumed for a node that has reported none.
     default_max: u32,
-    told: Option<Mode>,
-    /// The CIB manager's time of the processor, and when that was.
-    manager: Option<(Duration, Mono)>,
+    reported: Option<Mode>,
+    /// The CIB manager's CPU time at the last measurement.
+    cib_cpu_time: Option<(Duration, Mono)>,
 }
 
-impl Load {
-    /// How many actions a node takes at once.
+impl Throttle {
+    pub(crate) fn new(configured_max: Option<u32>) -> Self {
+        Self { configured_max, ..Self::default() }
+    }
+
+    /// How many actions may be pending on a node.
     pub(crate) fn job_limit(&self, node: &str) -> u32 {
-        let unknown = Node { mode: Mode::Low, max: self.default_max };
+        let unknown = NodeLoad { mode: Mode::Low, max: self.default_max };
         let node = self.nodes.get(&node.to_ascii_lowercase()).copied().unwrap_or(unknown);
         let limit = match node.mode {
             Mode::Extreme | Mode::High => 1,
@@ -88,7 +96,7 @@ impl Load {
         limit.max(1)
     }
 
-    /// How much is done at once in the whole cluster; 0 and below is no limit.
+    /// How many actions may be pending in the cluster. A value of 0 or less is no limit.
     pub(crate) fn batch_limit(&self, wanted: i32, nodes: usize) -> i32 {
         let nodes = i32::try_from(nodes).unwrap_or(i32::MAX);
         let share = |mode: Mode| match mode {
@@ -107,11 +115,10 @@ impl Load {
         }
     }
 
-    /// How busy this node is.
     fn measure(&mut self, now: Now, machine: &dyn Machine, target: f64) -> Reading {
         let processors = machine.processors();
         let used = machine.time_of("pacemaker-based");
-        let last = std::mem::replace(&mut self.manager, used.map(|used| (used, now.mono)));
+        let last = std::mem::replace(&mut self.cib_cpu_time, used.map(|used| (used, now.mono)));
         let mut reading = Reading { mode: Mode::Negligible, what: "CIB load", load: 0.0 };
         if let (Some(used), Some((before, at))) = (used, last)
             && now.mono > at
@@ -135,76 +142,63 @@ impl Load {
     }
 }
 
-impl Controller {
-    fn job_max(&self) -> u32 {
-        let option = Some(self.options.node_action_limit).filter(|limit| *limit > 0);
-        let limit = self.config.action_limit.filter(|limit| *limit > 0).or(option);
-        limit.unwrap_or_else(|| 2 * self.machine.processors())
+impl Throttle {
+    /// Arms the timer of the next measurement.
+    pub(crate) fn start_interval(&mut self, rt: &mut Runtime, options: &Options) {
+        self.default_max = self.job_max(rt, options);
+        rt.arm(Timer::Throttle, INTERVAL);
     }
 
-    /// The load is looked at from now on.
-    pub(crate) fn watch_load(&mut self, now: Now) {
-        self.load.default_max = self.job_max();
-        self.timers.arm(Timer::Load, now.mono + INTERVAL);
-    }
-
-    /// The others hear when this node is busier than it was, or no longer.
-    pub(crate) fn tell_load(&mut self, now: Now) {
-        self.watch_load(now);
-        self.recheck_if_clock_stepped(now, INTERVAL);
-        let machine = self.machine.clone();
-        let reading = self.load.measure(now, &*machine, self.options.load_threshold);
-        let mode = reading.mode;
-        let before = self.load.told.replace(mode);
-        if before == Some(mode) {
-            return;
+    /// Measures the local load. Returns whether its mode has changed and must be reported.
+    pub(crate) fn update_mode(&mut self, rt: &mut Runtime, options: &Options) -> bool {
+        let Reading { mode, what, load } =
+            self.measure(rt.now(), &**rt.machine(), options.load_threshold);
+        let previous = self.reported.replace(mode);
+        if previous == Some(mode) {
+            return false;
         }
         if mode >= Mode::High {
-            let Reading { what, load, .. } = reading;
             let text = format!(
                 "High {what} detected: {load:.2}; limiting this node to one action at a time"
             );
-            self.log(Level::Notice, text);
+            rt.log(Level::Notice, text);
         }
-        let was = before.map_or("undetermined", Mode::name);
-        self.log(Level::Info, format!("New throttle mode: {} load (was {was})", mode.name()));
-        self.broadcast_load(now);
+        let was = previous.map_or("undetermined", Mode::name);
+        rt.log(Level::Info, format!("New throttle mode: {} load (was {was})", mode.name()));
+        true
     }
 
-    /// Applies `node-action-limit` after the options were read.
-    pub(crate) fn update_job_max(&mut self, now: Now) {
-        let max = self.job_max();
-        // Once the DC has a limit from this node, it no longer uses its own default for it.
-        if std::mem::replace(&mut self.load.default_max, max) != max && self.load.told.is_some() {
-            self.broadcast_load(now);
-        }
+    /// Applies `node-action-limit`. Returns whether the new limit must be reported: once the DC
+    /// has a limit from this node, it no longer uses its own default for it.
+    pub(crate) fn update_job_max(&mut self, rt: &Runtime, options: &Options) -> bool {
+        let max = self.job_max(rt, options);
+        std::mem::replace(&mut self.default_max, max) != max && self.reported.is_some()
     }
 
-    /// A new DC assumes low load and its own limit. This corrects it if either is unsafe here.
-    pub(crate) fn repeat_load_at_join(&mut self, now: Now) {
-        if self.config.action_limit.is_some() || self.load.told > Some(Mode::Low) {
-            self.broadcast_load(now);
-        }
+    /// A new DC assumes low load and its own limit. Whether that would overload this node.
+    pub(crate) fn must_report_at_join(&self) -> bool {
+        self.configured_max.is_some() || self.reported > Some(Mode::Low)
     }
 
-    fn broadcast_load(&mut self, now: Now) {
-        let mode = self.load.told.unwrap_or_default();
-        let (to, from) = (system::CONTROLLER, system::CONTROLLER);
-        let heading = Heading { task: "throttle", to, from, host: None };
-        let (mode, max) = ((mode as i32).to_string(), self.load.default_max.to_string());
-        let note = self.request(now, heading);
-        let note = note.with("crm-limit-mode", &mode).with("crm-limit-max", &max);
-        self.tell_all(now, &note);
+    pub(crate) fn report(&self, rt: &mut Runtime, fsm: &Fsm, nodes: &mut Nodes) {
+        let message = CrmMessage::request(rt, fsm, Header::to_controllers("throttle"))
+            .with("crm-limit-mode", &(self.reported.unwrap_or_default() as i32).to_string())
+            .with("crm-limit-max", &self.default_max.to_string());
+        nodes.broadcast(rt, &message);
     }
 
-    /// A node says how busy it is.
-    pub(crate) fn load_told(&mut self, message: ha_xml::NodeRef<'_>) {
-        let Some(from) = message.attr("src") else { return };
+    /// Records the report of a node.
+    pub(crate) fn on_report(&mut self, from: &str, message: NodeRef<'_>) {
         let number = |name: &str| message.attr(name).and_then(|text| text.parse::<i64>().ok());
         let mode = Mode::from_number(number("crm-limit-mode").unwrap_or(0));
         let max = number("crm-limit-max").and_then(|max| u32::try_from(max).ok()).unwrap_or(0);
-        self.load.nodes.insert(from.to_ascii_lowercase(), Node { mode, max });
-        self.course.wanted = true;
+        self.nodes.insert(from.to_ascii_lowercase(), NodeLoad { mode, max });
+    }
+
+    fn job_max(&self, rt: &Runtime, options: &Options) -> u32 {
+        let option = Some(options.node_action_limit).filter(|limit| *limit > 0);
+        let limit = self.configured_max.filter(|limit| *limit > 0).or(option);
+        limit.unwrap_or_else(|| 2 * rt.machine().processors())
     }
 }
 
@@ -214,15 +208,15 @@ mod tests {
 
     #[test]
     fn busy_nodes_get_less_to_do() {
-        let mut load = Load { default_max: 8, ..Load::default() };
+        let mut load = Throttle { default_max: 8, ..Throttle::default() };
         assert_eq!(load.job_limit("n1"), 4);
         for (mode, limit) in [(0, 16), (1, 8), (0x10, 4), (0x100, 1), (0x1000, 1), (7, 8)] {
-            let node = Node { mode: Mode::from_number(mode), max: 16 };
+            let node = NodeLoad { mode: Mode::from_number(mode), max: 16 };
             load.nodes.insert("n1".into(), node);
             assert_eq!(load.job_limit("N1"), limit, "{mode}");
         }
         assert_eq!((load.batch_limit(0, 8), load.batch_limit(30, 8)), (0, 30));
-        load.nodes.insert("n2".into(), Node { mode: Mode::High, max: 16 });
+        load.nodes.insert("n2".into(), NodeLoad { mode: Mode::High, max: 16 });
         assert_eq!((load.batch_limit(0, 8), load.batch_limit(2, 8)), (4, 2));
     }
 }

@@ -1,370 +1,461 @@
-//! The transition that is being carried out: what is begun when, what has ended,
-//! and what makes it pointless to go on.
+//! The current transition: which actions are pending, which have completed, and aborts.
+
+mod gate;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::time::Duration;
 
 use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::key::transition_key;
+use pcmk_types::score::INFINITY;
+use sansio::Mono;
 use sansio::edge::Level;
-use sansio::{Mono, Now, mutant};
-use transition::{Action, ActionIx, Graph, INFINITY, Jobs, Kind, Next, Pass, Walk};
+use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
 
-use crate::Controller;
-use crate::daemon::{Timer, exit};
-use crate::dispatch::Dispatcher;
-use crate::note::data;
-use crate::state::{Finalizing, Scheduling, Signal, State};
+use self::gate::Gate;
+pub(crate) use self::gate::{Limits, Order, is_no_wait, router, target};
+use super::sched_input::Holds;
+use crate::fsm::Fsm;
+use crate::message::data;
+use crate::nodes::Nodes;
+use crate::runtime::{Runtime, Timer};
 
-/// Why a node is expected to go down.
+/// The delay before the scheduler is asked again after an invalid reply.
+const RETRY: Duration = Duration::from_secs(1);
+
+/// Why the current graph expects a node to go down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Expectation {
-    /// It is being fenced.
+pub(crate) enum PlannedDown {
     Fencing,
-    /// It was told to leave, by this action.
+    /// The `do_shutdown` action.
     Shutdown(ActionIx),
 }
 
-/// The present or last transition.
-#[derive(Debug, Default)]
-pub(crate) struct Course {
-    /// No other plan of this life has the same; the scheduler may begin to count anew.
-    /// Only with it does an [`ActionIx`] that was kept mean anything.
-    pub(crate) serial: u64,
-    walk: Option<Walk>,
-    /// The graph as the scheduler wrote it, from which nodes get their actions.
-    graph: Option<Document>,
-    /// Where each action stands in it.
-    elements: BTreeMap<u32, NodeId>,
-    /// The file of the scheduler's input.
-    source: String,
-    pub(crate) jobs: Jobs,
-    /// Until when results are waited for.
-    until: BTreeMap<ActionIx, Mono>,
-    /// Something may be begun now.
-    pub(crate) wanted: bool,
-    /// Actions were under way after the last pass.
-    pub(crate) is_busy: bool,
-    /// Results of nobody's transition that were seen, by their number.
-    pub(crate) outside: BTreeSet<i64>,
+/// A reference to an action that may outlive its graph.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ActionRef {
+    graph: u64,
+    index: ActionIx,
 }
 
-impl Course {
-    /// The graph gets a number of at least `first_unused`.
-    fn of(reply: &Document, first_unused: u32) -> Result<Self, String> {
-        let root = reply.root();
-        let element = data(root).ok_or("it has no transition graph")?;
-        let mut graph = Graph::read(element).map_err(|why| why.to_string())?;
+impl ActionRef {
+    /// Meaningful only if [`Transition::is_current`].
+    pub(crate) fn index(self) -> ActionIx {
+        self.index
+    }
+}
+
+/// Why a transition is aborted, and what follows.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Abort<'a> {
+    next: Next,
+    reason: &'static str,
+    source: Option<&'a str>,
+    priority: i32,
+}
+
+impl<'a> Abort<'a> {
+    pub(crate) fn new(next: Next, reason: &'static str) -> Self {
+        Self { next, reason, source: None, priority: INFINITY }
+    }
+
+    /// The scheduler runs again when the pending actions have completed.
+    pub(crate) fn restart(reason: &'static str) -> Self {
+        Self::new(Next::Restart, reason)
+    }
+
+    /// Names the node, action or CIB path that caused the abort, for the log.
+    pub(crate) fn by(self, source: impl Into<Option<&'a str>>) -> Self {
+        Self { source: source.into(), ..self }
+    }
+
+    /// Lets synapses with at least this priority continue.
+    pub(crate) fn below(self, priority: i32) -> Self {
+        Self { priority, ..self }
+    }
+}
+
+/// What one pass over the graph has decided.
+pub(crate) struct PassResult {
+    pub(crate) orders: Vec<Order>,
+    state: Pass,
+    /// The log lines for the end of the transition.
+    report: Vec<String>,
+}
+
+#[derive(Debug)]
+enum GraphError {
+    Missing,
+    Invalid(ReadError),
+}
+
+impl fmt::Display for GraphError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Missing => f.write_str("it has no transition graph"),
+            Self::Invalid(error) => error.fmt(f),
+        }
+    }
+}
+
+/// A graph, and the progress of its execution.
+#[derive(Debug)]
+struct Execution {
+    walk: Walk,
+    /// The graph as the scheduler wrote it. Nodes get their actions from it verbatim.
+    xml: Document,
+    elements: BTreeMap<u32, NodeId>,
+    /// The name of the saved scheduler input.
+    source: String,
+    jobs: Jobs,
+    deadlines: BTreeMap<ActionIx, Mono>,
+    /// Actions were pending after the last pass.
+    is_busy: bool,
+}
+
+impl Execution {
+    /// The transition gets a number of at least `first_unused`.
+    fn new(reply: NodeRef<'_>, first_unused: u32) -> Result<Self, GraphError> {
+        let element = data(reply).ok_or(GraphError::Missing)?;
+        let mut graph = Graph::read(element).map_err(GraphError::Invalid)?;
         graph.settings.id = graph.settings.id.max(first_unused);
-        let document = Document::from_node(element);
-        let sets = document.root().elements().filter(|synapse| synapse.is("synapse"));
-        let sets = sets.filter_map(|synapse| synapse.child("action_set"));
+        let xml = Document::from_node(element);
+        let synapses = xml.root().elements().filter(|synapse| synapse.is("synapse"));
+        let sets = synapses.filter_map(|synapse| synapse.child("action_set"));
         let mut elements = BTreeMap::new();
         for action in sets.flat_map(NodeRef::elements) {
             if let Some(id) = action.xml_id().and_then(|id| id.parse().ok()) {
                 elements.entry(id).or_insert(action.id());
             }
         }
-        let source = root.attr("crm-tgraph-in").unwrap_or("unknown").to_owned();
         Ok(Self {
-            walk: Some(Walk::new(graph)),
-            graph: Some(document),
+            walk: Walk::new(graph),
+            xml,
             elements,
-            source,
-            wanted: true,
-            ..Self::default()
+            source: reply.attr("crm-tgraph-in").unwrap_or("unknown").to_owned(),
+            jobs: Jobs::default(),
+            deadlines: BTreeMap::new(),
+            is_busy: false,
         })
     }
 
-    /// Whether nothing is left to be done.
-    pub(crate) fn is_complete(&self) -> bool {
-        self.walk.as_ref().is_none_or(Walk::is_complete)
-    }
-
-    /// The transition's number; 0 before the first.
-    pub(crate) fn number(&self) -> u32 {
-        self.walk.as_ref().map_or(0, |walk| walk.graph().settings.id)
-    }
-
-    pub(crate) fn walk(&self) -> Option<&Walk> {
-        self.walk.as_ref()
-    }
-
-    pub(crate) fn action(&self, at: ActionIx) -> Option<&Action> {
-        self.walk.as_ref().map(|walk| walk.action(at))
-    }
-
-    /// An action as a document of its own.
-    pub(crate) fn element(&self, id: u32) -> Option<Document> {
-        let element = *self.elements.get(&id)?;
-        Some(Document::from_node(self.graph.as_ref()?.node(element)))
-    }
-
-    /// When the scheduler must look again at the latest, in seconds since 1970.
-    pub(crate) fn recheck_by(&self) -> Option<i64> {
-        self.walk.as_ref()?.graph().settings.recheck_by
-    }
-
-    /// The fail count after a failed start or stop.
-    pub(crate) fn failed_offset(&self, task: &str) -> Option<String> {
-        let settings = &self.walk.as_ref()?.graph().settings;
-        let offset = match task {
-            "start" => settings.failed_start_offset.as_deref(),
-            "stop" => settings.failed_stop_offset.as_deref(),
-            _ => return None,
-        };
-        Some(offset.unwrap_or("INFINITY").to_owned())
-    }
-
-    pub(crate) fn deadline(&self) -> Option<Mono> {
-        self.until.values().min().copied()
-    }
-
-    pub(crate) fn expect_until(&mut self, at: ActionIx, until: Mono) {
-        self.until.insert(at, until);
-    }
-
-    /// Whoever decides next begins with a plan of his own.
-    pub(crate) fn forget(&mut self) {
-        *self = Self::default();
-    }
-
-    /// Where an action is that has begun, and is as `is` says.
-    fn find(&self, is: impl Fn(&Action) -> bool) -> Option<ActionIx> {
-        let walk = self.walk.as_ref()?;
-        let synapses = walk.graph().synapses.iter();
-        let actions = synapses.flat_map(|synapse| &synapse.actions).filter(|action| is(action));
-        let places = actions.filter_map(|action| walk.find(action.header.id));
-        let begun = |at: &ActionIx| walk.is_under_way(*at) || walk.is_confirmed(*at);
-        places.into_iter().find(begun)
-    }
-
-    /// Whether a node is expected to go down, by its id in the CIB.
-    pub(crate) fn expects_down(&self, uuid: &str) -> Option<Expectation> {
-        let at = self.find(|action| action.downed.iter().any(|id| **id == *uuid))?;
-        let fences = self.action(at)?.header.operation.eq_ignore_ascii_case("stonith");
-        Some(if fences { Expectation::Fencing } else { Expectation::Shutdown(at) })
-    }
-
-    /// The action that cancels a recurring one, on this node by id.
-    pub(crate) fn cancellation(&self, key: &str, node: Option<&str>) -> Option<ActionIx> {
-        let walk = self.walk.as_ref()?;
-        let is = |action: &&Action| {
-            let header = &action.header;
-            let place = header.node.as_ref();
-            header.operation.eq_ignore_ascii_case("cancel")
-                && *header.key == *key
-                && node.is_none_or(|node| place.is_some_and(|place| *place.uuid == *node))
-        };
-        let mut actions = walk.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
-        walk.find(actions.find(is)?.header.id)
+    fn report(&self, state: Pass, progress: Progress) -> Vec<String> {
+        let summary = || self.walk.summary(state, progress, &self.source);
+        match state {
+            Pass::Active | Pass::Pending => Vec::new(),
+            Pass::Complete => vec![summary()],
+            Pass::Terminated => std::iter::once(summary()).chain(self.walk.lines()).collect(),
+        }
     }
 }
 
-impl Controller {
-    /// The scheduler has said what is to be done.
-    pub(crate) fn carry_out(&mut self, now: Now, reply: &Document) {
-        match Course::of(reply, self.next_transition) {
-            Ok(mut course) => {
-                let reference = reply.root().attr("reference").unwrap_or_default();
-                let (number, source) = (course.number(), course.source.clone());
-                let text =
-                    format!("Processing graph {number} (ref={reference}) derived from {source}");
-                // [CTRL-21] A restarted scheduler counts from the beginning again, but recurring
-                // actions still report with the keys of earlier transitions. Keys hold an i32.
-                self.next_transition = (number + 1) % i32::MAX.unsigned_abs();
-                self.plans += 1;
-                course.serial = self.plans;
-                self.course = course;
-                self.log(Level::Info, text);
-            }
-            Err(why) => {
-                self.log(
-                    Level::Error,
-                    format!("Ignoring invalid scheduler reply (will retry): {why}"),
-                );
-                self.timers.arm(Timer::Delay, now.mono + Duration::from_secs(1));
-            }
+#[derive(Debug)]
+pub(crate) struct Transition {
+    /// Identifies this incarnation of the controller in transition keys.
+    uuid: String,
+    /// `transition-delay`
+    delay: Duration,
+    /// The running graph, or the last one.
+    current: Option<Execution>,
+    /// Counts the graphs of this incarnation. A restarted scheduler repeats its own numbers.
+    serial: u64,
+    next_number: u32,
+    holds: Holds,
+    /// Something has changed that may let another action be initiated.
+    needs_pass: bool,
+    /// The IDs of actions outside any transition whose results were seen in the current patch.
+    external_actions: BTreeSet<i64>,
+}
+
+impl Transition {
+    pub(crate) fn new(uuid: String) -> Self {
+        Self {
+            uuid,
+            delay: Duration::ZERO,
+            current: None,
+            serial: 0,
+            next_number: 0,
+            holds: Holds::default(),
+            needs_pass: false,
+            external_actions: BTreeSet::new(),
         }
     }
 
-    /// Begins what can be begun, if something may have become possible.
-    pub(crate) fn walk_if_wanted(&mut self, now: Now) -> bool {
-        if !std::mem::replace(&mut self.course.wanted, false) || !self.leading {
-            return false;
+    pub(crate) fn uuid(&self) -> &str {
+        &self.uuid
+    }
+
+    pub(crate) fn set_delay(&mut self, delay: Duration) {
+        self.delay = delay;
+    }
+
+    /// Starts `transition-delay`, if there is one. Returns whether there is.
+    pub(crate) fn start_delay(&self, rt: &mut Runtime) -> bool {
+        if !self.delay.is_zero() {
+            rt.arm(Timer::TransitionDelay, self.delay);
         }
-        let Some(mut walk) = self.course.walk.take().filter(|_| self.state.carries_out()) else {
-            return false;
+        !self.delay.is_zero()
+    }
+
+    /// Sets the holds that were found in the input of the next graph.
+    pub(crate) fn set_holds(&mut self, holds: Holds) {
+        self.holds = holds;
+    }
+
+    pub(crate) fn has_holds(&self) -> bool {
+        !self.holds.is_empty()
+    }
+
+    /// Starts the graph in the scheduler's reply.
+    pub(crate) fn start(&mut self, rt: &mut Runtime, reply: NodeRef<'_>) {
+        let execution = match Execution::new(reply, self.next_number) {
+            Ok(execution) => execution,
+            Err(error) => {
+                let text = format!("Ignoring invalid scheduler reply (will retry): {error}");
+                rt.log(Level::Error, text);
+                return rt.arm(Timer::TransitionDelay, RETRY);
+            }
         };
-        if walk.is_complete() {
-            self.course.walk = Some(walk);
-            return false;
-        }
-        let nodes = self.cluster.peers().active();
-        let limit = self.load.batch_limit(walk.graph().settings.batch_limit(), nodes);
-        walk.limit_batch(limit);
-        let own = self.own.as_ref().map_or("", |own| &own.name);
-        let own = (own, &self.unattended);
-        let mut dispatcher =
-            Dispatcher::new(own, &mut self.course.jobs, &self.load, &self.fencing, &walk);
-        let (pass, progress) = walk.pass(&mut dispatcher);
-        let orders = dispatcher.orders;
-        self.course.is_busy = progress.pending > 0 || progress.fired > 0;
-        let summary = walk.summary(pass, progress, &self.course.source);
-        let lines = if pass == Pass::Terminated { walk.lines() } else { Vec::new() };
-        self.course.walk = Some(walk);
-        for order in orders {
-            self.perform(now, order);
-        }
-        match pass {
-            // What was done at once may have been the last.
-            Pass::Active => self.course.wanted = true,
-            Pass::Pending => {}
-            Pass::Complete | Pass::Terminated => {
-                self.log(Level::Notice, summary);
-                for line in lines {
-                    self.log(Level::Notice, line);
-                }
-                if let Some(advice) = self.unattended.advice().filter(|_| pass == Pass::Terminated)
-                {
-                    self.log(Level::Warning, advice);
-                }
-                self.walked(now);
-            }
-        }
-        true
+        let (number, source) = (execution.walk.graph().settings.id, &execution.source);
+        let reference = reply.attr("reference").unwrap_or_default();
+        let text = format!("Processing graph {number} (ref={reference}) derived from {source}");
+        rt.log(Level::Info, text);
+        // [CTRL-21] A restarted scheduler counts from the beginning again, but recurring
+        // actions still report with the keys of earlier transitions. Keys hold an i32.
+        self.next_number = (number + 1) % i32::MAX.unsigned_abs();
+        self.discard();
+        (self.current, self.needs_pass) = (Some(execution), true);
     }
 
-    /// The transition has ended, one way or the other.
-    fn walked(&mut self, now: Now) {
-        let Some(walk) = &self.course.walk else { return };
-        let (next, reason) = walk.next();
-        let reason = reason.unwrap_or("unspecified reason").to_owned();
-        self.log(
-            Level::Debug,
-            format!("Transition {} status: {next:?} - {reason}", self.course.number()),
-        );
-        match (next, &self.state) {
-            (Next::Shutdown, _) if self.leaving => self.raise(Signal::Stop),
-            (Next::Shutdown, _) => {
-                let text = "We didn't ask to be shut down, yet the scheduler is telling us to";
-                self.log(Level::Error, text);
-                self.end(exit::ERROR);
-            }
-            (_, State::Finalizing(Finalizing::Halting)) => self.finalize(now),
-            (Next::Restart, State::Transition) => self.calculate_soon(now, "Transition aborted"),
-            (Next::Done | Next::Wait, State::Transition) => self.raise(Signal::Done),
-            _ => {}
+    /// Drops the graph. Results of its actions are then late.
+    pub(crate) fn discard(&mut self) {
+        self.serial += 1;
+        (self.current, self.needs_pass) = (None, false);
+        self.external_actions.clear();
+    }
+
+    pub(crate) fn walk(&self) -> Option<&Walk> {
+        self.current.as_ref().map(|execution| &execution.walk)
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        self.walk().is_none_or(Walk::is_complete)
+    }
+
+    pub(crate) fn is_busy(&self) -> bool {
+        self.current.as_ref().is_some_and(|execution| execution.is_busy)
+    }
+
+    /// The transition's number, or 0 without a graph.
+    pub(crate) fn number(&self) -> u32 {
+        self.walk().map_or(0, |walk| walk.graph().settings.id)
+    }
+
+    /// When the scheduler wants to run again at the latest, in seconds since 1970.
+    pub(crate) fn recheck_by(&self) -> Option<i64> {
+        self.walk()?.graph().settings.recheck_by
+    }
+
+    pub(crate) fn action(&self, index: ActionIx) -> Option<&Action> {
+        self.walk().map(|walk| walk.action(index))
+    }
+
+    /// The action with this ID from a transition key.
+    pub(crate) fn find(&self, id: i64) -> Option<ActionIx> {
+        self.walk()?.find(u32::try_from(id).ok()?)
+    }
+
+    pub(crate) fn reference(&self, index: ActionIx) -> ActionRef {
+        ActionRef { graph: self.serial, index }
+    }
+
+    pub(crate) fn is_current(&self, action: ActionRef) -> bool {
+        action.graph == self.serial
+    }
+
+    /// An action's XML, as a document of its own.
+    pub(crate) fn xml_of(&self, action: &Action) -> Option<Document> {
+        let execution = self.current.as_ref()?;
+        let element = *execution.elements.get(&action.header.id)?;
+        Some(Document::from_node(execution.xml.node(element)))
+    }
+
+    /// The key that ties a result to its action.
+    pub(crate) fn key_of(&self, action: &Action) -> String {
+        let expected: i32 = action.meta("op_target_rc").and_then(|rc| rc.parse().ok()).unwrap_or(0);
+        transition_key(action.header.id, self.number(), expected, &self.uuid)
+    }
+
+    /// Whether an action that has been initiated takes down the node with this ID.
+    pub(crate) fn planned_down(&self, node_id: &str) -> Option<PlannedDown> {
+        let walk = self.walk()?;
+        let downing =
+            actions(walk).filter(|action| action.downed.iter().any(|id| **id == *node_id));
+        let index = downing
+            .filter_map(|action| walk.find(action.header.id))
+            .find(|index| walk.is_under_way(*index) || walk.is_confirmed(*index))?;
+        let is_fencing = walk.action(index).header.operation.eq_ignore_ascii_case("stonith");
+        Some(if is_fencing { PlannedDown::Fencing } else { PlannedDown::Shutdown(index) })
+    }
+
+    /// The action that cancels a recurring operation, on the node with this ID.
+    pub(crate) fn cancellation(&self, key: &str, node_id: Option<&str>) -> Option<ActionIx> {
+        let walk = self.walk()?;
+        let cancel = actions(walk).map(|action| &action.header).find(|header| {
+            let is_on = |id: &str| header.node.as_ref().is_some_and(|place| *place.uuid == *id);
+            header.operation.eq_ignore_ascii_case("cancel")
+                && *header.key == *key
+                && node_id.is_none_or(is_on)
+        })?;
+        walk.find(cancel.id)
+    }
+
+    /// Returns false if a result of this external action was already seen in the current patch.
+    pub(crate) fn note_external_action(&mut self, id: i64) -> bool {
+        self.external_actions.insert(id)
+    }
+
+    pub(crate) fn end_patch(&mut self) {
+        self.external_actions.clear();
+    }
+
+    pub(crate) fn request_pass(&mut self) {
+        self.needs_pass = true;
+    }
+
+    /// Initiates the actions that are ready, if anything has changed since the last pass. The
+    /// caller sends the orders and then calls [`Transition::finish_pass`].
+    pub(crate) fn pass(&mut self, fsm: &Fsm, limits: Limits<'_>) -> Option<PassResult> {
+        let may_run = fsm.is_dc() && fsm.state().runs_transitions();
+        if !std::mem::take(&mut self.needs_pass) || !may_run || self.is_complete() {
+            return None;
+        }
+        let execution = self.current.as_mut()?;
+        let walk = &mut execution.walk;
+        let configured = walk.graph().settings.batch_limit();
+        walk.limit_batch(limits.throttle.batch_limit(configured, limits.active_nodes));
+        let mut gate = Gate::new(limits, &self.holds, &mut execution.jobs, walk);
+        let (state, progress) = walk.pass(&mut gate);
+        let orders = gate.into_orders();
+        execution.is_busy = progress.pending > 0 || progress.fired > 0;
+        Some(PassResult { orders, state, report: execution.report(state, progress) })
+    }
+
+    /// If the pass has ended the transition, logs that and returns what must happen next.
+    pub(crate) fn finish_pass(&mut self, rt: &mut Runtime, pass: PassResult) -> Option<Next> {
+        // Pseudo-actions complete at once, and may have enabled further actions.
+        self.needs_pass |= pass.state == Pass::Active;
+        if matches!(pass.state, Pass::Active | Pass::Pending) {
+            return None;
+        }
+        for line in pass.report {
+            rt.log(Level::Notice, line);
+        }
+        if let Some(advice) = self.holds.advice().filter(|_| pass.state == Pass::Terminated) {
+            rt.log(Level::Warning, advice);
+        }
+        let (next, reason) = self.walk()?.next();
+        let (number, reason) = (self.number(), reason.unwrap_or("unspecified reason"));
+        rt.log(Level::Debug, format!("Transition {number} status: {next:?} - {reason}"));
+        Some(next)
+    }
+
+    /// Starts the timeout of a pending action, which allows for `cluster-delay`.
+    pub(crate) fn await_result(&mut self, rt: &Runtime, index: ActionIx) {
+        let Some(Execution { walk, deadlines, .. }) = &mut self.current else { return };
+        if walk.is_under_way(index) {
+            let delay_ms = u64::from(walk.graph().settings.network_delay_ms());
+            let timeout_ms = Some(walk.action(index).timeout_ms()).filter(|ms| *ms > 0);
+            let total = Duration::from_millis(timeout_ms.unwrap_or(delay_ms) + delay_ms);
+            deadlines.insert(index, rt.now().mono + total);
         }
     }
 
-    /// The scheduler looks again, after `transition-delay`.
-    fn calculate_soon(&mut self, now: Now, why: &'static str) {
-        if let State::Scheduling(Scheduling::Calculating { stale, .. }) = &mut self.state {
-            // Whatever the delay: what is being planned is for an older CIB.
-            *stale = true;
-        }
-        let delay = self.options.transition_delay;
-        if !delay.is_zero() {
-            self.timers.arm(Timer::Delay, now.mono + delay);
-        } else if !matches!(self.signals.back(), Some(Signal::Calculate(_))) {
-            self.raise(Signal::Calculate(why));
-        }
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        self.current.as_ref()?.deadlines.values().min().copied()
     }
 
-    /// What was planned makes no sense any more.
-    pub(crate) fn abort(&mut self, now: Now, next: Next, why: &'static str, what: Option<&str>) {
-        self.abort_below(now, INFINITY, next, why, what);
+    /// One action whose timeout has expired.
+    pub(crate) fn pop_timed_out(&mut self, now: Mono) -> Option<ActionIx> {
+        let deadlines = &mut self.current.as_mut()?.deadlines;
+        let (&index, _) = deadlines.iter().find(|(_, deadline)| **deadline <= now)?;
+        deadlines.remove(&index).map(|_| index)
     }
 
-    /// What was planned makes no sense any more, but for what has at least this
-    /// priority.
-    pub(crate) fn abort_below(
+    /// Records the completion of an action.
+    pub(crate) fn confirm(&mut self, index: ActionIx, has_failed: bool) {
+        let Some(Execution { walk, jobs, deadlines, .. }) = &mut self.current else { return };
+        deadlines.remove(&index);
+        if walk.is_under_way(index) && walk.action(index).header.kind == Kind::Resource {
+            jobs.ended(walk.action(index));
+        }
+        walk.confirm(index, has_failed);
+        self.needs_pass = true;
+    }
+
+    /// Fails the remaining actions on a node that has gone offline.
+    pub(crate) fn fail_actions_on(
         &mut self,
-        now: Now,
-        priority: i32,
-        next: Next,
-        why: &'static str,
-        what: Option<&str>,
+        rt: &mut Runtime,
+        fsm: &mut Fsm,
+        nodes: &Nodes,
+        node_id: &str,
     ) {
-        if !self.leading || !self.state.carries_out() {
-            let text = format!("Abort {why} suppressed: state={}", self.state.name());
-            return self.log(Level::Debug, text);
+        let Some(Execution { walk, jobs, deadlines, .. }) = &mut self.current else { return };
+        let failed = walk.fail_on(node_id, |name| nodes.id_of(name).map(|id| id.to_string()));
+        for index in &failed {
+            let action = walk.action(*index);
+            if deadlines.remove(index).is_some() {
+                jobs.ended(action);
+            }
+            let (id, key) = (action.header.id, &action.header.key);
+            let text =
+                format!("Action {id} ({key}) was scheduled on node {node_id}, which is offline");
+            rt.log(Level::Notice, text);
         }
-        self.timers.disarm(Timer::Quorum);
-        let (number, is_complete) = (self.course.number(), self.course.is_complete());
+        if !failed.is_empty() {
+            self.needs_pass = true;
+            self.abort(rt, fsm, Abort::restart("Node failure"));
+        }
+    }
+
+    /// Initiates no more actions. If none is pending, the scheduler runs again.
+    pub(crate) fn abort(&mut self, rt: &mut Runtime, fsm: &mut Fsm, abort: Abort<'_>) {
+        let Abort { next, reason, source, priority } = abort;
+        if !fsm.is_dc() || !fsm.state().runs_transitions() {
+            let text = format!("Abort {reason} suppressed: state={}", fsm.state().name());
+            return rt.log(Level::Debug, text);
+        }
+        rt.disarm(Timer::QuorumSettled);
+        let (number, is_complete) = (self.number(), self.is_complete());
         let mut level = Level::Info;
-        if !is_complete && let Some(walk) = &mut self.course.walk {
-            if walk.abort(priority, next, why) {
+        if let Some(execution) = self.current.as_mut().filter(|_| !is_complete) {
+            if execution.walk.abort(priority, next, reason) {
                 level = Level::Notice;
             }
-            self.course.wanted = true;
+            self.needs_pass = true;
         }
-        let by = what.map_or(String::new(), |what| format!(" by {what}"));
-        let text = format!("Transition {number} aborted{by}: {why} | complete={is_complete}");
-        self.log(level, text);
-        if is_complete {
-            self.calculate_soon(now, why);
-        }
-    }
-
-    /// An action has ended.
-    pub(crate) fn confirm_action(&mut self, at: ActionIx, failed: bool) {
-        self.course.until.remove(&at);
-        let Some(walk) = &mut self.course.walk else { return };
-        if walk.is_under_way(at) && walk.action(at).header.kind == Kind::Resource {
-            self.course.jobs.ended(walk.action(at));
-        }
-        walk.confirm(at, failed);
-        self.course.wanted = true;
-    }
-
-    /// What was to be done on a node that is gone will not be done.
-    pub(crate) fn fail_actions_on(&mut self, now: Now, uuid: &str) {
-        let Some(mut walk) = self.course.walk.take() else { return };
-        let under_way: Vec<ActionIx> = self.course.until.keys().copied().collect();
-        let number = |name: &str| self.number_of(name).map(|node| node.to_string());
-        let failed = walk.fail_on(uuid, number);
-        for at in &failed {
-            self.course.until.remove(at);
-            if under_way.contains(at) {
-                self.course.jobs.ended(walk.action(*at));
-            }
-            let (id, key) = (walk.action(*at).header.id, walk.action(*at).header.key.clone());
-            let text =
-                format!("Action {id} ({key}) was scheduled on node {uuid}, which is offline");
-            self.log(Level::Notice, text);
-        }
-        self.course.walk = Some(walk);
-        if !failed.is_empty() {
-            self.course.wanted = true;
-            self.abort(now, Next::Restart, "Node failure", None);
-        }
-    }
-
-    /// [CTRL-23] A result that did not come in time is a failure; the next plan begins
-    /// with what the CIB says.
-    pub(crate) fn action_is_late(&mut self, now: Now) {
-        let late = self.course.until.iter().find(|(_, until)| **until <= now.mono);
-        let Some(at) = late.map(|(at, _)| *at) else { return };
-        self.course.until.remove(&at);
-        let Some(action) = self.course.action(at).cloned() else { return };
-        let node = action.header.node.as_ref().map_or("", |place| &place.name).to_owned();
-        let (key, timeout) = (action.header.key.clone(), action.timeout_ms());
-        let text = format!(
-            "Node {node} did not send {key} result within {timeout}ms (action timeout plus \
-             cluster-delay)"
+        let by = source.map(|source| format!(" by {source}")).unwrap_or_default();
+        rt.log(
+            level,
+            format!("Transition {number} aborted{by}: {reason} | complete={is_complete}"),
         );
-        self.log(Level::Error, text);
-        if self.course.is_complete() {
-            return;
-        }
-        if mutant::active("CTRL-23/remove") {
-            return self.confirm_action(at, false);
-        }
-        self.confirm_action(at, true);
-        self.abort(now, Next::Restart, "Action lost", None);
-        if action.header.kind == Kind::Resource && !mutant::active("CTRL-23/weaken") {
-            self.record_loss(now, &action);
+        if is_complete {
+            self.recalculate(rt, fsm, reason);
         }
     }
+
+    /// Has the scheduler run again, after `transition-delay`.
+    pub(crate) fn recalculate(&self, rt: &mut Runtime, fsm: &mut Fsm, reason: &'static str) {
+        // Whatever the delay, a pending calculation is based on an outdated CIB.
+        fsm.invalidate_calculation();
+        if !self.start_delay(rt) {
+            fsm.request_calculation(reason);
+        }
+    }
+}
+
+fn actions(walk: &Walk) -> impl Iterator<Item = &Action> {
+    walk.graph().synapses.iter().flat_map(|synapse| &synapse.actions)
 }

@@ -1,431 +1,275 @@
-//! The client of the CIB manager: requests, each with what its answer is for, and
-//! news of changes.
+//! The link to the CIB manager: requests with timeouts, and change notifications.
+
+mod purpose;
+mod request;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
-use cib::{CallOptions, Operation};
-use crm_ipc::Codec;
-use ha_types::codes::ReturnCode;
+use cib::CallOptions;
+use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, Form, NodeRef};
-use sansio::edge::{Channel, Frame, Level, Output};
-use sansio::{Mono, Now, mutant};
+use pcmk_types::boolean::is_true;
+use pcmk_types::codes::{LegacyCode, ReturnCode};
+use sansio::edge::{Channel, Frame, Level};
+use sansio::{Mono, mutant};
 
-use crate::Controller;
-use crate::daemon::Timer;
-use crate::line::{Line, QUICK_ATTEMPTS, Stage};
-use crate::news::is_accepted;
-use crate::note::{add, element};
+pub(crate) use self::purpose::Purpose;
+pub(crate) use self::request::{CibRequest, transaction};
+use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, Stage};
+use crate::fsm::Fsm;
+use crate::runtime::{LinkId, Runtime, Timer};
+use crate::xml::{element, number};
 
-const SERVICE: &str = "cib_shm";
-/// Tries to connect before the start is given up.
+/// The attempts to connect before the controller exits.
 const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
-/// How long an answer may take at least, and for each node more.
-const PATIENCE: Duration = Duration::from_secs(30);
-const PATIENCE_FOR_EACH: Duration = Duration::from_secs(10);
+/// The timeout of a request grows with the cluster.
+const TIMEOUT_MIN: Duration = Duration::from_secs(30);
+const TIMEOUT_PER_NODE: Duration = Duration::from_secs(10);
 const ETIME: i32 = -62;
 
-/// What an answer of the CIB manager is for.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
-    /// The cluster's feature set.
-    Level,
-    /// Options and alerts.
-    Options,
-    /// The nodes that would have to speak a higher feature set.
-    Followers,
-    /// The higher feature set.
-    Raised,
-    /// The version of our CIB, for the round of joining with this number.
-    Generation(String),
-    /// The nodes, for the state in which this one is to join.
-    Standby,
-    /// The CIB for the scheduler.
-    Input,
-    /// The CIB with which the scheduler was lost.
-    Wreck,
-    /// What the last DC expected of each node.
-    Expectations,
-    /// The best CIB goes from this node to all.
-    Sync(String),
-    /// The history of a node that has joined.
-    History(String),
-    /// One of the local resources' requests.
-    Resource(u64),
-    /// Nodes with a name that is another's now.
-    Conflicts,
-    /// Something without which we cannot go on: what.
-    Essential(&'static str),
-    /// Something that is only logged when it fails: what.
-    Change(String),
+#[derive(Debug)]
+pub(crate) enum CibEvent {
+    /// The controller is registered and subscribed.
+    Ready,
+    Notification(Document),
+    Reply(Purpose, CibReply),
 }
 
-impl fmt::Display for Purpose {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Level => f.write_str("Query of the feature set"),
-            Self::Options => f.write_str("Query of the cluster options"),
-            Self::Followers => f.write_str("Query of the nodes before raising the feature set"),
-            Self::Raised => f.write_str("Update of the feature set"),
-            Self::Generation(join) => write!(f, "Query of the CIB version for join-{join}"),
-            Self::Standby => f.write_str("Query of the local node's standby attribute"),
-            Self::Input => f.write_str("Query of the scheduler input"),
-            Self::Wreck => f.write_str("Query of the CIB after the scheduler disconnected"),
-            Self::Expectations => f.write_str("Query of the expected node states"),
-            Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
-            Self::History(node) => write!(f, "Update of the resource history of {node}"),
-            Self::Resource(id) => write!(f, "Resource history request {id}"),
-            Self::Conflicts => f.write_str("Query for conflicting node names"),
-            Self::Essential(what) => f.write_str(what),
-            Self::Change(what) => f.write_str(what),
-        }
+/// The result of a request.
+#[derive(Debug)]
+pub(crate) struct CibReply {
+    pub(crate) call: i32,
+    /// A legacy return code: negative for a failure.
+    pub(crate) rc: i32,
+    pub(crate) message: Option<Document>,
+}
+
+impl CibReply {
+    /// What a query found.
+    pub(crate) fn output(&self) -> Option<NodeRef<'_>> {
+        self.message.as_ref()?.root().child("cib_calldata")?.elements().next()
+    }
+
+    pub(crate) fn is_ok(&self) -> bool {
+        self.rc >= 0
+    }
+
+    /// The description of `rc`.
+    pub(crate) fn error(&self) -> String {
+        LegacyCode(self.rc).text()
     }
 }
 
-/// A request.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Ask<'a> {
-    pub(crate) operation: Operation,
-    pub(crate) host: Option<&'a str>,
-    pub(crate) section: Option<&'a str>,
-    pub(crate) data: Option<NodeRef<'a>>,
-    pub(crate) options: CallOptions,
-    pub(crate) user: Option<&'a str>,
+#[derive(Debug)]
+struct PendingCall {
+    purpose: Purpose,
+    deadline: Mono,
 }
 
-impl<'a> Ask<'a> {
-    pub(crate) fn new(operation: Operation) -> Self {
-        let options = CallOptions::NONE;
-        Self { operation, host: None, section: None, data: None, options, user: None }
-    }
-
-    /// A change of a section by what is in `data`, which may be new.
-    pub(crate) fn modify(section: &'a str, data: &'a Document) -> Self {
-        let options = CallOptions::SCOPE_LOCAL.with(CallOptions::CAN_CREATE);
-        let data = Some(data.root());
-        Self { section: Some(section), data, options, ..Self::new(Operation::Modify) }
-    }
-
-    /// The deletion of all that an expression finds.
-    pub(crate) fn delete(xpath: &'a str) -> Self {
-        let options = CallOptions::XPATH.with(CallOptions::MULTIPLE).with(CallOptions::SCOPE_LOCAL);
-        Self { section: Some(xpath), options, ..Self::new(Operation::Delete) }
-    }
-
-    fn text(self, token: &str, call: i32) -> String {
-        let (call, options) = (call.to_string(), self.options.0.to_string());
-        let mut message = element("cib_command", &[("t", "cib")]);
-        let root = message.root().id();
-        for (name, value) in [
-            ("cib_async_id", Some(token)),
-            ("cib_op", Some(self.operation.name())),
-            ("cib_host", self.host),
-            ("cib_section", self.section),
-            ("cib_callid", Some(call.as_str())),
-            ("cib_user", self.user),
-            ("cib_callopt", Some(options.as_str())),
-        ] {
-            if let Some(value) = value {
-                crate::note::set(&mut message, root, name, value);
-            }
-        }
-        let mut text = message.to_text(Form::UNFORMATTED);
-        if let Some(data) = self.data {
-            // Written once, never copied as a tree.
-            text.truncate(text.len() - "/>".len());
-            text.push_str("><cib_calldata>");
-            data.write(Form::UNFORMATTED, &mut text);
-            text.push_str("</cib_calldata></cib_command>");
-        }
-        text
-    }
-}
-
-/// Requests that are carried out together, or none of them.
-pub(crate) fn transaction(asks: &[Ask<'_>]) -> Document {
-    let mut all = element("cib_transaction", &[]);
-    let root = all.root().id();
-    for ask in asks {
-        let options = ask.options.with(CallOptions::TRANSACTION).0.to_string();
-        let head = [("cib_op", ask.operation.name()), ("cib_callopt", &options)];
-        let request = add(&mut all, root, "cib_command", &head);
-        if let Some(section) = ask.section {
-            crate::note::set(&mut all, request, "cib_section", section);
-        }
-        if let Some(data) = ask.data {
-            let wrapper = add(&mut all, request, "cib_calldata", &[]);
-            // What comes from a message can stand in one.
-            let _ = all.insert_copy(wrapper, None, data);
-        }
-    }
-    all
-}
-
-/// See the module's header.
-#[derive(Clone, Debug)]
-pub(crate) struct Manager {
-    pub(crate) line: Line,
-    token: String,
-    /// Requests for news that are not acknowledged yet.
-    subscribing: u32,
-    /// It says when the whole CIB was replaced.
-    pub(crate) tells_refreshes: bool,
-    /// What waits for an answer, and until when.
-    asked: BTreeMap<i32, (Purpose, Mono)>,
+#[derive(Debug)]
+pub(crate) struct CibLink {
+    ipc: IpcLink,
+    client_id: String,
+    /// The subscriptions that are not acknowledged yet.
+    pending_subscriptions: u32,
+    has_refresh_notifications: bool,
+    pending: BTreeMap<i32, PendingCall>,
     last_call: i32,
+    active_nodes: u32,
 }
 
-impl Manager {
+impl CibLink {
     pub(crate) fn new(codec: Codec) -> Self {
         Self {
-            line: Line::new(codec),
-            token: String::new(),
-            subscribing: 0,
-            tells_refreshes: false,
-            asked: BTreeMap::new(),
+            ipc: IpcLink::new(LinkId::Cib, "cib_shm", "the CIB manager", codec),
+            client_id: String::new(),
+            pending_subscriptions: 0,
+            has_refresh_notifications: false,
+            pending: BTreeMap::new(),
             last_call: 0,
+            active_nodes: 0,
         }
     }
 
-    /// When the first answer is given up.
-    pub(crate) fn deadline(&self) -> Option<Mono> {
-        self.asked.values().map(|(_, until)| *until).min()
+    pub(crate) fn connect(&mut self, rt: &mut Runtime) {
+        self.ipc.connect(rt);
     }
 
-    /// Whether changes of ours are not answered yet. What the scheduler would read
-    /// now might not have them.
-    pub(crate) fn has_changes_under_way(&self) -> bool {
-        let changes = |purpose: &Purpose| match purpose {
-            Purpose::Level
-            | Purpose::Options
-            | Purpose::Generation(_)
-            | Purpose::Standby
-            | Purpose::Input
-            | Purpose::Wreck
-            | Purpose::Followers
-            | Purpose::Conflicts => false,
-            // It says who must be fenced: as good as a change.
-            Purpose::Expectations
-            | Purpose::Sync(_)
-            | Purpose::Raised
-            | Purpose::History(_)
-            | Purpose::Resource(_)
-            | Purpose::Essential(_)
-            | Purpose::Change(_) => true,
-        };
-        self.asked.values().any(|(purpose, _)| changes(purpose))
-    }
-}
-
-impl Controller {
-    pub(crate) fn connect_manager(&mut self) {
-        let conn = self.new_conn();
-        self.manager.line.connecting(conn);
-        self.out.push(Output::Connect { conn, service: SERVICE.into() });
+    pub(crate) fn is_ready(&self) -> bool {
+        self.ipc.is_ready()
     }
 
-    pub(crate) fn manager_connected(&mut self) {
-        self.manager.line.stage = Stage::SigningOn;
-        // What the last manager has not acknowledged, this one does not owe.
-        self.manager.subscribing = 0;
-        let options = CallOptions::SYNC_CALL.0.to_string();
-        let hello = element(
-            "cib_command",
-            &[
-                ("t", "cib"),
-                ("cib_op", "register"),
-                ("cib_clientname", "crmd"),
-                ("cib_callopt", &options),
-            ],
-        );
-        self.tell_manager(true, &hello.to_text(Form::UNFORMATTED));
+    /// Whether the CIB manager reports a replacement by `cib_refresh_notify`, as up to 2.1.8.
+    pub(crate) fn has_refresh_notifications(&self) -> bool {
+        self.has_refresh_notifications
     }
 
-    fn tell_manager(&mut self, answered: bool, text: &str) -> bool {
-        let conn = self.manager.line.conn();
-        match self.manager.line.request(answered, text.as_bytes()) {
-            Ok((_, frame)) => {
-                self.out.push(Output::Frame { conn, frame });
-                true
-            }
-            Err(why) => {
-                self.log(
-                    Level::Error,
-                    format!("Could not send a request to the CIB manager: {why}"),
-                );
-                false
-            }
-        }
+    /// Whether a query of the CIB might miss an update that this controller has sent.
+    pub(crate) fn has_pending_updates(&self) -> bool {
+        self.pending.values().any(|call| call.purpose.affects_scheduling())
     }
 
-    /// [CTRL-32] The connection is gone, or could not be made.
-    pub(crate) fn manager_closed(&mut self, now: Now, why: &str) {
-        let was_ready = self.manager.line.is_ready();
-        self.manager.line.stage = Stage::Off;
-        self.manager.asked.clear();
-        if self.is_over() {
-            return;
-        }
-        if was_ready && !mutant::active("CTRL-32/weaken") {
-            let text = format!("Lost connection to the CIB manager, shutting down: {why}");
-            return self.fail(now, Level::Critical, text);
-        }
-        let attempts = self.manager.line.attempts;
-        if attempts >= ATTEMPTS {
-            let text = format!("Could not complete CIB registration {attempts} times: {why}");
-            return self.fail(now, Level::Error, text);
-        }
-        let text = format!("Couldn't complete CIB registration {attempts} times, retrying");
-        self.log(if attempts > QUICK_ATTEMPTS + 3 { Level::Warning } else { Level::Info }, text);
-        self.timers.arm(Timer::Manager, now.mono + self.manager.line.retry_delay());
+    /// Scales the timeout of later requests.
+    pub(crate) fn set_active_nodes(&mut self, count: usize) {
+        self.active_nodes = u32::try_from(count).unwrap_or(u32::MAX);
     }
 
-    /// Asks the CIB manager; the answer comes back with its purpose.
-    pub(crate) fn ask(&mut self, now: Now, ask: Ask<'_>, purpose: Purpose) -> i32 {
-        let manager = &mut self.manager;
-        manager.last_call = manager.last_call.checked_add(1).unwrap_or(1);
-        let call = manager.last_call;
-        let text = ask.text(&manager.token, call);
-        if !manager.line.is_ready() {
-            let operation = ask.operation.name();
+    /// Sends a request and returns its call ID. The reply comes back with `purpose`.
+    pub(crate) fn send(
+        &mut self,
+        rt: &mut Runtime,
+        request: CibRequest<'_>,
+        purpose: Purpose,
+    ) -> i32 {
+        self.last_call = self.last_call.checked_add(1).unwrap_or(1);
+        let call = self.last_call;
+        if !self.is_ready() {
+            let operation = request.operation.name();
             let text = format!(
                 "Not connected to the CIB manager, skipping {operation} request: {purpose}"
             );
-            self.log(Level::Info, text);
+            rt.log(Level::Info, text);
             return call;
         }
-        let nodes = u32::try_from(self.cluster.peers().active()).unwrap_or(u32::MAX);
-        let patience = PATIENCE.max(PATIENCE_FOR_EACH * nodes.saturating_add(1).min(1000));
-        // What cannot be sent fails at once: nobody must go on as if it were written.
-        let until = if self.tell_manager(false, &text) { now.mono + patience } else { now.mono };
-        self.manager.asked.insert(call, (purpose, until));
+        let is_sent = self.ipc.send(rt, Flags::NONE, &request.text(&self.client_id, call));
+        let scaled = TIMEOUT_PER_NODE * self.active_nodes.saturating_add(1).min(1000);
+        // A request that cannot be sent fails at once, so that no part continues as if it were done.
+        let timeout = if is_sent { TIMEOUT_MIN.max(scaled) } else { Duration::ZERO };
+        self.pending.insert(call, PendingCall { purpose, deadline: rt.now().mono + timeout });
         call
     }
 
-    /// Changes something and logs it if that fails.
-    pub(crate) fn change(&mut self, now: Now, ask: Ask<'_>, what: impl Into<String>) {
-        self.ask(now, ask, Purpose::Change(what.into()));
+    /// Sends an update whose failure is only logged, with this description.
+    pub(crate) fn update(
+        &mut self,
+        rt: &mut Runtime,
+        request: CibRequest<'_>,
+        description: impl Into<String>,
+    ) {
+        self.send(rt, request, Purpose::Update(description.into()));
     }
 
-    /// A message of the CIB manager.
-    pub(crate) fn manager_said(&mut self, now: Now, frame: &Frame) {
-        let (_, message) = match self.manager.line.read(frame) {
-            Ok(read) => read,
-            Err(why) => {
-                let text = format!("Dropping invalid message from the CIB manager: {why}");
-                return self.log(Level::Error, text);
-            }
-        };
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        self.pending.values().map(|call| call.deadline).min()
+    }
+
+    /// Fails one request that has timed out.
+    pub(crate) fn expire(&mut self, rt: &mut Runtime) -> Option<CibEvent> {
+        let (&call, _) = self.pending.iter().find(|(_, call)| call.deadline <= rt.now().mono)?;
+        let purpose = self.pending.remove(&call)?.purpose;
+        rt.log(Level::Error, format!("Request to the CIB manager timed out: {purpose}"));
+        Some(CibEvent::Reply(purpose, CibReply { call, rc: ETIME, message: None }))
+    }
+
+    pub(crate) fn handle(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        input: LinkInput<'_>,
+    ) -> Option<CibEvent> {
+        match input {
+            LinkInput::Connected => self.register(rt),
+            LinkInput::Frame(frame) => return self.on_frame(rt, fsm, frame),
+            LinkInput::Closed(reason) => self.on_closed(rt, fsm, reason),
+        }
+        None
+    }
+
+    fn register(&mut self, rt: &mut Runtime) {
+        self.ipc.mark_registering();
+        // A new CIB manager does not acknowledge what its predecessor was asked.
+        self.pending_subscriptions = 0;
+        let options = CallOptions::SYNC_CALL.0.to_string();
+        let attributes = [
+            ("t", "cib"),
+            ("cib_op", "register"),
+            ("cib_clientname", "crmd"),
+            ("cib_callopt", &options),
+        ];
+        let text = element("cib_command", &attributes).to_text(Form::UNFORMATTED);
+        self.ipc.send(rt, Flags::CLIENT_RESPONSE, &text);
+    }
+
+    fn subscribe(&mut self, rt: &mut Runtime) {
+        for kind in ["cib_diff_notify", "cib_refresh_notify"] {
+            let attributes =
+                [("cib_op", "cib_notify"), ("cib_notify_type", kind), ("cib_notify_activate", "1")];
+            let text = element("cib-callback", &attributes).to_text(Form::UNFORMATTED);
+            self.pending_subscriptions += 1;
+            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &text);
+        }
+    }
+
+    fn on_frame(&mut self, rt: &mut Runtime, fsm: &Fsm, frame: &Frame) -> Option<CibEvent> {
+        let message = self.ipc.receive(rt, frame)?;
         let root = message.root();
         if frame.channel == Channel::Response {
-            return self.manager_responded(now, root);
+            return self.on_handshake_response(rt, fsm, root);
         }
         if root.attr("t") == Some("cib_notify") {
-            return self.cib_changed(now, root);
+            return Some(CibEvent::Notification(message));
         }
-        let number = |name: &str| root.attr(name).and_then(|text| text.trim().parse::<i32>().ok());
-        let Some(call) = number("cib_callid") else { return };
-        let Some((purpose, _)) = self.manager.asked.remove(&call) else { return };
-        // "The patch did not fit, the whole was fetched" is no failure.
+        let call = number(root, "cib_callid")?;
+        let purpose = self.pending.remove(&call)?.purpose;
+        // A patch that did not apply makes the CIB manager fetch the whole CIB; that is a success.
         let resync = ReturnCode::DIFF_RESYNC.legacy().0;
-        let rc = number("cib_rc").filter(|rc| *rc != resync).unwrap_or(0);
-        let output = root.child("cib_calldata").and_then(|data| data.elements().next());
-        self.answered(now, call, purpose, rc, output);
+        let rc = number(root, "cib_rc").filter(|rc| *rc != resync).unwrap_or(0);
+        Some(CibEvent::Reply(purpose, CibReply { call, rc, message: Some(message) }))
     }
 
-    fn manager_responded(&mut self, now: Now, root: NodeRef<'_>) {
-        match self.manager.line.stage {
-            Stage::SigningOn if self.manager.subscribing > 0 => {
-                self.manager.subscribing -= 1;
-                // The last one asked for is that of refreshes.
-                self.manager.tells_refreshes = is_accepted(root);
-                if self.manager.subscribing == 0 {
-                    self.manager.line.ready();
-                    self.manager_ready(now);
-                }
-            }
-            Stage::SigningOn => match root.attr("cib_clientid") {
-                Some(token) => {
-                    self.manager.token = token.to_owned();
-                    self.subscribe();
-                }
-                None => {
-                    let (conn, why) =
-                        (self.manager.line.conn(), "the CIB manager rejected the registration");
-                    self.out.push(Output::Close { conn, why: why.into() });
-                    self.manager_closed(now, why);
-                }
-            },
-            Stage::Off | Stage::Connecting | Stage::Ready => {}
-        }
-    }
-
-    /// `cib_refresh_notify` is known up to 2.1.8 alone: from then on the news of a
-    /// change says whose it is.
-    fn subscribe(&mut self) {
-        for kind in ["cib_diff_notify", "cib_refresh_notify"] {
-            let wanted = element(
-                "cib-callback",
-                &[
-                    ("cib_op", "cib_notify"),
-                    ("cib_notify_type", kind),
-                    ("cib_notify_activate", "1"),
-                ],
-            );
-            self.manager.subscribing += 1;
-            self.tell_manager(true, &wanted.to_text(Form::UNFORMATTED));
-        }
-    }
-
-    /// Answers that did not come in time are failures.
-    pub(crate) fn manager_is_late(&mut self, now: Now) {
-        let late = |(_, (_, until)): &(&i32, &(Purpose, Mono))| *until <= now.mono;
-        let call = self.manager.asked.iter().find(late).map(|(call, _)| *call);
-        if let Some(call) = call
-            && let Some((purpose, _)) = self.manager.asked.remove(&call)
-        {
-            self.log(Level::Error, format!("Request to the CIB manager timed out: {purpose}"));
-            self.answered(now, call, purpose, ETIME, None);
-        }
-    }
-
-    fn answered(
+    fn on_handshake_response(
         &mut self,
-        now: Now,
-        call: i32,
-        purpose: Purpose,
-        rc: i32,
-        output: Option<NodeRef<'_>>,
-    ) {
-        let why = || ha_types::codes::LegacyCode(rc).text();
-        match purpose {
-            Purpose::Level => self.level_read(now, output),
-            Purpose::Options => self.options_read(now, rc, output),
-            Purpose::Followers => self.followers_read(now, rc, output),
-            Purpose::Raised => self.raised(now, rc),
-            Purpose::Generation(join) => self.generation_read(now, call, &join, rc, output),
-            Purpose::Standby => self.round.standby = output.and_then(|all| self.standby_in(all)),
-            Purpose::Input => self.input_read(now, call, rc, output),
-            Purpose::Expectations => self.expectations_found(output),
-            Purpose::Wreck => self.wreck_read(output),
-            Purpose::Sync(from) => self.synced(now, &from, rc),
-            Purpose::History(node) => self.history_written(now, &node, rc),
-            Purpose::Resource(id) => {
-                if let Some(resources) = &mut self.resources {
-                    resources.cib_answered(now, id, rc);
-                }
-            }
-            Purpose::Conflicts => self.conflicts_found(now, output),
-            Purpose::Essential(what) if rc < 0 => {
-                let text = format!("{what} failed: {}", why());
-                self.fail(now, Level::Error, text);
-            }
-            Purpose::Change(what) if rc < 0 => {
-                self.log(Level::Warning, format!("{what} failed: {}", why()));
-            }
-            Purpose::Essential(_) | Purpose::Change(_) => {}
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        response: NodeRef<'_>,
+    ) -> Option<CibEvent> {
+        if self.ipc.stage() != Stage::Registering {
+            return None;
         }
-        self.cib_is_quiet(now);
+        if self.pending_subscriptions > 0 {
+            self.pending_subscriptions -= 1;
+            // The last acknowledgement is that of `cib_refresh_notify`.
+            self.has_refresh_notifications =
+                response.attr("status").is_none_or(|status| status == "0" || is_true(status));
+            if self.pending_subscriptions == 0 {
+                self.ipc.mark_ready();
+                return Some(CibEvent::Ready);
+            }
+        } else if let Some(id) = response.attr("cib_clientid") {
+            id.clone_into(&mut self.client_id);
+            self.subscribe(rt);
+        } else {
+            let reason = "the CIB manager rejected the registration";
+            self.ipc.close(rt, reason);
+            self.on_closed(rt, fsm, reason);
+        }
+        None
+    }
+
+    /// [CTRL-32] The controller exits if it loses an established connection.
+    fn on_closed(&mut self, rt: &mut Runtime, fsm: &Fsm, reason: &str) {
+        let was_ready = self.ipc.mark_closed(rt);
+        self.pending.clear();
+        if fsm.is_stopping() {
+            return;
+        }
+        if was_ready && !mutant::active("CTRL-32/weaken") {
+            let text = format!("Lost connection to the CIB manager, shutting down: {reason}");
+            return rt.fail(Level::Critical, text);
+        }
+        let attempts = self.ipc.attempts();
+        if attempts >= ATTEMPTS {
+            let text = format!("Could not complete CIB registration {attempts} times: {reason}");
+            return rt.fail(Level::Error, text);
+        }
+        let level = if attempts > QUICK_ATTEMPTS + 3 { Level::Warning } else { Level::Info };
+        rt.log(level, format!("Couldn't complete CIB registration {attempts} times, retrying"));
+        rt.arm(Timer::CibRetry, self.ipc.retry_delay());
+    }
+
+    #[cfg(test)]
+    pub(crate) fn ipc_mut(&mut self) -> &mut IpcLink {
+        &mut self.ipc
     }
 }

@@ -1,53 +1,98 @@
-//! One connection to another daemon of this machine: texts there and back.
+//! One IPC connection to another daemon of this node.
 
+use std::fmt;
 use std::time::Duration;
 
 use crm_ipc::{Codec, Flags, IpcError};
-use ha_xml::{Document, ParseOptions};
-use sansio::edge::{Conn, Frame};
+use ha_xml::{Document, ParseError};
+use sansio::edge::{Conn, Frame, Level, Output};
 
-/// Elements are nested as deep as the CIB in a message, and a little more.
-const DEPTH_MAX: u32 = 256;
-/// How many failed attempts to connect are repeated after a short delay.
+use crate::runtime::{LinkId, Runtime};
+
+/// How many failed attempts to connect are retried after a short delay.
 pub(crate) const QUICK_ATTEMPTS: u32 = 10;
 
-/// How far a connection has got.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// What the driver reports about a connection.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum LinkInput<'a> {
+    Connected,
+    Frame(&'a Frame),
+    /// The connection failed or was lost, for this reason.
+    Closed(&'a str),
+}
+
+/// How far a connection is established.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
-    /// There is none.
-    #[default]
-    Off,
-    /// It was asked for.
+    Closed,
     Connecting,
-    /// It is there; the daemon does not know yet who we are.
-    SigningOn,
-    /// Requests can be sent.
+    /// Connected, but not yet registered with the daemon.
+    Registering,
     Ready,
 }
 
-/// See the module's header.
-#[derive(Clone, Debug)]
-pub(crate) struct Line {
-    pub(crate) stage: Stage,
-    /// Tries since the last success.
-    pub(crate) attempts: u32,
-    /// The size from which no receiver accepts a message, in bytes.
-    pub(crate) text_max: usize,
-    codec: Codec,
-    conn: Conn,
-    number: i32,
+/// Why a message of a daemon could not be read.
+#[derive(Debug)]
+enum ReceiveError {
+    Framing(IpcError),
+    Xml(ParseError),
 }
 
-impl Line {
-    pub(crate) fn new(codec: Codec) -> Self {
-        let stage = Stage::Off;
-        Self { stage, attempts: 0, text_max: messages::TEXT_MAX, codec, conn: Conn(0), number: 0 }
+impl fmt::Display for ReceiveError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Framing(error) => error.fmt(f),
+            Self::Xml(error) => error.fmt(f),
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct IpcLink {
+    id: LinkId,
+    service: &'static str,
+    /// The daemon's name in log messages, such as "the fencer".
+    daemon: &'static str,
+    codec: Codec,
+    stage: Stage,
+    attempts: u32,
+    /// The size from which no daemon accepts a message, in bytes.
+    text_max: usize,
+    conn: Conn,
+    last_request: i32,
+}
+
+impl IpcLink {
+    pub(crate) fn new(
+        id: LinkId,
+        service: &'static str,
+        daemon: &'static str,
+        codec: Codec,
+    ) -> Self {
+        Self {
+            id,
+            service,
+            daemon,
+            codec,
+            stage: Stage::Closed,
+            attempts: 0,
+            text_max: messages::TEXT_MAX,
+            conn: Conn(0),
+            last_request: 0,
+        }
     }
 
-    /// A new connection is under way.
-    pub(crate) fn connecting(&mut self, conn: Conn) {
-        (self.conn, self.stage, self.number) = (conn, Stage::Connecting, 0);
-        self.attempts += 1;
+    pub(crate) fn stage(&self) -> Stage {
+        self.stage
+    }
+
+    pub(crate) fn is_ready(&self) -> bool {
+        self.stage == Stage::Ready
+    }
+
+    /// The attempts to connect since the last success.
+    pub(crate) fn attempts(&self) -> u32 {
+        self.attempts
     }
 
     /// The delay before the next attempt. A respawned controller often starts just before the
@@ -56,71 +101,89 @@ impl Line {
         Duration::from_millis(if self.attempts <= QUICK_ATTEMPTS { 100 } else { 1000 })
     }
 
-    /// Whether a connection is this one.
-    pub(crate) fn owns(&self, conn: Conn) -> bool {
-        self.stage != Stage::Off && self.conn == conn
+    /// Connects, unless there is a connection or an attempt already.
+    pub(crate) fn connect(&mut self, rt: &mut Runtime) {
+        if self.stage == Stage::Closed {
+            self.conn = rt.connect(self.id.clone(), self.service);
+            (self.stage, self.last_request) = (Stage::Connecting, 0);
+            self.attempts += 1;
+        }
     }
 
-    pub(crate) fn conn(&self) -> Conn {
-        self.conn
+    pub(crate) fn mark_registering(&mut self) {
+        self.stage = Stage::Registering;
     }
 
-    pub(crate) fn is_ready(&self) -> bool {
-        self.stage == Stage::Ready
-    }
-
-    /// The daemon has signed us on.
-    pub(crate) fn ready(&mut self) {
+    pub(crate) fn mark_ready(&mut self) {
         (self.stage, self.attempts) = (Stage::Ready, 0);
     }
 
-    /// The frame of a request, with its number.
-    ///
-    /// # Errors
-    /// It does not fit the connection; why, and the remedy.
-    pub(crate) fn request(&mut self, answered: bool, text: &[u8]) -> Result<(i32, Frame), String> {
+    /// Returns whether the connection had been ready.
+    pub(crate) fn mark_closed(&mut self, rt: &mut Runtime) -> bool {
+        rt.remove_connection(self.conn);
+        std::mem::replace(&mut self.stage, Stage::Closed) == Stage::Ready
+    }
+
+    /// Closes the connection from this side. The driver reports nothing more about it.
+    pub(crate) fn close(&mut self, rt: &mut Runtime, reason: &str) {
+        if self.stage != Stage::Closed {
+            rt.push(Output::Close { conn: self.conn, why: reason.into() });
+            self.mark_closed(rt);
+        }
+    }
+
+    /// Sends a request and returns its number.
+    pub(crate) fn try_send(
+        &mut self,
+        rt: &mut Runtime,
+        flags: Flags,
+        text: &str,
+    ) -> Result<i32, IpcError> {
         // The codec would compress the text first, and send it if it then fits the buffer.
         if text.len() >= self.text_max {
-            return Err(IpcError::AboveLimit.to_string());
+            return Err(IpcError::AboveLimit);
         }
-        let flags = if answered { Flags::CLIENT_RESPONSE } else { Flags::NONE };
-        self.number = self.number.checked_add(1).unwrap_or(1);
-        let frame = self.codec.request(self.number, flags, text).map_err(|why| why.to_string())?;
-        Ok((self.number, frame))
+        self.last_request = self.last_request.checked_add(1).unwrap_or(1);
+        let frame = self.codec.request(self.last_request, flags, text.as_bytes())?;
+        rt.push(Output::Frame { conn: self.conn, frame });
+        Ok(self.last_request)
     }
 
-    /// The frame of a request whose number is the caller's.
-    ///
-    /// # Errors
-    /// As [`Line::request`].
-    pub(crate) fn numbered(&self, id: i32, text: &[u8]) -> Result<Frame, String> {
-        self.codec.request(id, Flags::CLIENT_RESPONSE, text).map_err(|why| why.to_string())
+    /// Sends a request, or logs why it cannot. Returns whether it was sent.
+    pub(crate) fn send(&mut self, rt: &mut Runtime, flags: Flags, text: &str) -> bool {
+        self.try_send(rt, flags, text).map_err(|error| self.log_unsent(rt, &error)).is_ok()
     }
 
-    /// The text of what came, with the number that it answers.
-    ///
-    /// # Errors
-    /// It cannot be read.
-    pub(crate) fn text(&self, frame: &Frame) -> Result<(i32, Vec<u8>), String> {
-        let read = self.codec.read(frame).map_err(|why| why.to_string())?;
-        Ok((read.id, read.text))
+    /// Like [`IpcLink::send`], for a request that the caller has numbered and wants answered.
+    pub(crate) fn send_numbered(&self, rt: &mut Runtime, id: i32, text: &[u8]) -> bool {
+        let frame = self.codec.request(id, Flags::CLIENT_RESPONSE, text);
+        let sent = frame.map(|frame| rt.push(Output::Frame { conn: self.conn, frame }));
+        sent.map_err(|error| self.log_unsent(rt, &error)).is_ok()
     }
 
-    /// What came as a tree.
-    ///
-    /// # Errors
-    /// It cannot be read, or is no XML.
-    pub(crate) fn read(&self, frame: &Frame) -> Result<(i32, Document), String> {
-        let (id, text) = self.text(frame)?;
-        Ok((id, parse(&text)?))
+    fn log_unsent(&self, rt: &mut Runtime, error: &IpcError) {
+        rt.log(Level::Error, format!("Could not send a request to {}: {error}", self.daemon));
     }
-}
 
-/// Reads a text of a daemon, client or peer.
-///
-/// # Errors
-/// It is no XML, or beyond the bounds of a message.
-pub(crate) fn parse(text: &[u8]) -> Result<Document, String> {
-    let options = ParseOptions { max_depth: DEPTH_MAX, ..ParseOptions::default() };
-    Document::parse_with(text, options).map_err(|why| why.to_string())
+    /// The number and text of a received message. An invalid one is logged and dropped.
+    pub(crate) fn receive_text(&self, rt: &mut Runtime, frame: &Frame) -> Option<(i32, Vec<u8>)> {
+        let read = self.codec.read(frame).map_err(ReceiveError::Framing);
+        read.map(|read| (read.id, read.text)).map_err(|error| self.log_invalid(rt, &error)).ok()
+    }
+
+    /// The XML of a received message. An invalid one is logged and dropped.
+    pub(crate) fn receive(&self, rt: &mut Runtime, frame: &Frame) -> Option<Document> {
+        let (_, text) = self.receive_text(rt, frame)?;
+        let parsed = crate::xml::parse(&text).map_err(ReceiveError::Xml);
+        parsed.map_err(|error| self.log_invalid(rt, &error)).ok()
+    }
+
+    fn log_invalid(&self, rt: &mut Runtime, error: &ReceiveError) {
+        rt.log(Level::Error, format!("Dropping invalid message from {}: {error}", self.daemon));
+    }
+
+    #[cfg(test)]
+    pub(crate) fn set_text_max(&mut self, bytes: usize) {
+        self.text_max = bytes;
+    }
 }

@@ -1,32 +1,30 @@
-//! How each node of the cluster stands with this controller: how far it has come
-//! in joining, and what is expected of it.
+//! What the controller records about each cluster node, beyond its membership.
 
 use std::collections::BTreeMap;
 
-use cib::Level as Feature;
+use pcmk_types::FeatureSet;
 use sansio::Mono;
 
-/// How far a node has come in joining, from the DC's side.
+/// How far a node has joined, as the DC sees it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Join {
-    /// It was refused, and is too old to be told (below feature set 3.17.0).
+pub(crate) enum JoinPhase {
+    /// Rejected without a reply, which the node is too old to understand.
     NackQuiet,
-    /// It was refused, and will be told.
+    /// Rejected.
     Nack,
-    /// It takes no part.
     #[default]
     None,
-    /// It was asked to join.
+    /// The DC has sent an offer.
     Welcomed,
-    /// It wants to, and may.
+    /// The node has sent an acceptable request.
     Integrated,
-    /// It was told that it may.
+    /// The DC has accepted the request.
     Finalized,
-    /// It has sent the history of its resources.
+    /// The node has sent its resource history.
     Confirmed,
 }
 
-impl Join {
+impl JoinPhase {
     #[cfg(test)]
     const ALL: [Self; 7] = [
         Self::NackQuiet,
@@ -50,18 +48,18 @@ impl Join {
         }
     }
 
-    /// One step after the other, and back to the beginning at any time.
+    /// A join advances one phase at a time, but can be reset or rejected in any phase.
     pub(crate) fn may_become(self, next: Self) -> bool {
         next <= Self::None || next as u8 == self as u8 + 1
     }
 }
 
-/// What is expected of a node, by the words of `expected` in its state.
+/// The `expected` attribute of a node's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Expected {
     Member,
     Pending,
-    /// It has asked to leave, and may run something until it says good-bye.
+    /// The node has requested a shutdown, and may run resources until it leaves the group.
     Leaving,
     Down,
     Banned,
@@ -78,63 +76,119 @@ impl Expected {
     }
 }
 
-/// How a node stands.
+/// A copy of what is recorded about one node. Changes go through [`Roster`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Standing {
-    pub(crate) join: Join,
+pub(crate) struct NodeRecord {
+    pub(crate) join: JoinPhase,
     pub(crate) expected: Option<Expected>,
-    /// The highest feature set that it can speak, as it said when it joined.
-    pub(crate) limit: Option<Feature>,
-    /// Its process has left the group while the node was a member.
-    pub(crate) lost_process: bool,
-    /// It was lost together with its process, which had not left before.
-    pub(crate) vanished: bool,
-    /// Until when that process may be back: it is started again at once.
-    pub(crate) back_by: Option<Mono>,
-    /// Its transient attributes were left in the CIB for that process; they go with the node.
-    pub(crate) keeps_attributes: bool,
+    /// The highest feature set that the node supports, from its join request.
+    pub(crate) max_feature_set: Option<FeatureSet>,
+    /// The node's controller left the group while the node stayed a member.
+    pub(crate) lost_controller: bool,
+    /// The node was lost while its controller was still in the group.
+    pub(crate) lost_with_controller: bool,
+    /// Until when the DC waits for the node's controller to be respawned.
+    respawn_deadline: Option<Mono>,
+    /// The node's transient attributes stay in the CIB for a respawned controller.
+    keeps_attributes: bool,
 }
 
-/// All nodes, by number. A node that was never told of stands as one that takes
-/// no part.
+impl NodeRecord {
+    /// Whether the node has requested a shutdown or completed one.
+    pub(crate) fn is_leaving_or_down(&self) -> bool {
+        matches!(self.expected, Some(Expected::Leaving | Expected::Down))
+    }
+}
+
+/// The records by node ID. An unknown node has the default record.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Roster(BTreeMap<u32, Standing>);
+pub(crate) struct Roster(BTreeMap<u32, NodeRecord>);
 
 impl Roster {
-    pub(crate) fn get(&self, node: u32) -> Standing {
+    pub(crate) fn get(&self, node: u32) -> NodeRecord {
         self.0.get(&node).copied().unwrap_or_default()
     }
 
-    pub(crate) fn entry(&mut self, node: u32) -> &mut Standing {
+    fn entry(&mut self, node: u32) -> &mut NodeRecord {
         self.0.entry(node).or_default()
     }
 
-    pub(crate) fn forget(&mut self, node: u32) {
+    pub(crate) fn remove(&mut self, node: u32) {
         self.0.remove(&node);
     }
 
-    /// Until when a controller is waited for that has ended on a node that lives.
-    pub(crate) fn all_back_by(&self, now: Mono) -> Option<Mono> {
-        let awaited = self.0.values().filter_map(|standing| standing.back_by);
-        awaited.filter(|until| *until > now).max()
+    pub(crate) fn count(&self, phase: JoinPhase) -> usize {
+        self.0.values().filter(|record| record.join == phase).count()
     }
 
-    /// How many nodes have come just so far.
-    pub(crate) fn count(&self, join: Join) -> usize {
-        self.0.values().filter(|standing| standing.join == join).count()
+    pub(crate) fn in_phase(&self, phase: JoinPhase) -> Vec<u32> {
+        let found = self.0.iter().filter(|(_, record)| record.join == phase);
+        found.map(|(node, _)| *node).collect()
     }
 
-    /// Nobody takes part any more: a new round begins.
-    pub(crate) fn restart(&mut self) {
-        for standing in self.0.values_mut() {
-            standing.join = Join::None;
+    pub(crate) fn set_join(&mut self, node: u32, phase: JoinPhase) {
+        self.entry(node).join = phase;
+    }
+
+    pub(crate) fn reset_joins(&mut self) {
+        for record in self.0.values_mut() {
+            record.join = JoinPhase::None;
         }
     }
 
-    /// Nodes that have come just so far, by number.
-    pub(crate) fn at(&self, join: Join) -> Vec<u32> {
-        let there = self.0.iter().filter(|(_, standing)| standing.join == join);
-        there.map(|(node, _)| *node).collect()
+    pub(crate) fn expect(&mut self, node: u32, expected: Expected) {
+        self.entry(node).expected = Some(expected);
+    }
+
+    pub(crate) fn set_max_feature_set(&mut self, node: u32, feature_set: Option<FeatureSet>) {
+        self.entry(node).max_feature_set = feature_set;
+    }
+
+    /// The node has shut down cleanly or was fenced.
+    pub(crate) fn mark_down(&mut self, node: u32) {
+        self.set_join(node, JoinPhase::None);
+        self.expect(node, Expected::Down);
+    }
+
+    pub(crate) fn mark_member(&mut self, node: u32) {
+        let record = self.entry(node);
+        (record.lost_controller, record.lost_with_controller) = (false, false);
+    }
+
+    /// Returns whether the node's attributes were kept for a respawn and must now be deleted.
+    pub(crate) fn mark_lost(&mut self, node: u32) -> bool {
+        let record = self.entry(node);
+        record.respawn_deadline = None;
+        std::mem::take(&mut record.keeps_attributes)
+    }
+
+    /// What was expected of an earlier controller on the node does not apply to this one. Only
+    /// the DC learns that it joins, so every node clears the value now.
+    pub(crate) fn mark_controller_started(&mut self, node: u32) {
+        let record = self.entry(node);
+        (record.respawn_deadline, record.expected, record.keeps_attributes) = (None, None, false);
+    }
+
+    pub(crate) fn mark_controller_lost(&mut self, node: u32) {
+        self.entry(node).lost_controller = true;
+    }
+
+    pub(crate) fn set_lost_with_controller(&mut self, node: u32, is_lost: bool) {
+        self.entry(node).lost_with_controller = is_lost;
+    }
+
+    pub(crate) fn keep_attributes(&mut self, node: u32) {
+        self.entry(node).keeps_attributes = true;
+    }
+
+    pub(crate) fn await_respawn(&mut self, node: u32, deadline: Mono) {
+        self.entry(node).respawn_deadline = Some(deadline);
+    }
+
+    /// The latest deadline after `now` for a controller to be respawned.
+    pub(crate) fn respawn_deadline(&self, now: Mono) -> Option<Mono> {
+        let deadlines = self.0.values().filter_map(|record| record.respawn_deadline);
+        deadlines.filter(|deadline| *deadline > now).max()
     }
 }
 
@@ -143,21 +197,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_controller_is_waited_for() {
+    fn the_latest_respawn_deadline_counts() {
         let mut roster = Roster::default();
-        assert_eq!(roster.all_back_by(Mono(5)), None);
+        assert_eq!(roster.respawn_deadline(Mono(5)), None);
         for (node, until) in [(1, 10), (2, 20)] {
-            roster.entry(node).back_by = Some(Mono(until));
+            roster.entry(node).respawn_deadline = Some(Mono(until));
         }
-        assert_eq!(roster.all_back_by(Mono(5)), Some(Mono(20)));
-        assert_eq!(roster.all_back_by(Mono(20)), None);
+        assert_eq!(roster.respawn_deadline(Mono(5)), Some(Mono(20)));
+        assert_eq!(roster.respawn_deadline(Mono(20)), None);
     }
 
     #[test]
-    fn joining_goes_step_by_step_and_begins_anew_at_any_time() {
+    fn a_join_advances_one_phase_at_a_time_and_can_always_restart() {
         let mut matrix = String::new();
-        for from in Join::ALL {
-            let may = Join::ALL.into_iter().filter(|to| from.may_become(*to)).map(Join::name);
+        for from in JoinPhase::ALL {
+            let may =
+                JoinPhase::ALL.into_iter().filter(|to| from.may_become(*to)).map(JoinPhase::name);
             matrix += &format!("{}: {}\n", from.name(), may.collect::<Vec<_>>().join(" "));
         }
         let expected = "\

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ha_time::interval::interval_ms;
+use pcmk_types::boolean::parse_boolean;
+use pcmk_types::interval::interval_ms;
+use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
+use pcmk_types::options::{OptionSpec, parse_fraction};
+use pcmk_types::score::parse_score;
 
-/// Each option is named by a list: its current name, followed by deprecated ones.
 pub(crate) struct OptionReader<'a> {
     values: &'a BTreeMap<String, String>,
     warnings: Vec<String>,
@@ -21,13 +24,14 @@ impl<'a> OptionReader<'a> {
     }
 
     /// Returns `None` if the option is unset or invalid. `expected` describes valid values.
-    pub(crate) fn parse<T>(
+    fn parse<T>(
         &mut self,
-        names: &[&str],
+        option: &OptionSpec,
         expected: &str,
         parse: impl FnOnce(&str) -> Option<T>,
     ) -> Option<T> {
-        let (name, value) = names.iter().find_map(|name| self.values.get_key_value(*name))?;
+        let mut names = std::iter::once(option.name()).chain(option.former_name());
+        let (name, value) = names.find_map(|name| self.values.get_key_value(name))?;
         let parsed = parse(value);
         if parsed.is_none() {
             self.warnings.push(format!(
@@ -39,22 +43,22 @@ impl<'a> OptionReader<'a> {
     }
 
     /// A duration for which 0 means "off".
-    pub(crate) fn duration(&mut self, names: &[&str], default_s: u64) -> Duration {
-        let value = self.parse(names, "a duration such as 30s", duration);
-        value.unwrap_or(Duration::from_secs(default_s))
+    pub(crate) fn duration(&mut self, option: &OptionSpec) -> Duration {
+        let value = self.parse(option, "a duration such as 30s", duration);
+        value.unwrap_or_else(|| Duration::from_millis(option.interval_ms(None).into()))
     }
 
     /// A duration above 0. A timeout of 0 would end every election, join or shutdown at once.
-    pub(crate) fn timeout(&mut self, names: &[&str], default_s: u64) -> Duration {
+    pub(crate) fn timeout(&mut self, option: &OptionSpec) -> Duration {
         let positive = |text: &str| duration(text).filter(|value| !value.is_zero());
-        let value = self.parse(names, "a duration above 0, such as 30s", positive);
-        value.unwrap_or(Duration::from_secs(default_s))
+        let value = self.parse(option, "a duration above 0, such as 30s", positive);
+        value.unwrap_or_else(|| Duration::from_millis(option.interval_ms(None).into()))
     }
 
     /// `stonith-watchdog-timeout` as it was written. An invalid value does not select the default,
     /// which would disable watchdog fencing.
     pub(crate) fn watchdog_timeout(&mut self) -> Option<String> {
-        let name = "stonith-watchdog-timeout";
+        let name = STONITH_WATCHDOG_TIMEOUT.name();
         let value = self.values.get(name)?.clone();
         if !value.trim_start().starts_with('-') && interval_ms(value.trim()).is_none() {
             self.warnings.push(format!(
@@ -65,24 +69,31 @@ impl<'a> OptionReader<'a> {
         Some(value)
     }
 
-    pub(crate) fn boolean(&mut self, name: &str, default: bool) -> bool {
-        self.parse(&[name], "true or false", sched_model::text::boolean).unwrap_or(default)
+    pub(crate) fn boolean(&mut self, option: &OptionSpec) -> bool {
+        self.parse(option, "true or false", parse_boolean).unwrap_or_else(|| option.boolean(None))
     }
 
-    /// One of `choices` in any case. The first is the default.
-    pub(crate) fn choice(&mut self, name: &str, choices: &[&'static str]) -> &'static str {
-        let find = |text: &str| choices.iter().copied().find(|one| one.eq_ignore_ascii_case(text));
-        self.parse(&[name], &format!("one of {}", choices.join(", ")), find).unwrap_or(choices[0])
+    pub(crate) fn choice(&mut self, option: &OptionSpec) -> &'static str {
+        let expected = format!("one of {}", option.choices().join(", "));
+        let value = self.parse(option, &expected, |text| option.parse_choice(text));
+        value.unwrap_or_else(|| option.choice(None))
     }
 
-    /// A percentage as a fraction. As upstream does, this requires the percent sign.
-    pub(crate) fn fraction(&mut self, name: &str, default: f64) -> f64 {
-        let percent = |text: &str| {
-            let (number, _) = text.split_once('%')?;
-            number.trim().parse::<f64>().ok().filter(|number| *number >= 0.0)
-        };
-        let value = self.parse(&[name], "a percentage such as 80%", percent);
-        value.map_or(default, |percent| percent / 100.0)
+    pub(crate) fn fraction(&mut self, option: &OptionSpec) -> f64 {
+        let value = self.parse(option, "a percentage such as 80%", parse_fraction);
+        value.unwrap_or_else(|| option.fraction(None))
+    }
+
+    pub(crate) fn positive(&mut self, option: &OptionSpec) -> u32 {
+        let value =
+            self.parse(option, "a positive number", |text| parse_score(text).filter(|n| *n > 0));
+        value.unwrap_or_else(|| option.score(None)).unsigned_abs()
+    }
+
+    /// A negative limit is valid and means the same as 0.
+    pub(crate) fn limit(&mut self, option: &OptionSpec) -> u32 {
+        let value = self.parse(option, "a number", parse_score);
+        u32::try_from(value.unwrap_or_else(|| option.score(None))).unwrap_or(0)
     }
 }
 

@@ -6,8 +6,8 @@ use sansio::edge::{Input, Level, Output};
 
 use super::kit::{Kit, UUID, action, fence, message, plan};
 use super::rules::{START, fenced, fencing, last_call, notice};
-use crate::roster::Join;
-use crate::state::State;
+use crate::fsm::State;
+use crate::nodes::JoinPhase;
 
 #[test]
 fn what_was_promoted_on_a_fenced_member_is_promoted_elsewhere() {
@@ -38,14 +38,14 @@ fn who_is_fenced_by_hand_and_hangs_is_not_waited_for() {
     kit.silent.insert(2);
     kit.event("stonith-ng", &notice("n2", 0));
     kit.pass(3);
-    assert_eq!(kit.core.state, State::Idle);
+    assert_eq!(kit.state(), State::Idle);
 }
 
 #[test]
 fn a_node_that_only_the_cib_knows_is_fenced_by_hand() {
     let mut kit = Kit::decides();
     let old = messages::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
-    kit.core.cluster.with_peers(|peers| peers.set_configured(&[old]));
+    kit.core.nodes.with_cache(|peers| peers.set_configured(&[old]));
     kit.event("stonith-ng", &notice("n9", 0));
     assert_eq!(kit.count("cib_shm", &["uname=\"n9\"", "expected=\"down\""]), 1);
 }
@@ -70,7 +70,7 @@ fn no_patience_is_the_default_and_attempts_may_be_infinite() {
          <nvpair id='b' name='stonith-max-attempts' value='INFINITY'/>\
          </cluster_property_set></crm_config>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
-    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.load_options(&options);
     kit.input(Input::Stop);
     kit.pass(60);
     assert_eq!((kit.exit, kit.core.options.fencing_max_attempts), (None, 1_000_000));
@@ -83,7 +83,7 @@ fn a_fencing_takes_no_time_from_others_that_join() {
     kit.is_elected();
     kit.event("stonith-ng", &notice("n2", 0));
     kit.pass(10);
-    assert_eq!((kit.join_of(2), kit.join_of(3)), (Join::None, Join::Welcomed));
+    assert_eq!((kit.join_of(2), kit.join_of(3)), (JoinPhase::None, JoinPhase::Welcomed));
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn alerts_get_the_task_and_the_code_of_a_fencing() {
     let mut kit = Kit::follows();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
-    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.load_options(&options);
     kit.event("stonith-ng", &notice("n3", 1).replace(" rc-code", " st_rc='-62' rc-code"));
     let told = ["CRM_alert_task=\"st_notify_fence\"", "CRM_alert_rc=\"-62\""];
     assert_eq!(kit.count("lrmd", &told), 1, "{:?}", kit.asked);
@@ -113,7 +113,7 @@ fn a_failed_fencing_is_logged_and_alerted_as_an_error() {
     let mut kit = Kit::follows();
     let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
-    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.load_options(&options);
     kit.event("stonith-ng", &notice("n3", 1));
     let alert = "Operation reboot of n3 by n3 for someone@n3: Error (ref=id)";
     assert_eq!(kit.count("lrmd", &[alert]), 1, "{:?}", kit.asked);
@@ -182,7 +182,7 @@ fn alerts_and_their_invalid_values_are_logged() {
          <recipient id='r' value='admin'/></alert></alerts></found>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
     for _ in 0..2 {
-        kit.core.options_read(kit.now, 0, Some(options.root()));
+        kit.load_options(&options);
     }
     kit.event("stonith-ng", &notice("n3", 1));
     assert_eq!(kit.count("log", &["Alert a has invalid timeout value 'soon'"]), 1);
@@ -196,7 +196,7 @@ fn an_alert_variable_may_have_any_name() {
          <instance_attributes id='i'><nvpair id='n' name='a/b' value='x'/></instance_attributes>\
          </alert></alerts></found>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
-    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.load_options(&options);
     kit.event("stonith-ng", &notice("n3", 1));
     assert_eq!(kit.count("lrmd", &["lrmd_alert_exec", "<param name=\"a/b\" value=\"x\""]), 1);
 }

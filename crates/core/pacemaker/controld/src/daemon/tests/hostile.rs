@@ -7,7 +7,7 @@ use sansio::edge::{Channel, Frame, Input};
 
 use super::kit::{Kit, UUID, fence, join_confirm, join_request, message, plan, start};
 use super::rules::{START, fenced, fencing, last_call, notice};
-use crate::state::{Signal, State};
+use crate::fsm::{Signal, State};
 
 const TASKS: [&str; 27] = [
     "vote",
@@ -70,7 +70,7 @@ fn data(rng: &mut Rng) -> String {
 }
 
 fn random_message(rng: &mut Rng, kit: &Kit) -> String {
-    let round = kit.core.round.id;
+    let round = kit.core.round.id();
     let join = pick(rng, &[round, round - 1, round + 1, i32::MAX, -1]).to_string();
     match rng.below(10) {
         0 => join_request(&join, "9\" epoch=\"9\" num_updates=\"x"),
@@ -197,7 +197,7 @@ fn kit(state: u64) -> Kit {
         _ => Kit::decides(),
     };
     match state {
-        2 => kit.core.raise(Signal::Elect("somebody wants it".into())),
+        2 => kit.core.fsm.raise(Signal::Elect("somebody wants it".into())),
         5 => kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", "")),
         6 => {
             kit.silent.insert(3);
@@ -207,10 +207,10 @@ fn kit(state: u64) -> Kit {
             kit.scheduler_hangs = true;
             kit.plan("");
         }
-        8 => kit.core.raise(Signal::Leave),
+        8 => kit.core.fsm.raise(Signal::Shutdown),
         9 => {
             kit.cib_hangs = true;
-            kit.core.raise(Signal::Stop);
+            kit.core.fsm.raise(Signal::Stop);
         }
         _ => {}
     }
@@ -225,7 +225,7 @@ fn decides_again(seed: u64, kit: &mut Kit) {
     kit.scheduler_hangs = false;
     kit.cib_answers();
     (1..=3).for_each(|node| kit.comes(node));
-    kit.core.view_changed(kit.now, true, 1_000_000);
+    kit.core.on_view(true, 1_000_000);
     kit.pass(5);
     (1..100).for_each(|call| kit.event("stonith-ng", &fenced(call, 1)));
     kit.pass(200);
@@ -234,7 +234,7 @@ fn decides_again(seed: u64, kit: &mut Kit) {
     }
     kit.is_elected();
     kit.pass(200);
-    assert_eq!(kit.core.state, State::Idle, "seed {seed}");
+    assert_eq!(kit.state(), State::Idle, "seed {seed}");
     let before = kit.count("peer", &START);
     kit.plan(&plan(7000, &(fence("") + &start(2, 2, "1"))));
     kit.event("stonith-ng", &fenced(last_call(kit), 0));
@@ -257,7 +257,7 @@ fn nothing_hostile_does_harm_in_any_state() {
                 break;
             }
         }
-        if matches!(kit.core.state, State::Stopping(_)) && kit.exit.is_none() {
+        if matches!(kit.state(), State::Stopping(_)) && kit.exit.is_none() {
             kit.pass(60);
             assert!(kit.exit.is_some(), "seed {seed} does not end");
         }

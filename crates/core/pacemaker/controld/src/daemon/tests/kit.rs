@@ -4,19 +4,20 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cib::Level as Feature;
 use crm_ipc::{Codec, Flags, Users};
 use ha_types::Node;
 use ha_xml::Document;
 use messages::{
     Destination, Kind, Leaving, Member, Processes, Reason, Received, State as Presence,
 };
+use pcmk_types::FeatureSet;
 use sansio::edge::{ChildEvent, Conn, Credentials, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Wall};
-use transition::Next;
 
-use crate::roster::Join;
-use crate::state::{Signal, State};
+use crate::dc::transition::Abort;
+use crate::fsm::{Signal, State};
+use crate::links::cib::CibReply;
+use crate::nodes::{JoinPhase, LocalNode};
 use crate::{Config, Controller, Machine};
 
 struct Root;
@@ -106,13 +107,13 @@ impl Kit {
     /// A controller that has everything it needs and looks for one who decides.
     pub(super) fn new() -> Self {
         let mut kit = Self::begins();
-        kit.core.joined(kit.now, Node(1), "n1".into());
+        kit.core.on_joined(LocalNode { id: 1, name: "n1".into() });
         for node in 1..=3 {
             kit.comes(node);
         }
-        kit.core.view_changed(kit.now, true, 1);
+        kit.core.on_view(true, 1);
         kit.run();
-        assert_eq!(kit.core.state, State::Pending);
+        assert_eq!(kit.state(), State::Pending);
         kit
     }
 
@@ -133,7 +134,7 @@ impl Kit {
             cluster_uid: None,
             seed: 1,
             uuid: UUID.into(),
-            feature_limit: Feature::HIGHEST,
+            feature_limit: FeatureSet::HIGHEST,
             sbd_timeout: None,
             start_state: None,
             action_limit: None,
@@ -167,7 +168,7 @@ impl Kit {
     pub(super) fn decides() -> Self {
         let mut kit = Self::new();
         kit.is_elected();
-        assert_eq!(kit.core.state, State::Idle, "{:?}", kit.asked);
+        assert_eq!(kit.state(), State::Idle, "{:?}", kit.asked);
         kit
     }
 
@@ -178,20 +179,20 @@ impl Kit {
             "crm_sys_to=\"crmd\" crm_sys_from=\"dc\" join_id=\"7\" crm_feature_set=\"3.19.6\"";
         kit.hears(2, &message("join_offer", head, ""));
         kit.hears(2, &message("join_ack_nack", &format!("{head} join_ack_nack=\"true\""), ""));
-        assert_eq!(kit.core.state, State::Member);
+        assert_eq!(kit.state(), State::Member);
         kit
     }
 
     pub(super) fn is_elected(&mut self) {
-        self.core.state = State::Election;
-        self.core.raise(Signal::Elected);
+        self.core.fsm.enter(&mut self.core.rt, State::Election, "test");
+        self.core.fsm.raise(Signal::ElectionWon);
         self.run();
     }
 
     /// A node is there with its controller.
     pub(super) fn comes(&mut self, node: u32) {
         let now = self.now;
-        self.core.cluster.with_peers(|peers| {
+        self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
             peers.set_state(now, key, Presence::Member, 1);
             peers.set_processes(now, key, Processes::CPG, true);
@@ -202,7 +203,7 @@ impl Kit {
     /// A node is lost.
     pub(super) fn goes(&mut self, node: u32) {
         let now = self.now;
-        self.core.cluster.with_peers(|peers| {
+        self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
             peers.set_processes(now, key, Processes::CPG, false);
             peers.set_state(now, key, Presence::Lost, 1);
@@ -213,13 +214,13 @@ impl Kit {
     /// A node's controller ends, and the node stays.
     pub(super) fn ends(&mut self, node: u32) {
         let now = self.now;
-        self.core.cluster.with_peers(|peers| {
+        self.core.nodes.with_cache(|peers| {
             let key = peers.get(node, Some(&format!("n{node}")));
             peers.set_processes(now, key, Processes::CPG, false);
         });
         self.run();
         let member = Member { node: Node(node), pid: 9 };
-        self.core.said_goodbye(now, &[Leaving { member, reason: Reason::ProcessDown }]);
+        self.core.on_left_group(&[Leaving { member, reason: Reason::ProcessDown }]);
         self.run();
     }
 
@@ -230,14 +231,14 @@ impl Kit {
              transition-key='1:50:0:{UUID}'/>"
         );
         let declined = ha_xml::Document::parse(declined.as_bytes()).expect("XML");
-        self.core.result(self.now, declined.root(), Some("2"));
+        self.core.results().on_entry(declined.root(), Some("2"));
         self.run();
     }
 
     /// The scheduler is to look again, and then says this.
     pub(super) fn plan(&mut self, graph: &str) {
         self.graphs.push_back(graph.to_owned());
-        self.core.abort(self.now, Next::Restart, "Test", None);
+        self.core.abort(Abort::restart("Test"));
         self.run();
     }
 
@@ -268,7 +269,7 @@ impl Kit {
             addressed: false,
             text: text.as_bytes().to_vec(),
         };
-        self.core.message(self.now, &message);
+        self.core.on_peer_message(&message);
     }
 
     /// An event of the daemon that serves this.
@@ -323,6 +324,7 @@ impl Kit {
         }
         assert!(self.core.poll_timeout().is_none_or(|due| due > end), "it arms the past");
         self.now.mono = end;
+        self.core.rt.set_now(self.now);
     }
 
     /// How often a service, or a peer (`peer`), was asked something with all these words.
@@ -333,13 +335,32 @@ impl Kit {
         self.asked.iter().filter(has).count()
     }
 
-    pub(super) fn join_of(&self, node: u32) -> Join {
-        self.core.roster.get(node).join
+    pub(super) fn state(&self) -> State {
+        self.core.fsm.state().clone()
+    }
+
+    /// Answers a query of the options with this section.
+    pub(super) fn load_options(&mut self, section: &Document) {
+        let text = section.to_text(ha_xml::Form::UNFORMATTED);
+        let text = format!("<cib-reply><cib_calldata>{text}</cib_calldata></cib-reply>");
+        let message = Some(Document::parse(text.as_bytes()).expect("XML"));
+        self.core.on_options(&CibReply { call: 0, rc: 0, message });
+    }
+
+    /// Starts the connection to the CIB manager again, as at startup.
+    pub(super) fn reconnect_cib(&mut self) {
+        self.core.cib.ipc_mut().mark_closed(&mut self.core.rt);
+        self.core.cib.connect(&mut self.core.rt);
+        self.run();
+    }
+
+    pub(super) fn join_of(&self, node: u32) -> JoinPhase {
+        self.core.nodes.roster().get(node).join
     }
 
     /// Whether an action of the present plan has begun and not ended.
     pub(super) fn is_under_way(&self, id: u32) -> bool {
-        let walk = self.core.course.walk().expect("there is a plan");
+        let walk = self.core.transition.walk().expect("there is a plan");
         walk.is_under_way(walk.find(id).expect("it is in the plan"))
     }
 
@@ -350,10 +371,10 @@ impl Kit {
         for _ in 0..100_000 {
             if let Some(output) = self.core.poll_output() {
                 self.perform(output);
-            } else if self.core.heard.is_empty() {
+            } else if self.core.nodes.sent.is_empty() {
                 return;
             } else {
-                let (to, text) = self.core.heard.remove(0);
+                let (to, text) = self.core.nodes.sent.remove(0);
                 self.spread(&to, &text);
                 self.feed(Input::Reload);
             }

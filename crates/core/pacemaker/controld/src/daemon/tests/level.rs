@@ -1,7 +1,7 @@
 //! The feature set that a cluster speaks.
 
 use super::kit::{Kit, message};
-use crate::roster::Join;
+use crate::nodes::JoinPhase;
 
 #[test]
 fn the_feature_set_is_raised_when_all_nodes_can_follow() {
@@ -10,7 +10,7 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
     let refused = |kit: &Kit, why: &str| kit.count("peer", &["raise_feature_set", "refused=", why]);
 
     let mut kit = Kit::decides();
-    kit.core.level = cib::Level::LOWEST;
+    kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
     let writes = kit.count("cib_shm", &written);
     kit.goes(3);
     kit.hears(2, &wish);
@@ -18,13 +18,13 @@ fn the_feature_set_is_raised_when_all_nodes_can_follow() {
 
     kit.comes(3);
     kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
-    assert_eq!(kit.join_of(3), Join::Confirmed);
-    kit.core.roster.entry(3).limit = Some(cib::Level::LOWEST);
+    assert_eq!(kit.join_of(3), JoinPhase::Confirmed);
+    kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::LOWEST));
     kit.hears(2, &wish);
     assert_eq!(refused(&kit, "n3 supports only feature set 3.16.1"), 1);
     assert_eq!(kit.count("cib_shm", &written), writes);
 
-    kit.core.roster.entry(3).limit = Some(cib::Level::HIGHEST);
+    kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::HIGHEST));
     kit.hears(2, &wish);
     assert_eq!(kit.count("cib_shm", &written), writes + 1);
     assert_eq!(kit.count("peer", &["raise_feature_set", "level=\"3.19.6\""]), 1);
@@ -51,17 +51,17 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
         let offers = kit.count("peer", &["join_offer"]);
         kit.event("cib_shm", news);
         assert_eq!(kit.count("peer", &["join_offer"]), offers, "nothing is new");
-        kit.core.level = cib::Level::LOWEST;
+        kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
         kit.event("cib_shm", news);
-        assert_eq!(kit.core.level, cib::Level::HIGHEST);
-        let asked = if kit.core.leading { 3 } else { 0 };
+        assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::HIGHEST);
+        let asked = if kit.core.fsm.is_dc() { 3 } else { 0 };
         assert_eq!(kit.count("peer", &["join_offer"]), offers + asked);
     }
     // Somebody has written it by hand, and one node would be locked out.
     let mut kit = Kit::decides();
-    kit.core.level = cib::Level::LOWEST;
-    kit.core.roster.entry(3).limit = Some(cib::Level::LOWEST);
+    kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
+    kit.core.nodes.roster_mut().set_max_feature_set(3, Some(pcmk_types::FeatureSet::LOWEST));
     kit.event("cib_shm", news);
-    assert_eq!(kit.core.level, cib::Level::LOWEST);
+    assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::LOWEST);
     assert_eq!(kit.count("cib_shm", &["cib_modify", "crm_feature_set=\"3.16.1\""]), 1);
 }

@@ -3,6 +3,7 @@
 use ha_xml::Document;
 
 use super::kit::{Kit, action, plan};
+use crate::dc::sched_input::{self, DcView};
 
 /// The nodes that the DC marks for fencing, if node 3 has left and is expected as given.
 fn marked(kit: &Kit, options: &[(&str, &str)], n3_expected: &str) -> Vec<String> {
@@ -21,7 +22,8 @@ fn marked(kit: &Kit, options: &[(&str, &str)], n3_expected: &str) -> Vec<String>
         state(2, "down") + &state(3, n3_expected) + &state(4, "down"),
     );
     let cib = Document::parse(cib.as_bytes()).expect("XML");
-    let states = kit.core.absent(kit.now, cib.root());
+    let view = DcView { now: kit.now, fsm: &kit.core.fsm, nodes: &kit.core.nodes, has_sbd: false };
+    let states = sched_input::build(view, cib.root()).absent;
     let fenced = states.iter().map(Document::root).filter(|s| s.attr("expected") == Some("member"));
     fenced.filter_map(|state| Some(state.attr("uname")?.to_owned())).collect()
 }
@@ -33,12 +35,12 @@ pub(super) fn a_dc_that_ignores_quorum_fences_a_down_node_that_it_never_saw() {
     kit.goes(2);
     kit.goes(3);
     assert_eq!(marked(&kit, &[ignore], "member"), [""; 0], "the partition has quorum");
-    kit.core.view_changed(kit.now, false, 2);
+    kit.core.on_view(false, 2);
     assert_eq!(marked(&kit, &[ignore], "member"), ["n4"], "the DC saw node 2 leave");
     assert_eq!(marked(&kit, &[ignore], "down"), [""; 0], "all nodes left cleanly");
     assert_eq!(marked(&kit, &[("no-quorum-policy", "stop")], "member"), [""; 0]);
     assert_eq!(marked(&kit, &[ignore, ("startup-fencing", "false")], "member"), [""; 0]);
-    kit.core.is_down(4);
+    kit.core.nodes.roster_mut().mark_down(4);
     assert_eq!(marked(&kit, &[ignore], "member"), [""; 0], "node 4 is fenced only once");
 }
 

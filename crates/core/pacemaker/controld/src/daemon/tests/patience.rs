@@ -4,23 +4,26 @@ use std::time::Duration;
 
 use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
-use crate::manager::{Ask, Purpose};
-use crate::note::{element, seconds};
-use crate::roster::Join;
-use crate::state::State;
+use crate::fsm::State;
+use crate::links::cib::{CibRequest, Purpose};
+use crate::nodes::JoinPhase;
+use crate::xml::element;
 
 #[test]
 fn the_first_plan_after_a_join_is_delayed_too() {
     let mut kit = Kit::new();
     kit.silent.insert(2);
     kit.is_elected();
-    kit.core.options.transition_delay = Duration::from_secs(30);
+    kit.core.transition.set_delay(Duration::from_secs(30));
     kit.silent.clear();
-    kit.hears(2, &join_request(&kit.core.round.id.to_string(), "0\" epoch=\"1\" num_updates=\"1"));
+    kit.hears(
+        2,
+        &join_request(&kit.core.round.id().to_string(), "0\" epoch=\"1\" num_updates=\"1"),
+    );
     kit.pass(29);
     assert_eq!(kit.count("pengine", &[]), 0);
     kit.pass(2);
-    assert_eq!((kit.count("pengine", &[]), &kit.core.state), (1, &State::Idle));
+    assert_eq!((kit.count("pengine", &[]), &kit.state()), (1, &State::Idle));
 }
 
 #[test]
@@ -36,10 +39,10 @@ fn a_node_joins_with_every_schema_that_upstream_accepts() {
         kit.silent.insert(2);
         kit.is_elected();
         kit.silent.clear();
-        let request = join_request(&kit.core.round.id.to_string(), "9");
+        let request = join_request(&kit.core.round.id().to_string(), "9");
         kit.hears(2, &request.replace("validate-with=\"pacemaker-3.9\"", schema));
         assert_eq!(kit.count("log", &["unknown schema"]), refusals, "{schema}");
-        assert_eq!(kit.join_of(2) == Join::Confirmed, refusals == 0, "{schema}");
+        assert_eq!(kit.join_of(2) == JoinPhase::Confirmed, refusals == 0, "{schema}");
     }
 }
 
@@ -72,19 +75,23 @@ fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));
     let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
     let state = element("node_state", &[("x", &noise)]);
-    kit.core.ask(kit.now, Ask::modify("status", &state), Purpose::History("n2".into()));
+    kit.core.cib.send(
+        &mut kit.core.rt,
+        CibRequest::modify("status", &state),
+        Purpose::History("n2".into()),
+    );
     kit.run();
     assert_eq!((kit.exit, kit.count("cib_shm", &["cib_modify", noise.as_str()])), (None, 1));
-    assert!(!kit.core.manager.has_changes_under_way());
+    assert!(!kit.core.cib.has_pending_updates());
 }
 
 #[test]
 fn a_history_that_cannot_be_sent_does_not_count_as_written() {
     let mut kit = Kit::new();
-    kit.core.manager.line.text_max = 10_000;
+    kit.core.cib.ipc_mut().set_text_max(10_000);
     kit.silent.insert(2);
     kit.is_elected();
-    let join = kit.core.round.id.to_string();
+    let join = kit.core.round.id().to_string();
     kit.hears(2, &join_request(&join, "0"));
     let history = format!("<lrm_resources x='{}'/>", "x".repeat(10_000));
     kit.hears(2, &join_confirm(2, &join).replace("<lrm_resources/>", &history));
@@ -100,9 +107,9 @@ fn a_fencer_that_does_not_come_ends_the_transition() {
     kit.absent = "stonith-ng";
     kit.loses("stonith-ng");
     kit.plan(&plan(50, &(fence("") + &start(2, 2, "1"))));
-    assert_eq!(kit.core.state, State::Transition);
+    assert_eq!(kit.state(), State::Transition);
     kit.pass(40);
-    assert_eq!((&kit.core.state, kit.count("peer", &START)), (&State::Idle, 0));
+    assert_eq!((&kit.state(), kit.count("peer", &START)), (&State::Idle, 0));
     assert_eq!(kit.count("log", &["for n3 failed: cannot connect to pacemaker-fenced"]), 1);
 }
 
@@ -120,7 +127,7 @@ fn the_wish_to_leave_is_written_again_where_it_was_lost() {
 fn recheck_in_ten_minutes(interval: Duration) -> Kit {
     let mut kit = Kit::decides();
     kit.core.options.recheck_interval = interval;
-    let recheck = format!("recheck-by='{}' transition_id", seconds(kit.now) + 600);
+    let recheck = format!("recheck-by='{}' transition_id", kit.core.rt.epoch_s() + 600);
     kit.plan(&plan(50, "").replace("transition_id", &recheck));
     kit.asked.clear();
     kit

@@ -4,9 +4,9 @@ use sansio::edge::Input;
 
 use super::kit::{Kit, join_request, message, plan, start};
 use super::rules::{START, fenced, fencing, last_call};
-use crate::daemon::exit;
-use crate::roster::Join;
-use crate::state::{Signal, State};
+use crate::fsm::{Signal, State};
+use crate::nodes::JoinPhase;
+use crate::runtime::{Exit, Timer};
 
 /// Node 2 has the best CIB, and the CIB manager answers so when it is to go to all.
 fn after_a_sync(rc: i32) -> Kit {
@@ -15,7 +15,10 @@ fn after_a_sync(rc: i32) -> Kit {
     kit.is_elected();
     kit.silent.clear();
     kit.syncs.push_back(rc);
-    kit.hears(2, &join_request(&kit.core.round.id.to_string(), "0\" epoch=\"9\" num_updates=\"1"));
+    kit.hears(
+        2,
+        &join_request(&kit.core.round.id().to_string(), "0\" epoch=\"9\" num_updates=\"1"),
+    );
     kit.pass(2);
     kit
 }
@@ -24,9 +27,9 @@ fn after_a_sync(rc: i32) -> Kit {
 #[test]
 fn a_cib_manager_that_starts_a_moment_later_is_retried_at_once() {
     let mut kit = Kit::begins();
-    kit.core.manager.line.connecting(sansio::edge::Conn(99));
-    kit.core.manager_closed(kit.now, "connection refused");
-    let retry = kit.core.timers.deadline(crate::daemon::Timer::Manager).expect("a retry");
+    kit.absent = "cib_shm";
+    kit.reconnect_cib();
+    let retry = kit.core.rt.deadline(Timer::CibRetry).expect("a retry");
     assert_eq!(retry - kit.now.mono, std::time::Duration::from_millis(100));
 }
 
@@ -34,8 +37,8 @@ fn a_cib_manager_that_starts_a_moment_later_is_retried_at_once() {
 fn a_cib_that_was_not_reached_keeps_nobody_out() {
     let refusal = ["join_ack_nack=\"false\""];
     let kit = after_a_sync(-214);
-    assert_eq!((kit.join_of(2), kit.count("peer", &refusal)), (Join::Confirmed, 0));
-    assert_eq!(kit.core.state, State::Idle);
+    assert_eq!((kit.join_of(2), kit.count("peer", &refusal)), (JoinPhase::Confirmed, 0));
+    assert_eq!(kit.state(), State::Idle);
 }
 
 #[test]
@@ -44,7 +47,7 @@ fn who_is_back_before_the_news_of_its_fencing_joins_anew() {
     kit.goes(3);
     kit.comes(3);
     kit.event("stonith-ng", &fenced(last_call(&kit), 0));
-    assert_eq!(kit.join_of(3), Join::Confirmed);
+    assert_eq!(kit.join_of(3), JoinPhase::Confirmed);
     assert_eq!(kit.count("peer", &START), 0, "the plan was one for a cluster without it");
 }
 
@@ -55,14 +58,14 @@ fn the_wish_of_an_earlier_life_keeps_nobody_down() {
     assert_eq!(kit.count("attrd", &["attr_name=\"shutdown\"", "attr_value"]), 0);
     kit.hears(2, &message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", ""));
     kit.pass(60);
-    assert!(kit.exit.is_some_and(|status| status != exit::FATAL), "{:?}", kit.exit);
+    assert!(kit.exit.is_some_and(|status| status != Exit::Fatal as u8), "{:?}", kit.exit);
 }
 
 #[test]
 fn who_was_not_let_go_says_no_good_bye() {
     let mut kit = Kit::follows();
     kit.input(Input::Stop);
-    kit.core.escalate(kit.now);
+    kit.core.escalate_shutdown();
     kit.run();
     assert_eq!(kit.exit, Some(0), "it does not wait to be out of the group");
 }
@@ -73,7 +76,7 @@ fn a_member_follows_no_stray_offer() {
     for (from, state) in [(1, State::Member), (3, State::Member), (2, State::Pending)] {
         let mut kit = Kit::follows();
         kit.hears(from, &message("join_offer", head, ""));
-        assert_eq!((&kit.core.state, kit.core.dc.as_deref()), (&state, Some("n2")));
+        assert_eq!((&kit.state(), kit.core.fsm.dc()), (&state, Some("n2")));
     }
 }
 
@@ -84,7 +87,7 @@ fn who_declines_an_action_is_asked_to_join_anew() {
     kit.asked.clear();
     kit.declines();
     assert_eq!(kit.count("peer", &["join_offer", "crm_host_to=\"n2\""]), 1);
-    assert_eq!(kit.core.state, State::Idle);
+    assert_eq!(kit.state(), State::Idle);
 }
 
 #[test]
@@ -138,32 +141,31 @@ fn attributes_outlast_a_controller_but_not_its_node() {
 fn a_voter_that_ends_is_not_waited_for() {
     let mut kit = Kit::new();
     kit.goes(3);
-    kit.core.raise(Signal::Elect("test".into()));
+    kit.core.fsm.raise(Signal::Elect("test".into()));
     kit.run();
-    assert_eq!(kit.core.state, State::Election);
+    assert_eq!(kit.state(), State::Election);
     kit.ends(2);
-    assert!(kit.core.leading);
+    assert!(kit.core.fsm.is_dc());
 }
 
 #[test]
 fn a_cib_manager_that_died_in_the_sign_on_leaves_no_debts() {
     let mut kit = Kit::begins();
     kit.cib_is_deaf = true;
-    kit.core.connect_manager();
-    kit.run();
-    assert!(!kit.core.manager.line.is_ready());
+    kit.reconnect_cib();
+    assert!(!kit.core.cib.is_ready());
     kit.loses("cib_shm");
     kit.cib_is_deaf = false;
     kit.asked.clear();
     kit.pass(2);
-    assert!(kit.core.manager.line.is_ready());
+    assert!(kit.core.cib.is_ready());
     assert_eq!(kit.count("cib_shm", &["cib_diff_notify"]), 1);
 }
 
 #[test]
 fn the_start_state_replaces_the_standby_that_is_there() {
     let mut kit = Kit::new();
-    kit.core.config.start_state = Some("standby".into());
+    kit.core.join = crate::join::JoinState::new(Some("standby".into()));
     kit.is_elected();
     assert_eq!(
         kit.count("cib_shm", &["id=\"own\"", "id=\"rest\" name=\"standby\" value=\"true\""]),

@@ -4,9 +4,9 @@ use messages::{Leaving, Member, Reason};
 use sansio::edge::Input;
 
 use super::kit::{Kit, UUID, action, fence, join_confirm, join_request, message, plan, start};
-use crate::membership::NodeUpdate;
-use crate::roster::Join;
-use crate::state::{Finalizing, Signal, State, Stopping};
+use crate::fsm::{Finalizing, Signal, State, Stopping};
+use crate::nodes::JoinPhase;
+use crate::nodes::status::{Fields, node_state};
 
 pub(super) const START: [&str; 2] = ["crm_task=\"lrm_invoke\"", "operation=\"start\""];
 
@@ -55,7 +55,7 @@ fn nothing_starts_before_fencing_is_confirmed() {
 fn an_earlier_fencing_confirms_nothing() {
     let mut kit = fencing();
     let old = last_call(&kit);
-    kit.core.raise(Signal::Outvoted);
+    kit.core.fsm.raise(Signal::ElectionLost);
     kit.run();
     kit.is_elected();
     kit.plan(&plan(51, &(fence("") + &start(2, 2, "1"))));
@@ -71,13 +71,13 @@ fn answers_of_an_earlier_round_do_not_count() {
     let mut kit = Kit::new();
     kit.silent.insert(2);
     kit.is_elected();
-    let round = kit.core.round.id;
+    let round = kit.core.round.id();
     kit.hears(2, &join_request(&(round - 1).to_string(), "0\" epoch=\"9\" num_updates=\"1"));
-    assert_eq!(kit.join_of(2), Join::Welcomed);
+    assert_eq!(kit.join_of(2), JoinPhase::Welcomed);
     kit.hears(2, &join_request(&round.to_string(), "0\" epoch=\"1\" num_updates=\"1"));
-    assert_eq!(kit.join_of(2), Join::Finalized);
+    assert_eq!(kit.join_of(2), JoinPhase::Finalized);
     kit.hears(2, &join_confirm(2, &(round - 1).to_string()));
-    assert_ne!(kit.join_of(2), Join::Confirmed);
+    assert_ne!(kit.join_of(2), JoinPhase::Confirmed);
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn the_best_cib_goes_to_all() {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
     kit.is_elected();
-    let round = kit.core.round.id.to_string();
+    let round = kit.core.round.id().to_string();
     kit.hears(2, &join_request(&round, "0\" epoch=\"90\" num_updates=\"1"));
     kit.hears(3, &join_request(&round, "1\" epoch=\"2\" num_updates=\"1"));
     assert_eq!(kit.count("cib_shm", &["cib_sync", "cib_host=\"n3\""]), 1, "{:?}", kit.asked);
@@ -98,12 +98,12 @@ fn a_join_waits_for_what_is_under_way() {
     assert!(kit.is_under_way(1));
     let (syncs, plans) = (kit.count("cib_shm", &["cib_sync"]), kit.count("pengine", &[]));
     kit.hears(3, &message("join_announce", "crm_sys_to=\"dc\" crm_sys_from=\"crmd\"", ""));
-    assert_eq!(kit.core.state, State::Finalizing(Finalizing::Halting));
+    assert_eq!(kit.state(), State::Finalizing(Finalizing::AwaitingTransition));
     assert_eq!(kit.count("cib_shm", &["cib_sync"]), syncs);
-    kit.core.result(kit.now, result(1, 50, UUID).root(), Some("2"));
+    kit.core.results().on_entry(result(1, 50, UUID).root(), Some("2"));
     kit.run();
     assert_eq!(kit.count("cib_shm", &["cib_sync"]), syncs + 1);
-    assert_eq!(kit.core.state, State::Idle);
+    assert_eq!(kit.state(), State::Idle);
     assert!(kit.count("pengine", &[]) > plans);
 }
 
@@ -112,8 +112,8 @@ fn a_join_of_nobody_waits_for_what_is_under_way() {
     let mut kit = Kit::decides();
     kit.plan(&plan(50, &start(1, 2, "")));
     let plans = kit.count("pengine", &[]);
-    kit.core.view_changed(kit.now, true, 2);
-    kit.core.check_join(kit.now);
+    kit.core.on_view(true, 2);
+    kit.core.dc_join().check();
     kit.run();
     assert!(kit.is_under_way(1));
     assert_eq!(kit.count("pengine", &[]), plans);
@@ -123,7 +123,7 @@ fn a_join_of_nobody_waits_for_what_is_under_way() {
 fn the_scheduler_sees_all_of_our_changes() {
     let mut kit = Kit::decides();
     kit.cib_hangs = true;
-    kit.core.write_quorum(kit.now);
+    crate::nodes::status::write_quorum(&mut kit.core.rt, &mut kit.core.cib, &kit.core.nodes);
     let plans = kit.count("pengine", &[]);
     kit.plan(&plan(50, ""));
     assert_eq!(kit.count("pengine", &[]), plans, "a change is not answered");
@@ -158,8 +158,8 @@ fn old_plans(delay_s: u64) {
     let mut kit = Kit::decides();
     kit.scheduler_hangs = true;
     kit.plan("");
-    assert!(matches!(kit.core.state, State::Scheduling(_)));
-    kit.core.options.transition_delay = std::time::Duration::from_secs(delay_s);
+    assert!(matches!(kit.state(), State::Scheduling(_)));
+    kit.core.transition.set_delay(std::time::Duration::from_secs(delay_s));
     let news = "<notify t=\"cib_notify\" subt=\"cib_diff_notify\" cib_rc=\"0\"><cib_update_result>\
          <diff format=\"2\"><change operation=\"create\" path=\"/cib/configuration/resources\">\
          <primitive id=\"x\"/></change></diff></cib_update_result></notify>";
@@ -188,10 +188,10 @@ fn results_of_others_confirm_nothing() {
     kit.plan(&plan(50, &(start(1, 2, "") + &start(2, 3, "1"))));
     let other = "22222222-0000-4000-8000-000000000001";
     for old in [result(1, 50, other), result(1, 49, UUID)] {
-        kit.core.result(kit.now, old.root(), Some("2"));
+        kit.core.results().on_entry(old.root(), Some("2"));
         assert!(kit.is_under_way(1));
     }
-    kit.core.result(kit.now, result(1, 50, UUID).root(), Some("2"));
+    kit.core.results().on_entry(result(1, 50, UUID).root(), Some("2"));
     assert!(!kit.is_under_way(1));
 }
 
@@ -200,9 +200,9 @@ fn a_transition_number_is_not_used_twice() {
     let mut kit = Kit::decides();
     kit.plan(&plan(50, ""));
     kit.plan(&plan(50, &start(1, 2, "")));
-    kit.core.result(kit.now, result(1, 50, UUID).root(), Some("2"));
+    kit.core.results().on_entry(result(1, 50, UUID).root(), Some("2"));
     assert!(kit.is_under_way(1), "a result of the first transition has confirmed the second");
-    kit.core.result(kit.now, result(1, 51, UUID).root(), Some("2"));
+    kit.core.results().on_entry(result(1, 51, UUID).root(), Some("2"));
     assert!(!kit.is_under_way(1));
 }
 
@@ -213,7 +213,7 @@ fn nothing_is_promoted_while_it_is_looked_for() {
     let probe = action(2, "monitor", "id=\"db\" long-id=\"db:1\"", 2, "");
     kit.plan(&plan(50, &(promotion + &probe + &start(3, 2, ""))));
     assert!(!kit.is_under_way(1) && kit.is_under_way(2) && kit.is_under_way(3));
-    kit.core.result(kit.now, result(2, 50, UUID).root(), Some("2"));
+    kit.core.results().on_entry(result(2, 50, UUID).root(), Some("2"));
     kit.run();
     assert!(kit.is_under_way(1));
 }
@@ -288,13 +288,13 @@ fn who_decided_once_is_forgotten() {
     let offer = message("join_offer", head, "");
     let mut kit = Kit::new();
     kit.hears(1, &offer);
-    assert_eq!(kit.core.dc, None, "an offer of our own, from before");
+    assert_eq!(kit.core.fsm.dc(), None, "an offer of our own, from before");
     kit.hears(2, &offer);
-    assert_eq!(kit.core.dc.as_deref(), Some("n2"));
+    assert_eq!(kit.core.fsm.dc(), Some("n2"));
     kit.hears(3, &offer);
-    assert_eq!(kit.core.dc, None, "who decides has to be found out");
+    assert_eq!(kit.core.fsm.dc(), None, "who decides has to be found out");
     kit.hears(3, &offer);
-    assert_eq!(kit.core.dc.as_deref(), Some("n3"));
+    assert_eq!(kit.core.fsm.dc(), Some("n3"));
 }
 
 #[test]
@@ -306,11 +306,11 @@ fn only_who_decides_turns_a_node_away() {
     let mut decides = Kit::decides();
     decides.silent.insert(3);
     decides.is_elected();
-    assert_eq!(waits.core.state, State::Pending);
-    assert_eq!(decides.core.state, State::Integration);
+    assert_eq!(waits.state(), State::Pending);
+    assert_eq!(decides.state(), State::Integration);
     for kit in [&mut waits, &mut decides] {
         kit.hears(3, &verdict);
-        assert_eq!(kit.exit, None, "{:?}", kit.core.state);
+        assert_eq!(kit.exit, None, "{:?}", kit.state());
     }
     waits.hears(2, &verdict);
     assert!(waits.exit.is_some());
@@ -373,13 +373,13 @@ fn only_who_was_fenced_and_is_not_back_is_written_down_as_gone() {
 fn a_node_leaves_when_the_one_who_decides_lets_it_go() {
     let mut kit = Kit::follows();
     kit.input(Input::Stop);
-    assert_eq!((kit.core.state.clone(), kit.exit), (State::Member, None));
+    assert_eq!((kit.state().clone(), kit.exit), (State::Member, None));
     assert_eq!(kit.count("peer", &["req_shutdown"]), 1);
     let may = message("do_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"tengine\"", "");
     kit.hears(3, &may);
-    assert_eq!(kit.core.state, State::Member, "node 2 decides");
+    assert_eq!(kit.state(), State::Member, "node 2 decides");
     kit.hears(2, &may);
-    assert!(matches!(kit.core.state, State::Stopping(_)));
+    assert!(matches!(kit.state(), State::Stopping(_)));
 }
 
 #[test]
@@ -390,7 +390,7 @@ fn who_decides_while_he_leaves_says_so_before_he_plans() {
     let asked = kit.count("peer", &["req_shutdown"]);
     kit.scheduler_hangs = true;
     kit.is_elected();
-    assert!(matches!(kit.core.state, State::Scheduling(_)));
+    assert!(matches!(kit.state(), State::Scheduling(_)));
     assert_eq!(kit.count("peer", &["req_shutdown"]), asked + 1);
 }
 
@@ -401,8 +401,9 @@ fn who_is_lost_while_it_leaves_may_run_something() {
         kit.hears(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
         kit.goes(2);
         let member = Member { node: ha_types::Node(2), pid: 9 };
-        kit.core.said_goodbye(kit.now, &[Leaving { member, reason }]);
-        let state = kit.core.node_state(2, NodeUpdate::ALL).expect("it was there");
+        kit.core.on_left_group(&[Leaving { member, reason }]);
+        let state =
+            node_state(&kit.core.nodes, &kit.core.fsm, 2, Fields::ALL).expect("it was there");
         assert_eq!(state.root().attr("expected"), Some(expected));
     }
 }
@@ -425,13 +426,14 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
     let goodbye = |kit: &mut Kit| {
         kit.hears(3, &wants);
         let member = Member { node: ha_types::Node(3), pid: 9 };
-        kit.core.said_goodbye(kit.now, &[Leaving { member, reason: Reason::Leave }]);
+        kit.core.on_left_group(&[Leaving { member, reason: Reason::Leave }]);
     };
     let expected = |mut kit: Kit| {
         kit.goes(3);
         kit.goes(2);
         kit.is_elected();
-        let state = kit.core.node_state(3, NodeUpdate::ALL).expect("it was there");
+        let state =
+            node_state(&kit.core.nodes, &kit.core.fsm, 3, Fields::ALL).expect("it was there");
         state.root().attr("expected").map(str::to_owned)
     };
     assert_eq!(expected(Kit::follows()).as_deref(), Some("member"), "there was no DC yet");
@@ -445,7 +447,7 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
     let mut kit = Kit::follows();
     kit.states = "<node_state id=\"3\" uname=\"n3\" in_ccm=\"0\" expected=\"down\"/>".into();
     let member = Member { node: ha_types::Node(3), pid: 9 };
-    kit.core.said_goodbye(kit.now, &[Leaving { member, reason: Reason::NodeDown }]);
+    kit.core.on_left_group(&[Leaving { member, reason: Reason::NodeDown }]);
     assert_eq!(expected(kit).as_deref(), Some("member"));
 
     let mut kit = Kit::follows();
@@ -469,9 +471,10 @@ fn who_comes_and_is_lost_before_it_joined_may_run_something() {
         let asked = kit.asked.len();
         kit.goes(3);
         let member = Member { node: ha_types::Node(3), pid: 9 };
-        kit.core.said_goodbye(kit.now, &[Leaving { member, reason }]);
+        kit.core.on_left_group(&[Leaving { member, reason }]);
         kit.run();
-        let state = kit.core.node_state(3, NodeUpdate::ALL).expect("it was there");
+        let state =
+            node_state(&kit.core.nodes, &kit.core.fsm, 3, Fields::ALL).expect("it was there");
         assert_eq!(state.root().attr("expected"), expected, "{reason:?}");
         let states = kit.asked[asked..].iter().flat_map(|(_, text)| text.split("<node_state "));
         let mut of_it = states.filter(|state| state.starts_with("id=\"3\""));
@@ -494,7 +497,7 @@ fn a_node_does_not_go_while_anything_is_looked_for_there() {
     kit.plan(&plan(50, &(goes + &action(2, "monitor", "id=\"web\"", 2, ""))));
     assert!(kit.is_under_way(2));
     assert_eq!(kit.count("peer", &["do_shutdown"]), 0);
-    kit.core.result(kit.now, result(2, 50, UUID).root(), Some("2"));
+    kit.core.results().on_entry(result(2, 50, UUID).root(), Some("2"));
     kit.run();
     assert_eq!(kit.count("peer", &["do_shutdown"]), 1);
 }
@@ -511,9 +514,9 @@ fn a_node_leaves_when_its_actions_have_ended_and_are_written() {
     let head = "crm_sys_to=\"lrmd\" crm_sys_from=\"tengine\" crm_host_to=\"n1\"";
     kit.hears(2, &message("lrm_invoke", head, &action));
     assert_eq!(kit.count("lrmd", &["lrmd_rsc_exec"]), 1);
-    kit.core.raise(Signal::Stop);
+    kit.core.fsm.raise(Signal::Stop);
     kit.run();
-    assert_eq!(kit.core.state, State::Stopping(Stopping::Resources));
+    assert_eq!(kit.state(), State::Stopping(Stopping::Resources));
     kit.cib_hangs = true;
     let ended = format!(
         "<lrmd_notify lrmd_op=\"lrmd_rsc_exec\" lrmd_rsc_id=\"web\" lrmd_rsc_action=\"start\" \
@@ -521,9 +524,9 @@ fn a_node_leaves_when_its_actions_have_ended_and_are_written() {
          lrmd_rsc_userdata_str=\"1:1:0:{UUID}\"/>"
     );
     kit.event("lrmd", &ended);
-    assert_eq!(kit.core.state, State::Stopping(Stopping::Results));
+    assert_eq!(kit.state(), State::Stopping(Stopping::Results));
     kit.cib_answers();
-    assert!(kit.exit.is_some() || kit.core.state == State::Stopping(Stopping::Group));
+    assert!(kit.exit.is_some() || kit.state() == State::Stopping(Stopping::Group));
 }
 
 #[test]
@@ -567,12 +570,12 @@ fn every_mutant_is_found() {
     let elsewhere: [fn(); 8] = [
         super::partition::a_failed_probe_starts_nothing_while_a_member_is_unknown,
         super::partition::a_dc_that_ignores_quorum_fences_a_down_node_that_it_never_saw,
-        crate::watchdog::tests::a_watchdog_is_faster_than_who_relies_on_it,
-        crate::arrivals::tests::what_arrives_is_not_started_elsewhere,
-        crate::arrivals::tests::what_went_to_a_lost_node_may_run_there,
-        crate::seen::tests::a_look_that_failed_does_not_say_that_it_ran,
-        crate::expiry::tests::a_failure_does_not_expire_before_its_recovery,
-        crate::expiry::tests::a_pending_action_does_not_expire,
+        crate::watchdog::tests::the_timeout_must_cover_the_watchdog,
+        crate::dc::sched_input::migrations::tests::a_migrating_resource_is_not_started_elsewhere,
+        crate::dc::sched_input::migrations::tests::a_resource_may_run_on_its_lost_target,
+        crate::dc::sched_input::corrections::tests::a_failed_probe_counts_as_not_running,
+        crate::dc::sched_input::expiry::tests::a_failure_does_not_expire_before_its_recovery,
+        crate::dc::sched_input::expiry::tests::a_pending_action_does_not_expire,
     ];
     let survivors = crate::MUTANTS.iter().filter(|mutant| {
         sansio::mutant::set(Some(mutant));

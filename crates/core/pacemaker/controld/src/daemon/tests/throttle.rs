@@ -6,20 +6,20 @@ use super::kit::{Kit, message};
 fn a_changed_action_limit_applies_at_once() {
     let mut kit = Kit::decides();
     kit.pass(31);
-    assert_eq!(kit.core.load.job_limit("n1"), 4);
+    assert_eq!(kit.core.throttle.job_limit("n1"), 4);
     let options = "<crm_config><cluster_property_set id='s'>\
          <nvpair id='a' name='node-action-limit' value='1'/></cluster_property_set></crm_config>";
     let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
-    kit.core.options_read(kit.now, 0, Some(options.root()));
+    kit.load_options(&options);
     kit.run();
     assert_eq!(kit.count("peer", &["crm-limit-max=\"1\""]), 1);
-    assert_eq!((kit.core.load.job_limit("n1"), kit.core.load.job_limit("n2")), (1, 1));
+    assert_eq!((kit.core.throttle.job_limit("n1"), kit.core.throttle.job_limit("n2")), (1, 1));
 }
 
 #[test]
 fn a_node_sends_its_own_limit_when_it_joins() {
     let mut kit = Kit::new();
-    kit.core.config.action_limit = Some(1);
+    kit.core.throttle = crate::dc::throttle::Throttle::new(Some(1));
     kit.is_elected();
     assert_eq!(kit.count("peer", &["crm-limit-max=\"1\""]), 1);
 }
@@ -29,7 +29,7 @@ fn a_lost_node_does_not_throttle_the_cluster() {
     let mut kit = Kit::decides();
     let head = "crm_sys_to='crmd' crm_sys_from='crmd' crm-limit-mode='4096' crm-limit-max='4'";
     kit.hears(3, &message("throttle", head, ""));
-    assert_eq!(kit.core.load.batch_limit(0, 3), 1);
+    assert_eq!(kit.core.throttle.batch_limit(0, 3), 1);
     kit.goes(3);
-    assert_eq!(kit.core.load.batch_limit(0, 2), 0);
+    assert_eq!(kit.core.throttle.batch_limit(0, 2), 0);
 }

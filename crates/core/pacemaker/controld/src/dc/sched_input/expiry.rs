@@ -5,14 +5,14 @@
 //! node, the scheduler starts it on another node as well.
 
 use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::key::{key_of_magic, parse_transition_key};
 use sansio::mutant;
-use sched_model::key::{key_of_magic, parse_transition_key};
 
-use crate::note::set;
-use crate::seen::resources;
+use super::status::resources;
+use crate::xml::set;
 
 /// Gives the current time to the entries of the scheduler's input that must not expire yet.
-pub(crate) fn postpone(input: &mut Document, now_s: i64) {
+pub(super) fn postpone(input: &mut Document, now_s: i64) {
     let entries = resources(input).flat_map(|resource| {
         let pending = resource.elements().filter(|entry| is_pending_action(*entry));
         pending.map(NodeRef::id).chain(open_failures(resource))

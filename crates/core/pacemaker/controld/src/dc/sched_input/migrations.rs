@@ -1,22 +1,21 @@
-//! Resources on their way from one node to another, as the scheduler is to see them where one
-//! of the two cannot be asked.
+//! Keeps the scheduler from starting a migrating resource elsewhere when one end of the migration
+//! cannot report.
 
 use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::key::op_key;
 use sansio::mutant;
-use sched_model::key::op_key;
 
-use crate::note::{add, set};
-use crate::seen::{is_member, resources, resources_of, runs_on_a_member};
+use super::status::{is_lost, resources, resources_of, runs_on_a_member, states};
+use crate::xml::{add, set};
 
-/// [CTRL-43] What is arriving is started there, to the scheduler, where its source has forgotten
-/// that it went, and [CTRL-44] where its target is lost: else it would be started elsewhere
-/// meanwhile.
-pub(crate) fn keep_arrivals(input: &mut Document) {
+/// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
+/// lost the `migrate_to`, or [CTRL-44] the target is lost.
+pub(super) fn assume_started_on_target(input: &mut Document) {
     let pending = histories(input).filter(|(_, entry)| {
         entry.attr("operation") == Some("migrate_from") && entry.attr("op-status") == Some("-1")
     });
     let arriving = pending.filter(|(resource, entry)| {
-        is_forgotten(input, *resource, *entry) || is_with_the_lost(input, *entry)
+        lacks_source_entry(input, *resource, *entry) || has_lost_target(input, *entry)
     });
     let arriving: Vec<_> = arriving
         .filter_map(|(resource, entry)| Some((entry.id(), op_key(resource.xml_id()?, "start", 0))))
@@ -25,13 +24,12 @@ pub(crate) fn keep_arrivals(input: &mut Document) {
         set(input, entry, "operation", "start");
         set(input, entry, "operation_key", &key);
     }
-    for arrival in unheard(input) {
+    for arrival in unrecorded_arrivals(input) {
         arrival.write(input);
     }
 }
 
-/// Whether the source of a migration no longer knows that it sent the resource.
-fn is_forgotten(input: &Document, resource: NodeRef<'_>, arrival: NodeRef<'_>) -> bool {
+fn lacks_source_entry(input: &Document, resource: NodeRef<'_>, arrival: NodeRef<'_>) -> bool {
     let source = arrival.attr("migrate_source");
     let mut all = histories(input).filter(|(other, _)| other.xml_id() == resource.xml_id());
     let is_known = all.any(|(_, entry)| {
@@ -43,40 +41,40 @@ fn is_forgotten(input: &Document, resource: NodeRef<'_>, arrival: NodeRef<'_>) -
     !is_known && !mutant::active("CTRL-43/remove")
 }
 
-fn is_with_the_lost(input: &Document, arrival: NodeRef<'_>) -> bool {
+fn has_lost_target(input: &Document, arrival: NodeRef<'_>) -> bool {
     let target = arrival.attr("migrate_target").and_then(|name| state(input, name));
     target.is_some_and(is_lost)
 }
 
-/// A resource that was sent to a node which was lost before anybody heard that it arrived.
-struct Unheard {
-    /// Its history on that node.
+/// A migration whose target was lost before it recorded a `migrate_from`.
+struct UnrecordedArrival {
+    /// The `<lrm_resource>` on the target.
     resource: NodeId,
     name: String,
     target: String,
     key: String,
 }
 
-fn unheard(input: &Document) -> Vec<Unheard> {
-    // One that failed may have sent it all the same.
+fn unrecorded_arrivals(input: &Document) -> Vec<UnrecordedArrival> {
+    // Even a failed `migrate_to` may have moved the resource.
     let departures = histories(input).filter(|(_, entry)| {
         let is_over = entry.attr("op-status") != Some("-1") && !mutant::active("CTRL-44/weaken");
         entry.attr("operation") == Some("migrate_to") && is_over
     });
-    let unheard = departures.filter_map(|(resource, departure)| {
+    let unrecorded = departures.filter_map(|(resource, departure)| {
         let name = resource.xml_id()?;
         let target = departure.attr("migrate_target")?;
         let there = state(input, target).filter(|state| is_lost(*state))?;
         let mut known = resources_of(there);
         let there = known.find(|known| known.xml_id() == Some(name))?;
-        let is_heard = |entry: NodeRef<'_>| {
+        let is_recorded = |entry: NodeRef<'_>| {
             entry
                 .attr("migrate_source")
                 .is_some_and(|source| departure.attr("on_node") == Some(source))
         };
-        // A departure stays in the history, long after the resource has found another place.
-        (!there.elements().any(is_heard) && !runs_on_a_member(input.root(), name)).then(|| {
-            Unheard {
+        // A `migrate_to` stays in the history long after the resource has been recovered.
+        (!there.elements().any(is_recorded) && !runs_on_a_member(input.root(), name)).then(|| {
+            UnrecordedArrival {
                 resource: there.id(),
                 name: name.to_owned(),
                 target: target.to_owned(),
@@ -84,11 +82,11 @@ fn unheard(input: &Document) -> Vec<Unheard> {
             }
         })
     });
-    unheard.collect()
+    unrecorded.collect()
 }
 
-impl Unheard {
-    /// As if its start had been asked for.
+impl UnrecordedArrival {
+    /// Adds a pending start.
     fn write(&self, input: &mut Document) {
         let id = op_key(&self.name, "migrate_from", 0);
         let key = op_key(&self.name, "start", 0);
@@ -110,17 +108,10 @@ impl Unheard {
 }
 
 fn state<'doc>(input: &'doc Document, name: &str) -> Option<NodeRef<'doc>> {
-    let mut states = input.root().child("status")?.elements();
-    states.find(|state| state.attr("uname") == Some(name))
+    states(input.root()).find(|state| state.attr("uname") == Some(name))
 }
 
-/// Whether a node is gone, and neither fenced nor stopped in order.
-pub(crate) fn is_lost(state: NodeRef<'_>) -> bool {
-    let is_here = is_member(state) || mutant::active("CTRL-44/remove");
-    !is_here && state.attr("in_ccm").is_some() && state.attr("expected") != Some("down")
-}
-
-/// What each node's resources have gone through, entry by entry.
+/// Every history entry, with its `<lrm_resource>`.
 fn histories(input: &Document) -> impl Iterator<Item = (NodeRef<'_>, NodeRef<'_>)> {
     resources(input).flat_map(|resource| resource.elements().map(move |entry| (resource, entry)))
 }
@@ -134,7 +125,7 @@ pub(crate) mod tests {
     const ARRIVES: &str = "<lrm_rsc_op id='vm_migrate_from_0' operation='migrate_from' \
                            op-status='-1' migrate_source='n1' migrate_target='n2' on_node='n2'/>";
 
-    /// Where the resource is started to the scheduler, after these histories of two nodes.
+    /// The nodes on which the input has a pending start, given the histories of both ends.
     fn started(is_here: bool, source: &str, target: &str) -> Vec<String> {
         let history = |node: &str, is_here: bool, entry: &str| {
             format!(
@@ -145,14 +136,14 @@ pub(crate) mod tests {
         let status = history("n1", true, source) + &history("n2", is_here, target);
         let cib = format!("<cib><status>{status}</status></cib>");
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-        keep_arrivals(&mut cib);
+        assume_started_on_target(&mut cib);
         let starts = cib.root().descendants().filter(|e| e.attr("operation") == Some("start"));
         let starts = starts.filter(|start| start.attr("operation_key") == Some("vm_start_0"));
         starts.filter_map(|start| Some(start.attr("on_node")?.to_owned())).collect()
     }
 
     #[test]
-    pub(crate) fn what_arrives_is_not_started_elsewhere() {
+    pub(crate) fn a_migrating_resource_is_not_started_elsewhere() {
         let probed = "<lrm_rsc_op id='vm_last_0' operation='monitor' on_node='n1'/>";
         assert_eq!(started(true, LEAVES, ARRIVES), [""; 0], "the migration goes on");
         assert_eq!(started(true, probed, ARRIVES), ["n2"]);
@@ -160,11 +151,11 @@ pub(crate) mod tests {
     }
 
     #[test]
-    pub(crate) fn what_went_to_a_lost_node_may_run_there() {
+    pub(crate) fn a_resource_may_run_on_its_lost_target() {
         let arrived = ARRIVES.replace("-1", "0");
         let stopped = "<lrm_rsc_op id='vm_last_0' operation='stop' on_node='n2'/>";
-        assert_eq!(started(false, LEAVES, ARRIVES), ["n2"], "nobody heard how it ended");
-        assert_eq!(started(false, LEAVES, stopped), ["n2"], "nobody heard that it began");
+        assert_eq!(started(false, LEAVES, ARRIVES), ["n2"], "its result is unknown");
+        assert_eq!(started(false, LEAVES, stopped), ["n2"], "the target recorded nothing");
         assert_eq!(started(false, LEAVES, &arrived), [""; 0], "the scheduler knows that it runs");
         assert_eq!(started(true, LEAVES, stopped), [""; 0], "it has yet to begin");
         let leaving = LEAVES.replace("op-status='0'", "op-status='-1'");

@@ -1,0 +1,290 @@
+//! Passes the events of the links and of the CPG client to the parts that they concern.
+
+use cpg_client::Event as ClusterEvent;
+use ha_xml::NodeRef;
+use messages::{PeerEvent, Processes, Reason, State as Presence};
+use sansio::edge::{Level, Output};
+
+use super::{Controller, Startup};
+use crate::dc::cib_diff::CibDiff;
+use crate::dc::{feature_set, fencing, scheduling, throttle};
+use crate::election::DcElection;
+use crate::executors::ExecutorEvent;
+use crate::fsm::{Finalizing, Scheduling, Signal, State, Stopping};
+use crate::links::attrd::AttrdEvent;
+use crate::links::cib::{CibEvent, CibReply, CibRequest, Purpose};
+use crate::links::fencer::FencerEvent;
+use crate::membership::state_name;
+use crate::nodes::LocalNode;
+use crate::nodes::status::{Fields, delete_conflicts, write_nodes};
+use crate::options::Options;
+use crate::runtime::Exit;
+use crate::shutdown;
+
+impl Controller {
+    pub(super) fn on_cluster(&mut self, event: ClusterEvent) {
+        match event {
+            ClusterEvent::Joined { node, name } => self.on_joined(LocalNode { id: node.0, name }),
+            ClusterEvent::Message(message) => self.on_peer_message(&message),
+            ClusterEvent::Peer(event) => self.on_peer(event),
+            ClusterEvent::Quorum { quorate, ring_seq, .. } => self.on_view(quorate, ring_seq),
+            ClusterEvent::Group { left, .. } => self.on_left_group(&left),
+            ClusterEvent::NodeList { .. } | ClusterEvent::Congested(_) => {}
+            ClusterEvent::Refused { why } => {
+                self.rt.stay_down();
+                self.rt.fail(Level::Error, format!("Could not connect to the cluster: {why}"));
+            }
+            ClusterEvent::Lost { why } if !self.rt.has_exited() && !self.fsm.is_stopping() => {
+                self.rt.log(Level::Critical, format!("Lost connection to cluster layer: {why}"));
+                self.rt.exit_or_stay_down(Exit::Disconnect);
+            }
+            ClusterEvent::Left | ClusterEvent::Lost { .. } => shutdown::finish(&mut self.rt),
+        }
+    }
+
+    /// The controller has joined the CPG group.
+    pub(super) fn on_joined(&mut self, local: LocalNode) {
+        self.election = DcElection::new(&self.rt, &local, self.options.election_timeout);
+        self.executors.add_local(&self.rt, &local);
+        self.nodes.set_local(local);
+        self.rt.log(Level::Info, "Connected to the cluster");
+        write_nodes(&mut self.rt, &mut self.cib, &self.nodes, &self.fsm, Fields::NONE);
+        self.executors.connect_local(&mut self.rt);
+        self.start_if_ready();
+    }
+
+    pub(super) fn on_view(&mut self, is_quorate: bool, id: u64) {
+        self.membership().on_view(is_quorate, id);
+        self.election.check(&self.fsm, &self.nodes);
+        self.start_if_ready();
+    }
+
+    pub(super) fn on_left_group(&mut self, left: &[messages::Leaving]) {
+        for leaving in left {
+            self.membership().on_left_group(leaving);
+            // After a lost node, the new view has the votes counted again.
+            if leaving.reason != Reason::NodeDown {
+                self.election.check(&self.fsm, &self.nodes);
+            }
+        }
+    }
+
+    fn on_peer(&mut self, event: PeerEvent) {
+        match event {
+            PeerEvent::State { peer, last, .. } => {
+                if let Some(name) = &peer.name {
+                    self.membership().on_node_state(&peer, name, last);
+                    match peer.state {
+                        Some(Presence::Member) => self.fencing.on_node_returned(name),
+                        _ => self.remove_voter(name),
+                    }
+                    let (id, state) = (peer.node.map_or(0, |node| node.0), state_name(peer.state));
+                    self.executors.alert(&self.rt, &alerts::Event::Node { node: name, id, state });
+                }
+            }
+            PeerEvent::Processes { peer, last, .. } => {
+                let is_online = peer.processes.has(Processes::CPG);
+                if let Some(name) =
+                    peer.name.as_ref().filter(|_| is_online != last.has(Processes::CPG))
+                {
+                    self.membership().on_controller_state(&peer, name, is_online);
+                    if !is_online {
+                        self.remove_voter(name);
+                        self.throttle.clear_overload(name);
+                    }
+                }
+            }
+            PeerEvent::Removed { peer } => {
+                peer.node.into_iter().for_each(|node| self.nodes.roster_mut().remove(node.0));
+            }
+            PeerEvent::Named { .. } | PeerEvent::Log { .. } => {}
+        }
+        self.membership().arm_node_pending();
+    }
+
+    fn remove_voter(&mut self, name: &str) {
+        self.round.on_node_left(name);
+        self.election.remove_voter(&self.fsm, name);
+    }
+
+    pub(super) fn on_cib(&mut self, event: CibEvent) {
+        match event {
+            CibEvent::Ready => {
+                // The feature set and the options must be known before peers see this node.
+                self.cib.send(&mut self.rt, CibRequest::query_root(), Purpose::FeatureSet);
+                Options::query(&mut self.rt, &mut self.cib);
+                self.nodes.connect();
+            }
+            CibEvent::Notification(notification) => self.on_cib_change(notification.root()),
+            CibEvent::Reply(purpose, reply) => {
+                self.on_cib_reply(purpose, &reply);
+                self.resume_after_updates();
+            }
+        }
+    }
+
+    pub(super) fn on_cib_timeout(&mut self) {
+        if let Some(event) = self.cib.expire(&mut self.rt) {
+            self.on_cib(event);
+        }
+    }
+
+    fn on_cib_reply(&mut self, purpose: Purpose, reply: &CibReply) {
+        let Self { rt, fsm, nodes, cib, .. } = self;
+        match purpose {
+            Purpose::FeatureSet => feature_set::adopt_initial(fsm, reply),
+            Purpose::Options => self.on_options(reply),
+            Purpose::NodesForRaise => {
+                let response = self.feature_set_raise.on_node_list(rt, fsm, nodes, cib, reply);
+                self.route_response(response);
+            }
+            Purpose::RaiseFeatureSet => {
+                let response = self.feature_set_raise.on_updated(fsm, reply);
+                self.route_response(response);
+            }
+            Purpose::Generation(round) => self.member_join().on_generation(&round, reply),
+            Purpose::Standby => self.join.on_standby_query(nodes, reply),
+            Purpose::SchedulerInput => self.scheduler().on_input(reply),
+            Purpose::CrashInput => self.scheduler().on_crash_input(reply),
+            Purpose::ExpectedStates => self.dc_join().on_expected_states(reply),
+            Purpose::Sync(from) => {
+                let restart = self.dc_join().on_synced(&from, reply);
+                self.restart_round_if(restart.as_ref());
+            }
+            Purpose::History(node) => self.dc_join().on_history_written(&node, reply),
+            Purpose::Resource { node, id } => self.executors.on_cib_reply(rt, &node, id, reply.rc),
+            Purpose::NameConflicts => {
+                reply.output().into_iter().for_each(|list| delete_conflicts(rt, cib, nodes, list));
+            }
+            Purpose::Essential(_) | Purpose::Update(_) if reply.is_ok() => {}
+            Purpose::Essential(what) => {
+                rt.fail(Level::Error, format!("{what} failed: {}", reply.error()));
+            }
+            Purpose::Update(what) => {
+                rt.log(Level::Warning, format!("{what} failed: {}", reply.error()));
+            }
+        }
+    }
+
+    /// Continues whatever waits for this controller's CIB updates to complete.
+    fn resume_after_updates(&mut self) {
+        if self.cib.has_pending_updates() {
+            return;
+        }
+        match self.fsm.state() {
+            State::Scheduling(Scheduling::Waiting) => self.scheduler().schedule(),
+            State::Finalizing(Finalizing::Confirming) => self.dc_join().check(),
+            State::Stopping(_) => self.advance_shutdown(),
+            _ => {}
+        }
+    }
+
+    fn on_cib_change(&mut self, notification: NodeRef<'_>) {
+        let diff = CibDiff::read(notification, self.cib.has_refresh_notifications());
+        if diff.changes_options {
+            Options::query(&mut self.rt, &mut self.cib);
+        }
+        let is_own_sync = *self.fsm.state() == State::Finalizing(Finalizing::Syncing);
+        if diff.replaces_nodes && self.fsm.is_dc() && !is_own_sync {
+            // The join round after the election restores the resource histories.
+            write_nodes(&mut self.rt, &mut self.cib, &self.nodes, &self.fsm, Fields::ALL);
+            self.fsm.raise(Signal::Elect("the CIB was replaced".into()));
+        }
+        if let Some(changes) = &diff.changes {
+            self.results().on_patch(changes);
+        }
+        if let Some(raised) = diff.feature_set {
+            self.on_feature_set(raised);
+        }
+    }
+
+    pub(super) fn on_options(&mut self, reply: &CibReply) {
+        let Self { rt, options, .. } = self;
+        let Some(alerts) = options.reload(rt, reply) else { return };
+        self.election.set_timeout(options.election_timeout);
+        self.transition.set_delay(options.transition_delay);
+        self.executors.set_alerts(rt, alerts);
+        if self.throttle.update_job_max(rt, options) {
+            self.throttle.report(rt, &self.fsm, &mut self.nodes);
+        }
+        self.watchdog.start(rt, options, &mut self.fencer);
+        self.startup = self.startup.max(Startup::AwaitingDaemons);
+        self.start_if_ready();
+    }
+
+    pub(super) fn on_fencer(&mut self, event: FencerEvent) {
+        match event {
+            FencerEvent::Ready => {
+                self.watchdog.start(&mut self.rt, &self.options, &mut self.fencer);
+                self.fencing().on_connected();
+            }
+            FencerEvent::ConnectFailed { attempts, reason } => {
+                self.fencing().on_connect_failed(attempts, &reason);
+            }
+            FencerEvent::Lost => self.fencing().on_connection_lost(),
+            FencerEvent::Timeout { call, timeout } => {
+                self.fencing.set_timeout(&self.rt, call, timeout);
+            }
+            FencerEvent::Reply { call, result, output } if self.watchdog.is_waiting_for(call) => {
+                let list = result.is_ok().then(|| output.as_deref().unwrap_or_default());
+                self.watchdog.on_reply(&mut self.rt, &self.options, self.nodes.local_name(), list);
+            }
+            FencerEvent::Reply { call, result, .. } => self.fencing().on_result(call, &result),
+            FencerEvent::Notification(notification) => {
+                fencing::send_alert(&self.rt, &mut self.executors, &notification);
+                self.fencing().on_notification(&notification);
+            }
+        }
+    }
+
+    pub(super) fn on_attrd(&mut self, event: AttrdEvent) {
+        let AttrdEvent::Unreachable { reason } = event;
+        let text = format!(
+            "Could not update node attributes: cannot connect to the attribute manager: {reason}"
+        );
+        if self.fsm.is_dc() {
+            // Another node may be a working DC.
+            self.rt.log(Level::Critical, text);
+            self.rt.exit(Exit::Fatal);
+        } else {
+            self.rt.log(Level::Error, text);
+        }
+    }
+
+    pub(super) fn on_executor(&mut self, event: ExecutorEvent) {
+        let awaits_actions = *self.fsm.state() == State::Stopping(Stopping::Resources);
+        if event == ExecutorEvent::Notification && awaits_actions {
+            self.advance_shutdown();
+        }
+        self.start_if_ready();
+    }
+
+    pub(super) fn on_throttle_timer(&mut self) {
+        let Self { rt, fsm, options, .. } = self;
+        self.throttle.start_interval(rt, options);
+        if scheduling::has_clock_stepped(rt, &self.transition, throttle::INTERVAL) {
+            scheduling::recheck(rt, fsm, &mut self.cib);
+        }
+        if self.throttle.update_mode(rt, options) {
+            self.throttle.report(rt, fsm, &mut self.nodes);
+        }
+    }
+
+    /// Starts serving once the options, the membership and the local executor are available.
+    fn start_if_ready(&mut self) {
+        let is_ready = self.startup == Startup::AwaitingDaemons
+            && *self.fsm.state() == State::Starting
+            && self.nodes.membership_id() > 0
+            && self.executors.is_local_ready();
+        if !is_ready {
+            return;
+        }
+        self.startup = Startup::Complete;
+        let text = "Pacemaker controller successfully started and accepting connections";
+        self.rt.log(Level::Notice, text);
+        self.rt.push(Output::Ready);
+        self.throttle.start_interval(&mut self.rt, &self.options);
+        self.fencer.connect(&mut self.rt, &self.fsm);
+        self.fsm.raise(Signal::Started);
+    }
+}

@@ -1,0 +1,214 @@
+//! The second half of a join round: the CIB sync, the results, and the nodes' histories.
+
+use std::time::Duration;
+
+use cib::Operation;
+use ha_xml::{Document, NodeRef};
+use sansio::edge::Level;
+use sansio::mutant;
+
+use super::DcJoin;
+use crate::dc::transition::Abort;
+use crate::fsm::{Finalizing, Signal, State};
+use crate::join::local_state;
+use crate::links::cib::{CibReply, CibRequest, Purpose, transaction};
+use crate::message::data;
+use crate::nodes::status::{Fields, write_nodes, write_quorum};
+use crate::nodes::{Expected, JoinPhase};
+use crate::runtime::Timer;
+use crate::xml::element;
+
+/// The offered CIB was older than the DC's after all, which is not its node's fault.
+const OLD_DATA: i32 = -205;
+/// The local CIB manager has no peer on that node: "node not found", "no route to host".
+const UNREACHABLE: [i32; 2] = [-214, -113];
+const SYNC_ATTEMPTS: u32 = 30;
+const SYNC_RETRY: Duration = Duration::from_secs(1);
+/// The phases of nodes whose requests have been checked.
+const CHECKED: [JoinPhase; 3] = [JoinPhase::Integrated, JoinPhase::Nack, JoinPhase::NackQuiet];
+
+/// The round has failed, and the caller must start a new one.
+#[derive(Debug)]
+pub(crate) struct RestartRound;
+
+impl DcJoin<'_> {
+    /// [CTRL-14] Sends the best CIB to all nodes, once no action is pending.
+    pub(crate) fn finalize(&mut self) {
+        let (round, roster) = (self.round.id, self.nodes.roster());
+        if roster.count(JoinPhase::Welcomed) > 0 {
+            return;
+        }
+        let count: usize = CHECKED.into_iter().map(|phase| roster.count(phase)).sum();
+        // This applies even if no node joins: the scheduler would repeat an action whose result
+        // it does not know.
+        let skips_wait =
+            mutant::active("CTRL-14/remove") || (mutant::active("CTRL-14/weaken") && count == 0);
+        if !self.transition.is_complete() && !skips_wait {
+            let text = format!("Delaying join-{round} finalization while transition in progress");
+            self.rt.log(Level::Info, text);
+            self.set_step(Finalizing::AwaitingTransition);
+            return self.transition.abort(self.rt, self.fsm, Abort::restart("Node join"));
+        }
+        if count == 0 {
+            self.set_step(Finalizing::Confirming);
+            return self.check();
+        }
+        let from = self.round.admission.best_node().unwrap_or(self.nodes.local_name()).to_owned();
+        let level = if self.nodes.is_local(&from) { Level::Debug } else { Level::Notice };
+        let text = format!("Finalizing join-{round} for {count} nodes (sync'ing CIB from {from})");
+        self.rt.log(level, text);
+        self.set_step(Finalizing::Syncing);
+        let request = CibRequest { host: Some(&from), ..CibRequest::new(Operation::SyncAll) };
+        self.cib.send(self.rt, request, Purpose::Sync(from.clone()));
+    }
+
+    /// Sends each node its join result after a successful sync.
+    pub(crate) fn on_synced(&mut self, from: &str, reply: &CibReply) -> Option<RestartRound> {
+        if !self.fsm.is_dc() || *self.fsm.state() != State::Finalizing(Finalizing::Syncing) {
+            let round = self.round.id;
+            let text = format!("Ignoring CIB sync result for join-{round}: no sync is pending");
+            self.rt.log(Level::Debug, text);
+            return None;
+        }
+        if !reply.is_ok() {
+            return self.on_sync_failed(from, reply);
+        }
+        self.round.sync_retries = 0;
+        self.set_step(Finalizing::Confirming);
+        for node in CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat() {
+            self.send_result(node);
+        }
+        self.check();
+        None
+    }
+
+    /// [CTRL-10] Replaces a node's history in the CIB with the one in its confirmation.
+    pub(crate) fn on_confirm(&mut self, message: NodeRef<'_>) {
+        let Some((node, name)) = self.nodes.sender(message) else { return };
+        let (round, phase) = (self.round.id, self.nodes.roster().get(node).join);
+        if phase != JoinPhase::Finalized {
+            let text = format!(
+                "Ignoring out-of-sequence join-{round} confirmation from {name} (currently {} not \
+                 finalized)",
+                phase.name()
+            );
+            return self.rt.log(Level::Info, text);
+        }
+        if !self.is_current_round(message) && !mutant::active("CTRL-10/weaken") {
+            let text = format!(
+                "Rejecting join confirmation from {name} because currently on join-{round}"
+            );
+            self.rt.log(Level::Error, text);
+            return self.set_phase(node, JoinPhase::Nack);
+        }
+        self.set_phase(node, JoinPhase::Confirmed);
+        // The DC's own history may have changed while its confirmation went around the ring.
+        let local =
+            self.nodes.is_local(name).then(|| local_state(self.fsm, self.nodes, self.executors));
+        let state = local.flatten().or_else(|| data(message).map(Document::from_node));
+        let Some(state) = state.filter(|state| state.root().is("node_state")) else {
+            let text = format!("The join-{round} confirmation from {name} has no node history");
+            self.rt.log(Level::Error, text);
+            return self.set_phase(node, JoinPhase::Nack);
+        };
+        self.replace_history(name, &state);
+    }
+
+    pub(crate) fn on_history_written(&mut self, node: &str, reply: &CibReply) {
+        if reply.is_ok() {
+            return self.check();
+        }
+        let (round, error) = (self.round.id, reply.error());
+        let text = format!("join-{round} node history update for node {node} failed: {error}");
+        self.rt.fail(Level::Critical, text);
+    }
+
+    pub(crate) fn on_finalization_timeout(&mut self) -> Option<RestartRound> {
+        if *self.fsm.state() == State::Finalizing(Finalizing::RetryingSync) {
+            return Some(RestartRound);
+        }
+        let count = self.nodes.roster().count(JoinPhase::Finalized);
+        self.fsm.raise(Signal::Elect(format!("{count} nodes failed to confirm join")));
+        None
+    }
+
+    /// Writes the node states and quorum at the end of the round.
+    pub(crate) fn complete(&mut self) {
+        write_nodes(self.rt, self.cib, self.nodes, self.fsm, Fields::ALL);
+        write_quorum(self.rt, self.cib, self.nodes);
+        let active = self.nodes.cache().active();
+        let joined = self.nodes.roster().count(JoinPhase::Confirmed);
+        if joined < active {
+            let text = format!("Only {joined} of {active} active cluster nodes fully joined");
+            self.rt.log(Level::Warning, text);
+        }
+    }
+
+    /// [CTRL-16] An unusable CIB keeps its node out of later rounds. An unreachable one does not:
+    /// the node may be gone, or its CIB manager may not have joined the others yet.
+    fn on_sync_failed(&mut self, from: &str, reply: &CibReply) -> Option<RestartRound> {
+        let (round, error) = (self.round.id, reply.error());
+        let level = if reply.rc == OLD_DATA { Level::Warning } else { Level::Error };
+        self.rt.log(level, format!("Could not sync CIB from {from} in join-{round}: {error}"));
+        let is_active = self.nodes.is_active_named(from);
+        if is_active && UNREACHABLE.contains(&reply.rc) && self.round.sync_retries < SYNC_ATTEMPTS {
+            self.round.sync_retries += 1;
+            self.set_step(Finalizing::RetryingSync);
+            self.rt.arm(Timer::Finalization, SYNC_RETRY);
+            return None;
+        }
+        if is_active && reply.rc != OLD_DATA {
+            self.round.admission.record_failed_sync(from, round);
+        }
+        Some(RestartRound)
+    }
+
+    fn send_result(&mut self, node: u32) {
+        let Some(name) = self.nodes.name_of(node) else { return };
+        let entry = element("node", &[("id", &node.to_string()), ("uname", &name)]);
+        let description = format!("Update of the node entry for {name}");
+        self.cib.update(self.rt, CibRequest::modify("nodes", &entry), description);
+        let phase = self.nodes.roster().get(node).join;
+        if phase == JoinPhase::NackQuiet {
+            return;
+        }
+        if !self.nodes.is_active(node) {
+            return self.nodes.roster_mut().expect(node, Expected::Pending);
+        }
+        let is_accepted = phase == JoinPhase::Integrated;
+        let result = self.message("join_ack_nack", &name);
+        self.nodes.send(self.rt, &name, &result.with("join_ack_nack", &is_accepted.to_string()));
+        if is_accepted {
+            self.set_phase(node, JoinPhase::Finalized);
+            self.nodes.roster_mut().expect(node, Expected::Member);
+        }
+    }
+
+    fn replace_history(&mut self, name: &str, state: &Document) {
+        let node = format!("//node_state[@uname='{name}']");
+        // A locked resource keeps its element. The scheduler decides when the lock has expired.
+        let xpath = if self.options.shutdown_lock {
+            format!(
+                "{node}//lrm_rsc_op|{node}//lrm_resource[not(@shutdown-lock) or @shutdown-lock=0]"
+            )
+        } else {
+            format!("{node}/lrm")
+        };
+        let (deletion, update) =
+            (CibRequest::delete_all(&xpath), CibRequest::modify("status", state));
+        let purpose = Purpose::History(name.to_owned());
+        if self.fsm.feature_set().has_transactions() {
+            // In a transaction, no client ever sees the node without its resources.
+            let both = transaction(&[deletion, update]);
+            let commit = CibRequest::local(Operation::CommitTransaction);
+            self.cib.send(self.rt, CibRequest { data: Some(both.root()), ..commit }, purpose);
+        } else {
+            self.cib.update(self.rt, deletion, format!("Deletion of resource history of {name}"));
+            self.cib.send(self.rt, update, purpose);
+        }
+    }
+
+    fn set_step(&mut self, step: Finalizing) {
+        self.fsm.set_step(State::Finalizing(step));
+    }
+}

@@ -1,0 +1,99 @@
+//! Applies the changes of a CIB patch to the transition: each is a result or a reason to abort.
+
+use ha_xml::NodeRef;
+
+use super::Results;
+use crate::dc::cib_diff::{Change, ChangeKind};
+use crate::dc::transition::Abort;
+
+impl Results<'_> {
+    pub(crate) fn on_patch(&mut self, changes: &[Change<'_>]) {
+        let is_relevant = !self.transition.is_complete() || self.fsm.state().is_scheduling_cycle();
+        if self.fsm.is_dc() && is_relevant {
+            for change in changes {
+                let kind = change.kind();
+                self.on_change(change, kind);
+                if kind.supersedes_rest() {
+                    break;
+                }
+            }
+        }
+        self.transition.end_patch();
+    }
+
+    fn on_change(&mut self, change: &Change<'_>, kind: ChangeKind<'_>) {
+        let (path, node_id) = (change.path(), change.node_id());
+        match kind {
+            ChangeKind::Irrelevant => {}
+            ChangeKind::Configuration => {
+                self.abort(Abort::restart("Configuration change").by(path));
+            }
+            ChangeKind::Tickets => self.abort(Abort::restart("Ticket attribute change").by(path)),
+            ChangeKind::TransientAttributes => {
+                self.abort_unless_down(change, "Transient attribute change");
+            }
+            ChangeKind::EntryDeleted(key) => {
+                if !self.confirm_cancellation(key, node_id) {
+                    self.abort(Abort::restart("Resource operation removal").by(key));
+                }
+            }
+            ChangeKind::HistoryDeleted => self.abort_unless_down(change, "Resource state removal"),
+            ChangeKind::NodeStateDeleted => self.abort_unless_down(change, "Node state removal"),
+            ChangeKind::Element(element) => self.on_element(element, path, node_id),
+        }
+    }
+
+    /// Finds the history entries in an element that was created or modified.
+    fn on_element(&mut self, element: NodeRef<'_>, path: &str, node_id: Option<&str>) {
+        match element.name() {
+            "cib" => {
+                for state in element.child("status").into_iter().flat_map(NodeRef::elements) {
+                    self.on_node_state(state);
+                }
+                if element.child("configuration").is_some() {
+                    self.abort(Abort::restart("Non-status-only change").by(path));
+                }
+            }
+            "status" => element.elements().for_each(|state| self.on_node_state(state)),
+            "node_state" => self.on_node_state(element),
+            "lrm" => {
+                if let Some(list) = element.child("lrm_resources") {
+                    self.on_resources(list, element.xml_id().or(node_id));
+                }
+            }
+            "lrm_resources" => self.on_resources(element, node_id),
+            "lrm_resource" => self.on_resource(element, node_id),
+            "lrm_rsc_op" => self.on_entry(element, node_id),
+            _ => {}
+        }
+    }
+
+    fn on_node_state(&mut self, state: NodeRef<'_>) {
+        if let Some(list) = state.child("lrm").and_then(|lrm| lrm.child("lrm_resources")) {
+            self.on_resources(list, state.xml_id());
+        }
+    }
+
+    fn on_resources(&mut self, list: NodeRef<'_>, node_id: Option<&str>) {
+        // While no action is pending, several resources at once are a node's whole history.
+        if !self.transition.is_busy() && list.elements().count() > 1 {
+            return self.abort(Abort::restart("History refresh").by(node_id));
+        }
+        list.elements().for_each(|resource| self.on_resource(resource, node_id));
+    }
+
+    fn on_resource(&mut self, resource: NodeRef<'_>, node_id: Option<&str>) {
+        resource.elements().for_each(|entry| self.on_entry(entry, node_id));
+        if resource.attr("shutdown-lock") == Some("0") {
+            self.abort(Abort::restart("Shutdown lock cleared").by(resource.xml_id()));
+        }
+    }
+
+    /// A deletion is expected for a node that the transition fences or shuts down.
+    fn abort_unless_down(&mut self, change: &Change<'_>, reason: &'static str) {
+        let node_id = change.node_id().filter(|_| change.is_deletion());
+        if node_id.is_none_or(|id| self.transition.planned_down(id).is_none()) {
+            self.abort(Abort::restart(reason).by(change.path()));
+        }
+    }
+}

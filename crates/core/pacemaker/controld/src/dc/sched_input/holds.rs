@@ -1,0 +1,103 @@
+//! Actions that must wait while a member has no controller that has joined the DC.
+
+use std::collections::BTreeSet;
+
+use ha_xml::NodeRef;
+use sansio::mutant;
+
+use super::status::{
+    entry, has_controller, is_failed_probe, is_member, resources_of, runs_on_a_member, states,
+};
+
+/// [CTRL-37] [CTRL-54] The promotions and starts that a transition must not initiate.
+#[derive(Debug, Default)]
+pub(crate) struct Holds {
+    /// No DC has ever had the history of some member, so any resource may run there.
+    has_unknown_member: bool,
+    /// The clones that were last known to be promoted on such a member. Resources keep running
+    /// when Pacemaker is stopped in maintenance mode.
+    promoted: BTreeSet<String>,
+    /// The names of those members.
+    nodes: Vec<String>,
+    /// Resources that seem active only because a probe failed, while a member is unknown.
+    doubtful: BTreeSet<String>,
+}
+
+impl Holds {
+    pub(super) fn read(cib: NodeRef<'_>) -> Self {
+        let mut found = Self::default();
+        for state in states(cib).filter(|state| state.is("node_state") && is_unattended(*state)) {
+            let expected = state.attr("expected");
+            // An expected node that lost its controller is fenced, and the graph waits for that.
+            let stays = expected.is_none() || (has_controller(state) && expected != Some("down"));
+            let is_unknown = stays && state.child("lrm").is_none();
+            let promoted = resources_of(state).filter(|resource| is_promoted(*resource));
+            let ids = promoted.filter_map(|resource| resource.xml_id()?.split(':').next());
+            let ids: Vec<String> = ids.map(str::to_owned).collect();
+            if is_unknown || !ids.is_empty() {
+                found.nodes.extend(state.attr("uname").map(str::to_owned));
+            }
+            found.has_unknown_member |= is_unknown;
+            found.promoted.extend(ids);
+        }
+        if found.has_unknown_member {
+            found.doubtful = only_failed_probes(cib);
+        }
+        found
+    }
+
+    /// Whether this resource must not start, because it may be running on an unknown member.
+    pub(crate) fn holds_start_of(&self, resource: &str) -> bool {
+        self.doubtful.contains(resource)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.has_unknown_member && self.promoted.is_empty()
+    }
+
+    /// The warning for a transition that could not complete because of these holds.
+    pub(crate) fn advice(&self) -> Option<String> {
+        let nodes = self.nodes.join(", ");
+        let held = if self.doubtful.is_empty() { "Promotions" } else { "Starts and promotions" };
+        let text = format!(
+            "{held} wait for {nodes}: a cluster member that has not joined the DC may be \
+             running these resources. Start or upgrade Pacemaker there, or fence the node"
+        );
+        (!self.is_empty()).then_some(text)
+    }
+
+    /// Whether an instance of this clone may be promoted on an unattended member.
+    pub(crate) fn holds_promotion_of(&self, clone: &str) -> bool {
+        self.has_unknown_member || self.promoted.contains(clone)
+    }
+}
+
+/// [CTRL-54] The resources whose last action on some node is a failed probe, and that run on no
+/// member. The scheduler recovers them without waiting for a member that it cannot probe.
+fn only_failed_probes(cib: NodeRef<'_>) -> BTreeSet<String> {
+    let is_last = |entry: &NodeRef<'_>| entry.xml_id().is_some_and(|id| id.ends_with("_last_0"));
+    let is_doubtful = |entry: NodeRef<'_>| {
+        let is_missed = mutant::active("CTRL-54/weaken") && entry.attr("rc-code") != Some("1");
+        is_failed_probe(entry) && !is_missed && !mutant::active("CTRL-54/remove")
+    };
+    let failed = states(cib)
+        .flat_map(resources_of)
+        .filter(|resource| resource.elements().filter(is_last).any(is_doubtful));
+    let names = failed.filter_map(NodeRef::xml_id).filter(|name| !runs_on_a_member(cib, name));
+    names.map(str::to_owned).collect()
+}
+
+/// Whether a member has no controller, or one that has not joined.
+fn is_unattended(state: NodeRef<'_>) -> bool {
+    is_member(state) && (!has_controller(state) || state.attr("join") == Some("down"))
+}
+
+/// Whether a resource's latest action may have left it promoted.
+fn is_promoted(resource: NodeRef<'_>) -> bool {
+    let last = entry(resource, "_last_0");
+    last.is_some_and(|entry| match (entry.attr("operation"), entry.attr("rc-code")) {
+        (Some("promote"), _) | (_, Some("8" | "9")) => true,
+        (Some("demote"), rc) => rc != Some("0"),
+        _ => false,
+    })
+}

@@ -1,0 +1,75 @@
+//! Queries of the CIB's status section.
+
+use ha_xml::{Document, NodeRef};
+use pcmk_types::boolean::is_true;
+use sansio::mutant;
+
+/// The children of `<status>`.
+pub(super) fn states(cib: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
+    cib.child("status").into_iter().flat_map(NodeRef::elements)
+}
+
+/// The `<node_state>` of every node that is not a remote node.
+pub(super) fn cluster_node_states(cib: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
+    states(cib)
+        .filter(|state| state.is("node_state") && !state.attr("remote_node").is_some_and(is_true))
+}
+
+/// Every `<lrm_resource>` of every node.
+pub(super) fn resources(input: &Document) -> impl Iterator<Item = NodeRef<'_>> {
+    states(input.root()).flat_map(resources_of)
+}
+
+pub(super) fn resources_of(state: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
+    let list = state.child("lrm").and_then(|lrm| lrm.child("lrm_resources"));
+    list.into_iter().flat_map(NodeRef::elements)
+}
+
+/// The history entry of a resource whose ID ends with `suffix`.
+pub(super) fn entry<'a>(resource: NodeRef<'a>, suffix: &str) -> Option<NodeRef<'a>> {
+    resource.elements().find(|entry| entry.xml_id().is_some_and(|id| id.ends_with(suffix)))
+}
+
+/// `in_ccm` is a boolean or a timestamp, depending on the feature set.
+pub(super) fn is_member(state: NodeRef<'_>) -> bool {
+    state.attr("in_ccm").is_some_and(|since| since != "false" && since != "0")
+}
+
+pub(super) fn has_controller(state: NodeRef<'_>) -> bool {
+    state.attr("crmd").is_some_and(|since| since != "offline" && since != "0")
+}
+
+/// Whether a node has left the membership without a clean shutdown, and is not fenced yet.
+pub(super) fn is_lost(state: NodeRef<'_>) -> bool {
+    let is_present = is_member(state) || mutant::active("CTRL-44/remove");
+    !is_present && state.attr("in_ccm").is_some() && state.attr("expected") != Some("down")
+}
+
+pub(super) fn is_failed_probe(entry: NodeRef<'_>) -> bool {
+    let is_probe =
+        entry.attr("operation") == Some("monitor") && entry.attr("interval") == Some("0");
+    // The scheduler takes 2 and 5 for "not running", and starts nothing after 6.
+    let is_failure = !matches!(
+        entry.attr("rc-code"),
+        Some("0" | "2" | "5" | "6" | "7" | "8" | "9" | "190" | "191" | "193")
+    );
+    let is_missed = mutant::active("CTRL-45/weaken") && entry.attr("rc-code") != Some("1");
+    is_probe && is_failure && !is_missed && !mutant::active("CTRL-45/remove")
+}
+
+/// Whether a resource's latest action on some member has left it running.
+pub(super) fn runs_on_a_member(cib: NodeRef<'_>, name: &str) -> bool {
+    let known = states(cib).filter(|state| is_member(*state)).flat_map(resources_of);
+    // An entry without a call ID is pending or lost, and counts as the latest.
+    let call = |entry: &NodeRef<'_>| {
+        entry.attr("call-id").and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)
+    };
+    let mut last =
+        known.filter(|resource| resource.xml_id() == Some(name)).filter_map(|resource| {
+            resource.elements().filter(|entry| entry.attr("interval") == Some("0")).max_by_key(call)
+        });
+    last.any(|entry| {
+        !matches!(entry.attr("operation"), Some("stop" | "migrate_to"))
+            && matches!(entry.attr("rc-code"), Some("0" | "8"))
+    })
+}

@@ -1,0 +1,165 @@
+//! Decides, during a pass over the graph, which actions may be initiated and who executes them.
+
+use std::collections::BTreeSet;
+
+use pcmk_types::boolean::is_true;
+use sansio::mutant;
+use transition::{Action, ActionIx, Executor, Graph, Initiated, Jobs, Kind, Resource, Walk};
+
+use crate::dc::sched_input::Holds;
+use crate::dc::throttle::Throttle;
+
+/// An action that a pass has initiated. The caller sends it after the pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Order {
+    /// For an executor.
+    Resource(ActionIx),
+    /// For a controller.
+    Controller(ActionIx),
+    Fence(ActionIx),
+    /// Remote nodes have entered or left maintenance mode.
+    Maintenance(ActionIx),
+    /// The DC itself may shut down.
+    LocalShutdown,
+}
+
+/// What limits a pass, apart from the graph.
+#[derive(Clone, Copy)]
+pub(crate) struct Limits<'a> {
+    pub(crate) local_name: &'a str,
+    pub(crate) active_nodes: usize,
+    pub(crate) throttle: &'a Throttle,
+    /// Whether the last attempt to fence or unfence a node has failed.
+    pub(crate) has_fencing_failed: &'a dyn Fn(&str) -> bool,
+}
+
+pub(super) struct Gate<'a> {
+    limits: Limits<'a>,
+    holds: &'a Holds,
+    jobs: &'a mut Jobs,
+    /// The resources and clones with an outstanding probe.
+    probed_resources: BTreeSet<String>,
+    /// The nodes with a probe that is pending or ready, in lower case.
+    probed_nodes: BTreeSet<String>,
+    orders: Vec<Order>,
+}
+
+impl<'a> Gate<'a> {
+    pub(super) fn new(
+        limits: Limits<'a>,
+        holds: &'a Holds,
+        jobs: &'a mut Jobs,
+        walk: &Walk,
+    ) -> Self {
+        // A probe that waits for unfencing will run, unless that fails. On a remote node, it may
+        // wait for the very promotion that it would hold back.
+        let will_run = |probe: &Action| {
+            probe.header.router.is_none() && !(limits.has_fencing_failed)(router(probe))
+        };
+        let outstanding = walk.probes().filter(|(probe, waits)| !waits || will_run(probe));
+        let probed_resources =
+            outstanding.filter_map(|(probe, _)| probe.resource.as_ref()).map(clone_name).collect();
+        let ready = walk.probes().filter(|(_, waits)| !waits);
+        let probed_nodes = ready.map(|(probe, _)| router(probe).to_lowercase()).collect();
+        Self { limits, holds, jobs, probed_resources, probed_nodes, orders: Vec::new() }
+    }
+
+    pub(super) fn into_orders(self) -> Vec<Order> {
+        self.orders
+    }
+
+    /// [CTRL-37] After a controller restart, only a probe shows what is promoted on its node.
+    /// The graph orders starts after probes, but not promotions.
+    fn may_promote(&self, action: &Action) -> bool {
+        let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "promote");
+        resource.is_none_or(|resource| {
+            let clone = clone_name(resource);
+            !self.holds.holds_promotion_of(&clone) && !self.probed_resources.contains(&clone)
+        })
+    }
+
+    /// [CTRL-54] The graph holds back only the starts of resources that seem stopped.
+    fn may_start(&self, action: &Action) -> bool {
+        let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "start");
+        resource.is_none_or(|resource| !self.holds.holds_start_of(&resource.id))
+    }
+
+    /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
+    /// the shutdown only after the stops of known resources.
+    fn may_shut_down(&self, action: &Action) -> bool {
+        let is_shutdown = &*action.header.operation == "do_shutdown"
+            && (!mutant::active("CTRL-39/weaken") || self.is_local(action));
+        !is_shutdown || !self.probed_nodes.contains(&router(action).to_lowercase())
+    }
+
+    fn is_local(&self, action: &Action) -> bool {
+        router(action).eq_ignore_ascii_case(self.limits.local_name)
+    }
+}
+
+impl Executor for Gate<'_> {
+    fn allows(&mut self, graph: &Graph, action: &Action) -> bool {
+        let limit = |node: &str| self.limits.throttle.job_limit(node);
+        let may_promote = self.may_promote(action) || mutant::active("CTRL-37/remove");
+        let may_shut_down = self.may_shut_down(action) || mutant::active("CTRL-39/remove");
+        may_promote
+            && may_shut_down
+            && self.may_start(action)
+            && self.jobs.allow(action, limit, graph.settings.migration_limit())
+    }
+
+    /// [CTRL-28] The result of fencing is always awaited, even with `op_no_wait`.
+    fn initiate(&mut self, _: &Graph, at: ActionIx, action: &Action) -> Initiated {
+        let waits = if is_no_wait(action) { Initiated::Done } else { Initiated::Sent };
+        let operation = &*action.header.operation;
+        match action.header.kind {
+            Kind::Pseudo => {
+                if operation == "maintenance_nodes" {
+                    self.orders.push(Order::Maintenance(at));
+                }
+                Initiated::Done
+            }
+            Kind::Resource => {
+                self.orders.push(Order::Resource(at));
+                if waits == Initiated::Sent {
+                    self.jobs.begun(action);
+                }
+                waits
+            }
+            Kind::Cluster if operation.eq_ignore_ascii_case("stonith") => {
+                self.orders.push(Order::Fence(at));
+                if mutant::active("CTRL-28/remove") { Initiated::Done } else { Initiated::Sent }
+            }
+            Kind::Cluster if operation == "do_shutdown" && self.is_local(action) => {
+                self.orders.push(Order::LocalShutdown);
+                Initiated::Done
+            }
+            Kind::Cluster => {
+                self.orders.push(Order::Controller(at));
+                waits
+            }
+        }
+    }
+}
+
+/// The name that all instances of a clone share.
+fn clone_name(resource: &Resource) -> String {
+    if mutant::active("CTRL-37/weaken") {
+        return resource.long_id.as_ref().unwrap_or(&resource.id).to_string();
+    }
+    resource.id.split(':').next().unwrap_or_default().to_owned()
+}
+
+/// The node that an action concerns, or an empty string.
+pub(crate) fn target(action: &Action) -> &str {
+    action.header.node.as_ref().map_or("", |place| &place.name)
+}
+
+/// The cluster node whose controller gets an action.
+pub(crate) fn router(action: &Action) -> &str {
+    action.header.router.as_deref().unwrap_or(target(action))
+}
+
+pub(crate) fn is_no_wait(action: &Action) -> bool {
+    action.meta("op_no_wait").is_some_and(is_true)
+}

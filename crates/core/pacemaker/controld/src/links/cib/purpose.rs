@@ -1,0 +1,84 @@
+//! Why a CIB request was sent, which decides the part that gets its reply.
+
+use std::fmt;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// Query the cluster's feature set at startup.
+    FeatureSet,
+    /// Query the cluster options and alerts.
+    Options,
+    /// Query the nodes that would have to support a higher feature set.
+    NodesForRaise,
+    RaiseFeatureSet,
+    /// Query the local CIB's version for the join round with this ID.
+    Generation(String),
+    /// Query the nodes, to find the local node's `standby` attribute.
+    Standby,
+    SchedulerInput,
+    /// Query the CIB that the scheduler may have crashed on.
+    CrashInput,
+    /// Query what the previous DC expected of each node.
+    ExpectedStates,
+    /// Send the CIB of this node to all nodes.
+    Sync(String),
+    /// Write the resource history of this node, which has joined.
+    History(String),
+    /// A request about the resources of one executor.
+    Resource {
+        node: String,
+        id: u64,
+    },
+    /// Query the nodes, to find entries whose name belongs to another node ID.
+    NameConflicts,
+    /// An update whose failure makes the controller exit.
+    Essential(&'static str),
+    /// An update whose failure is only logged.
+    Update(String),
+}
+
+impl Purpose {
+    /// Whether the scheduler's input could be outdated until this request is answered.
+    pub(super) fn affects_scheduling(&self) -> bool {
+        match self {
+            Self::FeatureSet
+            | Self::Options
+            | Self::Generation(_)
+            | Self::Standby
+            | Self::SchedulerInput
+            | Self::CrashInput
+            | Self::NodesForRaise
+            | Self::NameConflicts => false,
+            // The reply to this query decides which nodes are fenced.
+            Self::ExpectedStates
+            | Self::Sync(_)
+            | Self::RaiseFeatureSet
+            | Self::History(_)
+            | Self::Resource { .. }
+            | Self::Essential(_)
+            | Self::Update(_) => true,
+        }
+    }
+}
+
+impl fmt::Display for Purpose {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::FeatureSet => f.write_str("Query of the feature set"),
+            Self::Options => f.write_str("Query of the cluster options"),
+            Self::NodesForRaise => f.write_str("Query of the nodes before raising the feature set"),
+            Self::RaiseFeatureSet => f.write_str("Update of the feature set"),
+            Self::Generation(join) => write!(f, "Query of the CIB version for join-{join}"),
+            Self::Standby => f.write_str("Query of the local node's standby attribute"),
+            Self::SchedulerInput => f.write_str("Query of the scheduler input"),
+            Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
+            Self::ExpectedStates => f.write_str("Query of the expected node states"),
+            Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
+            Self::History(node) => write!(f, "Update of the resource history of {node}"),
+            Self::Resource { id, .. } => write!(f, "Resource history request {id}"),
+            Self::NameConflicts => f.write_str("Query for conflicting node names"),
+            Self::Essential(what) => f.write_str(what),
+            Self::Update(what) => f.write_str(what),
+        }
+    }
+}

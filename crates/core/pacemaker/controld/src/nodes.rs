@@ -1,0 +1,245 @@
+//! The cluster's nodes: membership and quorum from Corosync, and messages to their controllers.
+
+mod roster;
+pub(crate) mod status;
+
+use cpg_client::{Cluster, Routed};
+use ha_types::Node;
+use ha_xml::NodeRef;
+use messages::{Destination, Kind, Known, Peer, Peers};
+use sansio::edge::Input;
+use sansio::{Mono, NoJob, Now};
+
+pub(crate) use self::roster::{Expected, JoinPhase, Roster};
+use crate::message::CrmMessage;
+use crate::runtime::Runtime;
+
+/// The node that this controller runs on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LocalNode {
+    pub(crate) id: u32,
+    pub(crate) name: String,
+}
+
+pub(crate) struct Nodes {
+    cluster: Cluster,
+    /// Known once the controller has joined the CPG group.
+    local: Option<LocalNode>,
+    roster: Roster,
+    /// The sequence number of the current ring, or 0 before the first.
+    membership_id: u64,
+    is_quorate: bool,
+    has_been_quorate: bool,
+    /// Unit tests have no Corosync, and read the messages to peers from here.
+    #[cfg(test)]
+    pub(crate) sent: Vec<(Destination, String)>,
+}
+
+impl Nodes {
+    pub(crate) fn new(config: cpg_client::Config) -> Self {
+        Self {
+            cluster: Cluster::new(config),
+            local: None,
+            roster: Roster::default(),
+            membership_id: 0,
+            is_quorate: false,
+            has_been_quorate: false,
+            #[cfg(test)]
+            sent: Vec::new(),
+        }
+    }
+
+    /// Connects to Corosync.
+    pub(crate) fn connect(&mut self) {
+        self.cluster.start();
+    }
+
+    /// Leaves the CPG group.
+    pub(crate) fn leave(&mut self, now: Now) {
+        self.cluster.leave(now);
+    }
+
+    /// Consumes an input that concerns a connection to Corosync, and returns any other.
+    pub(crate) fn take(&mut self, now: Now, input: Input<NoJob>) -> Option<Input<NoJob>> {
+        self.cluster.take(now, input)
+    }
+
+    pub(crate) fn poll(&mut self) -> Option<Routed<NoJob>> {
+        self.cluster.poll_output().map(cpg_client::Output::route)
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        self.cluster.poll_timeout()
+    }
+
+    /// Returns the name of the timer that fired.
+    pub(crate) fn handle_timeout(&mut self, now: Now) -> Option<&'static str> {
+        self.cluster.handle_timeout(now);
+        self.cluster.last_timer()
+    }
+
+    pub(crate) fn cluster_name(&self) -> Option<&str> {
+        self.cluster.cluster_name()
+    }
+
+    pub(crate) fn local(&self) -> Option<&LocalNode> {
+        self.local.as_ref()
+    }
+
+    pub(crate) fn set_local(&mut self, node: LocalNode) {
+        self.local = Some(node);
+    }
+
+    /// Empty until the local node is known.
+    pub(crate) fn local_name(&self) -> &str {
+        self.local.as_ref().map_or("", |local| &local.name)
+    }
+
+    pub(crate) fn is_local(&self, name: &str) -> bool {
+        self.local_name().eq_ignore_ascii_case(name)
+    }
+
+    pub(crate) fn membership_id(&self) -> u64 {
+        self.membership_id
+    }
+
+    pub(crate) fn set_membership_id(&mut self, id: u64) {
+        self.membership_id = id;
+    }
+
+    pub(crate) fn is_quorate(&self) -> bool {
+        self.is_quorate
+    }
+
+    /// Whether the partition has had quorum since this controller started.
+    pub(crate) fn has_been_quorate(&self) -> bool {
+        self.has_been_quorate
+    }
+
+    pub(crate) fn set_quorate(&mut self, is_quorate: bool) {
+        self.is_quorate = is_quorate;
+        self.has_been_quorate |= is_quorate;
+    }
+
+    pub(crate) fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
+    pub(crate) fn roster_mut(&mut self) -> &mut Roster {
+        &mut self.roster
+    }
+
+    /// The peer cache.
+    pub(crate) fn cache(&self) -> &Peers {
+        self.cluster.peers()
+    }
+
+    /// Changes the peer cache. The resulting events come from [`Nodes::poll`].
+    pub(crate) fn with_cache<T>(&mut self, change: impl FnOnce(&mut Peers) -> T) -> T {
+        self.cluster.with_peers(change)
+    }
+
+    /// A copy of all cluster nodes in the cache.
+    pub(crate) fn peers(&self) -> Vec<Peer> {
+        self.iter().cloned().collect()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Peer> {
+        self.cache().iter().map(|(_, peer)| peer)
+    }
+
+    pub(crate) fn peer(&self, node: u32) -> Option<&Peer> {
+        self.iter().find(|peer| peer.node == Some(Node(node)))
+    }
+
+    pub(crate) fn peer_named(&self, name: &str) -> Option<&Peer> {
+        self.iter().find(|peer| peer.name.as_deref().is_some_and(|n| n.eq_ignore_ascii_case(name)))
+    }
+
+    pub(crate) fn name_of(&self, node: u32) -> Option<String> {
+        self.peer(node)?.name.clone()
+    }
+
+    pub(crate) fn id_of(&self, name: &str) -> Option<u32> {
+        self.peer_named(name)?.node.map(|node| node.0)
+    }
+
+    /// Like [`Nodes::id_of`], but also finds a node that only the CIB still lists.
+    pub(crate) fn configured_id_of(&mut self, name: &str) -> Option<u32> {
+        match self.with_cache(|peers| peers.known(0, Some(name), false))? {
+            Known::Peer(_) => self.id_of(name),
+            Known::Configured(node) => node.uuid.parse().ok(),
+        }
+    }
+
+    /// A node's name as the CIB spells it. Clients may use any case, but XPath compares exactly.
+    pub(crate) fn canonical_name(&mut self, name: &str) -> String {
+        let known = match self.with_cache(|peers| peers.known(0, Some(name), true)) {
+            Some(Known::Peer(key)) => self.cache().peer(key).and_then(|peer| peer.name.clone()),
+            Some(Known::Configured(node)) => Some(node.name),
+            None => None,
+        };
+        known.unwrap_or_else(|| name.to_owned())
+    }
+
+    /// Whether the node is a member and its controller is in the group.
+    pub(crate) fn is_active(&self, node: u32) -> bool {
+        self.peer(node).is_some_and(Peer::is_active)
+    }
+
+    pub(crate) fn is_active_named(&self, name: &str) -> bool {
+        self.id_of(name).is_some_and(|node| self.is_active(node))
+    }
+
+    /// Whether this controller has ever seen the node in a membership.
+    pub(crate) fn has_seen(&self, node: u32) -> bool {
+        self.peer(node).is_some_and(|peer| peer.state.is_some())
+    }
+
+    /// The ID and name of the node that sent a message.
+    pub(crate) fn sender<'a>(&self, message: NodeRef<'a>) -> Option<(u32, &'a str)> {
+        let name = message.attr("src")?;
+        Some((self.id_of(name)?, name))
+    }
+
+    /// Sends a message to all controllers, including this one.
+    pub(crate) fn broadcast(&mut self, rt: &mut Runtime, message: &CrmMessage) {
+        self.send_text(rt, None, Kind::CRMD, &message.text());
+    }
+
+    /// Sends a message to one controller. Returns whether it was queued.
+    pub(crate) fn send(&mut self, rt: &mut Runtime, node: &str, message: &CrmMessage) -> bool {
+        self.send_text(rt, Some(node), Kind::CRMD, &message.text())
+    }
+
+    /// Sends a text to a subsystem on one node or on all. Returns whether it was queued.
+    pub(crate) fn send_text(
+        &mut self,
+        rt: &mut Runtime,
+        node: Option<&str>,
+        kind: Kind,
+        text: &str,
+    ) -> bool {
+        let destination = node.map_or(Destination::All, |name| Destination::Node {
+            node: self.id_of(name).unwrap_or(0),
+            name: Some(name.to_owned()),
+        });
+        self.transmit(rt, destination, kind, text)
+    }
+
+    #[cfg(not(test))]
+    fn transmit(&mut self, rt: &mut Runtime, to: Destination, kind: Kind, text: &str) -> bool {
+        let sent = self.cluster.send(rt.now(), to, kind, text.as_bytes());
+        if let Err(error) = &sent {
+            let text = format!("Could not send a message to the cluster: {error}");
+            rt.log(sansio::edge::Level::Error, text);
+        }
+        sent.is_ok()
+    }
+
+    #[cfg(test)]
+    fn transmit(&mut self, _: &mut Runtime, to: Destination, _: Kind, text: &str) -> bool {
+        self.sent.push((to, text.to_owned()));
+        true
+    }
+}
