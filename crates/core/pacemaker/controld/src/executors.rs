@@ -23,7 +23,7 @@ use crate::options::Options;
 use crate::runtime::{LinkId, Runtime, Timer};
 
 const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
-/// Stands in for the reply to a request that is too large to send: EMSGSIZE.
+/// Replaces the reply to a request that is too large to send: EMSGSIZE.
 const TOO_LARGE: &[u8] = b"<lrmd_reply lrmd_rc='-90'/>";
 
 /// What an executor has sent.

@@ -1,4 +1,4 @@
-//! A controller among daemons and nodes that do as they are told.
+//! Tests of one controller among mock daemons and peers.
 
 mod fenced;
 mod hostile;
