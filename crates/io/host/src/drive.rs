@@ -305,6 +305,7 @@ impl<D: Daemon> Drive<D> {
             }
             Output::FlowControl { conn, level } => self.sources.ipc.flow_control(conn, level),
             Output::Close { conn, why } => self.framer.close(&mut self.sources.ipc, conn, &why),
+            Output::Dial { .. } | Output::Listen { .. } | Output::StopListening(_) => {}
             Output::Spawn(spawn) => self.children.spawn(spawn),
             Output::Kill(child) => self.children.kill(child),
             Output::Persist { id, name, bytes } => self.persister.replace(id, name, bytes),

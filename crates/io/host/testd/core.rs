@@ -292,6 +292,15 @@ impl Core for Tester {
             Input::Machine(machine) => self.tell(format!("{machine:?}")),
             Input::Unit { id, answer } => self.tell(format!("unit {} {answer:?}", id.0)),
             Input::Process(event) => self.tell(format!("{event:?}")),
+            Input::Dialed { conn } => self.tell(format!("dialed {}", conn.0)),
+            Input::DialFailed { conn, error, why } => {
+                self.tell(format!("dial-failed {} {error:?} {why}", conn.0));
+            }
+            Input::Listening(id) => self.tell(format!("listening {}", id.0)),
+            Input::ListenFailed { id, why } => self.tell(format!("listen-failed {} {why}", id.0)),
+            Input::Incoming { conn, address, .. } => {
+                self.tell(format!("incoming {} {address}", conn.0));
+            }
             Input::Links { up, why } => self.tell(format!("links {up} {why}")),
             Input::ConfigRead(read) => self.tell(format!("config {read:?}")),
             Input::Counters(counters) => self.tell(format!("counters {counters:?}")),

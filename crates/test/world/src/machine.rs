@@ -200,6 +200,11 @@ fn typed<R>(input: Input<NoJob>) -> Input<R> {
         Input::Datagram { link, from, bytes } => Input::Datagram { link, from, bytes },
         Input::Accepted { conn, service, peer } => Input::Accepted { conn, service, peer },
         Input::Connected { conn, peer } => Input::Connected { conn, peer },
+        Input::Dialed { conn } => Input::Dialed { conn },
+        Input::DialFailed { conn, error, why } => Input::DialFailed { conn, error, why },
+        Input::Listening(id) => Input::Listening(id),
+        Input::ListenFailed { id, why } => Input::ListenFailed { id, why },
+        Input::Incoming { conn, listener, address } => Input::Incoming { conn, listener, address },
         Input::Frame { conn, frame } => Input::Frame { conn, frame },
         Input::Closed { conn, why } => Input::Closed { conn, why },
         Input::Blocked(conn) => Input::Blocked(conn),
@@ -228,6 +233,13 @@ fn plain<J>(output: Output<J>) -> Output<&'static str> {
     match output {
         Output::Send { link, to, bytes } => Output::Send { link, to, bytes },
         Output::Connect { conn, service } => Output::Connect { conn, service },
+        Output::Dial { conn, host, port, security, timeout } => {
+            Output::Dial { conn, host, port, security, timeout }
+        }
+        Output::Listen { id, address, port, security } => {
+            Output::Listen { id, address, port, security }
+        }
+        Output::StopListening(id) => Output::StopListening(id),
         Output::Frame { conn, frame } => Output::Frame { conn, frame },
         Output::FlowControl { conn, level } => Output::FlowControl { conn, level },
         Output::Close { conn, why } => Output::Close { conn, why },

@@ -7,9 +7,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use wire::{Malformed, Reader, Writer};
 
 use super::{
-    Channel, Child, ChildEvent, Conn, Credentials, FileError, FileFound, FilesFailed, FilesId,
-    FilesOutcome, Frame, Input, Link, Listing, Machine, PersistId, ProcessEvent, ProcessId, Said,
-    UnitAnswer, UnitId, UnitRefusal, UnitState,
+    Channel, Child, ChildEvent, Conn, Credentials, DialError, FileError, FileFound, FilesFailed,
+    FilesId, FilesOutcome, Frame, Input, Link, ListenerId, Listing, Machine, PersistId,
+    ProcessEvent, ProcessId, Said, UnitAnswer, UnitId, UnitRefusal, UnitState,
 };
 use crate::{Elided, JobId, NoJob, Record, RecordError};
 
@@ -34,23 +34,21 @@ pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Recor
             credentials(w.u64(conn.0), *peer);
             "connected"
         }
-        Input::Frame { conn, frame } => {
-            let channel = frame.channel as u8;
-            w.u64(conn.0).u8(channel).i32(frame.id).i32(frame.error).blob(&frame.body);
-            "frame"
+        Input::Dialed { conn } => put_conn(&mut w, *conn, "dialed"),
+        Input::DialFailed { conn, error, why } => put_dial_failed(&mut w, *conn, *error, why),
+        Input::Listening(id) => put_listening(&mut w, *id),
+        Input::ListenFailed { id, why } => put_listen_failed(&mut w, *id, why),
+        Input::Incoming { conn, listener, address } => {
+            w.u64(conn.0).u32(listener.0).text(address);
+            "incoming"
         }
+        Input::Frame { conn, frame } => put_frame(&mut w, *conn, frame),
         Input::Closed { conn, why } => {
             w.u64(conn.0).text(why);
             "closed"
         }
-        Input::Blocked(conn) => {
-            w.u64(conn.0);
-            "blocked"
-        }
-        Input::Writable(conn) => {
-            w.u64(conn.0);
-            "writable"
-        }
+        Input::Blocked(conn) => put_conn(&mut w, *conn, "blocked"),
+        Input::Writable(conn) => put_conn(&mut w, *conn, "writable"),
         Input::Child { child, event } => {
             child_event(w.u64(child.0), event);
             "child"
@@ -95,6 +93,36 @@ fn address(w: &mut Writer, address: SocketAddr) -> &mut Writer {
         IpAddr::V6(ip) => w.u8(6).raw(&ip.octets()),
     }
     .u16(address.port())
+}
+
+fn put_conn(w: &mut Writer, conn: Conn, kind: &'static str) -> &'static str {
+    w.u64(conn.0);
+    kind
+}
+
+fn put_frame(w: &mut Writer, conn: Conn, frame: &Frame) -> &'static str {
+    w.u64(conn.0).u8(frame.channel as u8).i32(frame.id).i32(frame.error).blob(&frame.body);
+    "frame"
+}
+
+fn put_dial_failed(w: &mut Writer, conn: Conn, error: DialError, why: &str) -> &'static str {
+    let error = match error {
+        DialError::Key => 0,
+        DialError::Rejected => 1,
+        DialError::Unreachable => 2,
+    };
+    w.u64(conn.0).u8(error).text(why);
+    "dial-failed"
+}
+
+fn put_listening(w: &mut Writer, id: ListenerId) -> &'static str {
+    w.u32(id.0);
+    "listening"
+}
+
+fn put_listen_failed(w: &mut Writer, id: ListenerId, why: &str) -> &'static str {
+    w.u32(id.0).text(why);
+    "listen-failed"
 }
 
 fn put_named(w: &mut Writer, conn: Conn, process: &str) -> &'static str {
@@ -298,10 +326,36 @@ pub fn restore<R>(
         "links" => Input::Links { up: r.u8("a flag")? != 0, why: read_text(&mut r)? },
         "reload" => Input::Reload,
         "stop" => Input::Stop,
-        other => return Err(RecordError::UnknownKind(other.to_string())),
+        other => read_stream_input(other, &mut r)?,
     };
     r.end()?;
     Ok(input)
+}
+
+fn read_stream_input<R>(kind: &str, r: &mut Reader<'_>) -> Result<Input<R>, RecordError> {
+    Ok(match kind {
+        "dialed" => Input::Dialed { conn: Conn(r.u64("a connection")?) },
+        "dial-failed" => Input::DialFailed {
+            conn: Conn(r.u64("a connection")?),
+            error: match r.u8("a dial error")? {
+                0 => DialError::Key,
+                1 => DialError::Rejected,
+                2 => DialError::Unreachable,
+                _ => return Err(r.refuse("a dial error from 0 to 2").into()),
+            },
+            why: read_text(r)?,
+        },
+        "listening" => Input::Listening(ListenerId(r.u32("a listener")?)),
+        "listen-failed" => {
+            Input::ListenFailed { id: ListenerId(r.u32("a listener")?), why: read_text(r)? }
+        }
+        "incoming" => Input::Incoming {
+            conn: Conn(r.u64("a connection")?),
+            listener: ListenerId(r.u32("a listener")?),
+            address: read_text(r)?,
+        },
+        other => return Err(RecordError::UnknownKind(other.to_string())),
+    })
 }
 
 fn read_process(r: &mut Reader<'_>) -> Result<ProcessEvent, Malformed> {
@@ -448,136 +502,4 @@ fn read_said(r: &mut Reader<'_>) -> Result<Said, Malformed> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn said() -> Said {
-        Said { pid: 4711, stdout: b"hi".to_vec(), stderr: b"oh".to_vec() }
-    }
-
-    fn samples() -> Vec<Input<u64>> {
-        let conn = Conn(1 << 32);
-        let peer = Credentials { pid: 7, uid: 0, gid: 189 };
-        let frame = Frame { channel: Channel::Event, id: 3, error: -11, body: b"<x/>".to_vec() };
-        let child = Child(4);
-        vec![
-            Input::Datagram {
-                link: Link(1),
-                from: "10.0.0.1:5405".parse().unwrap(),
-                bytes: vec![1, 2],
-            },
-            Input::Datagram { link: Link(0), from: "[fe80::1]:9".parse().unwrap(), bytes: vec![] },
-            Input::Accepted { conn, service: "cib_rw".into(), peer },
-            Input::Connected { conn, peer },
-            Input::Frame { conn, frame },
-            Input::Closed { conn, why: "client is gone".into() },
-            Input::Blocked(conn),
-            Input::Writable(conn),
-            Input::Child { child, event: ChildEvent::SpawnFailed { errno: 2, found: true } },
-            Input::Child { child, event: ChildEvent::NoSecret { why: "no file".into() } },
-            Input::Child { child, event: ChildEvent::Exited { code: 7, said: said() } },
-            Input::Child { child, event: ChildEvent::Signalled { signal: 9, said: said() } },
-            Input::Child { child, event: ChildEvent::TimedOut { said: Said::default() } },
-            Input::Persisted(PersistId(5)),
-            Input::PersistFailed { id: PersistId(5), errno: 28 },
-            Input::FilesDone { id: FilesId(1), outcome: Ok(vec![]) },
-            Input::FilesDone {
-                id: FilesId(2),
-                outcome: Ok(vec![
-                    FileFound::Listed(vec![Listing {
-                        name: "cib.xml".into(),
-                        len: 9,
-                        ctime_ns: -3,
-                        usable: true,
-                    }]),
-                    FileFound::Content(None),
-                    FileFound::Content(Some(b"<cib/>".to_vec())),
-                ]),
-            },
-            Input::FilesDone {
-                id: FilesId(3),
-                outcome: Err(FilesFailed { step: 4, error: FileError::System(28) }),
-            },
-            Input::FilesDone {
-                id: FilesId(3),
-                outcome: Err(FilesFailed { step: 0, error: FileError::Changed }),
-            },
-            Input::JobDone { id: JobId(6), outcome: 77 },
-            Input::JobFailed { id: JobId(6), why: "panicked".into() },
-            Input::Paused { ms: 900 },
-            Input::ConfigRead(Ok(vec![1, 2, 3])),
-            Input::ConfigRead(Err("no such file".into())),
-            Input::Counters(vec![("lost".into(), 3), ("refused".into(), u64::MAX)]),
-            Input::Named { conn, process: "crm_mon".into() },
-            Input::Machine(Machine { load_15min_hundredths: 51, memory_used_percent: 20 }),
-            Input::Links { up: false, why: "no such address".into() },
-            Input::Reload,
-            Input::Stop,
-        ]
-    }
-
-    fn of_units() -> Vec<Input<u64>> {
-        vec![
-            Input::Unit {
-                id: UnitId(9),
-                answer: UnitAnswer::State(UnitState {
-                    load: "loaded".into(),
-                    active: "activating".into(),
-                    kind: "notify".into(),
-                    has_job: true,
-                    description: "a service".into(),
-                }),
-            },
-            Input::Unit { id: UnitId(1), answer: UnitAnswer::Accepted },
-            Input::Process(ProcessEvent::Running { process: ProcessId(1), pid: 77 }),
-            Input::Process(ProcessEvent::NotStarted { process: ProcessId(2), errno: 2 }),
-            Input::Process(ProcessEvent::Exited { process: ProcessId(3), code: 100 }),
-            Input::Process(ProcessEvent::Signalled {
-                process: ProcessId(4),
-                signal: 11,
-                dumped: true,
-            }),
-            Input::Process(ProcessEvent::Gone { process: ProcessId(5) }),
-            Input::Process(ProcessEvent::Found { process: ProcessId(6), pids: vec![3, 4] }),
-            Input::Process(ProcessEvent::Panic),
-            unit(UnitRefusal::Unreachable("no socket".into())),
-            unit(UnitRefusal::NoAnswer),
-            unit(UnitRefusal::NoName("x@.service".into())),
-            unit(UnitRefusal::NoSuchUnit("x.service not found".into())),
-            unit(UnitRefusal::Other("x.service is masked".into())),
-        ]
-    }
-
-    fn unit(refusal: UnitRefusal) -> Input<u64> {
-        Input::Unit { id: UnitId(1), answer: UnitAnswer::Refused(refusal) }
-    }
-
-    fn outcome(bytes: &[u8]) -> Result<u64, RecordError> {
-        Ok(Reader::new(bytes).u64("an outcome")?)
-    }
-
-    #[test]
-    fn every_input_comes_back() {
-        for input in samples().into_iter().chain(of_units()) {
-            let record = record(&input, |n| n.to_le_bytes().to_vec());
-            assert_eq!(restore(record.kind, &record.body, outcome), Ok(input));
-        }
-    }
-
-    #[test]
-    fn damaged_records_are_refused_without_panic() {
-        for input in samples().into_iter().chain(of_units()) {
-            let record = record(&input, |n| n.to_le_bytes().to_vec());
-            for cut in 0..record.body.len() {
-                assert!(restore(record.kind, &record.body[..cut], outcome).is_err());
-            }
-            let mut longer = record.body.clone();
-            longer.push(0);
-            assert!(restore(record.kind, &longer, outcome).is_err());
-        }
-        assert_eq!(
-            restore("vanished", &[], outcome),
-            Err(RecordError::UnknownKind("vanished".into()))
-        );
-    }
-}
+mod tests;

@@ -10,9 +10,11 @@
 mod codec;
 mod files;
 mod processes;
+mod stream;
 mod units;
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use crate::{Core, Job, JobId, Recorded};
 
@@ -21,9 +23,10 @@ pub use files::{
     FileError, FileFound, FileStep, FilesFailed, FilesId, FilesOutcome, Lane, Listing, Print,
 };
 pub use processes::{Account, Launch, ProcessEvent, ProcessId, ProcessOrder};
+pub use stream::{DialError, ListenerId, Security};
 pub use units::{UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb};
 
-/// A local IPC connection, accepted or made; numbers are never used again in
+/// A local IPC connection or a stream, accepted or made; numbers are never used again in
 /// one life of the daemon. The driver numbers accepted ones from 2^32 upwards,
 /// cores number the connections they ask for from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -105,6 +108,38 @@ pub enum Input<R> {
         conn: Conn,
         /// Who serves it.
         peer: Credentials,
+    },
+    /// The TCP connection and the handshake of a `Dial` are complete.
+    Dialed {
+        /// The number the core gave it.
+        conn: Conn,
+    },
+    /// A `Dial` failed; no `Closed` follows.
+    DialFailed {
+        /// The number the core gave it.
+        conn: Conn,
+        /// The kind of failure.
+        error: DialError,
+        /// Why, for the log.
+        why: String,
+    },
+    /// The socket of a `Listen` accepts connections.
+    Listening(ListenerId),
+    /// A `Listen` failed.
+    ListenFailed {
+        /// The number the core gave it.
+        id: ListenerId,
+        /// Why, for the log.
+        why: String,
+    },
+    /// A peer connected to a listener and completed the handshake.
+    Incoming {
+        /// The new stream, numbered like an accepted local connection.
+        conn: Conn,
+        /// The listener that accepted it.
+        listener: ListenerId,
+        /// The peer's IP address, without the port.
+        address: String,
     },
     /// A message came in.
     Frame {
@@ -405,6 +440,32 @@ pub enum Output<J> {
         /// The service's name.
         service: String,
     },
+    /// Open a stream; answered by `Dialed` or `DialFailed`, unless `Close` cancels it.
+    Dial {
+        /// The number of the new stream.
+        conn: Conn,
+        /// A host name or an IP address.
+        host: String,
+        /// The TCP port.
+        port: u16,
+        /// How the stream is protected.
+        security: Security,
+        /// The limit for name resolution, connecting and the handshake together.
+        timeout: Duration,
+    },
+    /// Accept streams; answered by `Listening` or `ListenFailed`.
+    Listen {
+        /// The number of the new listener.
+        id: ListenerId,
+        /// A local name or address; `None` means all IPv6 and IPv4 addresses.
+        address: Option<String>,
+        /// The TCP port.
+        port: u16,
+        /// How its streams are protected.
+        security: Security,
+    },
+    /// Close a listener and abort its handshakes. Established streams stay open.
+    StopListening(ListenerId),
     /// Queue a message on a connection.
     Frame {
         /// The connection; one that is gone is ignored.

@@ -390,6 +390,11 @@ impl Core for Membership {
             }
             Input::Counters(counters) => self.counts.of_driver(counters),
             Input::ConfigRead(read) => self.config_read(now, read),
+            Input::Dialed { .. }
+            | Input::DialFailed { .. }
+            | Input::Listening(_)
+            | Input::ListenFailed { .. }
+            | Input::Incoming { .. } => {}
             Input::Links { up, why } => self.links(now, up, &why),
             Input::Reload => self.reload(None),
             Input::Stop if self.stops_pacemaker_first() => {}

@@ -301,6 +301,11 @@ impl Core for Executor {
             | Input::Named { .. }
             | Input::Machine(_)
             | Input::Process(_)
+            | Input::Dialed { .. }
+            | Input::DialFailed { .. }
+            | Input::Listening(_)
+            | Input::ListenFailed { .. }
+            | Input::Incoming { .. }
             | Input::Links { .. } => {}
         }
     }

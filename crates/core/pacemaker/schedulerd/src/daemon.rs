@@ -411,6 +411,11 @@ impl Core for Schedulerd {
             | Input::Counters(_)
             | Input::Named { .. }
             | Input::Machine(_)
+            | Input::Dialed { .. }
+            | Input::DialFailed { .. }
+            | Input::Listening(_)
+            | Input::ListenFailed { .. }
+            | Input::Incoming { .. }
             | Input::Links { .. }
             | Input::Process(_)
             | Input::Unit { .. } => {}

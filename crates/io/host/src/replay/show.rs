@@ -77,7 +77,13 @@ fn body(kind: &str, bytes: &[u8]) -> String {
             format!("{} {:?} id {id} error {error}: {body}", conn.0, frame.channel)
         }
         Input::Closed { conn, why } => format!("{}: {why}", conn.0),
-        Input::Blocked(conn) | Input::Writable(conn) => conn.0.to_string(),
+        Input::Blocked(conn) | Input::Writable(conn) | Input::Dialed { conn } => conn.0.to_string(),
+        Input::DialFailed { conn, error, why } => format!("{}: {error:?}: {why}", conn.0),
+        Input::Listening(id) => id.0.to_string(),
+        Input::ListenFailed { id, why } => format!("{}: {why}", id.0),
+        Input::Incoming { conn, listener, address } => {
+            format!("{} on listener {} from {address}", conn.0, listener.0)
+        }
         Input::Child { child, event } => format!("{}: {event:?}", child.0),
         Input::Persisted(id) => id.0.to_string(),
         Input::PersistFailed { id, errno } => format!("{}: error {errno}", id.0),

@@ -70,6 +70,9 @@ impl World {
             | Output::Process(_)
             | Output::Reset(_)
             | Output::Flush
+            | Output::Dial { .. }
+            | Output::Listen { .. }
+            | Output::StopListening(_)
             | Output::LookAtLinks => {}
             Output::Observe(event) => self.observe(pid.node, event),
             Output::Ready => {

@@ -448,6 +448,11 @@ impl Core for Keeper {
             | Input::Paused { .. }
             | Input::Process(_)
             | Input::Unit { .. }
+            | Input::Dialed { .. }
+            | Input::DialFailed { .. }
+            | Input::Listening(_)
+            | Input::ListenFailed { .. }
+            | Input::Incoming { .. }
             | Input::Links { .. }
             | Input::Named { .. }
             | Input::Machine(_)

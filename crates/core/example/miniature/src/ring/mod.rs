@@ -294,6 +294,11 @@ impl Core for Ring {
             | Input::JobFailed { .. }
             | Input::Process(_)
             | Input::Unit { .. }
+            | Input::Dialed { .. }
+            | Input::DialFailed { .. }
+            | Input::Listening(_)
+            | Input::ListenFailed { .. }
+            | Input::Incoming { .. }
             | Input::Links { .. }
             | Input::Named { .. }
             | Input::Machine(_)
