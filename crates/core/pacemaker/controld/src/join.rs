@@ -89,6 +89,7 @@ impl MemberJoin<'_> {
             offer.attr("crm_feature_set").map_or(FeatureSet::UNSTATED_DC, FeatureSet::parse);
         let max = self.fsm.max_feature_set();
         if !theirs.accepts_joiner(max) {
+            let theirs = offer.attr("crm_feature_set").map_or(theirs.to_string(), str::to_owned);
             let text = format!("Local feature set ({max}) is incompatible with DC's ({theirs})");
             self.rt.log(Level::Error, text);
             return self.rt.exit(Exit::Fatal);

@@ -14,7 +14,9 @@ fn the_first_plan_after_a_join_is_delayed_too() {
     let mut kit = Kit::new();
     kit.silent.insert(2);
     kit.is_elected();
-    kit.core.transition.set_delay(Duration::from_secs(30));
+    let options = "<crm_config><cluster_property_set id='set'><nvpair id='delay' \
+                   name='transition-delay' value='30s'/></cluster_property_set></crm_config>";
+    kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));
     kit.silent.clear();
     kit.hears(
         2,
