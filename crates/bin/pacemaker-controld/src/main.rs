@@ -86,7 +86,7 @@ fn serve(given: &Arguments) -> ExitCode {
         let config = core_config(now, &environment, user)?;
         let inherited = agent_environment();
         let setup = config.encode(&inherited);
-        let machine = Arc::new(ControllerMachine(Machine::default()));
+        let machine = Arc::new(ControllerMachine(Machine::default(), remote_port(&environment)));
         let core = Controller::new(config, machine, Arc::new(Machine::default()))
             .with_agent_environment(inherited);
         Ok(Made { core, setup })
@@ -137,6 +137,17 @@ fn action_limit(environment: &Environment) -> Option<u32> {
     limit
 }
 
+fn remote_port(environment: &Environment) -> u16 {
+    let Some(text) = environment.option("remote_port").filter(|text| !text.is_empty()) else {
+        return controld::REMOTE_PORT;
+    };
+    text.trim().parse().ok().filter(|port| *port > 0).unwrap_or_else(|| {
+        let warning = format!("Ignoring PCMK_remote_port={text}: expected a port from 1 to 65535");
+        host::log::say("main", Level::Warning, &warning);
+        controld::REMOTE_PORT
+    })
+}
+
 /// A UUID that nobody else has, from the kernel.
 fn uuid() -> Result<String, String> {
     let file = "/proc/sys/kernel/random/uuid";
@@ -144,8 +155,8 @@ fn uuid() -> Result<String, String> {
     Ok(text.trim().to_owned())
 }
 
-/// Presents the daemons' common [`Machine`] to the controller.
-struct ControllerMachine(Machine);
+/// Presents the daemons' common [`Machine`] and `PCMK_remote_port` to the controller.
+struct ControllerMachine(Machine, u16);
 
 impl election::ProcessorTime for ControllerMachine {
     fn user_time(&self) -> Duration {
@@ -172,5 +183,9 @@ impl controld::Machine for ControllerMachine {
 
     fn has_sbd(&self) -> bool {
         self.0.has_sbd()
+    }
+
+    fn remote_port(&self) -> u16 {
+        self.1
     }
 }

@@ -75,22 +75,12 @@ impl ClientServer {
         Some(request)
     }
 
-    /// Sends a message to the client with this ID. `source` is the default for its `src`.
-    pub(crate) fn send(
-        &mut self,
-        rt: &mut Runtime,
-        id: &str,
-        message: &Document,
-        source: Option<&str>,
-    ) {
+    /// Sends a message to the client with this ID.
+    pub(crate) fn send(&mut self, rt: &mut Runtime, id: &str, message: &Document) {
         let Some(conn) = self.clients.by_id(id).map(|client| client.conn) else {
             let text = format!("Received invalid request: unknown subsystem '{id}'");
             return rt.log(Level::Info, text);
         };
-        let mut message = message.snapshot();
-        if let Some(source) = source.filter(|_| message.root().attr("src").is_none()) {
-            set_root(&mut message, "src", source);
-        }
         match self.clients.event(Flags::NONE, message.to_text(Form::UNFORMATTED).as_bytes()) {
             Ok(frame) => rt.push(Output::Frame { conn, frame }),
             Err(error) => {
@@ -137,7 +127,7 @@ impl ClientServer {
 
 /// [CTRL-46] Whether a request is one that tools make. With the requests that controllers send
 /// each other, any member of the cluster's group could run agents as root or shut nodes down.
-fn is_for_users(request: NodeRef<'_>) -> bool {
+pub(crate) fn is_for_users(request: NodeRef<'_>) -> bool {
     const TASKS: &[&str] = &[
         "ping",
         "node-info",

@@ -7,6 +7,9 @@ use election::ProcessorTime;
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 
+/// The default TCP port of Pacemaker Remote.
+pub const REMOTE_PORT: u16 = 3121;
+
 /// What the machine is asked now and then; handed in, as a core cannot ask.
 pub trait Machine: ProcessorTime {
     /// The source of time zone abbreviations for the timestamps of alerts.
@@ -21,6 +24,10 @@ pub trait Machine: ProcessorTime {
     fn time_of(&self, daemon: &str) -> Option<Duration>;
     /// Whether the watchdog daemon `sbd` runs.
     fn has_sbd(&self) -> bool;
+    /// The port of remote nodes whose connection names none: `PCMK_remote_port`.
+    fn remote_port(&self) -> u16 {
+        REMOTE_PORT
+    }
 }
 
 /// What a controller is made from.

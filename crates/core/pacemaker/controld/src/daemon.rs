@@ -35,6 +35,7 @@ use crate::links::ipc::LinkInput;
 use crate::links::scheduler::SchedulerLink;
 use crate::nodes::Nodes;
 use crate::options::Options;
+use crate::remote::RemoteNodes;
 use crate::runtime::{LinkId, Runtime, Timer};
 use crate::shutdown::{self, Shutdown};
 use crate::watchdog::WatchdogCheck;
@@ -58,6 +59,7 @@ pub struct Controller {
     attrd: AttrdLink,
     scheduler: SchedulerLink,
     executors: Executors,
+    remotes: RemoteNodes,
 
     startup: Startup,
     election: DcElection,
@@ -103,6 +105,7 @@ impl Controller {
             attrd: AttrdLink::new(codec),
             scheduler: SchedulerLink::new(codec),
             executors: Executors::new(codec),
+            remotes: RemoteNodes::new(codec),
             startup: Startup::AwaitingOptions,
             election: DcElection::default(),
             join: JoinState::new(config.start_state),
@@ -133,10 +136,23 @@ impl Controller {
             Input::Accepted { conn, service, peer } => {
                 self.clients.on_accepted(conn, &service, peer);
             }
-            Input::Connected { conn, .. } => self.on_connection(conn, LinkInput::Connected),
+            Input::Connected { conn, .. } | Input::Dialed { conn } => {
+                self.on_connection(conn, LinkInput::Connected);
+            }
             Input::Frame { conn, frame } => self.on_connection(conn, LinkInput::Frame(&frame)),
             Input::Closed { conn, why } => self.on_connection(conn, LinkInput::Closed(&why)),
-            Input::Blocked(conn) => self.clients.on_blocked(rt, conn),
+            Input::DialFailed { conn, error, why } => {
+                if let Some(LinkId::Remote(node)) = rt.link_of(conn) {
+                    self.remote().on_dial_failed(&node, error, &why);
+                }
+            }
+            Input::Blocked(conn) => match rt.link_of(conn) {
+                Some(LinkId::Remote(node)) => self.remotes.on_blocked(rt, &node, None),
+                Some(LinkId::Proxy { node, session }) => {
+                    self.remotes.on_blocked(rt, &node, Some(&session));
+                }
+                _ => self.clients.on_blocked(rt, conn),
+            },
             Input::Child { child, event } => self.executors.on_child(rt, child, event),
             Input::PersistFailed { errno, .. } => scheduling::on_save_failed(rt, errno),
             Input::Stop => shutdown::on_signal(rt, &mut self.fsm, self.options.shutdown_escalation),
@@ -156,8 +172,16 @@ impl Controller {
             LinkId::Scheduler => {
                 self.scheduler.handle(rt, input).map(|event| self.scheduler().on_event(event))
             }
-            LinkId::Executor(node) => {
-                self.executors.handle(rt, fsm, &node, input).map(|event| self.on_executor(event))
+            LinkId::Executor => {
+                self.executors.handle(rt, fsm, input).map(|event| self.on_executor(event))
+            }
+            LinkId::Remote(node) => {
+                self.on_remote_stream(&node, input);
+                None
+            }
+            LinkId::Proxy { node, session } => {
+                self.remotes.on_daemon(rt, &node, &session, input);
+                None
             }
         };
     }
@@ -205,12 +229,13 @@ impl Controller {
         }
     }
 
-    fn deadlines(&self) -> [Deadline; 5] {
+    fn deadlines(&self) -> [Deadline; 6] {
         [
             (self.election.deadline(), "election", |this| this.election.handle_timeout(&this.rt)),
             (self.cib.deadline(), "answer", Self::on_cib_timeout),
             (self.transition.deadline(), "action", |this| this.results().on_timeout()),
             (self.fencing.deadline(), "fencing", |this| this.fencing().on_timeout()),
+            (self.remotes.deadline(), "remote", |this| this.remote().on_timeout()),
             (scheduling::deadline(&self.fsm), "calculation", |this| {
                 scheduling::on_timeout(&mut this.rt);
             }),
@@ -252,6 +277,10 @@ impl Controller {
                         Step::Idle => return,
                         Step::Performed => {}
                         Step::Reply(answer) => self.route_executor_reply(&answer),
+                        Step::Connection(name, request) => self.remote().on_request(&name, request),
+                        Step::Remote { node, id, text } => {
+                            self.remotes.send_request(&mut self.rt, &node, id, &text);
+                        }
                     }
                 }
             }

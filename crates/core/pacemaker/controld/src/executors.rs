@@ -1,5 +1,5 @@
-//! The executors that this controller drives, by node name. Each has a link and the resource
-//! history of its node.
+//! The executors that this controller drives, by node name. Each has the resource history of its
+//! node. The local one has its link here, and `remote` carries the requests of the others.
 
 mod metadata;
 
@@ -9,7 +9,10 @@ use alerts::Alert;
 use cib::{CallOptions, Operation};
 use crm_ipc::Codec;
 use ha_xml::NodeRef;
-use local_resources::{Answer, Asker, CibCall, Invocation, LocalResources, Output, Standing};
+use local_resources::{
+    Answer, Asker, CibCall, ConnectionRequest, Invocation, LocalResources, Node, Output, Rest,
+    Standing,
+};
 use sansio::edge::{Channel, Child, ChildEvent, Level};
 use sansio::mutant;
 
@@ -18,7 +21,8 @@ use crate::fsm::{Fsm, State};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest, Purpose};
 use crate::links::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS};
-use crate::nodes::LocalNode;
+use crate::message::system;
+use crate::nodes::{LocalNode, Nodes};
 use crate::options::Options;
 use crate::runtime::{LinkId, Runtime, Timer};
 
@@ -41,6 +45,14 @@ pub(crate) enum Step {
     Performed,
     /// The caller must route this reply to the sender of a request.
     Reply(Box<Answer>),
+    /// The caller must act on the connection resource with this ID.
+    Connection(String, ConnectionRequest),
+    /// The caller must send a request to the executor of the remote node with this key.
+    Remote {
+        node: String,
+        id: i32,
+        text: Vec<u8>,
+    },
 }
 
 /// What the resources of an executor act on.
@@ -57,9 +69,12 @@ struct Executor {
 }
 
 pub(crate) struct Executors {
-    by_node: BTreeMap<String, Executor>,
-    /// The key of the local executor, which is added when the local node's name is known.
-    local: String,
+    /// Added when the local node is known.
+    local: Option<Executor>,
+    host: Node,
+    /// By node name in lower case.
+    remote: BTreeMap<String, LocalResources>,
+    standing: Standing,
     codec: Codec,
     /// The variables that agents inherit when they print their metadata.
     agent_environment: Vec<(String, String)>,
@@ -70,8 +85,10 @@ pub(crate) struct Executors {
 impl Executors {
     pub(crate) fn new(codec: Codec) -> Self {
         Self {
-            by_node: BTreeMap::new(),
-            local: String::new(),
+            local: None,
+            host: Node::default(),
+            remote: BTreeMap::new(),
+            standing: Standing::default(),
             codec,
             agent_environment: Vec::new(),
             alerts: Vec::new(),
@@ -84,51 +101,97 @@ impl Executors {
     }
 
     pub(crate) fn add_local(&mut self, rt: &Runtime, local: &LocalNode) {
-        let name = local.name.clone();
-        let node = local_resources::Node { name, id: local.id.to_string(), is_remote: false };
-        let mut resources = LocalResources::new(node);
-        resources.inherit_environment(&self.agent_environment);
-        resources.set_alerts(self.alerts.clone(), rt.machine().zone_name());
-        self.local.clone_from(&local.name);
-        let id = LinkId::Executor(self.local.clone());
-        let ipc = IpcLink::new(id, "lrmd", "the executor", self.codec);
-        self.by_node.insert(self.local.clone(), Executor { ipc, resources });
+        self.host = Node { name: local.name.clone(), id: local.id.to_string(), is_remote: false };
+        let resources = self.new_resources(rt, self.host.clone());
+        let ipc = IpcLink::new(LinkId::Executor, "lrmd", "the executor", self.codec);
+        self.local = Some(Executor { ipc, resources });
     }
 
     pub(crate) fn connect_local(&mut self, rt: &mut Runtime) {
-        if let Some(executor) = self.by_node.get_mut(&self.local) {
+        if let Some(executor) = &mut self.local {
             executor.ipc.connect(rt);
         }
     }
 
     /// Whether the controller is registered with the local executor.
     pub(crate) fn is_local_ready(&self) -> bool {
-        self.by_node.get(&self.local).is_some_and(|executor| executor.resources.is_ready())
+        self.local.as_ref().is_some_and(|executor| executor.resources.is_ready())
     }
 
     /// The resources of the local node.
     pub(crate) fn local(&mut self) -> Option<&mut LocalResources> {
-        self.by_node.get_mut(&self.local).map(|executor| &mut executor.resources)
+        self.local.as_mut().map(|executor| &mut executor.resources)
     }
 
-    /// The resources of the local node, if its executor is connected.
-    pub(crate) fn connected_local(&mut self) -> Option<&mut LocalResources> {
-        let executor = self.by_node.get_mut(&self.local)?;
-        executor.ipc.is_ready().then_some(&mut executor.resources)
+    /// The resources of the remote node with this name in lower case.
+    pub(crate) fn remote(&mut self, key: &str) -> Option<&mut LocalResources> {
+        self.remote.get_mut(key)
     }
 
-    /// Executes a request about a resource of the local node.
-    pub(crate) fn invoke(&mut self, rt: &Runtime, task: &str, asker: &Asker, action: NodeRef<'_>) {
+    /// This controller has connected to a remote node.
+    pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str) {
+        self.remote_or_new(rt, name).attach(remote_node(name));
+    }
+
+    /// Cancels all recurring actions and returns what is left, if the local executor is connected.
+    pub(crate) fn wind_down(&mut self, rt: &Runtime) -> Option<Rest> {
+        let local = self.local.as_mut().filter(|executor| executor.ipc.is_ready())?;
+        let mut rest = local.resources.wind_down(rt.now());
+        for resources in self.remote.values_mut() {
+            rest.pending.extend(resources.wind_down(rt.now()).pending);
+        }
+        Some(rest)
+    }
+
+    /// Whether the CIB manager has yet to confirm an update of any node's history.
+    pub(crate) fn has_unwritten(&mut self) -> bool {
+        self.all().any(|resources| resources.has_unwritten())
+    }
+
+    /// [REM-1] Executes a request about a resource of the node that it names. If that is a remote
+    /// node without a connection here, the request fails.
+    pub(crate) fn invoke(
+        &mut self,
+        rt: &Runtime,
+        nodes: &mut Nodes,
+        task: &str,
+        asker: &Asker,
+        action: NodeRef<'_>,
+    ) {
         // On the wire, a reprobe is called `probe_again`.
         let task = if task == "probe_again" { "reprobe" } else { task };
+        let request = Invocation { task, asker, action: Some(action) };
+        let is_known = |name: &str| self.remote.contains_key(&name.to_ascii_lowercase());
+        let remote = remote_target(nodes, action)
+            .filter(|name| is_known(name) || !mutant::active("REM-1/weaken"))
+            .filter(|_| !mutant::active("REM-1/remove"));
+        if let Some(name) = remote {
+            return self.remote_or_new(rt, &nodes.canonical_name(name)).invoke(rt.now(), &request);
+        }
+        if task == "reprobe" && action.attr("on_node").is_none() {
+            // A reprobe of all nodes reaches only cluster nodes. The client expects one reply.
+            let asker = &Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
+            for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
+                resources.invoke(rt.now(), &Invocation { asker, ..request });
+            }
+        }
         if let Some(resources) = self.local() {
-            resources.invoke(rt.now(), &Invocation { task, asker, action: Some(action) });
+            resources.invoke(rt.now(), &request);
+        }
+    }
+
+    /// Clears the failures of a resource on the node that the action names.
+    pub(crate) fn clear_failures(&mut self, rt: &Runtime, action: NodeRef<'_>) {
+        let key = action.attr("on_node").unwrap_or_default().to_ascii_lowercase();
+        let local = self.local.as_mut().map(|executor| &mut executor.resources);
+        if let Some(resources) = self.remote.get_mut(&key).or(local) {
+            resources.clear_failures(rt.now(), action);
         }
     }
 
     pub(crate) fn set_alerts(&mut self, rt: &Runtime, alerts: Vec<Alert>) {
-        for executor in self.by_node.values_mut() {
-            executor.resources.set_alerts(alerts.clone(), rt.machine().zone_name());
+        for resources in self.all() {
+            resources.set_alerts(alerts.clone(), rt.machine().zone_name());
         }
         self.alerts = alerts;
     }
@@ -143,25 +206,27 @@ impl Executors {
     /// Updates the parts of the controller's state that decide which actions may run.
     pub(crate) fn follow_state(&mut self, fsm: &Fsm, options: &Options) {
         let state = fsm.state();
-        for executor in self.by_node.values_mut() {
-            executor.resources.set_standing(Standing {
-                is_settled: *state == State::Member || state.is_scheduling_cycle(),
-                is_leaving: fsm.is_shutting_down(),
-                has_no_primary: matches!(state, State::Election | State::Pending),
-                keeps_locks: options.shutdown_lock,
-                dc_level: fsm.dc_feature_set().to_string(),
-            });
+        let standing = Standing {
+            is_settled: *state == State::Member || state.is_scheduling_cycle(),
+            is_leaving: fsm.is_shutting_down(),
+            has_no_primary: matches!(state, State::Election | State::Pending),
+            keeps_locks: options.shutdown_lock,
+            dc_level: fsm.dc_feature_set().to_string(),
+        };
+        if standing != self.standing {
+            self.all().for_each(|resources| resources.set_standing(standing.clone()));
+            self.standing = standing;
         }
     }
 
+    /// Handles an input from the local executor.
     pub(crate) fn handle(
         &mut self,
         rt: &mut Runtime,
         fsm: &Fsm,
-        node: &str,
         input: LinkInput<'_>,
     ) -> Option<ExecutorEvent> {
-        let executor = self.by_node.get_mut(node)?;
+        let executor = self.local.as_mut()?;
         match input {
             LinkInput::Connected => {
                 executor.ipc.mark_ready();
@@ -190,24 +255,28 @@ impl Executors {
     }
 
     pub(crate) fn on_cib_reply(&mut self, rt: &Runtime, node: &str, id: u64, rc: i32) {
-        if let Some(executor) = self.by_node.get_mut(node) {
-            executor.resources.cib_answered(rt.now(), id, rc);
+        if let Some(resources) = self.by_key(node) {
+            resources.cib_answered(rt.now(), id, rc);
         }
     }
 
     /// Performs one queued output of any executor's resources.
     pub(crate) fn step(&mut self, context: ExecutorContext<'_>) -> Step {
         let ExecutorContext { rt, options, cib, attrd } = context;
-        let next = self.by_node.iter_mut().find_map(|(node, executor)| {
-            executor.resources.poll_output().map(|output| (node.clone(), executor, output))
-        });
-        let Some((node, executor, output)) = next else { return Step::Idle };
+        let Some((node, output)) = self.next_output() else { return Step::Idle };
         match output {
+            Output::Ask { id, text } if node != self.host.name => {
+                return Step::Remote { node, id, text };
+            }
             Output::Ask { id, text } => {
-                if !executor.ipc.send_numbered(rt, id, &text) {
+                if let Some(executor) = &mut self.local
+                    && !executor.ipc.send_numbered(rt, id, &text)
+                {
                     executor.resources.response(rt.now(), id, TOO_LARGE);
                 }
             }
+            Output::Connection { rsc, request } => return Step::Connection(rsc, request),
+            Output::Alert(order) => self.local().into_iter().for_each(|all| all.run_alert(&order)),
             Output::Describe(query) => {
                 let completed = self.metadata.start(rt, node, query);
                 self.deliver_metadata(rt, completed);
@@ -229,11 +298,56 @@ impl Executors {
 
     fn deliver_metadata(&mut self, rt: &Runtime, completed: Option<Completed>) {
         if let Some(Completed { node, id, event }) = completed
-            && let Some(executor) = self.by_node.get_mut(&node)
+            && let Some(resources) = self.by_key(&node)
         {
-            executor.resources.described(rt.now(), id, &event);
+            resources.described(rt.now(), id, &event);
         }
     }
+
+    /// Remote nodes go first: the results on one precede the result of its connection's stop.
+    fn next_output(&mut self) -> Option<(String, Output)> {
+        let local = self.local.as_mut().map(|executor| (&self.host.name, &mut executor.resources));
+        let mut all = self.remote.iter_mut().chain(local);
+        all.find_map(|(key, resources)| resources.poll_output().map(|output| (key.clone(), output)))
+    }
+
+    fn all(&mut self) -> impl Iterator<Item = &mut LocalResources> {
+        let local = self.local.as_mut().map(|executor| &mut executor.resources);
+        local.into_iter().chain(self.remote.values_mut())
+    }
+
+    /// The key of the local node is its name.
+    fn by_key(&mut self, key: &str) -> Option<&mut LocalResources> {
+        if key == self.host.name { self.local() } else { self.remote(key) }
+    }
+
+    fn remote_or_new(&mut self, rt: &Runtime, name: &str) -> &mut LocalResources {
+        let key = name.to_ascii_lowercase();
+        let resources = self.remote.remove(&key).unwrap_or_else(|| {
+            // Clients may name any node, so entries must not accumulate.
+            self.remote.retain(|_, resources| !resources.is_unused());
+            self.new_resources(rt, remote_node(name))
+        });
+        self.remote.entry(key).or_insert(resources)
+    }
+
+    fn new_resources(&self, rt: &Runtime, node: Node) -> LocalResources {
+        let mut resources = LocalResources::reached_from(self.host.clone(), node);
+        resources.inherit_environment(&self.agent_environment);
+        resources.set_alerts(self.alerts.clone(), rt.machine().zone_name());
+        resources.set_standing(self.standing.clone());
+        resources
+    }
+}
+
+fn remote_node(name: &str) -> Node {
+    Node { name: name.to_owned(), id: name.to_owned(), is_remote: true }
+}
+
+/// The node that an action names, unless that is a cluster node.
+fn remote_target<'a>(nodes: &Nodes, action: NodeRef<'a>) -> Option<&'a str> {
+    let name = action.attr("on_node").filter(|name| !name.is_empty() && !nodes.is_local(name))?;
+    (action.attr("router_node").is_some() || nodes.peer_named(name).is_none()).then_some(name)
 }
 
 impl Executor {

@@ -250,6 +250,10 @@ impl MemberJoin<'_> {
 
     /// Takes the states of remote nodes from the DC's join result.
     fn adopt_remote_nodes(&mut self, result: NodeRef<'_>) {
+        // The DC's own cache may have changed while the result went around the ring.
+        if self.fsm.is_dc() {
+            return;
+        }
         let list = result.child("nodes").into_iter().flat_map(NodeRef::elements);
         for remote in list.filter(|node| node.is("node")) {
             let state = match remote.attr("node_state") {
@@ -258,7 +262,7 @@ impl MemberJoin<'_> {
                 _ => continue,
             };
             if let Some(name) = remote.xml_id() {
-                self.nodes.with_cache(|peers| peers.set_remote_state(self.rt.now(), name, state));
+                self.nodes.set_remote(self.rt.now(), name, state, remote.attr("connection_host"));
             }
         }
     }

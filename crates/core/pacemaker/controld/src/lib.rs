@@ -10,6 +10,7 @@
 //! | `membership`, `join`, `election`, `shutdown`, `watchdog` | what every controller does |
 //! | `dc` | join rounds, scheduling, the transition, results, fencing, throttling |
 //! | `nodes`, `executors`, `options`, `clients` | what the controller knows |
+//! | `remote` | connections to remote nodes, their states, and the IPC proxy |
 //! | `links` | connections to the CIB manager, fencer, attribute manager and scheduler |
 //! | `runtime`, `fsm`, `message` | time, timers and outputs; states and signals; the wire format |
 //!
@@ -36,13 +37,14 @@ mod nodes;
 mod options;
 mod queries;
 mod record;
+mod remote;
 mod route;
 mod runtime;
 mod shutdown;
 mod watchdog;
 mod xml;
 
-pub use config::{Config, Machine};
+pub use config::{Config, Machine, REMOTE_PORT};
 pub use daemon::{Controller, SERVICE};
 pub use dc::scheduling::FOLDER;
 
@@ -104,4 +106,18 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-53/weaken",
     "CTRL-54/remove",
     "CTRL-54/weaken",
+    "REM-1/remove",
+    "REM-1/weaken",
+    "REM-2/remove",
+    "REM-2/weaken",
+    "REM-3/remove",
+    "REM-3/weaken",
+    "REM-4/remove",
+    "REM-4/weaken",
+    "REM-5/remove",
+    "REM-5/weaken",
+    "REM-6/remove",
+    "REM-6/weaken",
+    "REM-7/remove",
+    "REM-7/weaken",
 ];

@@ -12,7 +12,9 @@ use crate::fsm::{Fsm, Signal};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
 use crate::message::{CrmMessage, Header, system};
-use crate::nodes::status::{Fields, delete_attributes, node_state, write_nodes, write_quorum};
+use crate::nodes::status::{
+    Fields, delete_attributes, node_state, remote_state, write_nodes, write_quorum,
+};
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::options::Options;
 use crate::runtime::{Exit, Runtime, Timer};
@@ -79,6 +81,9 @@ impl Membership<'_> {
         let kind = if peer.remote { "Remote" } else { "Cluster" };
         let (state, was) = (state_name(peer.state), state_name(previous));
         self.rt.log(Level::Info, format!("{kind} node {name} is now {state} (was {was})"));
+        if peer.remote {
+            return self.update_remote_as_dc(name, peer.state);
+        }
         let Some(node) = peer.node.map(|node| node.0) else { return };
         let is_member = peer.state == Some(Presence::Member);
         if is_member {
@@ -245,6 +250,27 @@ impl Membership<'_> {
             }
         }
         self.write_state(node, fields, format!("Status update for node {name}"));
+    }
+
+    /// Applies the arrival or departure of a remote node to the transition and the CIB.
+    fn update_remote_as_dc(&mut self, name: &str, state: Option<Presence>) {
+        if !self.fsm.is_dc() {
+            return;
+        }
+        if state == Some(Presence::Member) {
+            // The node must be probed before anything starts.
+            let abort = Abort::restart("Pacemaker Remote node integrated");
+            self.transition.abort(self.rt, self.fsm, abort.by(name));
+        } else if self.transition.planned_down(name).is_none() {
+            let text = format!("Stonith/shutdown of node {name} was not expected");
+            self.rt.log(Level::Warning, text);
+            self.transition.abort(self.rt, self.fsm, Abort::restart("Node failure"));
+            self.transition.fail_actions_on(self.rt, self.fsm, self.nodes, name);
+        }
+        // The host writes this too, but the scheduler's next input waits only for the DC's updates.
+        let state = remote_state(self.rt, self.fsm, name, state);
+        let description = format!("Status update for node {name}");
+        self.cib.update(self.rt, CibRequest::modify("status", &state), description);
     }
 
     fn write_state(&mut self, node: u32, fields: Fields, description: String) {

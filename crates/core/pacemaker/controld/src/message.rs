@@ -104,6 +104,13 @@ impl CrmMessage {
         self
     }
 
+    /// Appends an element beside the data.
+    pub(crate) fn with_child(mut self, child: NodeRef<'_>) -> Self {
+        let root = self.doc.root().id();
+        let _ = self.doc.insert_copy(root, None, child);
+        self
+    }
+
     pub(crate) fn into_document(self) -> Document {
         self.doc
     }

@@ -6,7 +6,7 @@ pub(crate) mod status;
 use cpg_client::{Cluster, Routed};
 use ha_types::Node;
 use ha_xml::NodeRef;
-use messages::{Destination, Kind, Known, Peer, Peers};
+use messages::{Destination, Kind, Known, Peer, Peers, State as Presence};
 use sansio::edge::Input;
 use sansio::{Mono, NoJob, Now};
 
@@ -180,6 +180,20 @@ impl Nodes {
             None => None,
         };
         known.unwrap_or_else(|| name.to_owned())
+    }
+
+    /// Whether a remote or guest node has this name, which is also its ID.
+    pub(crate) fn is_remote(&self, name: &str) -> bool {
+        self.cache().remote_named(name).is_some()
+    }
+
+    /// Records the state of a remote node, and which node hosts its connection.
+    pub(crate) fn set_remote(&mut self, now: Now, name: &str, state: Presence, host: Option<&str>) {
+        self.with_cache(|peers| {
+            peers.remote(name);
+            peers.set_remote_host(name, host);
+            peers.set_remote_state(now, name, state);
+        });
     }
 
     /// Whether the node is a member and its controller is in the group.

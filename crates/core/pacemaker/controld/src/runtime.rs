@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sansio::edge::{Conn, Level, Output};
+use sansio::edge::{Conn, Level, Output, Security};
 use sansio::{Mono, NoJob, Now, Outbox, TimerTable};
 
 use crate::config::Machine;
@@ -78,8 +78,15 @@ pub(crate) enum LinkId {
     Fencer,
     Attrd,
     Scheduler,
-    /// The executor of the node with this name.
-    Executor(String),
+    /// The local executor.
+    Executor,
+    /// The stream to the remote node with this key.
+    Remote(String),
+    /// A connection to a local daemon on behalf of a remote node's client.
+    Proxy {
+        node: String,
+        session: String,
+    },
 }
 
 /// Collects everything that the parts want the driver to do.
@@ -176,11 +183,35 @@ impl Runtime {
 
     /// Opens a connection to a local service. It replaces any earlier connection of `link`.
     pub(crate) fn connect(&mut self, link: LinkId, service: &str) -> Conn {
+        let conn = self.add_connection(link);
+        self.push(Output::Connect { conn, service: service.into() });
+        conn
+    }
+
+    /// Opens a stream to a remote node, which the cluster's key protects.
+    pub(crate) fn dial(
+        &mut self,
+        link: LinkId,
+        host: String,
+        port: u16,
+        timeout: Duration,
+    ) -> Conn {
+        let conn = self.add_connection(link);
+        self.push(Output::Dial { conn, host, port, security: Security::Psk, timeout });
+        conn
+    }
+
+    /// Closes a connection. Inputs that still arrive for it have no owner.
+    pub(crate) fn close(&mut self, conn: Conn, why: &str) {
+        self.remove_connection(conn);
+        self.push(Output::Close { conn, why: why.into() });
+    }
+
+    fn add_connection(&mut self, link: LinkId) -> Conn {
         self.last_conn += 1;
         let conn = Conn(self.last_conn);
         self.connections.retain(|_, owner| *owner != link);
         self.connections.insert(conn, link);
-        self.push(Output::Connect { conn, service: service.into() });
         conn
     }
 

@@ -47,8 +47,7 @@ impl Shutdown {
         if rt.deadline(Timer::Exit).is_none() {
             rt.arm(Timer::Exit, EXIT_TIMEOUT);
         }
-        if let Some(resources) = executors.connected_local() {
-            let rest = resources.wind_down(rt.now());
+        if let Some(rest) = executors.wind_down(rt) {
             if !rest.is_over() && !mutant::active("CTRL-31/remove") {
                 let count = rest.pending.len();
                 let text = format!("Waiting for {count} pending actions before shutting down");
@@ -58,7 +57,7 @@ impl Shutdown {
                 let active = rest.active.join(" ");
                 rt.log(Level::Error, format!("Resources are still active at shutdown: {active}"));
             }
-            if resources.has_unwritten() && !mutant::active("CTRL-31/weaken") {
+            if executors.has_unwritten() && !mutant::active("CTRL-31/weaken") {
                 return fsm.set_step(State::Stopping(Stopping::Results));
             }
         }

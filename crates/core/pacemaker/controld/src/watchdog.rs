@@ -25,12 +25,14 @@ pub(crate) struct WatchdogCheck {
     /// The call ID of the pending query to the fencer.
     call: Option<i32>,
     attempts: u32,
+    /// The nodes with watchdog fencing, as the fencer last listed them.
+    nodes: Option<String>,
 }
 
 impl WatchdogCheck {
     pub(crate) fn new(sbd_timeout: Option<&str>) -> Self {
         let sbd_timeout_ms = sbd_timeout.and_then(interval_ms).unwrap_or(0);
-        Self { sbd_timeout_ms, call: None, attempts: 0 }
+        Self { sbd_timeout_ms, call: None, attempts: 0, nodes: None }
     }
 
     /// [CTRL-33] Starts the check, after the options were read or the fencer has connected.
@@ -48,6 +50,13 @@ impl WatchdogCheck {
             self.attempts += 1;
             self.call = Some(fencer.list_watchdog_nodes(rt));
         }
+    }
+
+    /// [REM-7] `stonith-watchdog-timeout`, if a remote node must be able to honor it.
+    pub(crate) fn timeout_for<'a>(&self, options: &'a Options, node: &str) -> Option<&'a str> {
+        let list = self.nodes.as_deref().filter(|_| !mutant::active("REM-7/remove"))?;
+        let is_missed = list.trim().is_empty() && mutant::active("REM-7/weaken");
+        options.watchdog_timeout.as_deref().filter(|_| is_listed(list, node) && !is_missed)
     }
 
     pub(crate) fn is_waiting_for(&self, call: i32) -> bool {
@@ -69,17 +78,19 @@ impl WatchdogCheck {
             }
             return;
         };
-        let mut names = list.split([',', ';', ' ', '\n', '\t']);
-        let is_listed =
-            list.trim().is_empty() || names.any(|name| name.eq_ignore_ascii_case(local_name));
-        let Some(timeout) = options.watchdog_timeout.as_deref().filter(|_| is_listed) else {
-            return;
-        };
+        self.nodes = Some(list.to_owned());
+        let timeout = options.watchdog_timeout.as_deref();
+        let Some(timeout) = timeout.filter(|_| is_listed(list, local_name)) else { return };
         if let Err(error) = validate(timeout, self.sbd_timeout_ms, rt.machine().has_sbd()) {
             rt.log(Level::Critical, format!("Shutting down: stonith-watchdog-timeout {error}"));
             rt.exit(Exit::Fatal);
         }
     }
+}
+
+fn is_listed(list: &str, node: &str) -> bool {
+    let mut names = list.split([',', ';', ' ', '\n', '\t']);
+    list.trim().is_empty() || names.any(|name| name.eq_ignore_ascii_case(node))
 }
 
 /// Why the value of `stonith-watchdog-timeout` is unsafe on this node.

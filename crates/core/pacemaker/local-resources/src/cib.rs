@@ -102,7 +102,7 @@ impl LocalResources {
     pub(crate) fn result(&self, op: &Op, agent: Option<&Agent>) -> Xml {
         let mut text = Text::new("node_state");
         let root = text.root();
-        let resource = place(&mut text, root, &self.host.id, &self.host.name, &op.rsc);
+        let resource = place(&mut text, root, &self.node.id, &self.node.name, &op.rsc);
         text.set_of(root, "crm-debug-origin", ANSWER);
         let plain = Writer {
             node: &self.host.name,

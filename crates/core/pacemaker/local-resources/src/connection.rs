@@ -1,26 +1,190 @@
-//! Connections to remote nodes, which are resources without an agent: the
-//! controller itself would make them, and this one cannot yet.
-//!
-//! It answers truthfully: nothing of them is active here, so probes and stops go
-//! well, and a start fails in the way that has the scheduler look for another node
-//! instead of fencing this one. (`controld_remote_ra.c` makes them.)
+//! Connections to remote nodes (`ocf:pacemaker:remote`). The owner executes their actions instead
+//! of the executor, but they have a history like any other resource.
+
+use std::time::Duration;
 
 use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
+use sansio::edge::Level;
 
 use crate::invoke::Held;
-use crate::resources::LocalResources;
+use crate::link::State;
+use crate::op::{Agent, Op};
+use crate::output::Output;
+use crate::resources::{Active, LocalResources, Node, seconds};
 
-const WHY: &str = "Systole does not support connections to Pacemaker Remote nodes";
+/// An action on a connection resource.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ConnectionAction {
+    /// The number that results and cancellations refer to.
+    pub call: i32,
+    /// The action's name, such as `start`.
+    pub task: String,
+    /// Zero for an action that does not recur.
+    pub interval: Duration,
+    /// Zero if the action has none.
+    pub timeout: Duration,
+    /// `start-delay`
+    pub delay: Duration,
+    /// The parameter `addr` or `server`.
+    pub server: Option<String>,
+    /// The parameter `port`, if it is valid.
+    pub port: Option<u16>,
+    /// The remote node runs in a resource of this cluster.
+    pub is_guest: bool,
+}
+
+/// What the owner must do with a connection. Results come back by
+/// [`LocalResources::connection_result`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ConnectionRequest {
+    /// Execute an action. A recurring one may have several results.
+    Execute(ConnectionAction),
+    /// End the recurring action with this number, and report it as cancelled in any case.
+    Cancel(i32),
+}
+
+/// The result of a [`ConnectionAction`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConnectionResult {
+    /// The OCF exit status.
+    pub exit: i32,
+    /// How the execution ended.
+    pub status: ExecStatus,
+    /// The exit reason.
+    pub reason: Option<String>,
+}
+
+/// What becomes of the unfinished actions on a remote node when its connection ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PendingActions {
+    /// They are recorded as failed.
+    Fail,
+    /// Nothing is recorded, because the node's history belongs to another controller now.
+    Discard,
+}
+
+impl ConnectionAction {
+    fn of(op: &Op, call: i32) -> Self {
+        let duration = |ms: i32| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
+        let parameter = |name: &str| op.parameters.get(name).filter(|value| !value.is_empty());
+        Self {
+            call,
+            task: op.action.clone(),
+            interval: Duration::from_millis(op.interval_ms.into()),
+            timeout: duration(op.timeout_ms),
+            delay: duration(op.delay_ms),
+            server: parameter("addr").or_else(|| parameter("server")).cloned(),
+            port: parameter("port").and_then(|port| port.trim().parse().ok()).filter(|p| *p > 0),
+            is_guest: op.meta("container").is_some(),
+        }
+    }
+}
 
 impl LocalResources {
-    pub(crate) fn without_connection(&mut self, now: Now, held: &Held) {
-        let recurs = held.interval_ms() > 0;
+    /// Records a result of the action `call` on the connection `rsc`.
+    pub fn connection_result(&mut self, now: Now, rsc: &str, call: i32, result: ConnectionResult) {
+        let Some(active) = self.active.get(&(rsc.to_owned(), call)) else { return };
+        let mut op = active.op.clone();
+        (op.exit, op.status, op.reason) = (result.exit, Some(result.status), result.reason);
+        op.changed_s = seconds(now);
+        self.ended(now, op, None, None);
+    }
+
+    /// Records a stop that nobody has requested: an unmanaged connection has ended.
+    pub fn connection_stopped(&mut self, now: Now, rsc: &str) {
+        let record = self.history.get(rsc);
+        let agent = record.map(|record| record.agent.clone());
+        let mut op = Op {
+            rsc: rsc.to_owned(),
+            action: "stop".to_owned(),
+            parameters: record.and_then(|record| record.started_with.clone()).unwrap_or_default(),
+            call: self.next_connection_call(rsc),
+            begun_s: seconds(now),
+            ..Op::default()
+        };
+        op.succeed();
+        self.ended(now, op, agent, None);
+    }
+
+    /// The owner has connected to the executor of this remote node and has registered there.
+    /// What was known from an earlier connection is dropped.
+    pub fn attach(&mut self, node: Node) {
+        self.node = node;
+        self.history.clear();
+        self.metadata.clear();
+        self.link.state = State::Ready;
+    }
+
+    /// The connection to this remote node has ended. Recurring actions that have a result do not
+    /// fail with it, because their resources keep running if the connection can be recovered.
+    pub fn detach(&mut self, now: Now, pending: PendingActions) {
+        if pending == PendingActions::Discard {
+            self.late.clear();
+            self.active.clear();
+            self.held.clear();
+            self.link.close();
+        }
+        self.finish_late(now, |_| true);
+        self.active.retain(|_, active| !active.is_known);
+        self.end_conversation(now, true);
+    }
+
+    /// Whether nothing would be lost if this were dropped.
+    pub fn is_unused(&self) -> bool {
+        self.link.state == State::Off && self.out.is_empty() && !self.has_unwritten()
+    }
+
+    /// Runs an alert agent for an event on a remote node, see [`Output::Alert`].
+    pub fn run_alert(&mut self, order: &alerts::Order) {
+        if self.link.state != State::Off {
+            self.link.alert(&mut self.out, order);
+        }
+    }
+
+    /// Whether the owner executes the actions of this agent.
+    pub(crate) fn is_own_connection(&self, agent: &Agent) -> bool {
+        agent.is_connection() && !self.node.is_remote
+    }
+
+    pub(crate) fn order_connection(&mut self, now: Now, active: Active) {
+        let rsc = active.op.rsc.clone();
+        let call = self.next_connection_call(&rsc);
+        let request = ConnectionRequest::Execute(ConnectionAction::of(&active.op, call));
+        self.out.push_back(Output::Connection { rsc, request });
+        self.ordered(now, active, call);
+    }
+
+    pub(crate) fn cancel_connection(&mut self, op: &Op) {
+        let request = ConnectionRequest::Cancel(op.call);
+        self.out.push_back(Output::Connection { rsc: op.rsc.clone(), request });
+    }
+
+    /// Ends the monitors of a connection whose history is deleted. The connection stays open,
+    /// and the next probe finds it.
+    pub(crate) fn drop_connection_monitors(&mut self, rsc: &str) {
+        self.cancel_where(false, |op| op.rsc == rsc);
+        self.active.retain(|(name, _), active| name != rsc || active.op.interval_ms == 0);
+    }
+
+    /// A remote node cannot host a connection. A start fails in a way that makes the scheduler
+    /// try another node instead of fencing this one.
+    pub(crate) fn refuse_connection(&mut self, now: Now, held: &Held) {
+        const WHY: &str = "A remote node cannot host the connection to another remote node";
+        self.log(Level::Info, format!("Not executing {} of {}: {WHY}", held.task(), held.rsc));
         let (exit, status, why) = match held.task() {
-            "monitor" if !recurs => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
+            "monitor" if held.interval_ms() == 0 => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
             "stop" => (ocf::OK, ExecStatus::Done, ""),
             _ => (ocf::NOT_INSTALLED, ExecStatus::NotInstalled, WHY),
         };
         self.pretend(now, held, exit, status, why);
+    }
+
+    /// The scheduler orders a history by these numbers, so each exceeds those of simulated
+    /// failures, too.
+    fn next_connection_call(&mut self, rsc: &str) -> i32 {
+        let recorded = self.history.get(rsc).map_or(0, |record| record.last_call);
+        self.last_connection_call = self.last_connection_call.max(recorded).saturating_add(1);
+        self.last_connection_call
     }
 }

@@ -34,7 +34,7 @@ impl LocalResources {
             return self.deleted(now, deletion, 0);
         }
         if held.asker.is_privileged() {
-            return self.unregister(deletion);
+            return self.unregister(now, deletion);
         }
         let Some(call) = self.history_of(&held.rsc) else {
             return self.deleted(now, deletion, NOT_ALLOWED);
@@ -44,22 +44,26 @@ impl LocalResources {
         self.writes.trials.insert(id, deletion);
     }
 
-    fn unregister(&mut self, deletion: Deletion) {
+    fn unregister(&mut self, now: Now, deletion: Deletion) {
         let rsc = deletion.rsc.clone();
         self.log(Level::Info, format!("Removing resource {rsc} from executor"));
+        let is_connection = self.agent(&rsc).is_some_and(|agent| self.is_own_connection(agent));
         self.registered.remove(&rsc);
+        if is_connection {
+            self.drop_connection_monitors(&rsc);
+            return self.unregistered(now, deletion, IN_PROGRESS);
+        }
         self.link.unregister(&mut self.out, deletion);
     }
 
     /// The CIB daemon has said whether a history may be deleted.
     pub(crate) fn tried(&mut self, now: Now, deletion: Deletion, rc: i32) {
         if rc == 0 {
-            return self.unregister(deletion);
+            return self.unregister(now, deletion);
         }
         let Some((asker, mut op)) = deletion.told else { return };
         let exit = if rc == NOT_ALLOWED { ocf::INSUFFICIENT_PRIV } else { ocf::UNKNOWN_ERROR };
         op.set(exit, ExecStatus::Error, None);
-        let _ = now;
         self.answer(&asker, &op, None);
     }
 
@@ -148,7 +152,7 @@ impl LocalResources {
         for (rsc, record) in std::mem::take(&mut self.history) {
             // Without its registration a remote node would be no member any more.
             if !record.agent.is_connection() {
-                self.unregister(Deletion { rsc, told: None });
+                self.unregister(now, Deletion { rsc, told: None });
             }
         }
         if let Some(name) = quoted(&self.node.name) {

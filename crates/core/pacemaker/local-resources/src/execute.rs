@@ -42,7 +42,11 @@ impl LocalResources {
         if let Some(why) = self.objection(&task) {
             return self.decline(op, agent, why);
         }
-        if op.interval_ms == 0 && !matches!(task.as_str(), "monitor" | "notify") {
+        let is_connection = self.is_own_connection(agent);
+        // A connection is monitored until its migration has completed.
+        let keeps_monitors = matches!(task.as_str(), "monitor" | "notify")
+            || (is_connection && task == "migrate_to");
+        if op.interval_ms == 0 && !keeps_monitors {
             self.cancel_where(false, |active| active.rsc == rsc);
         }
         if self.wants_answer(agent, &task) {
@@ -56,6 +60,9 @@ impl LocalResources {
         let lock_s = wanted.attr("shutdown-lock").and_then(|text| text.parse().ok());
         let active =
             Active { op, agent: agent.clone(), lock_s: lock_s.unwrap_or(0), ..Active::default() };
+        if is_connection {
+            return self.order_connection(now, active);
+        }
         self.link.execute(&mut self.out, active);
     }
 
@@ -222,6 +229,10 @@ impl LocalResources {
         self.log(Level::Info, format!("Nothing known about operation {call} for {name}"));
         self.forget_entry(&held.rsc, &name, call);
         let mut op = Op::read(held.action.root(), &held.rsc, &task, None);
+        if self.node.is_remote {
+            // The action may date from before the connection migrated here.
+            self.link.cancel(&mut self.out, &op);
+        }
         op.succeed();
         let _ = now;
         let agent = self.agent(&held.rsc).cloned();
@@ -242,11 +253,15 @@ impl LocalResources {
             active.is_to_go |= to_go;
             if !active.is_cancelled {
                 active.is_cancelled = true;
-                unwanted.push(active.op.clone());
+                unwanted.push((active.op.clone(), active.agent.clone()));
             }
         }
-        for op in unwanted {
-            self.link.cancel(&mut self.out, &op);
+        for (op, agent) in unwanted {
+            if self.is_own_connection(&agent) {
+                self.cancel_connection(&op);
+            } else {
+                self.link.cancel(&mut self.out, &op);
+            }
         }
         found
     }

@@ -134,9 +134,13 @@ impl LocalResources {
             (Wanted::Execute, Some(agent)) => self.execute(now, &held, &agent),
             (Wanted::Fail, Some(agent)) => self.fail(now, &held, &agent),
             (Wanted::Execute | Wanted::Fail, None) => match held.agent() {
-                Some(agent) if agent.is_connection() => self.without_connection(now, &held),
+                Some(agent) if agent.is_connection() && self.node.is_remote => {
+                    self.refuse_connection(now, &held);
+                }
                 Some(agent) => {
-                    self.link.register(&mut self.out, &held.rsc, &agent);
+                    if !agent.is_connection() {
+                        self.link.register(&mut self.out, &held.rsc, &agent);
+                    }
                     self.registered.insert(held.rsc.clone(), Registration::As(agent));
                     let rsc = held.rsc.clone();
                     self.held.push_front(held);

@@ -2,7 +2,7 @@
 //!
 //! The transition's owner says what is to be done with a resource; the executor
 //! does it; the CIB and the owner hear how it went. Between them stands one
-//! [`LocalResources`] for each executor: that of this node, and later one for
+//! [`LocalResources`] for each executor: that of this node, and one for
 //! each remote node that is reached from here.
 //!
 //! ```text
@@ -41,6 +41,7 @@ mod results;
 #[cfg(test)]
 mod tests;
 
+pub use connection::{ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions};
 pub use leave::Rest;
 pub use output::{Answer, CibCall, CibRequest, Describe, Output, Xml};
 pub use resources::{Asker, Invocation, LocalResources, Node, Standing};

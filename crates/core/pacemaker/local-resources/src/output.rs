@@ -5,6 +5,8 @@ use std::fmt;
 use ha_xml::{Document, Form};
 use sansio::edge::{Level, Spawn};
 
+use crate::connection::ConnectionRequest;
+
 /// An element with all that is in it, compared by its text.
 #[derive(Clone)]
 pub struct Xml(pub Document);
@@ -42,6 +44,16 @@ pub enum Output {
     /// Ask an agent what it is; answered by
     /// [`described`](crate::LocalResources::described).
     Describe(Describe),
+    /// Act on the connection to a remote node.
+    Connection {
+        /// The connection resource, whose ID is the node's name.
+        rsc: String,
+        /// What to do.
+        request: ConnectionRequest,
+    },
+    /// Alert agents run on the cluster node: pass this to its
+    /// [`run_alert`](crate::LocalResources::run_alert).
+    Alert(alerts::Order),
     /// Ask the CIB daemon; answered by
     /// [`cib_answered`](crate::LocalResources::cib_answered).
     Cib(CibRequest),

@@ -138,6 +138,8 @@ pub struct LocalResources {
     pub(crate) metadata: Cache,
     pub(crate) questions: Questions,
     pub(crate) writes: Writes,
+    /// The number of the latest action on a connection resource.
+    pub(crate) last_connection_call: i32,
     alerts: Vec<Alert>,
     zone_name: Option<alerts::ZoneName>,
     pub(crate) out: VecDeque<Output>,
@@ -176,6 +178,7 @@ impl LocalResources {
             metadata: Cache::default(),
             questions: Questions::default(),
             writes: Writes::default(),
+            last_connection_call: 0,
             alerts: Vec::new(),
             zone_name: None,
             out: VecDeque::new(),
@@ -213,8 +216,12 @@ impl LocalResources {
     /// The connection has ended. What was under way has failed, unless the node
     /// shuts down, and the executor ends recurring actions itself.
     pub fn disconnected(&mut self, now: Now, why: &str) {
-        let asked = self.link.close();
         self.log(Level::Warning, format!("Lost connection to the executor: {why}"));
+        self.end_conversation(now, !self.standing.is_leaving);
+    }
+
+    pub(crate) fn end_conversation(&mut self, now: Now, fails_pending: bool) {
+        let asked = self.link.close();
         self.finish_late(now, |_| true);
         let registered = std::mem::take(&mut self.registered);
         self.early.clear();
@@ -228,7 +235,7 @@ impl LocalResources {
         }
         let active = std::mem::take(&mut self.active);
         ops.extend(active.into_values().map(|active| (active.op.clone(), Some(active))));
-        if !self.standing.is_leaving {
+        if fails_pending {
             for (op, active) in ops {
                 let agent = match registered.get(&op.rsc) {
                     Some(Registration::As(agent)) => Some(agent.clone()),
@@ -319,7 +326,7 @@ impl LocalResources {
     /// Something has happened that alerts may tell of. Results of resources are
     /// told by themselves.
     pub fn tell_of(&mut self, now: Now, event: &Event<'_>) {
-        if self.link.state == State::Off || self.alerts.is_empty() {
+        if (self.link.state == State::Off && !self.node.is_remote) || self.alerts.is_empty() {
             return;
         }
         let here = Here { epoch_s: seconds(now), utc_offset_s: now.utc_offset_s };
@@ -331,7 +338,11 @@ impl LocalResources {
         };
         for order in alerts::orders(&self.alerts, event, &moment) {
             self.log(Level::Info, order.log_line(event));
-            self.link.alert(&mut self.out, &order);
+            if self.node.is_remote {
+                self.out.push_back(Output::Alert(order));
+            } else {
+                self.run_alert(&order);
+            }
         }
     }
 

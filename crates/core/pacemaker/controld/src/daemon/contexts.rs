@@ -9,6 +9,8 @@ use crate::dc::scheduling::Scheduler;
 use crate::dc::transition::Abort;
 use crate::join::MemberJoin;
 use crate::membership::Membership;
+use crate::remote::Remote;
+use crate::remote::status::RemoteStatus;
 
 impl Controller {
     pub(super) fn membership(&mut self) -> Membership<'_> {
@@ -45,6 +47,17 @@ impl Controller {
     pub(super) fn fencing(&mut self) -> Fencing<'_> {
         let Self { fencing, rt, fsm, options, nodes, cib, attrd, fencer, transition, .. } = self;
         Fencing { state: fencing, rt, fsm, options, nodes, cib, attrd, link: fencer, transition }
+    }
+
+    pub(super) fn remote(&mut self) -> Remote<'_> {
+        let Self { remotes, rt, fsm, options, nodes, cib, attrd, executors, watchdog, .. } = self;
+        let status = RemoteStatus { rt, fsm, options, nodes, cib, attrd };
+        Remote { state: remotes, status, executors, watchdog }
+    }
+
+    pub(super) fn remote_status(&mut self) -> RemoteStatus<'_> {
+        let Self { rt, fsm, options, nodes, cib, attrd, .. } = self;
+        RemoteStatus { rt, fsm, options, nodes, cib, attrd }
     }
 
     pub(super) fn abort(&mut self, abort: Abort<'_>) {

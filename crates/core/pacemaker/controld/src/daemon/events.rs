@@ -14,6 +14,7 @@ use crate::fsm::{Finalizing, Scheduling, Signal, State, Stopping};
 use crate::links::attrd::AttrdEvent;
 use crate::links::cib::{CibEvent, CibReply, CibRequest, Purpose};
 use crate::links::fencer::FencerEvent;
+use crate::links::ipc::LinkInput;
 use crate::membership::state_name;
 use crate::nodes::LocalNode;
 use crate::nodes::status::{Fields, delete_conflicts, write_nodes};
@@ -75,6 +76,7 @@ impl Controller {
                 if let Some(name) = &peer.name {
                     self.membership().on_node_state(&peer, name, last);
                     match peer.state {
+                        _ if peer.remote => {}
                         Some(Presence::Member) => self.fencing.on_node_returned(name),
                         _ => self.remove_voter(name),
                     }
@@ -228,11 +230,15 @@ impl Controller {
             FencerEvent::Reply { call, result, output } if self.watchdog.is_waiting_for(call) => {
                 let list = result.is_ok().then(|| output.as_deref().unwrap_or_default());
                 self.watchdog.on_reply(&mut self.rt, &self.options, self.nodes.local_name(), list);
+                self.remote().check_watchdogs();
             }
             FencerEvent::Reply { call, result, .. } => self.fencing().on_result(call, &result),
             FencerEvent::Notification(notification) => {
                 fencing::send_alert(&self.rt, &mut self.executors, &notification);
                 self.fencing().on_notification(&notification);
+                if notification.result.is_ok() && notification.action != "on" {
+                    self.remote().on_fenced(&notification.target);
+                }
             }
         }
     }
@@ -257,6 +263,13 @@ impl Controller {
             self.advance_shutdown();
         }
         self.start_if_ready();
+    }
+
+    pub(super) fn on_remote_stream(&mut self, node: &str, input: LinkInput<'_>) {
+        if let Some(request) = self.remote().on_stream(node, input) {
+            self.route(request, true);
+        }
+        self.on_executor(ExecutorEvent::Notification);
     }
 
     pub(super) fn on_throttle_timer(&mut self) {

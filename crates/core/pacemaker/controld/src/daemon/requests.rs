@@ -3,8 +3,7 @@
 use cib::{CallOptions, Operation};
 use ha_xml::{Document, Form, NodeRef};
 use local_resources::{Answer, Asker};
-use messages::{Kind, Received, State as Presence};
-use pcmk_types::boolean::is_true;
+use messages::{Kind, Received};
 use sansio::edge::Level;
 
 use super::Controller;
@@ -88,7 +87,12 @@ impl Controller {
             }
             Route::Local if to == system::EXECUTOR => self.invoke_executor(root),
             Route::Local => {
-                self.clients.send(&mut self.rt, to, &message, Some(self.nodes.local_name()));
+                let (client, has_source) = (to.to_owned(), root.attr("src").is_some());
+                let mut message = message;
+                if !has_source {
+                    set_root(&mut message, "src", self.nodes.local_name());
+                }
+                self.send_to_client(&client, &message);
             }
             Route::Peers => {
                 let kind = Some(Kind::named(to)).filter(|kind| *kind != Kind::NONE);
@@ -96,6 +100,12 @@ impl Controller {
                 self.nodes.send_text(&mut self.rt, host, kind.unwrap_or(Kind::CRMD), &text);
             }
             Route::Drop => {}
+        }
+    }
+
+    fn send_to_client(&mut self, client: &str, message: &Document) {
+        if !self.remotes.send_to_client(&mut self.rt, client, message) {
+            self.clients.send(&mut self.rt, client, message);
         }
     }
 
@@ -140,10 +150,11 @@ impl Controller {
                     self.transition.request_pass();
                 }
             }
-            "remote_state" => self.on_remote_state(root),
+            "remote_state" => self.remote().on_announcement(root),
+            "maintenance_nodes" => self.remote().on_maintenance(root),
             "clear_failcount" => {
-                if let Some((action, resources)) = data(root).zip(self.executors.local()) {
-                    resources.clear_failures(rt.now(), action);
+                if let Some(action) = data(root) {
+                    self.executors.clear_failures(rt, action);
                 }
             }
             "lrm_delete" if is_cib_only(root) => self.delete_history(root),
@@ -162,7 +173,7 @@ impl Controller {
                 let response = self.feature_set_raise.on_request(rt, fsm, &mut self.cib, message);
                 self.route_response(response);
             }
-            "noop" | "maintenance_nodes" | "join_announce" | "join_request" | "join_confirm" => {}
+            "noop" | "join_announce" | "join_request" | "join_confirm" => {}
             task => {
                 let from = root.attr("src").unwrap_or("a client");
                 rt.log(Level::Warning, format!("Unexpected request ({task}) from {from}"));
@@ -188,7 +199,7 @@ impl Controller {
         };
         let action = data(message).map_or_else(|| element("none", &[]), Document::from_node);
         let task = message.attr("crm_task").unwrap_or_default();
-        self.executors.invoke(&self.rt, task, &asker, action.root());
+        self.executors.invoke(&self.rt, &mut self.nodes, task, &asker, action.root());
     }
 
     fn on_ping(&mut self, request: NodeRef<'_>) {
@@ -200,7 +211,7 @@ impl Controller {
         // A response without `src` tells the client that there is no DC yet.
         let response = CrmMessage::response(request, self.fsm.feature_set(), &pong).into_document();
         let client = request.attr("crm_sys_from").unwrap_or_default();
-        self.clients.send(&mut self.rt, client, &response, None);
+        self.send_to_client(client, &response);
     }
 
     fn on_shutdown_request(&mut self, request: NodeRef<'_>) {
@@ -212,16 +223,6 @@ impl Controller {
                 .log(Level::Info, format!("Creating shutdown request for {name} (state={state})"));
             self.attrd.request_shutdown(&mut self.rt, name);
         }
-    }
-
-    fn on_remote_state(&mut self, message: NodeRef<'_>) {
-        let Some(name) = message.xml_id() else { return };
-        let is_up = message.attr("in_ccm").is_some_and(is_true);
-        let state = if is_up { Presence::Member } else { Presence::Lost };
-        self.nodes.with_cache(|peers| {
-            peers.remote(name);
-            peers.set_remote_state(self.rt.now(), name, state);
-        });
     }
 
     /// Deletes the history of a resource on a node that is down.
@@ -254,6 +255,7 @@ impl Controller {
         let (id, name) = (number::<u32>(request, "id").unwrap_or(0), request.attr("uname"));
         if !is_local_origin {
             self.nodes.with_cache(|peers| peers.purge(id, name));
+            name.into_iter().for_each(|name| self.remotes.forget(name));
             return name.into_iter().for_each(|name| self.fencing.clear_failures(name));
         }
         let header = Header::to_controllers("rm_node_cache");

@@ -4,7 +4,7 @@ use cib::Operation;
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
-use transition::Next;
+use transition::{ActionIx, Next};
 
 use super::Controller;
 use crate::dc::join::RestartRound;
@@ -263,6 +263,7 @@ impl Controller {
                 Order::Resource(index) => self.dispatcher().send_to_executor(index),
                 Order::Controller(index) => self.dispatcher().send_to_controller(index),
                 Order::Maintenance(index) => self.dispatcher().broadcast_maintenance(index),
+                Order::GuestFenced(index) => self.on_guest_fenced(index),
                 Order::Fence(index) => self.fencing().request(index),
                 // The DC stops only after the rest of the graph has run.
                 Order::LocalShutdown => {
@@ -274,6 +275,13 @@ impl Controller {
             self.on_transition_end(next);
         }
         true
+    }
+
+    fn on_guest_fenced(&mut self, index: ActionIx) {
+        let downed = self.transition.action(index).map(|action| action.downed.clone());
+        for name in downed.unwrap_or_default() {
+            self.remote_status().guest_fenced(&name);
+        }
     }
 
     fn on_transition_end(&mut self, next: Next) {

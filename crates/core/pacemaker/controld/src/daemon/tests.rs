@@ -6,6 +6,7 @@ mod kit;
 mod level;
 mod partition;
 mod patience;
+mod remote;
 mod returns;
 mod rules;
 mod throttle;

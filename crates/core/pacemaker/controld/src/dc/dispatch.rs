@@ -36,7 +36,7 @@ impl Dispatcher<'_> {
         self.transition.await_result(self.rt, index);
         if is_local {
             let asker = Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
-            return self.executors.invoke(self.rt, "lrm_invoke", &asker, xml.root());
+            return self.executors.invoke(self.rt, self.nodes, "lrm_invoke", &asker, xml.root());
         }
         let request = self.request("lrm_invoke", system::EXECUTOR, Some(router), &xml);
         if !self.nodes.send_text(self.rt, Some(router), Kind::LRMD, &request.text()) {

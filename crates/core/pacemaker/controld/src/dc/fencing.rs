@@ -5,6 +5,8 @@ mod notification;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ha_xml::Document;
+use messages::State as Presence;
 use pcmk_types::ExecStatus;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
@@ -15,10 +17,11 @@ use crate::fsm::{Fsm, Signal};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
 use crate::links::fencer::{CLIENT_NAME, FenceRequest, FenceResult, FencerLink};
-use crate::nodes::status::{Fields, node_state, unseen_state};
+use crate::nodes::status::{Fields, node_state, remote_state, unseen_state};
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::options::Options;
 use crate::runtime::Runtime;
+use crate::xml::set_root;
 
 pub(crate) use self::notification::send_alert;
 
@@ -284,13 +287,16 @@ impl Fencing<'_> {
             ("#digests-all", action.meta("digests-all")),
             ("#digests-secure", action.meta("digests-secure")),
         ] {
-            self.attrd.set(self.rt, target, name, value);
+            self.attrd.set_on(self.rt, target, self.nodes.is_remote(target), name, value);
         }
     }
 
     /// Marks a node as down in the CIB, and deletes its history and transient attributes.
     fn record_fenced(&mut self, name: &str, node_id: &str) {
         let name = self.nodes.canonical_name(name);
+        if self.nodes.is_remote(node_id) {
+            return self.record_remote_fenced(&name);
+        }
         let node = node_id.parse::<u32>().ok();
         let may_be_back = node.is_some_and(|node| self.may_be_back(node));
         let state = node.and_then(|node| {
@@ -299,14 +305,26 @@ impl Fencing<'_> {
         });
         let state =
             state.unwrap_or_else(|| unseen_state(self.fsm, node_id, &name, Some(Expected::Down)));
-        let update = CibRequest::modify("status", &state);
+        self.write_fenced(&name, &state);
+        if may_be_back {
+            self.fsm.raise(Signal::FencedNodeActive(name));
+        }
+    }
+
+    /// `node_fenced` keeps the scheduler from fencing the node again for its failed connection.
+    fn record_remote_fenced(&mut self, name: &str) {
+        self.nodes.set_remote(self.rt.now(), name, Presence::Lost, None);
+        let mut state = remote_state(self.rt, self.fsm, name, Some(Presence::Lost));
+        set_root(&mut state, "node_fenced", &self.rt.epoch_s().to_string());
+        self.write_fenced(name, &state);
+    }
+
+    fn write_fenced(&mut self, name: &str, state: &Document) {
+        let update = CibRequest::modify("status", state);
         self.cib.update(self.rt, update, format!("Fencing update for {name}"));
         let xpath = format!("//node_state[@uname='{name}']/*");
         let description = format!("Deletion of the node state of {name}");
         self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
-        if may_be_back {
-            self.fsm.raise(Signal::FencedNodeActive(name));
-        }
     }
 
     /// [CTRL-17] Whether a node may have rebooted before the result of its fencing arrived. No

@@ -259,10 +259,14 @@ impl Results<'_> {
             result.rc
         );
         self.rt.log(Level::Info, text);
+        let is_remote = self.nodes.is_remote(node_id);
+        let mut set = |prefix: &str, value: &str| {
+            self.attrd.set_on(self.rt, node, is_remote, &format!("{prefix}-{suffix}"), Some(value));
+        };
         if counting != Counting::Ignored {
-            self.attrd.set(self.rt, node, &format!("fail-count-{suffix}"), Some(value));
+            set("fail-count", value);
         }
-        self.attrd.set(self.rt, node, &format!("last-failure-{suffix}"), Some(&time.to_string()));
+        set("last-failure", &time.to_string());
     }
 
     /// Whether one failure of this action sets the fail count to infinity.

@@ -16,6 +16,7 @@ use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
 use crate::message::{CrmMessage, Header, system};
 use crate::nodes::Nodes;
 use crate::options::Options;
+use crate::remote::status::remote_nodes_in;
 use crate::runtime::{Exit, Runtime, Timer};
 
 /// The directory of the scheduler's saved inputs. The controller saves one there after a crash.
@@ -86,6 +87,7 @@ impl Scheduler<'_> {
         };
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
+        self.nodes.with_cache(|peers| peers.adopt_remotes(self.rt.now(), &remote_nodes_in(cib)));
         let has_sbd = self.rt.machine().has_sbd();
         let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
         let input = sched_input::build(view, cib);

@@ -49,6 +49,18 @@ impl AttrdLink {
 
     /// Sets a transient attribute of a cluster node, or deletes it if `value` is `None`.
     pub(crate) fn set(&mut self, rt: &mut Runtime, node: &str, name: &str, value: Option<&str>) {
+        self.set_on(rt, node, false, name, value);
+    }
+
+    /// Like [`AttrdLink::set`], for a node that may be a remote node.
+    pub(crate) fn set_on(
+        &mut self,
+        rt: &mut Runtime,
+        node: &str,
+        is_remote: bool,
+        name: &str,
+        value: Option<&str>,
+    ) {
         let mut request = element(
             "attrd_update",
             &[
@@ -58,7 +70,7 @@ impl AttrdLink {
                 ("attr_set_type", "instance_attributes"),
                 ("task", "update"),
                 ("attr_host", node),
-                ("attr_is_remote", "0"),
+                ("attr_is_remote", if is_remote { "1" } else { "0" }),
                 ("attr_is_private", "0"),
             ],
         );
@@ -66,6 +78,18 @@ impl AttrdLink {
             set_root(&mut request, "attr_value", value);
         }
         self.request(rt, &request);
+    }
+
+    /// Makes all attribute managers forget a remote node and its attributes.
+    pub(crate) fn purge(&mut self, rt: &mut Runtime, node: &str) {
+        let attributes = [
+            ("t", SERVICE),
+            ("src", "pacemaker-controld"),
+            ("task", "peer-remove"),
+            ("reap", "true"),
+            ("attr_host", node),
+        ];
+        self.request(rt, &element("attrd_purge", &attributes));
     }
 
     /// Sets a node's `shutdown` attribute, which makes the scheduler stop its resources.

@@ -98,6 +98,31 @@ pub(crate) fn unseen_state(
     state
 }
 
+/// The `<node_state>` of a remote node, with `in_ccm` if `state` is given.
+pub(crate) fn remote_state(
+    rt: &Runtime,
+    fsm: &Fsm,
+    name: &str,
+    state: Option<Presence>,
+) -> Document {
+    let attributes = [
+        ("remote_node", "true"),
+        ("id", name),
+        ("uname", name),
+        ("crm-debug-origin", "controller"),
+    ];
+    let mut element = element("node_state", &attributes);
+    if let Some(is_up) = state.map(|state| state == Presence::Member) {
+        let value = match (fsm.dc_feature_set().has_node_state_timestamps(), is_up) {
+            (true, true) => rt.epoch_s().max(1).to_string(),
+            (true, false) => "0".to_owned(),
+            (false, _) => is_up.to_string(),
+        };
+        set_root(&mut element, "in_ccm", &value);
+    }
+    element
+}
+
 /// Adds all known nodes to the node list. The DC also writes `fields` of their states.
 pub(crate) fn write_nodes(
     rt: &mut Runtime,

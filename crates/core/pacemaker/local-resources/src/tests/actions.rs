@@ -179,11 +179,12 @@ fn a_resource_that_says_too_little_is_refused() {
 }
 
 #[test]
-fn connections_to_remote_nodes_are_not_here_and_harm_nobody() {
+fn a_remote_node_hosts_no_connection() {
     let mut bench = Bench::new();
+    bench.ours.node.is_remote = true;
     for (task, more, ends) in [
         ("monitor", "probe", "r_last_0 monitor 0:7"),
-        ("start", "", "r_last_failure_0 start 7:5 exit-reason=Systole does not support"),
+        ("start", "", "r_last_failure_0 start 7:5 exit-reason=A remote node cannot host"),
         ("stop", "", "r_last_0 stop 0:0"),
     ] {
         let expected = if more.is_empty() { 0 } else { 7 };

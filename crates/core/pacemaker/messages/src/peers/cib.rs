@@ -56,6 +56,26 @@ impl Peers {
         self.remotes.values().map(|(key, peer)| (*key, peer))
     }
 
+    /// The remote node with this name, in any case.
+    pub fn remote_named(&self, name: &str) -> Option<&Peer> {
+        self.remotes.get(&name.to_ascii_lowercase()).map(|(_, peer)| peer)
+    }
+
+    /// Records which cluster node hosts the connection to a known remote node.
+    pub fn set_remote_host(&mut self, name: &str, host: Option<&str>) {
+        if let Some((_, peer)) = self.remotes.get_mut(&name.to_ascii_lowercase()) {
+            peer.host = host.map(str::to_owned);
+        }
+    }
+
+    /// Like [`Peers::set_remotes`], but without events. A CIB may be older than
+    /// the latest announcement, so what it says is no news.
+    pub fn adopt_remotes(&mut self, now: Now, nodes: &[RemoteNode]) {
+        let earlier = self.events.len();
+        self.set_remotes(now, nodes);
+        self.events.truncate(earlier);
+    }
+
     /// Forgets a remote node.
     pub fn forget_remote(&mut self, name: &str) {
         if let Some((_, peer)) = self.remotes.remove(&name.to_ascii_lowercase()) {

@@ -116,6 +116,10 @@ pub struct Peer {
     pub when_member: Option<Wall>,
     /// When its process joined the group.
     pub when_online: Option<Wall>,
+    /// When its process last left the group.
+    pub when_offline: Option<Mono>,
+    /// The cluster node that hosts the connection to a remote node.
+    pub host: Option<String>,
     /// It runs Pacemaker Remote instead of being in the ring.
     pub remote: bool,
     /// Since when it is in the group while quorum calls it lost.
@@ -278,6 +282,9 @@ impl Peers {
         }
         let cpg = peer.processes.has(Processes::CPG);
         peer.when_online = cpg.then_some(now.wall);
+        if last.has(Processes::CPG) && !cpg {
+            peer.when_offline = Some(now.mono);
+        }
         let word = if running { "online" } else { "offline" };
         let (label, number) = (peer.label().to_string(), peer.number());
         let snapshot = peer.clone();

@@ -392,6 +392,13 @@ impl Kit {
                 let peer = Credentials { pid: 1, uid: 0, gid: 0 };
                 self.feed(Input::Connected { conn, peer });
             }
+            Output::Dial { conn, host, port, .. } => {
+                self.conns.insert(conn, "remote".into());
+                self.asked.push(("dial".into(), format!("{host}:{port}")));
+            }
+            Output::Frame { conn, frame } if self.conn("remote") == Some(conn) => {
+                self.asked.push(("remote".into(), String::from_utf8(frame.body).expect("text")));
+            }
             Output::Frame { conn, frame } => {
                 let read = Codec::default().read(&frame).expect("it is well made");
                 let text = String::from_utf8(read.text).expect("it is text");

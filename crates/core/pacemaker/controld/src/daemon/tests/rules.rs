@@ -579,7 +579,7 @@ fn every_mutant_is_found() {
     ];
     let survivors = crate::MUTANTS.iter().filter(|mutant| {
         sansio::mutant::set(Some(mutant));
-        let mut all = rules.iter().chain(&elsewhere);
+        let mut all = rules.iter().chain(&elsewhere).chain(&super::remote::RULES);
         let is_found = all.any(|rule| std::panic::catch_unwind(rule).is_err());
         sansio::mutant::set(None);
         !is_found

@@ -1,5 +1,6 @@
 //! What every controller does when the fencer reports a completed operation.
 
+use messages::State as Presence;
 use sansio::edge::Level;
 use sansio::mutant;
 
@@ -51,15 +52,13 @@ impl Fencing<'_> {
 
     fn on_peer_fenced(&mut self, notification: &FenceNotification) {
         let FenceNotification { target, executioner, client, .. } = notification;
+        if self.nodes.is_remote(target) {
+            return self.on_remote_fenced(target, client);
+        }
         let Some(node) = self.nodes.configured_id_of(target) else { return };
         if self.fsm.is_dc() {
             self.record_fenced(target, &node.to_string());
-            if *client != self.state.client_name {
-                let text = format!("External fencing operation from {client} fenced {target}");
-                self.rt.log(Level::Info, text);
-                let abort = Abort::restart("External Fencing Operation").by(target.as_str());
-                self.transition.abort(self.rt, self.fsm, abort);
-            }
+            self.abort_if_external(target, client);
         } else if !self.fsm.dc_is_not(target) {
             self.rt.log(Level::Notice, format!("Fencing target {target} may have been our DC"));
             if self.nodes.is_local(executioner) {
@@ -68,6 +67,26 @@ impl Fencing<'_> {
             self.state.unrecorded.push(target.clone());
         }
         self.nodes.roster_mut().mark_down(node);
+    }
+
+    /// Without a DC nothing is recorded, and the next one fences the node again if it must.
+    fn on_remote_fenced(&mut self, target: &str, client: &str) {
+        let name = self.nodes.canonical_name(target);
+        if self.fsm.is_dc() {
+            self.record_remote_fenced(&name);
+            self.abort_if_external(target, client);
+        } else {
+            self.nodes.set_remote(self.rt.now(), &name, Presence::Lost, None);
+        }
+    }
+
+    fn abort_if_external(&mut self, target: &str, client: &str) {
+        if client != self.state.client_name {
+            let text = format!("External fencing operation from {client} fenced {target}");
+            self.rt.log(Level::Info, text);
+            let abort = Abort::restart("External Fencing Operation").by(target);
+            self.transition.abort(self.rt, self.fsm, abort);
+        }
     }
 }
 

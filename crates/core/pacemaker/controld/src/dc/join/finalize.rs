@@ -15,6 +15,7 @@ use crate::links::cib::{CibReply, CibRequest, Purpose, transaction};
 use crate::message::data;
 use crate::nodes::status::{Fields, write_nodes, write_quorum};
 use crate::nodes::{Expected, JoinPhase};
+use crate::remote::status::join_list;
 use crate::runtime::Timer;
 use crate::xml::element;
 
@@ -176,7 +177,10 @@ impl DcJoin<'_> {
             return self.nodes.roster_mut().expect(node, Expected::Pending);
         }
         let is_accepted = phase == JoinPhase::Integrated;
-        let result = self.message("join_ack_nack", &name);
+        let mut result = self.message("join_ack_nack", &name);
+        if let Some(remotes) = join_list(self.nodes).filter(|_| is_accepted) {
+            result = result.with_child(remotes.root());
+        }
         self.nodes.send(self.rt, &name, &result.with("join_ack_nack", &is_accepted.to_string()));
         if is_accepted {
             self.set_phase(node, JoinPhase::Finalized);

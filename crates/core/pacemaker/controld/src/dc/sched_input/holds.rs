@@ -6,7 +6,8 @@ use ha_xml::NodeRef;
 use sansio::mutant;
 
 use super::status::{
-    entry, has_controller, is_failed_probe, is_member, resources_of, runs_on_a_member, states,
+    cluster_node_states, entry, has_controller, is_failed_probe, is_member, resources_of,
+    runs_on_a_member, states,
 };
 
 /// [CTRL-37] [CTRL-54] The promotions and starts that a transition must not initiate.
@@ -26,7 +27,7 @@ pub(crate) struct Holds {
 impl Holds {
     pub(super) fn read(cib: NodeRef<'_>) -> Self {
         let mut found = Self::default();
-        for state in states(cib).filter(|state| state.is("node_state") && is_unattended(*state)) {
+        for state in cluster_node_states(cib).filter(|state| is_unattended(*state)) {
             let expected = state.attr("expected");
             // An expected node that lost its controller is fenced, and the graph waits for that.
             let stays = expected.is_none() || (has_controller(state) && expected != Some("down"));

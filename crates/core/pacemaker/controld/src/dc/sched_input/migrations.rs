@@ -5,7 +5,7 @@ use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::op_key;
 use sansio::mutant;
 
-use super::status::{is_lost, resources, resources_of, runs_on_a_member, states};
+use super::status::{is_lost, node_of, resources, resources_of, runs_on_a_member, states};
 use crate::xml::{add, set};
 
 /// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
@@ -35,7 +35,7 @@ fn lacks_source_entry(input: &Document, resource: NodeRef<'_>, arrival: NodeRef<
     let is_known = all.any(|(_, entry)| {
         let leaves = entry.attr("operation") == Some("migrate_to");
         (leaves || mutant::active("CTRL-43/weaken"))
-            && entry.attr("on_node") == source
+            && node_of(entry) == source
             && entry.id() != arrival.id()
     });
     !is_known && !mutant::active("CTRL-43/remove")
@@ -68,9 +68,7 @@ fn unrecorded_arrivals(input: &Document) -> Vec<UnrecordedArrival> {
         let mut known = resources_of(there);
         let there = known.find(|known| known.xml_id() == Some(name))?;
         let is_recorded = |entry: NodeRef<'_>| {
-            entry
-                .attr("migrate_source")
-                .is_some_and(|source| departure.attr("on_node") == Some(source))
+            entry.attr("migrate_source").is_some_and(|source| node_of(departure) == Some(source))
         };
         // A `migrate_to` stays in the history long after the resource has been recovered.
         (!there.elements().any(is_recorded) && !runs_on_a_member(input.root(), name)).then(|| {

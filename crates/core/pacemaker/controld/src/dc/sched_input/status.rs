@@ -11,8 +11,18 @@ pub(super) fn states(cib: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
 
 /// The `<node_state>` of every node that is not a remote node.
 pub(super) fn cluster_node_states(cib: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
-    states(cib)
-        .filter(|state| state.is("node_state") && !state.attr("remote_node").is_some_and(is_true))
+    states(cib).filter(|state| state.is("node_state") && !is_remote(*state))
+}
+
+fn is_remote(state: NodeRef<'_>) -> bool {
+    state.attr("remote_node").is_some_and(is_true)
+}
+
+/// The node that the action of a history entry ran on. For a remote node, `on_node` names the
+/// host of its connection.
+pub(super) fn node_of(entry: NodeRef<'_>) -> Option<&str> {
+    let remote = entry.ancestors().find(|state| state.is("node_state") && is_remote(*state));
+    remote.map_or_else(|| entry.attr("on_node"), |state| state.attr("uname"))
 }
 
 /// Every `<lrm_resource>` of every node.
@@ -40,8 +50,9 @@ pub(super) fn has_controller(state: NodeRef<'_>) -> bool {
 }
 
 /// Whether a node has left the membership without a clean shutdown, and is not fenced yet.
+/// A remote node's state does not tell, but its host records the actions that fail with it.
 pub(super) fn is_lost(state: NodeRef<'_>) -> bool {
-    let is_present = is_member(state) || mutant::active("CTRL-44/remove");
+    let is_present = is_member(state) || is_remote(state) || mutant::active("CTRL-44/remove");
     !is_present && state.attr("in_ccm").is_some() && state.attr("expected") != Some("down")
 }
 

@@ -19,6 +19,8 @@ pub(crate) enum Order {
     Fence(ActionIx),
     /// Remote nodes have entered or left maintenance mode.
     Maintenance(ActionIx),
+    /// The resource that contains a guest node has been stopped, which fences the guest.
+    GuestFenced(ActionIx),
     /// The DC itself may shut down.
     LocalShutdown,
 }
@@ -116,6 +118,8 @@ impl Executor for Gate<'_> {
             Kind::Pseudo => {
                 if operation == "maintenance_nodes" {
                     self.orders.push(Order::Maintenance(at));
+                } else if operation == "stonith" && !action.downed.is_empty() {
+                    self.orders.push(Order::GuestFenced(at));
                 }
                 Initiated::Done
             }

@@ -1,0 +1,89 @@
+//! The IPC proxy.
+
+use crm_ipc::{Codec, Flags};
+use sansio::edge::Input;
+
+use super::{Kit, invoke, message, monitored, reply, say};
+
+fn open(kit: &mut Kit, session: &str, service: &str) {
+    let head = format!("lrmd_ipc_session='{session}' lrmd_ipc_server='{service}'");
+    say(kit, &format!("<lrmd_ipc_proxy lrmd_ipc_op='new' {head}/>"));
+}
+
+fn request(kit: &mut Kit, session: &str, body: &str) {
+    let head = format!("lrmd_ipc_session='{session}' lrmd_ipc_msg_id='9' lrmd_ipc_msg_flags='768'");
+    let body = format!("<lrmd_ipc_msg>{body}</lrmd_ipc_msg>");
+    say(kit, &format!("<lrmd_ipc_proxy lrmd_ipc_op='request' {head}>{body}</lrmd_ipc_proxy>"));
+}
+
+#[test]
+pub(super) fn only_the_five_services_are_proxied() {
+    let mut kit = monitored();
+    for service in ["lrmd", "pengine", "pacemakerd", "cpg", ""] {
+        open(&mut kit, service, service);
+    }
+    assert_eq!(kit.count("remote", &["\"destroy\""]), 5);
+    assert_eq!(kit.count("cib_shm", &[]), 0);
+}
+
+#[test]
+pub(super) fn requests_are_made_in_the_name_of_the_node() {
+    for (node, user) in [("far", "far"), ("root", "#unprivileged"), ("hacluster", "#unprivileged")]
+    {
+        let mut kit = Kit::follows();
+        let primitive = format!("id='{node}' provider='pacemaker' type='remote'");
+        invoke(&mut kit, "start", "on_node='n1'", &primitive, "");
+        kit.input(Input::Dialed { conn: kit.conn("remote").expect("a dial") });
+        reply(&mut kit, "lrmd_op='register' lrmd_clientid='c'");
+        open(&mut kit, "a", "cib_rw");
+        let nested = "<cib_transaction><cib_command cib_user='root'/></cib_transaction>";
+        request(&mut kit, "a", &format!("<cib_command acl_target='root'>{nested}</cib_command>"));
+        let users = [format!("<cib_command acl_target=\"{user}\""), format!("cib_user=\"{user}\"")];
+        assert_eq!(kit.count("cib_rw", &[&users[0], &users[1]]), 1);
+        assert_eq!(kit.count("cib_rw", &["root"]), 0);
+    }
+}
+
+#[test]
+fn responses_and_events_are_relayed_until_the_stream_ends() {
+    let mut kit = monitored();
+    open(&mut kit, "a", "cib_ro");
+    request(&mut kit, "a", "<cib_command/>");
+    let conn = kit.conn("cib_ro").expect("a session");
+    let frame = Codec::default().event(1, Flags::PROXIED_RESPONSE, b"<yes/>").expect("short");
+    kit.input(Input::Frame { conn, frame });
+    kit.event("cib_ro", "<news/>");
+    assert_eq!(kit.count("remote", &["\"response\"", "lrmd_ipc_msg_id=\"9\"", "<yes/>"]), 1);
+    assert_eq!(kit.count("remote", &["\"event\"", "<lrmd_ipc_msg><news/></lrmd_ipc_msg>"]), 1);
+    kit.loses("remote");
+    assert_eq!(kit.conn("cib_ro"), None);
+}
+
+#[test]
+fn an_update_without_a_host_is_for_the_remote_node() {
+    let mut kit = monitored();
+    open(&mut kit, "a", "attrd");
+    request(&mut kit, "a", "<update t='attrd' task='update' attr_name='x'/>");
+    assert_eq!(kit.count("attrd", &["attr_host=\"far\""]), 1);
+}
+
+#[test]
+fn the_controller_serves_only_the_requests_of_tools() {
+    let mut kit = monitored();
+    open(&mut kit, "tengine", "crmd");
+    request(&mut kit, "tengine", &message("node-info", "crm_sys_to='crmd'", ""));
+    assert_eq!(kit.count("remote", &["\"response\"", "<ack "]), 1);
+    assert_eq!(kit.count("remote", &["\"event\"", "uname=\"far\"", "remote_node=\"true\""]), 1);
+    let start = "<rsc_op operation='start'><primitive id='web' class='lsb' type='x'/></rsc_op>";
+    request(&mut kit, "tengine", &message("lrm_invoke", "crm_sys_to='lrmd'", start));
+    assert_eq!(kit.count("lrmd", &[]), 0);
+}
+
+#[test]
+fn sessions_are_limited_and_shed_when_the_node_does_not_read() {
+    let mut kit = monitored();
+    (0..130).for_each(|session| open(&mut kit, &session.to_string(), "cib_ro"));
+    assert_eq!(kit.count("remote", &["\"destroy\""]), 2);
+    kit.input(Input::Blocked(kit.conn("remote").expect("a stream")));
+    assert!(kit.conn("cib_ro").is_none() && kit.conn("remote").is_some());
+}

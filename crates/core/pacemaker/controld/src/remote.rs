@@ -1,0 +1,367 @@
+//! Pacemaker Remote: the connections that this controller hosts. `docs/spec/remote-nodes.md` has
+//! the rules.
+//!
+//! ```text
+//!   local resources ─▶ connection ─▶ status ─▶ CIB, attribute manager, other controllers
+//!                          │
+//!   the node's resources ◀─▶ stream ◀─▶ proxy ◀─▶ local daemons
+//! ```
+
+mod connection;
+mod proxy;
+pub(crate) mod status;
+mod stream;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crm_ipc::Codec;
+use ha_xml::{Document, NodeRef};
+use local_resources::{ConnectionRequest, ConnectionResult};
+use pcmk_types::boolean::is_true;
+use pcmk_types::{ExecStatus, ocf};
+use sansio::Mono;
+use sansio::edge::{DialError, Frame, Level};
+
+use self::connection::{Connection, Effect, Loss};
+use self::proxy::{Proxy, Sessions};
+use self::status::RemoteStatus;
+use self::stream::{Greeting, Received, Stream};
+use crate::executors::Executors;
+use crate::links::ipc::LinkInput;
+use crate::message::data;
+use crate::runtime::Runtime;
+use crate::watchdog::WatchdogCheck;
+use crate::xml::parse;
+
+/// The proxied sessions of all nodes together. Each has a connection to a local daemon.
+const SESSIONS_MAX: usize = 2048;
+
+#[derive(Debug, Default)]
+struct RemoteNode {
+    /// The ID of the connection resource, which is also the node's name.
+    name: String,
+    connection: Connection,
+    stream: Option<Stream>,
+    greeting: Greeting,
+    sessions: Sessions,
+}
+
+impl RemoteNode {
+    fn deadline(&self) -> Option<Mono> {
+        let reply = self.stream.as_ref().and_then(Stream::deadline);
+        reply.into_iter().chain(self.connection.deadline()).min()
+    }
+}
+
+/// Nodes are keyed by their names in lower case.
+#[derive(Debug)]
+pub(crate) struct RemoteNodes {
+    by_key: BTreeMap<String, RemoteNode>,
+    /// The nodes in maintenance mode, wherever they are connected, because connections move.
+    in_maintenance: BTreeSet<String>,
+    codec: Codec,
+}
+
+impl RemoteNodes {
+    pub(crate) fn new(codec: Codec) -> Self {
+        Self { by_key: BTreeMap::new(), in_maintenance: BTreeSet::new(), codec }
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        self.by_key.values().filter_map(RemoteNode::deadline).min()
+    }
+
+    /// Handles `crm_node --remove`.
+    pub(crate) fn forget(&mut self, name: &str) {
+        self.in_maintenance.remove(&name.to_ascii_lowercase());
+    }
+
+    /// Sends a request of a node's resources to its executor.
+    pub(crate) fn send_request(&mut self, rt: &mut Runtime, key: &str, id: i32, text: &[u8]) {
+        let node = self.by_key.get_mut(key).filter(|node| node.connection.is_active());
+        if let Some((stream, request)) = node.and_then(|n| n.stream.as_mut()).zip(parse(text).ok())
+        {
+            stream.request(rt, id, request);
+        }
+    }
+
+    /// Sends a message to a proxied client of the controller. Returns false for any other client.
+    pub(crate) fn send_to_client(
+        &mut self,
+        rt: &mut Runtime,
+        id: &str,
+        message: &Document,
+    ) -> bool {
+        let proxy = proxy::node_of_client(id).and_then(|key| self.proxy(rt, key));
+        proxy.is_some_and(|mut proxy| proxy.send_to_client(id, message))
+    }
+
+    /// Handles an input from the local daemon of a proxied session.
+    pub(crate) fn on_daemon(
+        &mut self,
+        rt: &mut Runtime,
+        key: &str,
+        id: &str,
+        input: LinkInput<'_>,
+    ) {
+        if let Some(mut proxy) = self.proxy(rt, key) {
+            proxy.on_daemon(id, input);
+        }
+    }
+
+    /// The queue to the daemon of a session is full or, without a session, that to the node.
+    pub(crate) fn on_blocked(&mut self, rt: &mut Runtime, key: &str, session: Option<&str>) {
+        let Some(mut proxy) = self.proxy(rt, key) else { return };
+        match session {
+            Some(id) => proxy.refuse(id, "the daemon is not reading its requests"),
+            None => proxy.shed(),
+        }
+    }
+
+    fn proxy<'a>(&'a mut self, rt: &'a mut Runtime, key: &str) -> Option<Proxy<'a>> {
+        let RemoteNode { name, stream, sessions, .. } = self.by_key.get_mut(key)?;
+        Some(Proxy { sessions, rt, stream: stream.as_mut()?, codec: self.codec, node: name })
+    }
+}
+
+pub(crate) struct Remote<'a> {
+    pub(crate) state: &'a mut RemoteNodes,
+    pub(crate) status: RemoteStatus<'a>,
+    pub(crate) executors: &'a mut Executors,
+    pub(crate) watchdog: &'a WatchdogCheck,
+}
+
+impl Remote<'_> {
+    /// Executes or cancels an action of the connection resource `name`.
+    pub(crate) fn on_request(&mut self, name: &str, request: ConnectionRequest) {
+        if !status::is_valid_name(self.status.nodes, name) {
+            return self.refuse(name, &request);
+        }
+        let key = name.to_ascii_lowercase();
+        let node = self.state.by_key.entry(key.clone()).or_default();
+        name.clone_into(&mut node.name);
+        self.drive(&key, |connection, now| connection.request(now, request));
+    }
+
+    /// Handles an input from a node's stream. Returns a request that the controller must route.
+    pub(crate) fn on_stream(&mut self, key: &str, input: LinkInput<'_>) -> Option<Document> {
+        match input {
+            LinkInput::Connected => {
+                let node = self.state.by_key.get_mut(key)?;
+                // A CIB manager that still has these notifications is too old to serve schemas.
+                let serves_schemas = !self.status.cib.has_refresh_notifications();
+                node.stream.as_mut()?.register(self.status.rt, &node.name, serves_schemas);
+            }
+            LinkInput::Frame(frame) => return self.on_frame(key, frame),
+            LinkInput::Closed(why) => {
+                self.lose(key, &format!("Lost connection to remote executor: {why}"));
+            }
+        }
+        None
+    }
+
+    pub(crate) fn on_dial_failed(&mut self, key: &str, error: DialError, why: &str) {
+        if error == DialError::Unreachable {
+            return self.lose(key, why);
+        }
+        let text = format!("Could not connect to Pacemaker Remote node {key}: {why}");
+        self.status.rt.log(Level::Error, text);
+        self.drive(key, |connection, now| connection.on_key_error(now, why));
+    }
+
+    pub(crate) fn on_timeout(&mut self) {
+        let now = self.status.rt.now().mono;
+        let is_due = |deadline: Option<Mono>| deadline.is_some_and(|at| at <= now);
+        let due = self.state.by_key.iter().find(|(_, node)| is_due(node.deadline()));
+        let Some((key, node)) = due.map(|(key, node)| (key.clone(), node)) else { return };
+        if is_due(node.connection.deadline()) {
+            self.drive(&key, Connection::on_timeout);
+        } else {
+            self.lose(&key, "Remote executor did not reply to a request in time");
+        }
+    }
+
+    /// A fenced node does not close its stream, and the monitor could take long to notice.
+    pub(crate) fn on_fenced(&mut self, name: &str) {
+        let why = "Remote node was fenced";
+        self.drive(&name.to_ascii_lowercase(), |connection, now| {
+            connection.on_lost(now, Loss::Fenced, why);
+        });
+    }
+
+    /// Handles `remote_state`. It also completes a migration whose source cannot reach the node.
+    pub(crate) fn on_announcement(&mut self, message: NodeRef<'_>) {
+        if let Some(name) = status::on_announcement(self.status.rt, self.status.nodes, message) {
+            self.drive(&name.to_ascii_lowercase(), |connection, now| {
+                connection.on_other_host(now);
+            });
+        }
+    }
+
+    /// Handles `maintenance_nodes`.
+    pub(crate) fn on_maintenance(&mut self, message: NodeRef<'_>) {
+        let list = data(message).and_then(|action| action.child("maintenance"));
+        for entry in list.into_iter().flat_map(NodeRef::elements) {
+            let Some(key) = entry.xml_id().map(str::to_ascii_lowercase) else { continue };
+            let is_on = entry.attr("node_in_maintenance").is_some_and(is_true);
+            if let Some(node) = self.state.by_key.get(&key).filter(|n| n.connection.is_active()) {
+                self.status.set_maintenance(&node.name, is_on);
+            }
+            if is_on {
+                self.state.in_maintenance.insert(key);
+            } else {
+                self.state.in_maintenance.remove(&key);
+            }
+        }
+    }
+
+    /// Has all connected nodes check their watchdogs, because the settings may have changed.
+    pub(crate) fn check_watchdogs(&mut self) {
+        for node in self.state.by_key.values_mut() {
+            check_watchdog(&mut self.status, self.watchdog, node);
+        }
+    }
+
+    fn on_frame(&mut self, key: &str, frame: &Frame) -> Option<Document> {
+        let now = self.status.rt.now();
+        let node = self.state.by_key.get_mut(key)?;
+        match node.stream.as_mut()?.receive(now.mono, frame) {
+            Ok(Received::Registered(greeting)) => {
+                node.greeting = greeting;
+                self.drive(key, Connection::on_registered);
+            }
+            Ok(Received::Reply(id)) => self.executors.remote(key)?.response(now, id, &frame.body),
+            Ok(Received::ActionResult) if node.connection.is_active() => {
+                self.executors.remote(key)?.event(now, &frame.body);
+            }
+            Ok(Received::Poke) => self.drive(key, Connection::on_poke),
+            Ok(Received::NewClient) if node.connection.on_other_host(now.mono) => self.perform(key),
+            Ok(Received::NewClient) => self.lose(key, "Another client took over the connection"),
+            Ok(Received::Proxy(message)) => return self.on_proxy(key, message.root()),
+            Ok(Received::ActionResult | Received::Ignored) => {}
+            Err(error) => self.lose(key, &error.to_string()),
+        }
+        None
+    }
+
+    fn on_proxy(&mut self, key: &str, message: NodeRef<'_>) -> Option<Document> {
+        if message.attr("lrmd_ipc_op") == Some("shutdown_req") {
+            self.on_shutdown_request(key);
+            return None;
+        }
+        let open: usize = self.state.by_key.values().map(|node| node.sessions.len()).sum();
+        self.state.proxy(self.status.rt, key)?.on_message(message, open < SESSIONS_MAX)
+    }
+
+    /// After an acknowledgement, the remote executor runs until its connection is stopped.
+    fn on_shutdown_request(&mut self, key: &str) {
+        let RemoteStatus { rt, attrd, .. } = &mut self.status;
+        let Some(RemoteNode { name, stream: Some(stream), .. }) = self.state.by_key.get_mut(key)
+        else {
+            return;
+        };
+        rt.log(Level::Notice, format!("{name} requested shutdown of its remote connection"));
+        let answer = if self.state.in_maintenance.contains(key) {
+            rt.log(Level::Notice, format!("Not stopping resources on {name}: it is unmanaged"));
+            "shutdown_nack"
+        } else {
+            let time = rt.epoch_s().to_string();
+            attrd.set_on(rt, name, true, "shutdown", Some(&time));
+            "shutdown_ack"
+        };
+        stream.forward(rt, &[("lrmd_ipc_op", answer)], None);
+    }
+
+    /// Gives up a stream, or an attempt to open one.
+    fn lose(&mut self, key: &str, why: &str) {
+        let Some(RemoteNode { name, connection, .. }) = self.state.by_key.get(key) else { return };
+        let is_unmanaged = self.state.in_maintenance.contains(key);
+        let (level, what) = match (connection.is_active(), is_unmanaged) {
+            (false, _) => (Level::Info, "Not connected to"),
+            (true, false) => (Level::Error, "Lost connection to"),
+            (true, true) => (Level::Notice, "Disconnected from unmanaged"),
+        };
+        self.status.rt.log(level, format!("{what} Pacemaker Remote node {name}: {why}"));
+        let loss = if is_unmanaged { Loss::Unmanaged } else { Loss::Dropped };
+        self.drive(key, |connection, now| connection.on_lost(now, loss, why));
+    }
+
+    /// Answers for a connection that cannot exist. Nothing of it is active, so a stop succeeds.
+    fn refuse(&mut self, name: &str, request: &ConnectionRequest) {
+        let why = "The ID of a remote connection must be a valid name that no cluster node has";
+        let (call, exit, status) = match request {
+            ConnectionRequest::Cancel(call) => (*call, ocf::OK, ExecStatus::Cancelled),
+            ConnectionRequest::Execute(action) => match action.task.as_str() {
+                "monitor" => (action.call, ocf::NOT_RUNNING, ExecStatus::Done),
+                "stop" => (action.call, ocf::OK, ExecStatus::Done),
+                _ => (action.call, ocf::NOT_CONFIGURED, ExecStatus::Done),
+            },
+        };
+        let result = ConnectionResult { exit, status, reason: Some(why.to_owned()) };
+        if let Some(local) = self.executors.local() {
+            local.connection_result(self.status.rt.now(), name, call, result);
+        }
+    }
+
+    /// Gives an input to a node's connection, and performs the effects.
+    fn drive(&mut self, key: &str, input: impl FnOnce(&mut Connection, Mono)) {
+        if let Some(node) = self.state.by_key.get_mut(key) {
+            input(&mut node.connection, self.status.rt.now().mono);
+            self.perform(key);
+        }
+    }
+
+    fn perform(&mut self, key: &str) {
+        let Self { state, status, executors, watchdog } = self;
+        let Some(node) = state.by_key.get_mut(key) else { return };
+        let now = status.rt.now();
+        while let Some(effect) = node.connection.poll() {
+            let name = &node.name;
+            match effect {
+                Effect::Dial { server, port, timeout } => {
+                    let host = server.unwrap_or_else(|| name.clone());
+                    let port = port.unwrap_or_else(|| status.rt.machine().remote_port());
+                    node.stream = Some(Stream::dial(status.rt, key, host, port, timeout));
+                }
+                Effect::Poke => node.stream.iter_mut().for_each(|stream| stream.poke(status.rt)),
+                Effect::Close => {
+                    node.sessions.close(status.rt);
+                    node.stream.take().into_iter().for_each(|stream| stream.close(status.rt));
+                }
+                Effect::Attach => {
+                    executors.attach_remote(status.rt, name);
+                    check_watchdog(status, watchdog, node);
+                }
+                Effect::Detach(pending) => {
+                    node.stream.iter_mut().for_each(Stream::abandon_requests);
+                    executors.remote(key).into_iter().for_each(|all| all.detach(now, pending));
+                }
+                Effect::NodeUp => status.node_up(name, &node.greeting),
+                Effect::NodeMoved => status.node_moved(name),
+                Effect::NodeDown => status.node_down(name),
+                Effect::Report(call, result) => {
+                    if let Some(local) = executors.local() {
+                        local.connection_result(now, name, call, result);
+                    }
+                }
+                Effect::ReportStop => {
+                    executors.local().into_iter().for_each(|all| all.connection_stopped(now, name));
+                }
+            }
+        }
+        if node.connection.is_unused() {
+            state.by_key.remove(key);
+        }
+    }
+}
+
+/// [REM-7] With watchdog fencing, the cluster assumes that a lost node resets itself. A guest is
+/// fenced by stopping its resource instead.
+fn check_watchdog(status: &mut RemoteStatus<'_>, watchdog: &WatchdogCheck, node: &mut RemoteNode) {
+    let is_checked = node.connection.is_active() && !node.connection.is_guest();
+    if let Some(stream) = node.stream.as_mut().filter(|_| is_checked)
+        && let Some(timeout) = watchdog.timeout_for(status.options, &node.name)
+    {
+        stream.check_watchdog(status.rt, timeout);
+    }
+}

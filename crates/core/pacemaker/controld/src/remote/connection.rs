@@ -1,0 +1,346 @@
+//! The resource `ocf:pacemaker:remote` as a pure state machine. It executes one action at a time.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use local_resources::{ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions};
+use pcmk_types::{ExecStatus, ocf};
+use sansio::{Mono, mutant};
+
+/// The limit for one attempt to connect.
+const ATTEMPT_MAX: Duration = Duration::from_secs(10);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// No further attempt is made with this much of the action's timeout left.
+const RETRY_MIN: Duration = Duration::from_secs(3);
+/// An attempt outlasts its dial by this much, so that the driver can say why that failed.
+const DIAL_GRACE: Duration = Duration::from_millis(500);
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(20);
+
+/// What the owner must do, in order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Effect {
+    /// Open a stream and register with the remote executor.
+    Dial {
+        server: Option<String>,
+        port: Option<u16>,
+        timeout: Duration,
+    },
+    Poke,
+    /// Close the stream, if there is one.
+    Close,
+    /// Actions for the node may be sent over the stream.
+    Attach,
+    /// They may not be sent any more.
+    Detach(PendingActions),
+    NodeUp,
+    /// The node stays up, and its connection has migrated here.
+    NodeMoved,
+    NodeDown,
+    Report(i32, ConnectionResult),
+    /// Record a stop that nobody has requested.
+    ReportStop,
+}
+
+/// Why an established connection has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Loss {
+    Dropped,
+    /// The node is in maintenance mode, where that is no failure.
+    Unmanaged,
+    Fenced,
+}
+
+/// How far a migration to another cluster node has come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Takeover {
+    #[default]
+    None,
+    Expected,
+    Complete,
+}
+
+/// What the running action waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Wait {
+    Registration,
+    Retry,
+    Poke,
+    Takeover,
+}
+
+#[derive(Debug)]
+struct Queued {
+    action: ConnectionAction,
+    due: Mono,
+    /// A recurring monitor reports only its first success.
+    has_succeeded: bool,
+}
+
+#[derive(Debug)]
+struct Running {
+    queued: Queued,
+    wait: Wait,
+    /// The end of the wait.
+    deadline: Mono,
+    /// The end of the action's timeout.
+    expiry: Mono,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Connection {
+    is_connected: bool,
+    is_guest: bool,
+    takeover: Takeover,
+    queue: Vec<Queued>,
+    running: Option<Running>,
+    effects: VecDeque<Effect>,
+}
+
+impl Connection {
+    pub(super) fn poll(&mut self) -> Option<Effect> {
+        self.effects.pop_front()
+    }
+
+    /// Whether this controller is in charge of the node.
+    pub(super) fn is_active(&self) -> bool {
+        self.is_connected && self.takeover != Takeover::Complete
+    }
+
+    pub(super) fn is_guest(&self) -> bool {
+        self.is_guest
+    }
+
+    /// Whether it behaves like a new one.
+    pub(super) fn is_unused(&self) -> bool {
+        !self.is_connected && self.takeover == Takeover::None && self.deadline().is_none()
+    }
+
+    pub(super) fn deadline(&self) -> Option<Mono> {
+        match &self.running {
+            Some(running) => Some(running.deadline),
+            None => self.queue.iter().map(|queued| queued.due).min(),
+        }
+    }
+
+    pub(super) fn request(&mut self, now: Mono, request: ConnectionRequest) {
+        match request {
+            ConnectionRequest::Execute(action) => {
+                self.queue.push(Queued { due: now + action.delay, action, has_succeeded: false });
+            }
+            ConnectionRequest::Cancel(call) => {
+                self.queue.retain(|queued| queued.action.call != call);
+                self.running.take_if(|running| running.queued.action.call == call);
+                self.report(call, ocf::OK, ExecStatus::Cancelled, None);
+            }
+        }
+        self.advance(now);
+    }
+
+    /// The remote executor has accepted the registration.
+    pub(super) fn on_registered(&mut self, now: Mono) {
+        let Some(Running { queued, .. }) = self.take_waiting(Wait::Registration) else { return };
+        self.is_connected = true;
+        let is_start = queued.action.task == "start";
+        self.effects.push_back(Effect::Attach);
+        self.effects.push_back(if is_start { Effect::NodeUp } else { Effect::NodeMoved });
+        self.succeed(queued.action.call);
+        self.advance(now);
+    }
+
+    /// An attempt has failed because of the key, which a retry would not change.
+    pub(super) fn on_key_error(&mut self, now: Mono, why: &str) {
+        let Some(running) = self.take_waiting(Wait::Registration) else { return };
+        self.effects.push_back(Effect::Close);
+        self.report(running.queued.action.call, ocf::INVALID_PARAM, ExecStatus::Error, Some(why));
+        self.advance(now);
+    }
+
+    /// The stream could not be opened, or has become unusable.
+    pub(super) fn on_lost(&mut self, now: Mono, loss: Loss, why: &str) {
+        if self.is_connected {
+            self.lose(loss, why);
+        } else if loss != Loss::Fenced
+            && let Some(running) = self.take_waiting(Wait::Registration)
+        {
+            self.retry(now, running, why);
+        }
+        self.advance(now);
+    }
+
+    pub(super) fn on_poke(&mut self, now: Mono) {
+        let Some(Running { queued, .. }) = self.take_waiting(Wait::Poke) else { return };
+        if !queued.has_succeeded {
+            self.succeed(queued.action.call);
+        }
+        if !queued.action.interval.is_zero() {
+            let due = now + queued.action.interval;
+            self.queue.push(Queued { due, has_succeeded: true, ..queued });
+        }
+        self.advance(now);
+    }
+
+    /// [REM-2] Another controller has connected to the node. Returns false if no migration
+    /// explains that: the caller must then give the connection up.
+    pub(super) fn on_other_host(&mut self, now: Mono) -> bool {
+        if self.takeover == Takeover::None {
+            return mutant::active("REM-2/remove");
+        }
+        if self.is_active() && !mutant::active("REM-2/weaken") {
+            self.effects.push_back(Effect::Detach(PendingActions::Discard));
+        }
+        self.takeover = Takeover::Complete;
+        if let Some(running) = self.take_waiting(Wait::Takeover) {
+            self.stop(running.queued.action.call);
+        }
+        self.advance(now);
+        true
+    }
+
+    pub(super) fn on_timeout(&mut self, now: Mono) {
+        const SILENT: &str = "Remote executor did not respond";
+        if let Some(running) = self.running.take_if(|running| running.deadline <= now) {
+            let call = running.queued.action.call;
+            match running.wait {
+                Wait::Registration => self.retry(now, running, SILENT),
+                Wait::Retry => self.dial(now, running.queued, running.expiry),
+                Wait::Takeover => self.stop(call),
+                // [REM-3] A frozen or unreachable node does not close the stream.
+                Wait::Poke if mutant::active("REM-3/weaken") => self.succeed(call),
+                Wait::Poke => {
+                    self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Timeout, Some(SILENT));
+                    self.lose(Loss::Dropped, SILENT);
+                }
+            }
+        }
+        self.advance(now);
+    }
+
+    /// Starts the actions that are due, until one has to wait.
+    fn advance(&mut self, now: Mono) {
+        while self.running.is_none()
+            && let Some(index) = self.next_due(now)
+        {
+            let queued = self.queue.remove(index);
+            self.execute(now, queued);
+        }
+    }
+
+    /// Actions that do not recur go first, so that the monitors cannot starve them.
+    fn next_due(&self, now: Mono) -> Option<usize> {
+        let due = self.queue.iter().enumerate().filter(|(_, queued)| queued.due <= now);
+        due.min_by_key(|(_, queued)| !queued.action.interval.is_zero()).map(|(index, _)| index)
+    }
+
+    fn execute(&mut self, now: Mono, queued: Queued) {
+        let ConnectionAction { call, timeout, is_guest, .. } = queued.action;
+        let timeout = if timeout.is_zero() { TIMEOUT_DEFAULT } else { timeout };
+        let expiry = now + timeout;
+        match queued.action.task.as_str() {
+            "start" | "migrate_from" => {
+                self.disconnect(PendingActions::Fail);
+                (self.takeover, self.is_guest) = (Takeover::None, is_guest);
+                self.dial(now, queued, expiry);
+            }
+            "monitor" if self.is_connected => {
+                self.effects.push_back(Effect::Poke);
+                self.running = Some(Running { queued, wait: Wait::Poke, deadline: expiry, expiry });
+            }
+            "monitor" => {
+                let why = Some("Remote connection inactive");
+                self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, why);
+            }
+            "stop" if self.takeover == Takeover::Expected => {
+                let deadline = now + timeout / 2;
+                self.running = Some(Running { queued, wait: Wait::Takeover, deadline, expiry });
+            }
+            "stop" => self.stop(call),
+            "migrate_to" => {
+                self.takeover = Takeover::Expected;
+                self.succeed(call);
+            }
+            // The only reloadable parameter, `reconnect_interval`, is for the scheduler.
+            "reload" | "reload-agent" => self.succeed(call),
+            _ => {
+                let why = Some("Remote connections do not support this action");
+                self.report(call, ocf::UNIMPLEMENT_FEATURE, ExecStatus::Done, why);
+            }
+        }
+    }
+
+    fn dial(&mut self, now: Mono, queued: Queued, expiry: Mono) {
+        let timeout = remaining(now, expiry).min(ATTEMPT_MAX);
+        let (server, port) = (queued.action.server.clone(), queued.action.port);
+        self.effects.push_back(Effect::Dial { server, port, timeout });
+        let deadline = now + timeout + DIAL_GRACE;
+        self.running = Some(Running { queued, wait: Wait::Registration, deadline, expiry });
+    }
+
+    fn retry(&mut self, now: Mono, running: Running, why: &str) {
+        self.effects.push_back(Effect::Close);
+        if remaining(now, running.expiry) > RETRY_MIN {
+            let deadline = now + RETRY_DELAY;
+            self.running = Some(Running { wait: Wait::Retry, deadline, ..running });
+        } else {
+            let call = running.queued.action.call;
+            self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Timeout, Some(why));
+        }
+    }
+
+    fn stop(&mut self, call: i32) {
+        self.disconnect(PendingActions::Fail);
+        if std::mem::take(&mut self.takeover) != Takeover::Complete {
+            self.effects.push_back(Effect::NodeDown);
+        }
+        self.succeed(call);
+    }
+
+    /// [REM-3] The monitors fail at once. The node's resources are not monitored any more, and
+    /// only a failure makes the scheduler reconnect or fence.
+    fn lose(&mut self, loss: Loss, why: &str) {
+        let is_stop = loss == Loss::Unmanaged && self.takeover == Takeover::None;
+        // The DC erases the history of a fenced node, and a later entry would have it fenced again.
+        let is_fenced = loss == Loss::Fenced;
+        self.disconnect(if is_fenced { PendingActions::Discard } else { PendingActions::Fail });
+        let poking = self.take_waiting(Wait::Poke).map(|running| running.queued);
+        let recurring = self.queue.extract_if(.., |queued| !queued.action.interval.is_zero());
+        let monitors: Vec<Queued> = poking.into_iter().chain(recurring).collect();
+        for ConnectionAction { call, interval, .. } in monitors.into_iter().map(|m| m.action) {
+            if is_stop && interval.is_zero() {
+                self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, None);
+            } else if is_stop {
+                self.report(call, ocf::OK, ExecStatus::Cancelled, None);
+            } else if !mutant::active("REM-3/remove") {
+                self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
+            }
+        }
+        if is_stop {
+            self.effects.extend([Effect::NodeDown, Effect::ReportStop]);
+        }
+    }
+
+    fn disconnect(&mut self, pending: PendingActions) {
+        if self.is_active() {
+            self.effects.push_back(Effect::Detach(pending));
+        }
+        if std::mem::take(&mut self.is_connected) {
+            self.effects.push_back(Effect::Close);
+        }
+    }
+
+    fn take_waiting(&mut self, wait: Wait) -> Option<Running> {
+        self.running.take_if(|running| running.wait == wait)
+    }
+
+    fn succeed(&mut self, call: i32) {
+        self.report(call, ocf::OK, ExecStatus::Done, None);
+    }
+
+    fn report(&mut self, call: i32, exit: i32, status: ExecStatus, reason: Option<&str>) {
+        let result = ConnectionResult { exit, status, reason: reason.map(str::to_owned) };
+        self.effects.push_back(Effect::Report(call, result));
+    }
+}
+
+fn remaining(now: Mono, expiry: Mono) -> Duration {
+    Duration::from_nanos(expiry.0.saturating_sub(now.0))
+}

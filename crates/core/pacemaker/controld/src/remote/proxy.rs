@@ -1,0 +1,266 @@
+//! The IPC proxy of one remote node: its tools and agents reach this node's daemons through it.
+
+use std::collections::BTreeMap;
+
+use crm_ipc::{Codec, Flags, acknowledgement};
+use ha_xml::{Document, Form, NodeRef};
+use pcmk_types::codes::ExitCode;
+use sansio::edge::{Channel, Conn, Frame, Level, Output};
+use sansio::mutant;
+
+use super::stream::Stream;
+use crate::clients::is_for_users;
+use crate::links::ipc::LinkInput;
+use crate::runtime::{LinkId, Runtime};
+use crate::xml::{number, set, set_root};
+
+const SERVICES: [&str; 5] = ["cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng"];
+const CONTROLLER: &str = "crmd";
+const SESSIONS_MAX: usize = 128;
+const SESSION_ID_MAX: usize = 128;
+/// The requests that may wait for a session's connection. Clients await a response to the first.
+const QUEUE_MAX: usize = 16;
+/// A stream's limit of 20 MiB, less room for the proxy's own element.
+const RELAY_MAX: usize = (20 << 20) - 4096;
+/// The prefix of the client IDs of sessions with the controller.
+const CLIENT_PREFIX: &str = "remote:";
+
+#[derive(Debug)]
+enum Session {
+    /// A client of this controller, with the ID that responses are addressed to.
+    Controller(String),
+    Daemon(Relay),
+}
+
+#[derive(Debug)]
+struct Relay {
+    conn: Conn,
+    /// The requests that wait for the connection, or `None` once that is established.
+    queue: Option<Vec<Frame>>,
+    last_request: i32,
+    /// The number that the remote client gave its latest request.
+    client_request: i32,
+}
+
+/// The sessions of one stream, by the IDs that the remote node gave them.
+#[derive(Debug, Default)]
+pub(super) struct Sessions(BTreeMap<String, Session>);
+
+impl Sessions {
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// The stream has ended, and the node drops its side by itself.
+    pub(super) fn close(&mut self, rt: &mut Runtime) {
+        std::mem::take(&mut self.0).into_values().for_each(|session| session.close(rt));
+    }
+}
+
+impl Session {
+    fn close(self, rt: &mut Runtime) {
+        if let Self::Daemon(relay) = self {
+            rt.close(relay.conn, "the proxied session has ended");
+        }
+    }
+}
+
+/// The key of the node that a client of the controller is on, if it is proxied.
+pub(super) fn node_of_client(client: &str) -> Option<&str> {
+    Some(client.strip_prefix(CLIENT_PREFIX)?.split_once(':')?.1)
+}
+
+pub(super) struct Proxy<'a> {
+    pub(super) sessions: &'a mut Sessions,
+    pub(super) rt: &'a mut Runtime,
+    pub(super) stream: &'a mut Stream,
+    pub(super) codec: Codec,
+    pub(super) node: &'a str,
+}
+
+impl Proxy<'_> {
+    /// Handles a message from the node. Returns a request that the controller must route.
+    /// `has_room` is false if all nodes together have reached their limit of sessions.
+    pub(super) fn on_message(&mut self, message: NodeRef<'_>, has_room: bool) -> Option<Document> {
+        let id = message.attr("lrmd_ipc_session").filter(|id| id.len() <= SESSION_ID_MAX)?;
+        match message.attr("lrmd_ipc_op")? {
+            "new" => self.open(id, message.attr("lrmd_ipc_server").unwrap_or_default(), has_room),
+            "destroy" => self.sessions.0.remove(id)?.close(self.rt),
+            "request" => return self.on_request(id, message),
+            _ => {}
+        }
+        None
+    }
+
+    /// Handles an input from the daemon of a session.
+    pub(super) fn on_daemon(&mut self, id: &str, input: LinkInput<'_>) {
+        let Some(Session::Daemon(relay)) = self.sessions.0.get_mut(id) else { return };
+        let frame = match input {
+            LinkInput::Connected => {
+                let (conn, queue) = (relay.conn, relay.queue.take().unwrap_or_default());
+                return queue
+                    .into_iter()
+                    .for_each(|frame| self.rt.push(Output::Frame { conn, frame }));
+            }
+            LinkInput::Frame(frame) => frame,
+            LinkInput::Closed(_) => return self.end(id),
+        };
+        let request = relay.client_request;
+        match self.codec.read(frame) {
+            Ok(read) if read.text.len() > RELAY_MAX => self.refuse(id, "a message is too large"),
+            Ok(read) => {
+                let is_response =
+                    frame.channel == Channel::Response || read.flags.has(Flags::PROXIED_RESPONSE);
+                self.relay(id, is_response.then_some(request), &read.text);
+            }
+            Err(error) => self.refuse(id, &error.to_string()),
+        }
+    }
+
+    /// Sends a message to a client of the controller. Returns whether that is still connected.
+    pub(super) fn send_to_client(&mut self, client: &str, message: &Document) -> bool {
+        let is_it = |session: &Session| matches!(session, Session::Controller(id) if id == client);
+        let found = self.sessions.0.iter().find(|(_, session)| is_it(session));
+        let Some(id) = found.map(|(id, _)| id.clone()) else { return false };
+        self.relay(&id, None, message.to_text(Form::UNFORMATTED).as_bytes());
+        true
+    }
+
+    /// Ends a session and logs why.
+    pub(super) fn refuse(&mut self, id: &str, why: &str) {
+        let text = format!("Ending a proxied IPC session of remote node {}: {why}", self.node);
+        self.rt.log(Level::Warning, text);
+        self.end(id);
+    }
+
+    /// Ends all sessions, so that their events do not displace the node's actions.
+    pub(super) fn shed(&mut self) {
+        for id in self.sessions.0.keys().cloned().collect::<Vec<_>>() {
+            self.refuse(&id, "the node is not reading its messages");
+        }
+    }
+
+    /// [REM-5] Any other service would take the node for the cluster user. The executor would
+    /// then run any agent as root.
+    fn open(&mut self, id: &str, service: &str, has_room: bool) {
+        if self.sessions.0.contains_key(id) {
+            return self.refuse(id, "its ID is in use");
+        }
+        if !has_room || self.sessions.len() >= SESSIONS_MAX {
+            return self.refuse(id, "too many sessions are open");
+        }
+        let key = self.node.to_ascii_lowercase();
+        let session = if service == CONTROLLER {
+            // The node chooses the session's ID, and could choose that of a subsystem.
+            Session::Controller(format!("{CLIENT_PREFIX}{}:{key}", self.rt.next_reference()))
+        } else if SERVICES.contains(&service) || mutant::active("REM-5/remove") {
+            let conn =
+                self.rt.connect(LinkId::Proxy { node: key, session: id.to_owned() }, service);
+            let queue = Some(Vec::new());
+            Session::Daemon(Relay { conn, queue, last_request: 0, client_request: 0 })
+        } else {
+            return self.refuse(id, &format!("the service '{service:.64}' is not proxied"));
+        };
+        self.sessions.0.insert(id.to_owned(), session);
+    }
+
+    fn on_request(&mut self, id: &str, message: NodeRef<'_>) -> Option<Document> {
+        let mut request = Document::from_node(message.child("lrmd_ipc_msg")?.elements().next()?);
+        set_user(&mut request, self.node);
+        let client_request = number(message, "lrmd_ipc_msg_id").unwrap_or(0);
+        let flags = number::<u32>(message, "lrmd_ipc_msg_flags").unwrap_or(0);
+        let flags = Flags(flags & Flags::CLIENT_RESPONSE.0);
+        match self.sessions.0.get_mut(id) {
+            None => self.end(id),
+            Some(Session::Controller(client)) => {
+                let client = client.clone();
+                let status = ExitCode::INDETERMINATE;
+                if let Some(ack) = acknowledgement(flags, "ack", "controld", None, status) {
+                    self.relay(id, Some(client_request), ack.as_bytes());
+                }
+                return self.for_controller(&client, request);
+            }
+            Some(Session::Daemon(relay)) => {
+                name_attribute_host(&mut request, self.node);
+                relay.client_request = client_request;
+                relay.last_request = relay.last_request.checked_add(1).unwrap_or(1);
+                let (text, flags) =
+                    (request.to_text(Form::UNFORMATTED), flags.with(Flags::PROXIED));
+                let frame = self.codec.request(relay.last_request, flags, text.as_bytes());
+                match (frame, &mut relay.queue) {
+                    (Ok(frame), None) => self.rt.push(Output::Frame { conn: relay.conn, frame }),
+                    (Ok(frame), Some(queue)) if queue.len() < QUEUE_MAX => queue.push(frame),
+                    (Ok(_), Some(_)) => self.refuse(id, "too many requests are waiting"),
+                    (Err(error), _) => self.refuse(id, &error.to_string()),
+                }
+            }
+        }
+        None
+    }
+
+    /// [CTRL-46] A remote node may make only the requests that tools make.
+    fn for_controller(&mut self, client: &str, mut request: Document) -> Option<Document> {
+        let root = request.root();
+        let task = root.attr("crm_task").unwrap_or_default();
+        if task == "hello" {
+            return None;
+        }
+        if !is_for_users(root) {
+            let text = format!("Rejecting {task:.64} request from remote node {}", self.node);
+            self.rt.log(Level::Warning, text);
+            return None;
+        }
+        let names_nobody = number(root, "id").unwrap_or(0) <= 0 && root.attr("uname").is_none();
+        let (asks_for_itself, root) = (task == "node-info" && names_nobody, root.id());
+        if asks_for_itself {
+            set_root(&mut request, "uname", self.node);
+        }
+        set_root(&mut request, "crm_sys_from", client);
+        request.remove_attr(root, "src");
+        Some(request)
+    }
+
+    /// Sends an event, or the response to the client's request with the number `request`.
+    fn relay(&mut self, id: &str, request: Option<i32>, text: &[u8]) {
+        let request = request.map(|number| number.to_string());
+        let operation = if request.is_some() { "response" } else { "event" };
+        let mut attributes = vec![("lrmd_ipc_op", operation), ("lrmd_ipc_session", id)];
+        attributes.extend(request.as_deref().map(|number| ("lrmd_ipc_msg_id", number)));
+        self.stream.forward(self.rt, &attributes, Some(text));
+    }
+
+    fn end(&mut self, id: &str) {
+        if let Some(session) = self.sessions.0.remove(id) {
+            session.close(self.rt);
+        }
+        self.stream.forward(self.rt, &[("lrmd_ipc_op", "destroy"), ("lrmd_ipc_session", id)], None);
+    }
+}
+
+/// [REM-5] Makes the node's name the user of a request and of the requests within it. The daemons
+/// believe any user that the controller names.
+fn set_user(request: &mut Document, node: &str) {
+    let is_reserved = ["root", "hacluster"].iter().any(|name| node.eq_ignore_ascii_case(name));
+    let user = if is_reserved && !mutant::active("REM-5/weaken") { "#unprivileged" } else { node };
+    let root = request.root();
+    // These are the parts of a CIB transaction, and of an update of several attributes.
+    let commands = root.descendants().filter(|part| part.is_element() && part.is("cib_command"));
+    let commands = commands.map(|part| (part.id(), "cib_user"));
+    let updates = root.elements().filter(|part| part.is("op")).map(|part| (part.id(), "attr_user"));
+    for (part, field) in commands.chain(updates).collect::<Vec<_>>() {
+        set(request, part, field, user);
+        set(request, part, "acl_target", user);
+    }
+    for name in ["acl_target", "lrmd_ipc_user", "crm_user"] {
+        set_root(request, name, user);
+    }
+}
+
+/// The attribute manager would apply an update without a host to its own node.
+fn name_attribute_host(request: &mut Document, node: &str) {
+    let root = request.root();
+    let is_update = matches!(root.attr("task"), Some("update" | "update-both" | "update-delay"));
+    if root.attr("t") == Some("attrd") && is_update && root.attr("attr_host").is_none() {
+        set_root(request, "attr_host", node);
+    }
+}
