@@ -15,9 +15,9 @@
 use std::time::Duration;
 
 use cib::{CallOptions, Operation};
-use cib_session::{Call, Event, Routed, Session};
 use crm_ipc::Codec;
 use observe::Node;
+use pcmk_proto::cib::session::{Call, Event, Routed, Session};
 use pcmk_types::FeatureSet;
 use sansio::edge::{self, Input, Output};
 use sansio::{

@@ -9,8 +9,8 @@
 use std::collections::BTreeMap;
 
 use cib::{CallOptions, Operation};
-use cib_session::Call;
 use crm_ipc::Text;
+use pcmk_proto::cib::session::Call;
 use pcmk_types::codes::{ExitCode, LegacyCode};
 use sansio::Now;
 use sansio::edge::{Conn, Level};

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use alerts::{Alert, Event, Moment, Order, ZoneName, orders, unpack};
 use cib::{CallOptions, Operation};
-use cib_session::Call;
 use crm_ipc::{Codec, Flags};
 use execd::Text;
 use ha_time::{Here, Time};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::session::Call;
 use rules::{Facts, Findings};
 use sansio::edge::{Conn, Frame, Level, Output};
 use sansio::{Mono, Now};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use cib_session::{Event as CibEvent, Session};
 use cpg_client::{Cluster, Event};
 use crm_ipc::Clients;
 use ha_types::Node;
+use pcmk_proto::cib::session::{Event as CibEvent, Routed, Session};
 use pcmk_types::FeatureSet;
 use sansio::edge::{self, Daemon, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Outbox};
@@ -165,8 +165,8 @@ impl Attrs {
         loop {
             if let Some(output) = self.cib.poll_output() {
                 match output.route() {
-                    cib_session::Routed::Output(output) => self.out.push(output),
-                    cib_session::Routed::Event(event) => self.cib_event(now, event),
+                    Routed::Output(output) => self.out.push(output),
+                    Routed::Event(event) => self.cib_event(now, event),
                 }
             } else if let Some(output) = self.cluster.poll_output() {
                 match output.route() {

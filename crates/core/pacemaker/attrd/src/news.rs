@@ -1,8 +1,8 @@
 //! What happens to the CIB without us.
 
 use cib::{CallOptions, Operation};
-use cib_session::Call;
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::session::Call;
 use pcmk_types::FeatureSet;
 use sansio::Now;
 use sansio::edge;

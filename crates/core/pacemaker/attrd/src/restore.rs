@@ -5,10 +5,10 @@
 //! joins the group, and then sends them as ordinary updates, which any writer accepts.
 
 use cib::{CallOptions, Operation};
-use cib_session::Call;
 use ha_types::Node;
 use ha_xml::{Document, NodeRef};
 use messages::Destination;
+use pcmk_proto::cib::session::Call;
 use sansio::Now;
 use sansio::edge::Level;
 

@@ -9,8 +9,8 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use cib::{CallOptions, Operation};
-use cib_session::Call;
 use ha_xml::{Document, Form};
+use pcmk_proto::cib::session::Call;
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;

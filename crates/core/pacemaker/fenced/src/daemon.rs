@@ -8,10 +8,10 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cib_copy::CibCopy;
 use cpg_client::{Cluster, Event, Routed, SendError};
 use crm_ipc::{Clients, Users};
 use messages::{Destination, Kind, PeerEvent, Received};
+use pcmk_proto::cib::copy::{self, CibCopy};
 use sansio::edge::{Conn, Daemon, Input, Level, Output};
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox};
 
@@ -116,8 +116,8 @@ impl Fencer {
                 }
             } else if let Some(output) = self.cib.as_mut().and_then(|cib| cib.poll_output(now)) {
                 match output {
-                    cib_copy::Routed::Output(output) => self.out.push(output),
-                    cib_copy::Routed::Event(event) => self.cib_event(&event),
+                    copy::Routed::Output(output) => self.out.push(output),
+                    copy::Routed::Event(event) => self.cib_event(&event),
                 }
             } else if let Some(deed) = self.engine.as_mut().and_then(Engine::poll) {
                 self.carry_out(now, deed);
@@ -269,8 +269,8 @@ impl Fencer {
         }
     }
 
-    fn cib_event(&mut self, event: &cib_copy::Event) {
-        if matches!(event, cib_copy::Event::Changed { configuration: true }) {
+    fn cib_event(&mut self, event: &copy::Event) {
+        if matches!(event, copy::Event::Changed { configuration: true }) {
             self.changed = true;
         }
     }

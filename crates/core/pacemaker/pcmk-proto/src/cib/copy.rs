@@ -1,7 +1,7 @@
 //! A daemon's own copy of the CIB.
 //!
 //! Owned by the daemon's core, which hands it what comes in ([`CibCopy::take`]) and
-//! drains what it wants done ([`CibCopy::poll_output`]). Over a [`cib_session::Session`]
+//! drains what it wants done ([`CibCopy::poll_output`]). Over a [`Session`]
 //! it fetches the whole document and applies each patch that it is told of; one that
 //! does not fit makes it fetch the whole again.
 //!
@@ -22,14 +22,13 @@ mod tests;
 use std::collections::VecDeque;
 
 use cib::{CallOptions, Operation};
-use cib_session::{Call, Session};
 use crm_ipc::Codec;
 use ha_xml::patchset::{self, Check, PatchError};
 use ha_xml::{Document, NodeRef};
 use sansio::edge::{self, Conn, Level};
 use sansio::{Mono, Now};
 
-pub use cib_session::CONNS;
+use super::session::{self, Call, Session};
 
 /// So many tries to connect are made in silence: the CIB manager may be starting, too.
 const PATIENCE: u32 = 5;
@@ -55,7 +54,7 @@ pub enum Routed<J> {
     Event(Event),
 }
 
-/// The copy. See the crate's header.
+/// The copy. See the module's header.
 #[derive(Clone, Debug)]
 pub struct CibCopy {
     session: Session,
@@ -74,7 +73,7 @@ enum Said {
 
 impl CibCopy {
     /// Nothing is said until [`CibCopy::start`]. `name` is the client's; it uses
-    /// [`CONNS`] numbers of connections from `first_conn` on.
+    /// [`session::CONNS`] numbers of connections from `first_conn` on.
     pub fn new(codec: Codec, name: &'static str, first_conn: u64) -> Self {
         Self {
             session: Session::new(codec, name, &["cib_diff_notify"], first_conn),
@@ -126,28 +125,28 @@ impl CibCopy {
                 });
             }
             match self.session.poll_output()?.route() {
-                cib_session::Routed::Output(output) => return Some(Routed::Output(output)),
-                cib_session::Routed::Event(event) => self.event(now, event),
+                session::Routed::Output(output) => return Some(Routed::Output(output)),
+                session::Routed::Event(event) => self.event(now, event),
             }
         }
     }
 
-    fn event(&mut self, now: Now, event: cib_session::Event) {
+    fn event(&mut self, now: Now, event: session::Event) {
         match event {
-            cib_session::Event::Ready => self.fetch(now),
-            cib_session::Event::Notice(notice) => self.notified(now, notice.root()),
-            cib_session::Event::Answer { call, rc, message } if self.fetching == Some(call) => {
+            session::Event::Ready => self.fetch(now),
+            session::Event::Notice(notice) => self.notified(now, notice.root()),
+            session::Event::Answer { call, rc, message } if self.fetching == Some(call) => {
                 self.fetching = None;
                 self.fetched(rc, message.as_ref().map(Document::root));
             }
-            cib_session::Event::Answer { .. } => {}
-            cib_session::Event::Lost { why } => {
+            session::Event::Answer { .. } => {}
+            session::Event::Lost { why } => {
                 self.fetching = None;
                 let text = format!("Lost connection to the CIB manager ({why}), reconnecting");
                 self.log(Level::Error, text);
                 self.out.push_back(Said::Event(Event::Lost));
             }
-            cib_session::Event::Unreachable { attempts, why } => {
+            session::Event::Unreachable { attempts, why } => {
                 if attempts.is_multiple_of(PATIENCE) {
                     let text = format!("Could not connect to the CIB manager (will retry): {why}");
                     self.log(Level::Warning, text);

@@ -167,7 +167,7 @@ enum State {
     Ready,
 }
 
-/// The conversation. See the crate's header.
+/// The conversation. See the module's header.
 #[derive(Clone, Debug)]
 pub struct Session {
     codec: Codec,

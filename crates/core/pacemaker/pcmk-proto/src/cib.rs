@@ -1,0 +1,4 @@
+//! The client of the CIB manager.
+
+pub mod copy;
+pub mod session;

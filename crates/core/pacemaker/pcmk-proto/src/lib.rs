@@ -1,0 +1,3 @@
+//! Clients of Pacemaker's daemons.
+
+pub mod cib;
