@@ -13,8 +13,8 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use agent_metadata::standard::Places;
 use execd::Executor;
-use execd::standard::Places;
 use host::privileges::Role;
 use host::{Made, Service};
 use pcmk_daemon::{Arguments, Environment, Started};
@@ -47,7 +47,7 @@ fn serve(given: &Arguments) -> ExitCode {
             "Could not create resource agent temporary directory {AGENTS_STATE}: {why}"
         ));
     }
-    let user = match (pcmk_ipc::service(execd::SERVICE), ClusterUser::find()) {
+    let user = match (pcmk_ipc::service(pcmk_proto::executor::SERVICE), ClusterUser::find()) {
         (Ok((config, rule)), Ok(user)) => {
             process.services.push(Service { config, rule, waits_for_ready: true });
             user

@@ -40,12 +40,12 @@ fn serve(given: &Arguments) -> ExitCode {
     let Started { config: mut process, warnings } =
         pcmk_daemon::start(Role::Fenced, &environment, &given.logs);
     process.recorder = pcmk_daemon::recorder();
-    if pcmk_ipc::Client::connect(fenced::SERVICE).is_ok() {
+    if pcmk_ipc::Client::connect(pcmk_proto::fencer::SERVICE).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
         host::say_once(&process, "main", &[(Level::Error, &why)]);
         return ExitCode::SUCCESS;
     }
-    let made = pcmk_ipc::service(fenced::SERVICE)
+    let made = pcmk_ipc::service(pcmk_proto::fencer::SERVICE)
         .and_then(|(service, rule)| Ok((service, rule, ClusterUser::find()?, seed()?)));
     let (user, seed) = match made {
         Ok((config, rule, user, seed)) => {

@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use agent_metadata::lsb;
-use execd::standard::{Agent, Places, Standard};
+use agent_metadata::standard::{Agent, Places, Standard};
 use pcmk_types::ocf;
 use sansio::edge::ChildEvent;
 

@@ -23,12 +23,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use agent_metadata::standard::Places;
 use attrd::Attrs;
 use based::Based;
 use controld::Controller;
 use crm_ipc::{Codec, Users};
 use execd::Executor;
-use execd::standard::Places;
 use fenced::Fencer;
 use fenced::engine::Settings;
 use messages::Kind;
@@ -56,8 +56,16 @@ const DAEMONS: &[DaemonSpec] = &[
         datagrams: true,
     },
     DaemonSpec { name: "pacemaker-based", services: &based::SERVICES, datagrams: false },
-    DaemonSpec { name: "pacemaker-fenced", services: &[fenced::SERVICE], datagrams: false },
-    DaemonSpec { name: "pacemaker-execd", services: &[execd::SERVICE], datagrams: false },
+    DaemonSpec {
+        name: "pacemaker-fenced",
+        services: &[pcmk_proto::fencer::SERVICE],
+        datagrams: false,
+    },
+    DaemonSpec {
+        name: "pacemaker-execd",
+        services: &[pcmk_proto::executor::SERVICE],
+        datagrams: false,
+    },
     DaemonSpec { name: "pacemaker-attrd", services: &[attrd::SERVICE], datagrams: false },
     DaemonSpec { name: "pacemaker-schedulerd", services: &[schedulerd::SERVICE], datagrams: false },
     DaemonSpec { name: CONTROLLER, services: &[controld::SERVICE], datagrams: false },

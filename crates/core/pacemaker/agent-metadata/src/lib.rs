@@ -7,6 +7,10 @@
 //! itself ([`mod@unit`]). What was read once is kept by agent ([`Cache`]).
 //! All metadata, also that of fence agents, is parsed by [`recover`], which tolerates broken XML.
 //!
+//! The daemons and the tools run agents in the same way: [`standard`] finds a resource agent,
+//! builds its environment and interprets its exit status, and [`fence`] builds the input of a
+//! fence agent.
+//!
 //! ```
 //! use agent_metadata::{Metadata, Standard};
 //! let text = r#"<resource-agent name="Web"><version>1.1</version>
@@ -25,9 +29,11 @@
 //! 2.1.9 (`daemons/controld/controld_metadata.c`) takes what agents say.
 
 mod cache;
+pub mod fence;
 pub mod linux_ha;
 pub mod lsb;
 mod read;
+pub mod standard;
 mod tolerant;
 pub mod unit;
 

@@ -7,10 +7,10 @@ use std::time::Duration;
 use alerts::{Alert, Event, Moment, Order, ZoneName, orders, unpack};
 use cib::{CallOptions, Operation};
 use crm_ipc::{Codec, Flags};
-use execd::Text;
 use ha_time::{Here, Time};
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::cib::session::Call;
+use pcmk_proto::xml::Text;
 use rules::{Facts, Findings};
 use sansio::edge::{Conn, Frame, Level, Output};
 use sansio::{Mono, Now};
@@ -73,7 +73,7 @@ impl Alerts {
         self.conns += 1;
         self.state = State::Connecting;
         let conn = Conn(self.first_conn + self.conns);
-        Output::Connect { conn, service: execd::SERVICE.to_owned() }
+        Output::Connect { conn, service: pcmk_proto::executor::SERVICE.to_owned() }
     }
 
     fn frame(&mut self, text: &[u8]) -> Result<Output<sansio::NoJob>, String> {

@@ -1,9 +1,8 @@
 //! What the executor is built from, and its encoding for recordings.
 
+use agent_metadata::standard::Places;
 use sansio::edge::User;
 use sansio::setup::{self, SetupError};
-
-use crate::standard::Places;
 
 /// What an executor is told at its start.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

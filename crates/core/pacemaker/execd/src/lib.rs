@@ -13,8 +13,8 @@
 //! ```
 //!
 //! The core touches no process: it says what to start ([`sansio::edge::Spawn`])
-//! and is told how it ended. `standard` knows what each standard of agents wants
-//! and what its exit statuses mean; `docs/spec/executor.md` has the rules.
+//! and is told how it ended. [`agent_metadata::standard`] knows what each standard of agents
+//! wants and what its exit statuses mean; `docs/spec/executor.md` has the rules.
 //!
 //! Sources: `daemons/execd`, `lib/services` and `lib/lrmd` of Pacemaker 2.1.9 and
 //! 2.1.5, and what Debian's 2.1.5 does when it is asked the same
@@ -23,17 +23,11 @@
 mod config;
 mod daemon;
 mod message;
-mod outcome;
 mod record;
-pub mod standard;
+mod systemd;
 
 pub use config::Config;
 pub use daemon::Executor;
-pub use message::{Data, Text};
-pub use outcome::Outcome;
-
-/// The service's name.
-pub const SERVICE: &str = "lrmd";
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[

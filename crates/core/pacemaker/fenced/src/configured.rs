@@ -1,6 +1,7 @@
 //! What the configuration says to the fencer: found out beside the loop, by the
 //! scheduler's own rules.
 
+use agent_metadata::fence::Definition;
 use ha_xml::{Document, NodeRef};
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
 use pcmk_types::score::readable_score;
@@ -9,7 +10,7 @@ use sched_model::digest::is_parameter_name;
 use sched_model::{Cluster, RscFlags, RscIdx, View};
 use scheduler::Plan;
 
-use crate::engine::{Definition, Level, Nodes, WATCHDOG};
+use crate::engine::{Level, Nodes, WATCHDOG};
 
 /// A CIB to be read.
 #[derive(Clone, Debug)]

@@ -12,13 +12,13 @@ use cpg_client::{Cluster, Event, Routed, SendError};
 use crm_ipc::{Clients, Users};
 use messages::{Destination, Kind, PeerEvent, Received};
 use pcmk_proto::cib::copy::{self, CibCopy};
+use pcmk_proto::fencer::{Message, SERVICE};
 use sansio::edge::{Conn, Daemon, Input, Level, Output};
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox};
 
 use crate::config::Config;
 use crate::configured::{Configured, Reading};
 use crate::engine::{Deed, Engine, Settings};
-use crate::message::Message;
 use clients::Session;
 
 /// Of one input: everything that waits ends, and every client is told.
@@ -181,8 +181,7 @@ impl Fencer {
                 self.members(now);
                 if matches!(event, PeerEvent::Named { .. } | PeerEvent::State { .. }) {
                     // Who has just come learns our name by any message.
-                    let poke =
-                        format!("<stonith_command t=\"{}\" st_op=\"poke\"/>", crate::SERVICE);
+                    let poke = format!("<stonith_command t=\"{}\" st_op=\"poke\"/>", SERVICE);
                     self.send_if_in(now, &poke);
                 }
             }

@@ -5,6 +5,7 @@
 //! that the fencer itself reads. A replay therefore does not compare the parameters that
 //! agents receive, or the replies that list them.
 
+use agent_metadata::fence::Definition;
 use crm_ipc::Codec;
 use ha_xml::{Document, Form, NodeId, NodeRef};
 use sansio::edge::{self, Frame, Input, Output, Spawn};
@@ -13,7 +14,7 @@ use wire::{Malformed, Reader, Writer};
 
 use super::Fencer;
 use crate::configured::{Configured, Reading};
-use crate::engine::{Definition, Level, Nodes, Whom};
+use crate::engine::{Level, Nodes, Whom};
 
 /// No recorded field is longer; a longer one is a damaged file.
 const MOST: usize = 1 << 30;
@@ -77,7 +78,7 @@ impl Recorded for Fencer {
 /// A parameter's value as it is written down, if it may be a secret.
 fn hidden(name: &str, value: &str, secrets: &mut Secrets) -> Option<String> {
     // The fencer's decisions depend on the marker of a stashed secret.
-    let is_kept = is_public(name) || value == execd::standard::SECRET;
+    let is_kept = is_public(name) || value == agent_metadata::standard::SECRET;
     (!is_kept).then(|| format!("secret-{}", secrets.number(value.as_bytes())))
 }
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use execd::Text;
 use ha_xml::NodeId;
+use pcmk_proto::xml::Text;
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use agent_metadata::standard::{Agent as Program, Standard};
 use agent_metadata::{AgentName, Metadata, Standard as Form, linux_ha};
-use execd::standard::{Agent as Program, Standard};
 use sansio::Now;
 use sansio::edge::{Care, Child, ChildEvent, Level, Spawn};
 

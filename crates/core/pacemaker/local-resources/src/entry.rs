@@ -1,8 +1,8 @@
 //! An action as an entry of the history: `<lrm_rsc_op>`.
 
 use agent_metadata::{Metadata, Parameter, Uniqueness};
-use execd::Text;
 use ha_xml::{Document, NodeId};
+use pcmk_proto::xml::Text;
 use pcmk_types::key::{notify_key, op_key, transition_magic, unplanned_transition_key};
 use pcmk_types::{ExecStatus, FeatureSet, ocf};
 use sched_model::digest::{filtered, of_exactly, of_parameters};

@@ -1,7 +1,8 @@
 //! What this node's resources have gone through, for DCs that do not know it.
 
-use execd::{Data, Text};
 use ha_xml::NodeRef;
+use pcmk_proto::executor::Data;
+use pcmk_proto::xml::Text;
 use pcmk_types::key::op_key;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;

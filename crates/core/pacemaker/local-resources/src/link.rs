@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use execd::Text;
 use ha_xml::NodeId;
+use pcmk_proto::xml::Text;
 
 use crate::deletion::Deletion;
 use crate::op::{Agent, Op};

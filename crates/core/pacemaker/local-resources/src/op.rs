@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use execd::Data;
 use ha_xml::NodeRef;
+use pcmk_proto::executor::Data;
 use pcmk_types::interval::interval_ms;
 use pcmk_types::key::{op_key, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};

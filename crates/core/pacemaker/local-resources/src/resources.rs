@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use agent_metadata::Cache;
+use agent_metadata::standard::Places;
 use alerts::{Alert, Event, Moment};
-use execd::standard::Places;
 use ha_time::{Here, Time};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::codes::LegacyCode;

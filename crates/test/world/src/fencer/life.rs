@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use fenced::{Message, options};
 use observe::Node;
+use pcmk_proto::fencer::{Message, options};
 use sansio::Mono;
 
 use super::room::{Manner, NOTICE, Room, Told, Truth};

@@ -15,8 +15,9 @@ pub mod shape;
 #[cfg(test)]
 mod talks;
 
+use agent_metadata::fence::Definition;
 use fenced::Engine;
-use fenced::engine::{Definition, Level, Whom};
+use fenced::engine::{Level, Whom};
 use observe::Node;
 use sansio::edge::Spawn;
 

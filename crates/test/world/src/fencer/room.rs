@@ -6,11 +6,13 @@ mod outputs;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use agent_metadata::fence::Definition;
+use pcmk_proto::fencer::Message;
 use sansio::edge::{Child, ChildEvent};
 use sansio::{Mono, Now, Wall};
 
-use fenced::engine::{Client, Definition, Nodes, Settings};
-use fenced::{Configured, Engine, Message};
+use fenced::engine::{Client, Nodes, Settings};
+use fenced::{Configured, Engine};
 
 use crate::engine::Counters;
 use crate::{Keep, Trace};
@@ -448,7 +450,7 @@ impl Room {
     /// Wants a node fenced.
     pub(super) fn fence(&mut self, node: &str, target: &str, action: &str) -> String {
         let data = format!("<f st_target='{target}' st_device_action='{action}' st_timeout='20'/>");
-        self.ask(node, "st_fence", fenced::options::SELF_FENCING, &data)
+        self.ask(node, "st_fence", pcmk_proto::fencer::options::SELF_FENCING, &data)
     }
 
     /// The number of the last request.

@@ -1,6 +1,6 @@
 //! What a room of fencers is made of, drawn from a seed.
 
-use fenced::engine::Definition;
+use agent_metadata::fence::Definition;
 use sansio::Rng;
 
 use super::device;

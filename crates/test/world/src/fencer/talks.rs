@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use fenced::engine::Definition;
-use fenced::{Message, options};
+use agent_metadata::fence::Definition;
+use pcmk_proto::fencer::{Message, options};
 
 use super::room::{Manner, NOTICE, Room};
 use super::{device, level};

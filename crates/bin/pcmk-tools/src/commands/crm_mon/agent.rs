@@ -8,12 +8,12 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 
-use fenced::Verdict;
 use ha_xml::{Document, NodeRef};
 use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, PosixSpawnFlags, posix_spawnp};
 use nix::sys::signal::SigSet;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
+use pcmk_proto::fencer::Verdict;
 use pcmk_types::ExecStatus;
 use pcmk_types::key::{parse_op_key, parse_transition_key, parse_transition_magic};
 use pcmk_types::ocf::{self, agent_status_text};

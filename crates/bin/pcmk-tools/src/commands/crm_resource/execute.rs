@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use execd::Outcome;
-use execd::standard::SECRET;
-use execd::standard::{Action, Agent, Standard, ended};
+use agent_metadata::standard::{Action, Agent, Outcome, SECRET, Standard, ended};
 use local_agents::{Run, places, run};
 use pcmk_types::codes::ExitCode;
 use pcmk_types::ocf::{self, agent_status_text};

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use agent_metadata::linux_ha;
-use execd::standard::SECRET;
-use fenced::{Verdict, engine};
+use agent_metadata::standard::SECRET;
+use agent_metadata::{fence, linux_ha};
 use local_agents::{Installed, NoUnits, Run, run};
+use pcmk_proto::fencer::Verdict;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use sansio::edge::{ChildEvent, Said};
 
@@ -35,7 +35,7 @@ fn environment() -> Vec<(String, String)> {
 
 /// Whether the agent is an installed program, even one that prints no metadata.
 fn is_program(agent: &str) -> bool {
-    !linux_ha::is_plugin(agent) && std::path::Path::new(&engine::program(agent)).is_file()
+    !linux_ha::is_plugin(agent) && std::path::Path::new(&fence::program(agent)).is_file()
 }
 
 pub(super) fn metadata(asked: &Asked, output: &mut Output) -> ExitCode {
@@ -70,7 +70,7 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
         Some(metadata) => {
             let device = asked.devices.first().map(String::as_str);
             let (mut input, secrets) =
-                engine::validation(agent, &metadata, &asked.params, TARGET, device);
+                fence::validation(agent, &metadata, &asked.params, TARGET, device);
             for secret in secrets {
                 // As the reference does: an agent judges what there is.
                 let value = host::secret::read(&secret.file).unwrap_or_else(|why| {
@@ -82,7 +82,7 @@ pub(super) fn validate(asked: &Asked, output: &mut Output) -> ExitCode {
                 });
                 input += &format!("{}={}\n", secret.variable, String::from_utf8_lossy(&value));
             }
-            let program = engine::program(agent);
+            let program = fence::program(agent);
             let timeout_s = if asked.timeout_s > 0 { asked.timeout_s } else { VALIDATE_S };
             let timeout = Duration::from_secs(timeout_s.unsigned_abs());
             let asked_of = Run {

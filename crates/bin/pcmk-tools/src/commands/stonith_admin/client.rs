@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use agent_metadata::fence::Definition;
 use crm_ipc::Flags;
-use fenced::engine::Definition;
-use fenced::{Message, Verdict, options as flags};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::fencer::{Message, Verdict, options as flags};
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 /// Of devices and levels; the fencer answers them at once.
@@ -39,9 +39,13 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) fn connect(name: &str) -> Result<Self, ReturnCode> {
-        let mut ipc = pcmk_ipc::Client::connect(fenced::SERVICE).map_err(|_| ENOTCONN)?;
+        let mut ipc =
+            pcmk_ipc::Client::connect(pcmk_proto::fencer::SERVICE).map_err(|_| ENOTCONN)?;
         let mut hello = Message::new("stonith_command");
-        hello.set("t", fenced::SERVICE).set("st_op", "register").set("st_clientname", name);
+        hello
+            .set("t", pcmk_proto::fencer::SERVICE)
+            .set("st_op", "register")
+            .set("st_clientname", name);
         let answer = ipc.request(hello.text().as_bytes(), Some(GRACE)).map_err(|_| ECOMM)?;
         let answer = Message::parse(&answer.text).map_err(|_| ReturnCode(71))?;
         let token = answer.attr("st_clientid").filter(|_| answer.attr("st_op") == Some("register"));
@@ -73,7 +77,7 @@ impl Client {
     ) -> (i32, String) {
         self.calls += 1;
         let mut command = Message::new("stonith_command");
-        command.set("t", fenced::SERVICE).set("st_op", op);
+        command.set("t", pcmk_proto::fencer::SERVICE).set("st_op", op);
         command.set("st_callid", &self.calls.to_string()).set("st_callopt", &options.to_string());
         command.set("st_timeout", &timeout_s.to_string());
         if delay_s != 0 {

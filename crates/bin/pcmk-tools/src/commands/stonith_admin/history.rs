@@ -1,8 +1,8 @@
 //! What was fenced when, and by whom.
 
-use fenced::options as flags;
 use ha_time::{Here, Style, Time};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::fencer::options as flags;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use super::client::{Client, escaped};

@@ -9,7 +9,7 @@ mod history;
 mod html;
 mod options;
 
-use fenced::options as flags;
+use pcmk_proto::fencer::options as flags;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::output::Output;
@@ -83,7 +83,7 @@ fn with_fencer(asked: &Asked, client: &mut Client, output: &mut Output) -> ExitC
         }
         Action::Targets(device) => match client.execute(device, "list", timeout_s) {
             Ok(text) => {
-                let targets = fenced::engine::targets(&text);
+                let targets = agent_metadata::fence::targets(&text);
                 list(asked, output, "Fence Targets", "fence target", &targets);
                 ExitCode::OK
             }

@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use agent_metadata::standard::{Action, Standard, ended};
 use pcmk_types::ExecStatus;
 use sansio::edge::{Care, ChildEvent, Conn, Level, Output, Spawn};
 
 use super::{Executor, Runs};
 use crate::message::Request;
-use crate::standard::{Action, Standard, ended};
 
 /// How long alerts get at the end beyond their own time.
 const DRAIN: Duration = Duration::from_secs(5);

@@ -1,5 +1,6 @@
 //! Actions that are wanted no more.
 
+use agent_metadata::standard::Outcome;
 use pcmk_types::ExecStatus;
 use sansio::edge::Output;
 use sansio::{Now, mutant};
@@ -7,7 +8,6 @@ use sansio::{Now, mutant};
 use super::op::{DROP_RECURRING, OpId};
 use super::requests::NOT_THERE_TO_CANCEL;
 use super::{Executor, Runs, Wake};
-use crate::outcome::Outcome;
 
 impl Executor {
     /// Cancels one action of a resource: one that waits is told of at once, one

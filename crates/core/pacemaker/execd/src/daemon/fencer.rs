@@ -11,16 +11,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use agent_metadata::linux_ha;
+use agent_metadata::standard::Outcome;
 use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::xml::Text;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
 
 use super::op::OpId;
 use super::{Executor, Wake};
-use crate::message::Text;
-use crate::outcome::Outcome;
 
 const SERVICE: &str = "stonith-ng";
 /// How often the fencer is looked for before an action fails.

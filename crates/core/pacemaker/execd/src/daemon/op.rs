@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
+use agent_metadata::standard::{Agent, Outcome, Standard};
 use sansio::Mono;
 
 use super::units::UnitWork;
 use crate::message::Request;
-use crate::outcome::Outcome;
-use crate::standard::{Agent, Standard};
 
 /// Number of an action in the executor's life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use pcmk_proto::executor::PROTOCOL;
+use pcmk_proto::xml::Text;
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
@@ -10,7 +12,7 @@ use sansio::{Now, mutant};
 
 use super::op::Op;
 use super::{Executor, OPS_OF_RESOURCE, RESOURCES, Resource, seconds};
-use crate::message::{PROTOCOL, Request, Text};
+use crate::message::Request;
 
 /// Numbers of errors as they are sent, negative.
 mod errno {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use agent_metadata::standard::{self, Action, Outcome, Standard};
 use pcmk_types::key::op_key;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{Care, ChildEvent, Level, Output, Spawn};
@@ -9,8 +10,6 @@ use sansio::{Now, mutant};
 
 use super::op::{Op, OpId, OwnedAgent};
 use super::{Executor, OUTPUT_MAX, Runs, Wake, seconds};
-use crate::outcome::Outcome;
-use crate::standard::{self, Action, Standard};
 
 impl Executor {
     /// Takes an action into the queue of its resource.

@@ -5,6 +5,7 @@ mod fencing;
 mod orders;
 mod units;
 
+use agent_metadata::standard::Places;
 use crm_ipc::{Codec, Flags};
 use ha_xml::Document;
 use sansio::edge::{
@@ -13,7 +14,6 @@ use sansio::edge::{
 use sansio::{Core, Mono, NoJob, Now, Wall};
 
 use super::{Config, Executor};
-use crate::standard::Places;
 
 const ROOT: Conn = Conn(1 << 32);
 const LOW: Conn = Conn((1 << 32) + 1);

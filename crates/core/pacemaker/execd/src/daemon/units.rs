@@ -13,6 +13,7 @@
 
 use std::time::Duration;
 
+use agent_metadata::standard::Outcome;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{
     ChildEvent, Level, Output, UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb,
@@ -21,8 +22,7 @@ use sansio::{Mono, Now};
 
 use super::op::OpId;
 use super::{Executor, Wake, seconds};
-use crate::outcome::Outcome;
-use crate::standard::{Goal, Verdict, drop_in, look_again_in, settle_time, unit_name, verdict};
+use crate::systemd::{Goal, Verdict, drop_in, look_again_in, settle_time, unit_name, verdict};
 
 /// How long an action retries on a node that may have no systemd at all.
 const PATIENCE: Duration = Duration::from_secs(5);

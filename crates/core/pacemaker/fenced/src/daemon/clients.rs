@@ -1,14 +1,13 @@
 //! Clients: their requests, and how answers and notifications get to them.
 
 use crm_ipc::{Flags, Text, acknowledgement};
+use pcmk_proto::fencer::{Message, SERVICE, options};
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 
 use super::Fencer;
 use crate::engine::{Client, Notice};
-use crate::message::Message;
-use crate::options;
 
 /// A client's session.
 #[derive(Clone, Debug, Default)]
@@ -81,7 +80,7 @@ impl Fencer {
             let own =
                 self.engine.as_ref().map(|engine| engine.own().to_owned()).unwrap_or_default();
             let mut order = message.clone();
-            order.set("t", crate::SERVICE).set("st_op", "rm_node_cache").set("st_clientid", &id);
+            order.set("t", SERVICE).set("st_op", "rm_node_cache").set("st_clientid", &id);
             order.set("st_clientname", &name).set("st_clientnode", &own);
             if privileged {
                 self.send(now, None, &order.text());

@@ -1,5 +1,7 @@
 //! The daemon, asked and answered without a machine.
 
+use pcmk_proto::fencer::SERVICE;
+
 use super::*;
 use crm_ipc::{Codec, Flags, Text};
 use pcmk_types::codes::ExitCode;
@@ -48,7 +50,7 @@ impl Talk {
         let mut talk = Self { fencer: Fencer::new(NOW, config, Arc::new(Nobody)), codec, sent: 0 };
         for (conn, uid) in [(ROOT, 0), (MEMBER, 1000)] {
             let peer = Credentials { pid: 7, uid, gid: 189 };
-            let service = crate::SERVICE.into();
+            let service = SERVICE.into();
             talk.fencer.handle(NOW, Input::Accepted { conn, service, peer });
         }
         talk.heard(ROOT);

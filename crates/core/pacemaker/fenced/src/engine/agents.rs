@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use execd::standard::output_of;
+use agent_metadata::fence::Traits;
+use agent_metadata::standard::output_of;
 use pcmk_types::codes::ReturnCode;
 use sansio::Now;
 use sansio::edge::{ChildEvent, Level};
 
-use super::device::{Traits, is_watchdog_agent};
+use super::device::is_watchdog_agent;
 use super::{Engine, Runs, Wake};
 
 /// How long an agent may take to describe itself.

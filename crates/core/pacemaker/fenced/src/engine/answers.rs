@@ -2,15 +2,14 @@
 
 use std::collections::VecDeque;
 
+use agent_metadata::fence::{Traits, remapped};
 use ha_xml::NodeRef;
+use pcmk_proto::fencer::{Message, SERVICE, Verdict, integer, options};
 
 use super::command::Command;
-use super::device::{Device, Traits, is_fencing, remapped};
+use super::device::{Device, is_fencing};
 use super::search::Search;
 use super::{Deed, Engine};
-use crate::message::{Message, integer};
-use crate::options;
-use crate::verdict::Verdict;
 
 /// What clients can ask to be told of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,7 +95,7 @@ impl Asker {
     /// The answer to its request, without data.
     pub(super) fn reply(&self, verdict: &Verdict) -> Message {
         let mut reply = Message::new("st-reply");
-        reply.set("st_origin", "fencer").set("t", crate::SERVICE);
+        reply.set("st_origin", "fencer").set("t", SERVICE);
         let root = reply.root();
         verdict.write(&mut reply, root);
         reply.set_some("st_op", self.op.as_deref()).set_some("st_callid", self.call.as_deref());
@@ -157,7 +156,7 @@ impl Engine {
         merged: bool,
     ) {
         let mut reply = Message::new("st-reply");
-        reply.set("st_origin", "fencer").set("t", crate::SERVICE);
+        reply.set("st_origin", "fencer").set("t", SERVICE);
         reply.set_some("st_op", asker.op.as_deref());
         reply.set_some("st_device_id", command.device.as_deref());
         reply.set_some("st_remote_op", asker.operation.as_deref());

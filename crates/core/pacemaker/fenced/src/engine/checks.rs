@@ -1,9 +1,10 @@
 //! Warnings about device parameters whose values have no effect.
 
+use agent_metadata::fence::{Traits, entries};
 use pcmk_types::interval::{interval_ms_or_zero, milliseconds};
 use pcmk_types::number::integer;
 
-use super::device::{Check, Device, Traits, entries};
+use super::device::{Check, Device};
 
 /// One log line for each invalid `pcmk_*` parameter of a device.
 pub(super) fn warnings(device: &Device) -> Vec<String> {
@@ -47,7 +48,7 @@ fn problem(device: &Device, name: &str, value: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::Definition;
+    use agent_metadata::fence::Definition;
 
     #[test]
     fn only_invalid_values_are_reported() {

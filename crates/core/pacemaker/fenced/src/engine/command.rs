@@ -7,15 +7,16 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use execd::standard::output_of;
+use agent_metadata::fence::{self, agent_input, remapped};
+use agent_metadata::standard::output_of;
+use pcmk_proto::fencer::Verdict;
 use sansio::edge::{ChildEvent, Level};
 use sansio::{Mono, Now, mutant};
 
 use super::answers::Asker;
-use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent, remapped};
+use super::device::{Delay, WATCHDOG, is_fencing, is_watchdog_agent};
 use super::search::SearchId;
-use super::{Deed, Engine, Runs, Wake, counted, span, spawn, targeting};
-use crate::verdict::Verdict;
+use super::{Deed, Engine, Runs, Wake, counted, span, targeting};
 
 /// A command that has no timeout of its own, in seconds.
 const TIMEOUT_S: i64 = 60;
@@ -223,7 +224,7 @@ impl Engine {
         let wants_number = traits.wants_number && device.param("nodeid").is_none();
         let number = command.target.as_deref().filter(|_| wants_number);
         let number = number.and_then(|target| self.number_of(target));
-        let told = spawn::told(device, &traits, &action, command.target.as_deref(), number);
+        let told = agent_input(&device.def, &traits, &action, command.target.as_deref(), number);
         let timeout_s = device.own_timeout_s(&traits, &action).unwrap_or(command.timeout_s);
         // As in Pacemaker, the pause before a retry does not shorten that retry's timeout.
         let spent = command.run.map_or(Duration::ZERO, |run| now.mono.since(run.begun));
@@ -290,7 +291,7 @@ impl Engine {
             action = remapped(&traits, &command.action).to_owned();
             let own = device.param(&format!("pcmk_{action}_retries"));
             tries = own.map_or(TRIES, |own| pcmk_types::number::integer(own).unwrap_or(0));
-            program = spawn::program(&device.def.agent);
+            program = fence::program(&device.def.agent);
         }
         let mut verdict = Verdict::of_agent(&program, timeout_s, event);
         if super::device::is_fencing(&command.action) {

@@ -2,129 +2,16 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use agent_metadata::{Broken, Recovered, linux_ha, recover};
-use ha_xml::NodeRef;
-use pcmk_types::boolean::is_true;
+use agent_metadata::fence::{Definition, Traits, can, entries, host_list, host_map, remapped};
+use pcmk_proto::fencer::integer;
 use pcmk_types::interval::interval_ms_or_zero;
 
 use super::command::CommandId;
-use crate::message::integer;
 
 /// The device by which nodes end themselves.
 pub const WATCHDOG: &str = "watchdog";
 /// Its agents, which are never run: the fencer knows what they say.
 const WATCHDOG_AGENTS: [&str; 2] = ["fence_watchdog", "#watchdog"];
-
-/// The longest list of targets that an agent may give.
-const TARGETS_MAX: usize = 100_000;
-
-/// Parameters by name.
-pub type Parameters = BTreeMap<String, String>;
-
-/// What makes a device another one.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Definition {
-    /// Its id.
-    pub id: String,
-    /// Its agent.
-    pub agent: String,
-    /// The kind of its agent, where it was said.
-    pub namespace: Option<String>,
-    /// Its parameters.
-    pub params: Parameters,
-    /// Whether nodes need it to be switched on before they may run anything.
-    pub unfences: bool,
-}
-
-impl Definition {
-    /// Rewrites the definition of a Linux-HA plugin's device to use the wrapper agent, as
-    /// Pacemaker's client library does before it registers one. Other devices are unchanged.
-    #[must_use]
-    pub fn with_plugin_wrapped(mut self) -> Self {
-        if linux_ha::is_plugin(&self.agent) {
-            let plugin = std::mem::replace(&mut self.agent, linux_ha::WRAPPER.to_owned());
-            self.params.insert(linux_ha::PARAMETER.to_owned(), plugin);
-            self.namespace = Some(linux_ha::NAMESPACE.to_owned());
-        }
-        self
-    }
-}
-
-/// Bits by which peers say what a device can.
-pub(crate) mod can {
-    pub(crate) const LIST: u32 = 1;
-    pub(crate) const STATUS: u32 = 2;
-    pub(crate) const REBOOT: u32 = 4;
-    pub(crate) const PLUG: u32 = 8;
-    pub(crate) const PORT: u32 = 16;
-    pub(crate) const ON: u32 = 32;
-}
-
-/// What an agent says of itself, as far as it matters here.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Traits {
-    /// Some of [`can`].
-    pub(crate) can: u32,
-    /// Nodes are to be switched on by it when they join.
-    pub(crate) automatic: bool,
-    /// Actions that only the target itself may run.
-    pub(crate) on_target: Vec<String>,
-    /// It wants the target's number.
-    pub(crate) wants_number: bool,
-    /// It has said all this; else nothing is known of it.
-    pub(crate) described: bool,
-}
-
-impl Traits {
-    /// Parses an agent's metadata. Also returns what had to be repaired in it.
-    pub(crate) fn parse(output: &[u8]) -> Result<(Self, Option<&'static str>), Broken> {
-        let Recovered { document, repair } = recover(output)?;
-        let root = document.root();
-        // A usage message with a `<placeholder>` in it is not metadata.
-        if root.is("resource-agent") || root.child("actions").is_some() {
-            return Ok((Self::read(root), repair));
-        }
-        Err(Broken::wrong_root(root.name()))
-    }
-
-    fn read(metadata: NodeRef<'_>) -> Self {
-        let mut traits = Self { described: true, ..Self::default() };
-        for node in metadata.descendants().filter(|node| node.is_element()) {
-            let name = node.attr("name").unwrap_or_default();
-            if node.is("parameter") {
-                match name.to_ascii_lowercase().as_str() {
-                    "plug" => traits.can |= can::PLUG,
-                    "port" => traits.can |= can::PORT,
-                    _ => traits.wants_number |= name == "nodeid",
-                }
-            } else if node.is("action") {
-                traits.can |= match name {
-                    "list" => can::LIST,
-                    "status" => can::STATUS,
-                    "reboot" => can::REBOOT,
-                    "on" => can::ON,
-                    _ => 0,
-                };
-                // `required` is what `automatic` was called before.
-                traits.automatic |= name == "on"
-                    && (is_true(node.attr("automatic")) || is_true(node.attr("required")));
-                if is_true(node.attr("on_target")) {
-                    traits.on_target.push(name.to_owned());
-                }
-            }
-        }
-        traits
-    }
-
-    /// Of the watchdog's agents.
-    pub(crate) fn of_watchdog() -> Self {
-        Self { can: can::REBOOT | can::LIST, described: true, ..Self::default() }
-    }
-
-    pub(crate) fn has(&self, what: u32) -> bool {
-        self.can & what == what
-    }
-}
 
 /// How a device's targets are found out (`pcmk_host_check`).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -177,7 +64,7 @@ impl Device {
     }
 
     pub(crate) fn param(&self, name: &str) -> Option<&str> {
-        self.def.params.get(name).map(String::as_str)
+        self.def.param(name)
     }
 
     /// The agent's name for a target.
@@ -267,11 +154,6 @@ pub(crate) fn is_fencing(action: &str) -> bool {
     matches!(action, "off" | "reboot" | "poweroff")
 }
 
-/// The action that an agent is asked for.
-pub(crate) fn remapped<'a>(traits: &Traits, action: &'a str) -> &'a str {
-    if action == "reboot" && !traits.has(can::REBOOT) { "off" } else { action }
-}
-
 pub(crate) fn is_watchdog_agent(agent: &str) -> bool {
     WATCHDOG_AGENTS.contains(&agent)
 }
@@ -295,66 +177,6 @@ fn for_target<'a>(value: &'a str, target: Option<&str>) -> &'a str {
     own.or_else(|| entries(value).next().filter(|entry| !entry.contains(':'))).unwrap_or_default()
 }
 
-/// The entries of a list that is separated by semicolons or white space.
-pub(super) fn entries(list: &str) -> impl Iterator<Item = &str> {
-    list.split(|c: char| c == ';' || c.is_ascii_whitespace()).filter(|entry| !entry.is_empty())
-}
-
-/// `name:port;name=port`, where a backslash takes a separator's meaning away.
-fn host_map(text: &str) -> BTreeMap<String, String> {
-    let mut map = BTreeMap::new();
-    let (mut name, mut part) = (None::<String>, String::new());
-    let mut chars = text.chars().chain([';']);
-    while let Some(c) = chars.next() {
-        match c {
-            '\\' => part.extend(chars.next()),
-            '=' | ':' => {
-                let before = std::mem::take(&mut part);
-                if !before.is_empty() {
-                    name = Some(before);
-                }
-            }
-            ';' | ' ' | '\t' | '\n' | '\r' => {
-                let port = std::mem::take(&mut part);
-                if let Some(name) = name.take() {
-                    map.insert(name.to_ascii_lowercase(), port);
-                }
-            }
-            other => part.push(other),
-        }
-    }
-    map
-}
-
-/// The names in `pcmk_host_list`, which are separated by white space, commas, semicolons or a
-/// literal `\n`. A name ends before the first character that a host name cannot have.
-pub(super) fn host_list(text: &str) -> Vec<String> {
-    words(text).take(TARGETS_MAX).map(str::to_owned).collect()
-}
-
-/// The targets in the output of an agent's `list` action, without error messages and without the
-/// power states that some agents print beside the names.
-///
-/// Source: `stonith__parse_targets()` of Pacemaker 2.1.9.
-pub fn names(text: &str) -> Vec<String> {
-    let lines = text.split('\n').flat_map(|line| line.split("\\n"));
-    lines
-        .filter(|line| !line.contains("invalid") && !line.contains("variable"))
-        .flat_map(words)
-        .filter(|word| !word.eq_ignore_ascii_case("on") && !word.eq_ignore_ascii_case("off"))
-        .take(TARGETS_MAX)
-        .map(str::to_owned)
-        .collect()
-}
-
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
-    let words = text.split("\\n").flat_map(entries).flat_map(|entry| entry.split(','));
-    words
-        .map(move |word| &word[..word.find(|c| !is_name(c)).unwrap_or(word.len())])
-        .filter(|word| !word.is_empty())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -367,22 +189,6 @@ mod tests {
             params,
             ..Definition::default()
         })
-    }
-
-    fn traits(text: &str) -> Traits {
-        Traits::parse(text.as_bytes()).expect("metadata").0
-    }
-
-    #[test]
-    fn agents_describe_themselves() {
-        let text = "<resource-agent><parameters><parameter name='plug'/><parameter name='nodeid'/>\
-            </parameters><actions><action name='on' automatic='1' on_target='1'/><action name='off'/>\
-            <action name='reboot'/><action name='list'/><action name='status'/></actions></resource-agent>";
-        let read = traits(text);
-        assert_eq!(read.can, can::LIST | can::STATUS | can::REBOOT | can::PLUG | can::ON);
-        assert!(read.automatic && read.wants_number);
-        assert_eq!(read.on_target, ["on"]);
-        assert!(traits("<a><actions><action name='on' required='1'/></actions></a>").automatic);
     }
 
     #[test]
@@ -416,17 +222,6 @@ mod tests {
         assert_eq!(listed.hosts, ["n1", "n2.invalid", "variable-db"]);
         let mapped = device(&[("pcmk_host_map", "n1:1;\r\nn2:2\nn3:3")]);
         assert_eq!(["n1", "n2", "n3"].map(|n| mapped.alias(n)), [Some("1"), Some("2"), Some("3")]);
-    }
-
-    #[test]
-    fn lists_are_read_as_people_and_agents_write_them() {
-        assert_eq!(names("n1 n2,n3;n4\\nn5\n n6"), ["n1", "n2", "n3", "n4", "n5", "n6"]);
-        assert_eq!(
-            names("n1,on\nn2,OFF\nParse error: Ignoring unknown variable x\n"),
-            ["n1", "n2"]
-        );
-        assert_eq!(names("\n;;, \t"), [""; 0]);
-        assert_eq!(names("a/b [c]"), ["a"]);
     }
 
     #[test]

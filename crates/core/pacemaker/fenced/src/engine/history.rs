@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_proto::fencer::{Message, SERVICE, Verdict, options};
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
@@ -12,9 +13,6 @@ use sansio::edge::Level;
 use super::answers::Notice;
 use super::operation::{Operation, State};
 use super::{Deed, Engine, seconds};
-use crate::message::Message;
-use crate::options;
-use crate::verdict::Verdict;
 
 /// More than these are cut to half of them, the newest staying.
 const MOST: usize = 500;
@@ -58,7 +56,7 @@ impl Engine {
     /// Sends what is known, or that it is to be forgotten, to all.
     fn send_history(&mut self, what: i32, target: Option<&str>, history: Option<&Message>) {
         let mut message = Message::new("stonith_command");
-        message.set("t", crate::SERVICE).set("subt", "broadcast").set("st_op", "st_fence_history");
+        message.set("t", SERVICE).set("subt", "broadcast").set("st_op", "st_fence_history");
         message.set_number("st_callopt", what | options::NO_REPLY);
         let wrapper = message.add(message.root(), "st_calldata");
         let data = message.add(wrapper, "history");

@@ -30,12 +30,12 @@ mod watchdog;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use pcmk_proto::fencer::Message;
 use sansio::edge::{Child, ChildEvent, Level as LogLevel, Spawn};
 use sansio::{Mono, Now, Outbox, Rng};
 
 use self::answers::Asker;
 use crate::alarms::Alarms;
-use crate::message::Message;
 use agents::Agents;
 use command::{Command, CommandId};
 use device::Device;
@@ -45,8 +45,7 @@ use topology::Topology;
 use watchdog::Watchdog;
 
 pub use answers::Notice;
-pub use device::{Definition, Parameters, WATCHDOG, names as targets};
-pub use spawn::{program, validation};
+pub use device::WATCHDOG;
 pub use topology::{Level, Matches, Whom};
 
 /// Worst case of one input: everything that waits ends, and everybody is told.

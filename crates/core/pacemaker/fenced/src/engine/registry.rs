@@ -3,18 +3,19 @@
 use std::collections::btree_map::Entry;
 use std::time::Duration;
 
+use agent_metadata::fence::{Definition, Parameters, host_list};
+use pcmk_proto::fencer::Verdict;
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
 use super::answers::Notice;
 use super::command::removed;
-use super::device::{Definition, Device, Parameters, WATCHDOG, host_list, is_watchdog_agent};
+use super::device::{Device, WATCHDOG, is_watchdog_agent};
 use super::search::SearchId;
 use super::topology::{Level, Topology};
 use super::{Engine, Wake, checks, counted};
 use crate::configured::Configured;
-use crate::verdict::Verdict;
 
 /// Devices that clients can register, as a bound.
 const DEVICES_MAX: usize = 10_000;

@@ -2,20 +2,19 @@
 
 use std::sync::Arc;
 
+use agent_metadata::fence::{Definition, Parameters};
+use pcmk_proto::fencer::{Message, Verdict, integer, options};
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
 use sansio::edge::Level as LogLevel;
 
 use super::answers::{Asker, Notice};
 use super::command::{Command, CommandId, Purpose};
-use super::device::{Definition, WATCHDOG};
+use super::device::WATCHDOG;
 use super::operation::State;
 use super::search::{Search, Then};
 use super::topology::{Level, Whom};
 use super::{Client, Deed, Engine, seconds, targeting};
-use crate::message::{Message, integer};
-use crate::options;
-use crate::verdict::Verdict;
 
 /// Requests that may wait for the first configuration.
 const EARLY_MAX: usize = 100;
@@ -414,7 +413,7 @@ impl Engine {
 
 /// A device as a client registers it.
 fn definition(node: ha_xml::NodeRef<'_>) -> Option<Definition> {
-    let mut params: super::Parameters = node
+    let mut params: Parameters = node
         .child("attributes")
         .into_iter()
         .flat_map(ha_xml::NodeRef::attrs)

@@ -5,15 +5,15 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use agent_metadata::fence::{can, targets};
+use pcmk_proto::fencer::{Verdict, options};
 use sansio::Now;
 use sansio::edge::Level;
 
 use super::answers::Asker;
 use super::command::{Command, CommandId, Purpose};
-use super::device::{Check, Listed, can, contains, names};
+use super::device::{Check, Listed, contains};
 use super::{Engine, counted, seconds, spawn};
-use crate::options;
-use crate::verdict::Verdict;
 
 /// How long a list of targets is believed, in seconds.
 const LIST_AGE_S: i64 = 60;
@@ -238,7 +238,7 @@ impl Engine {
                 ),
             };
             if verdict.is_ok() {
-                let targets = names(verdict.output.as_deref().unwrap_or_default());
+                let targets = targets(verdict.output.as_deref().unwrap_or_default());
                 device.listed = Some(Listed { targets, at_s: seconds(now) });
             } else if device.listed.is_some() {
                 let text = format!("Reusing most recent target list for {device_id} because {why}");

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
+use pcmk_proto::fencer::{SERVICE, Verdict, options};
 use pcmk_types::ExecStatus;
 use sansio::Wall;
 use sansio::edge::Said;
 
 use super::*;
 use crate::configured::Configured;
-use crate::{Verdict, options};
 
 const METADATA: &str = "<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\
     <resource-agent><longdesc>this & that</longdesc><parameters><parameter name='nodeid'/>\
@@ -82,7 +82,7 @@ impl Bench {
             }
             Deed::Answer { text, .. } => {
                 let reply = Message::parse(text.as_bytes()).expect("XML");
-                if reply.attr("t") == Some(crate::SERVICE) {
+                if reply.attr("t") == Some(SERVICE) {
                     self.reply = Some(Verdict::read(reply.node(reply.root())));
                 }
             }

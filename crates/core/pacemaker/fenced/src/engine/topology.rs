@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 
 use ha_xml::NodeRef;
-
-use crate::message::integer;
+use pcmk_proto::fencer::integer;
 
 /// The highest level.
 pub(crate) const LEVELS: i32 = 9;
@@ -157,7 +156,7 @@ impl Topology {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Message;
+    use pcmk_proto::fencer::Message;
 
     fn level(text: &str) -> Level {
         let message = Message::parse(format!("<fencing-level {text}/>").as_bytes()).expect("XML");

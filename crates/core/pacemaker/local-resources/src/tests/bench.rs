@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
+use agent_metadata::standard::Places;
 use crm_ipc::{Codec, Flags};
-use execd::standard::Places;
 use execd::{Config, Executor};
 use ha_xml::Document;
 use sansio::edge::{

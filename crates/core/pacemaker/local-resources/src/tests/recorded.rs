@@ -9,8 +9,8 @@
 
 use std::collections::BTreeMap;
 
-use execd::Text;
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::xml::Text;
 use sansio::edge::{ChildEvent, Said};
 use sansio::{Mono, Now, Wall};
 

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use fenced::Engine;
 use fenced::engine::Deed;
-use fenced::{Engine, Message};
+use pcmk_proto::fencer::Message;
 use sansio::edge::{ChildEvent, Said, Spawn};
 
 use super::{Event, LATENCY, Manner, Overheard, Room, Told, Truth};

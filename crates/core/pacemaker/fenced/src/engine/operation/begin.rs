@@ -3,15 +3,13 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_proto::fencer::{Message, SERVICE, Verdict, options};
 use sansio::Now;
 use sansio::edge::Level;
 
 use super::{Operation, Phase, State, Work};
 use crate::engine::answers::Asker;
 use crate::engine::{Deed, Engine, Wake, seconds, span, stretched, targeting};
-use crate::message::Message;
-use crate::options;
-use crate::verdict::Verdict;
 
 /// So many times the timeout is what a peer sees to waited for.
 const PATIENCE: i64 = 3;
@@ -178,7 +176,7 @@ impl Engine {
             operation.timeout_s
         );
         let mut query = Message::new("stonith_command");
-        query.set("t", crate::SERVICE).set("st_op", "st_query");
+        query.set("t", SERVICE).set("st_op", "st_query");
         query.set("st_callid", operation.asker.call.as_deref().unwrap_or("0"));
         query.set_number("st_callopt", operation.asker.options).set("st_remote_op", id);
         query.set_some("st_target", operation.target.as_deref());

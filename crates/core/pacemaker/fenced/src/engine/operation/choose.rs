@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use agent_metadata::fence::can;
+use pcmk_proto::fencer::{Message, SERVICE, Verdict};
 use sansio::Now;
 use sansio::edge::Level;
 
 use super::{Operation, Phase, State};
-use crate::engine::device::{WATCHDOG, can};
+use crate::engine::device::WATCHDOG;
 use crate::engine::{Deed, Engine, Wake, span, stretched};
-use crate::message::Message;
-use crate::verdict::Verdict;
 
 /// Whom a choice is among.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -223,7 +223,7 @@ impl Engine {
 /// What a peer is told to do.
 fn order(operation: &Operation, device: Option<&str>, timeout_s: i64) -> String {
     let mut order = Message::new("stonith_command");
-    order.set("t", crate::SERVICE).set("st_op", "st_fence");
+    order.set("t", SERVICE).set("st_op", "st_fence");
     order.set("st_callid", operation.asker.call.as_deref().unwrap_or("0"));
     order.set_number("st_callopt", operation.asker.options).set("st_remote_op", &operation.id);
     order.set_some("st_target", operation.target.as_deref());

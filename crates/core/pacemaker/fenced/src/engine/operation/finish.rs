@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_proto::fencer::{Message, Verdict};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -11,8 +12,6 @@ use crate::engine::answers::{Asker, Notice};
 use crate::engine::device::Device;
 use crate::engine::spawn::is_for_target;
 use crate::engine::{Deed, Engine, Wake, seconds, targeting};
-use crate::message::Message;
-use crate::verdict::Verdict;
 
 impl Operation {
     /// Whether a result of an action can be this peer's: it has been asked for it. That it has

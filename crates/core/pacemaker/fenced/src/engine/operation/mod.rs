@@ -21,14 +21,13 @@ mod time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use agent_metadata::fence::can;
 use ha_xml::NodeRef;
+use pcmk_proto::fencer::{Verdict, integer};
 use sansio::Now;
 
 use super::answers::Asker;
-use super::device::can;
 use super::seconds;
-use crate::message::integer;
-use crate::verdict::Verdict;
 
 /// For each device, of a request that says none; in seconds.
 const TIMEOUT_S: i64 = 60;
@@ -261,6 +260,6 @@ impl Operation {
     }
 
     fn has_topology(&self) -> bool {
-        self.asker.options & crate::options::TOPOLOGY != 0
+        self.asker.options & pcmk_proto::fencer::options::TOPOLOGY != 0
     }
 }

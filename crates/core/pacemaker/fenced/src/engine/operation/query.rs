@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_proto::fencer::{Message, Verdict, integer};
 use pcmk_types::boolean::is_true;
 use sansio::Now;
 use sansio::edge::Level;
@@ -10,11 +11,9 @@ use sansio::edge::Level;
 use super::{Helper, Offer, Operation, Phase, State, Work};
 use crate::engine::device::is_fencing;
 use crate::engine::{Engine, Wake, counted};
-use crate::message::{Message, integer};
-use crate::verdict::Verdict;
 
 /// What a peer before 2.1.5 does not say: it is taken for able to switch on.
-const CAN_OF_OLD: u32 = crate::engine::device::can::ON;
+const CAN_OF_OLD: u32 = agent_metadata::fence::can::ON;
 /// Devices that a peer's answer is read for.
 const DEVICES_MAX: usize = 10_000;
 
@@ -166,7 +165,7 @@ impl Engine {
     fn take_automatic(&mut self, id: &Arc<str>) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         if !operation.work.automatic.is_empty() {
-            operation.asker.options |= crate::options::TOPOLOGY;
+            operation.asker.options |= pcmk_proto::fencer::options::TOPOLOGY;
             operation.work.devices = std::mem::take(&mut operation.work.automatic);
         }
     }

@@ -4,11 +4,11 @@
 
 use std::sync::Arc;
 
+use pcmk_proto::fencer::{Message, SERVICE, options};
+
 use super::{Helper, Operation};
 use crate::engine::device::{WATCHDOG, is_fencing};
 use crate::engine::{Deed, Engine};
-use crate::message::Message;
-use crate::options;
 
 impl Engine {
     /// Whether the target's own watchdog can do it: with this device, or where no device is
@@ -117,7 +117,7 @@ impl Engine {
                 self.update_timeout(&client, &call, total_s);
             } else {
                 let mut update = Message::new("stonith_command");
-                update.set("t", crate::SERVICE).set("st_op", "st_timeout_update");
+                update.set("t", SERVICE).set("st_op", "st_timeout_update");
                 update.set("st_callid", &call).set("st_callopt", "0").set("st_remote_op", id);
                 update.set("st_clientid", &client).set_number("st_timeout", total_s);
                 self.out.push(Deed::Send { to: Some(node), text: update.text() });

@@ -45,7 +45,7 @@ impl Message {
     }
 
     /// A number of the message itself; 0 where there is none.
-    pub(crate) fn number(&self, name: &str) -> i32 {
+    pub fn number(&self, name: &str) -> i32 {
         self.attr(name).and_then(integer).unwrap_or(0)
     }
 
@@ -56,19 +56,19 @@ impl Message {
 
     /// Whether all names, ids and numbers in it are of a sensible length; what agents have said
     /// may be longer.
-    pub(crate) fn is_sensible(&self) -> bool {
+    pub fn is_sensible(&self) -> bool {
         let said = |name: &str| matches!(name, "exit-reason" | "st_output");
         let mut attrs = self.all().flat_map(NodeRef::attrs);
         attrs.all(|attr| attr.value.len() <= NAME_MAX || said(attr.name))
     }
 
     /// The first element that has an attribute.
-    pub(crate) fn with(&self, attribute: &str) -> Option<NodeRef<'_>> {
+    pub fn with(&self, attribute: &str) -> Option<NodeRef<'_>> {
         self.all().find(|node| node.attr(attribute).is_some())
     }
 
     /// The first element of a name.
-    pub(crate) fn element(&self, name: &str) -> Option<NodeRef<'_>> {
+    pub fn element(&self, name: &str) -> Option<NodeRef<'_>> {
         self.all().find(|node| node.is(name))
     }
 
@@ -79,7 +79,7 @@ impl Message {
     }
 
     /// Sets one that there may be no value for.
-    pub(crate) fn set_some(&mut self, name: &str, value: Option<&str>) -> &mut Self {
+    pub fn set_some(&mut self, name: &str, value: Option<&str>) -> &mut Self {
         if let Some(value) = value {
             self.set(name, value);
         }
@@ -87,12 +87,12 @@ impl Message {
     }
 
     /// Sets a number.
-    pub(crate) fn set_number(&mut self, name: &str, value: impl Into<i64>) -> &mut Self {
+    pub fn set_number(&mut self, name: &str, value: impl Into<i64>) -> &mut Self {
         self.set(name, &value.into().to_string())
     }
 
     /// Sets an attribute of one of its elements. What XML cannot hold is left out.
-    pub(crate) fn set_of(&mut self, node: NodeId, name: &str, value: &str) {
+    pub fn set_of(&mut self, node: NodeId, name: &str, value: &str) {
         if let Err(EditError::InvalidCharacter(_)) = self.doc.set_attr(node, name, value) {
             let is_xml = |c: &char| {
                 matches!(c, '\t' | '\n' | '\r')
@@ -105,12 +105,12 @@ impl Message {
     }
 
     /// Adds an element.
-    pub(crate) fn add(&mut self, parent: NodeId, name: &str) -> NodeId {
+    pub fn add(&mut self, parent: NodeId, name: &str) -> NodeId {
         self.doc.add_element(parent, name).unwrap_or(parent)
     }
 
     /// Copies an element of another message; one that is nested too deeply is left out.
-    pub(crate) fn copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
+    pub fn copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
         let _ = self.doc.insert_copy(parent, None, node);
     }
 
@@ -121,7 +121,7 @@ impl Message {
 }
 
 /// A number as the reference reads it: what follows its digits is not looked at.
-pub(crate) fn integer(text: &str) -> Option<i32> {
+pub fn integer(text: &str) -> Option<i32> {
     pcmk_types::number::integer(text).and_then(|number| i32::try_from(number).ok())
 }
 

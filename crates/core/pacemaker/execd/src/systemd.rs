@@ -5,11 +5,10 @@
 
 use std::time::Duration;
 
+use agent_metadata::standard::Outcome;
 use pcmk_types::ocf;
 use sansio::edge::UnitState;
 use sansio::mutant;
-
-use crate::outcome::Outcome;
 
 /// Kinds of units that are resources; every other name is that of a service.
 const KINDS: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];

@@ -1,13 +1,13 @@
 //! What came of an action or a request, and its form in messages.
 
-use execd::standard::{Action, Standard, ended, output_of};
+use agent_metadata::standard::{Action, Standard, ended, output_of};
 use ha_xml::NodeRef;
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{ChildEvent, Said};
 use sansio::mutant;
 
-use crate::message::{Message, integer};
+use super::message::{Message, integer};
 
 /// What an agent complained of, as far as return codes of old tell it apart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,17 +46,17 @@ impl Verdict {
     }
 
     /// A request that cannot be carried out as it is.
-    pub(crate) fn invalid(exit: ExitCode, reason: impl Into<String>) -> Self {
+    pub fn invalid(exit: ExitCode, reason: impl Into<String>) -> Self {
         Self::new(exit.0, ExecStatus::Invalid, Some(reason.into()))
     }
 
     /// A request that lacks something.
-    pub(crate) fn incomplete() -> Self {
+    pub fn incomplete() -> Self {
         Self::invalid(ExitCode::PROTOCOL, "Fencer API request missing required information (bug?)")
     }
 
     /// Nothing can do it.
-    pub(crate) fn no_device() -> Self {
+    pub fn no_device() -> Self {
         Self::new(ExitCode::ERROR.0, ExecStatus::NoFenceDevice, None)
     }
 
@@ -93,7 +93,7 @@ impl Verdict {
 
     /// Keeps only as much output as an operation stores. The result of a fencing action is sent
     /// to every peer, so an agent that prints megabytes must not inflate it.
-    pub(crate) fn shorten_output(&mut self) {
+    pub fn shorten_output(&mut self) {
         self.output = self.output.as_deref().map(|output| cut(output).to_owned());
     }
 
@@ -103,7 +103,7 @@ impl Verdict {
     }
 
     /// The status for logs. An agent that ran and failed is an error, not "complete".
-    pub(crate) fn status_text(&self) -> String {
+    pub fn status_text(&self) -> String {
         match self.status {
             Some(ExecStatus::Done) if !self.is_ok() => ExecStatus::Error.to_string(),
             Some(status) => status.to_string(),
@@ -112,7 +112,7 @@ impl Verdict {
     }
 
     /// `: reason`, where there is one.
-    pub(crate) fn because(&self) -> String {
+    pub fn because(&self) -> String {
         self.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default()
     }
 
@@ -184,7 +184,7 @@ impl Verdict {
     }
 
     /// Reads one of a peer's history, where old ones say nothing.
-    pub(crate) fn read_of_history(node: NodeRef<'_>) -> Self {
+    pub fn read_of_history(node: NodeRef<'_>) -> Self {
         if node.attr("rc-code").is_some() && node.attr("op-status").is_some() {
             return Self::read(node);
         }
@@ -193,7 +193,7 @@ impl Verdict {
     }
 
     /// Writes it as attributes of an element.
-    pub(crate) fn write(&self, message: &mut Message, node: ha_xml::NodeId) {
+    pub fn write(&self, message: &mut Message, node: ha_xml::NodeId) {
         let status = self.status.map_or(UNKNOWN, ExecStatus::number);
         message.set_of(node, "op-status", &status.to_string());
         message.set_of(node, "rc-code", &self.exit.to_string());
@@ -245,7 +245,7 @@ mod tests {
         Said { pid: 7, stdout: stdout.into(), stderr: stderr.into() }
     }
 
-    pub(crate) fn truth() {
+    fn truth() {
         let of = |event| Verdict::of_agent("/usr/sbin/fence_x", 20, &event);
         assert!(of(ChildEvent::Exited { code: 0, said: said("", "noise") }).is_ok());
         for event in [

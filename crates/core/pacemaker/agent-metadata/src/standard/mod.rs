@@ -1,11 +1,11 @@
 //! Standards of resource agents: where an agent is, what it is told, and what
 //! its exit status means.
 
+mod outcome;
 mod results;
-mod units;
 
+pub use outcome::Outcome;
 pub use results::{Action, ended, lsb_to_ocf, ocf_to_ocf, output_of};
-pub(crate) use units::{Goal, Verdict, drop_in, look_again_in, settle_time, unit_name, verdict};
 
 /// Where LSB scripts are.
 const LSB_FOLDER: &str = "/etc/init.d";

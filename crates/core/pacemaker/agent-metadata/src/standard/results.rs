@@ -4,8 +4,7 @@ use pcmk_types::interval::readable_interval;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{ChildEvent, Said};
 
-use super::{REASON_PREFIX, Standard};
-use crate::outcome::Outcome;
+use super::{Outcome, REASON_PREFIX, Standard};
 
 /// Reasons are cut at this length, in bytes.
 const REASON_MAX: usize = 128;

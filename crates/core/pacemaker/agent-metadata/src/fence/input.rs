@@ -1,0 +1,211 @@
+//! What a fence agent reads on its standard input.
+
+use sansio::edge::Secret;
+
+use super::{Definition, Traits, can, host_map, remapped};
+use crate::linux_ha;
+use crate::standard::SECRET;
+
+/// Where agents are.
+const FOLDER: &str = "/usr/sbin";
+/// Where secrets of resources are.
+const SECRETS: &str = "/var/lib/pacemaker/lrm/secrets";
+/// The two names that the fence agents' library has for the outlet to switch.
+const OUTLET: [&str; 2] = ["port", "plug"];
+
+/// Parameters that are the fencer's and not the agent's.
+const OWN: [&str; 9] = [
+    "provides",
+    "stonith-timeout",
+    "pcmk_action_limit",
+    "pcmk_delay_base",
+    "pcmk_delay_max",
+    "pcmk_host_argument",
+    "pcmk_host_check",
+    "pcmk_host_list",
+    "pcmk_host_map",
+];
+
+/// What an agent reads: `name=value`, line by line, and what is added to it that only the
+/// driver knows.
+pub struct AgentInput {
+    /// The lines without secrets.
+    pub input: Vec<u8>,
+    /// The parameters whose values must be read from files.
+    pub secrets: Vec<Secret>,
+}
+
+/// The program of an agent; a path is none.
+pub fn program(agent: &str) -> String {
+    format!("{FOLDER}/{}", agent.rsplit('/').next().unwrap_or_default())
+}
+
+/// Whether a parameter is handled here.
+fn is_own(name: &str) -> bool {
+    let of_action = || {
+        let rest = name.strip_prefix("pcmk_")?.split_once('_')?.1;
+        Some(matches!(rest, "action" | "timeout" | "retries"))
+    };
+    OWN.contains(&name)
+        || name.eq_ignore_ascii_case("action")
+        || name == "crm_feature_set"
+        || name.contains("CRM_meta")
+        || of_action().unwrap_or(false)
+}
+
+/// What a device's agent is told for an action against a target.
+///
+/// Source: `make_args()` of Pacemaker 2.1.9, and the fence agents' interface.
+pub fn agent_input(
+    device: &Definition,
+    traits: &Traits,
+    action: &str,
+    target: Option<&str>,
+    number: Option<u32>,
+) -> AgentInput {
+    let action = remapped(traits, action);
+    let called = device.param(&format!("pcmk_{action}_action")).unwrap_or(action);
+    let mut configured: Vec<(&str, &str)> = Vec::new();
+    let mut secrets = Vec::new();
+    for (name, value) in device.params.iter().filter(|(name, _)| !is_own(name)) {
+        if value == SECRET {
+            let file = format!("{SECRETS}/{}/{name}", device.id);
+            secrets.push(Secret { variable: name.clone(), file });
+        } else {
+            configured.push((name.as_str(), value.as_str()));
+        }
+    }
+    // An agent uses the last of two names for one option. So configured parameters follow those
+    // that the fencer adds, and `plug` follows its deprecated name `port`.
+    configured.sort_by_key(|(name, _)| *name == "plug");
+    let number = number.map(|number| number.to_string());
+    let aliases = host_map(device.param("pcmk_host_map").unwrap_or_default());
+    let mut all = vec![("action", called)];
+    if let Some(target) = target {
+        if device.param("nodename").is_none() {
+            all.push(("nodename", target));
+        }
+        all.extend(number.as_deref().map(|number| ("nodeid", number)));
+        let names = host_arguments(device, traits);
+        configured.retain(|(name, value)| !names.contains(name) || !is_dynamic(value));
+        let is_given = |name: &&str| device.param(name).is_some_and(|value| !is_dynamic(value));
+        if !names.iter().any(is_given) {
+            // Without metadata either name may be the right one, and an agent that gets no
+            // target may report success without fencing anything.
+            let count = if traits.described { 1 } else { names.len() };
+            let outlet = aliases.get(&target.to_ascii_lowercase()).map_or(target, String::as_str);
+            all.extend(names.iter().take(count).map(|name| (*name, outlet)));
+        }
+    }
+    let lines = all.iter().chain(&configured).map(|(name, value)| format!("{name}={value}\n"));
+    AgentInput { input: lines.collect::<String>().into_bytes(), secrets }
+}
+
+/// The parameter that passes the target to the agent, followed by its other name if it has one.
+fn host_arguments<'a>(device: &'a Definition, traits: &Traits) -> Vec<&'a str> {
+    let usual = if traits.has(can::PLUG) && !traits.has(can::PORT) { "plug" } else { "port" };
+    let chosen = device.param("pcmk_host_argument");
+    let argument = chosen.unwrap_or(usual);
+    if device.agent == linux_ha::WRAPPER || argument.eq_ignore_ascii_case("none") {
+        return Vec::new();
+    }
+    let has_both = traits.has(can::PLUG | can::PORT) || (!traits.described && chosen.is_none());
+    let mut names = vec![argument];
+    if has_both && OUTLET.contains(&argument) {
+        names.extend(OUTLET.into_iter().filter(|name| *name != argument));
+    }
+    names
+}
+
+/// Whether a configured value asks the fencer to fill in the target.
+fn is_dynamic(value: &str) -> bool {
+    value.eq_ignore_ascii_case("dynamic")
+}
+
+/// What an agent is told that is to judge parameters, and the secrets of `device` that are to be
+/// added to it; the agent's own description says how it calls the target.
+pub fn validation(
+    agent: &str,
+    metadata: &str,
+    params: &[(String, String)],
+    target: &str,
+    device: Option<&str>,
+) -> (String, Vec<Secret>) {
+    let (traits, _) = Traits::parse(metadata.as_bytes()).unwrap_or_default();
+    let params = params.iter().cloned().collect();
+    let id = device.unwrap_or("(null)").to_owned();
+    let def = Definition { id, agent: agent.to_owned(), params, ..Definition::default() };
+    let told = agent_input(&def, &traits, "validate-all", Some(target), None);
+    (String::from_utf8_lossy(&told.input).into_owned(), told.secrets)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn input(params: &[(&str, &str)], can: u32, action: &str) -> String {
+        let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
+        let def =
+            Definition { id: "f".into(), agent: "fence_x".into(), params, ..Definition::default() };
+        let traits = Traits { can, described: true, ..Traits::default() };
+        let told = agent_input(&def, &traits, action, Some("n1"), None);
+        assert!(told.secrets.iter().all(|secret| secret.file.ends_with("/secrets/f/passwd")));
+        String::from_utf8(told.input).expect("text").trim_end().replace('\n', " ")
+    }
+
+    #[test]
+    fn agents_are_told_what_is_theirs() {
+        let all = can::REBOOT | can::PLUG | can::PORT;
+        assert_eq!(input(&[("ip", "x")], all, "reboot"), "action=reboot nodename=n1 port=n1 ip=x");
+        assert_eq!(input(&[], can::PLUG, "reboot"), "action=off nodename=n1 plug=n1");
+        let own = [
+            ("pcmk_host_map", "n1:7"),
+            ("pcmk_off_action", "cut"),
+            ("pcmk_off_timeout", "5"),
+            ("pcmk_odd_name", "kept"),
+            ("CRM_meta_x", "y"),
+            ("passwd", "lrm://"),
+        ];
+        assert_eq!(input(&own, all, "off"), "action=cut nodename=n1 port=7 pcmk_odd_name=kept");
+    }
+
+    #[test]
+    fn how_the_target_is_named() {
+        assert_eq!(input(&[("port", "3")], 0, "off"), "action=off nodename=n1 port=3");
+        assert_eq!(input(&[("port", "dynamic")], 0, "off"), "action=off nodename=n1 port=n1");
+        assert_eq!(input(&[("pcmk_host_argument", "none")], 0, "off"), "action=off nodename=n1");
+        assert_eq!(
+            input(&[("pcmk_host_argument", "vm")], 0, "off"),
+            "action=off nodename=n1 vm=n1"
+        );
+    }
+
+    #[test]
+    fn plug_and_port_are_one_option() {
+        let both = |params: &[(&str, &str)]| {
+            input(params, can::PLUG | can::PORT, "off").replace("action=off nodename=n1 ", "")
+        };
+        assert_eq!(both(&[("plug", "7")]), "plug=7");
+        assert_eq!(both(&[("port", "7")]), "port=7");
+        assert_eq!(both(&[("plug", "7"), ("port", "dynamic")]), "plug=7");
+        assert_eq!(both(&[("plug", "7"), ("port", "8")]), "port=8 plug=7", "the last one wins");
+        assert_eq!(both(&[("plug", "dynamic"), ("pcmk_host_map", "n1:3")]), "port=3");
+        assert_eq!(both(&[("port", "7"), ("pcmk_host_argument", "plug")]), "port=7");
+        assert_eq!(both(&[("plug", "7"), ("pcmk_host_argument", "vm")]), "vm=n1 plug=7");
+        // For an agent that declares only one of them, the other is an unrelated parameter.
+        let plug_only = input(&[("port", "623")], can::PLUG, "off");
+        assert_eq!(plug_only, "action=off nodename=n1 plug=n1 port=623");
+    }
+
+    #[test]
+    fn an_agent_that_has_not_described_itself_reads_both_words() {
+        let def = Definition { id: "f".into(), agent: "fence_x".into(), ..Definition::default() };
+        let told = agent_input(&def, &Traits::default(), "off", Some("n1"), None);
+        assert_eq!(told.input, b"action=off\nnodename=n1\nport=n1\nplug=n1\n");
+    }
+
+    #[test]
+    fn a_path_is_no_agent() {
+        assert_eq!(program("../../bin/fence_x"), "/usr/sbin/fence_x");
+    }
+}
