@@ -9,12 +9,13 @@ mod arguments;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use attrd::{Attrs, Config, SERVICE};
+use attrd::{Attrs, Config};
 use host::privileges::{Capabilities, Role};
 use host::{Made, Service};
 use messages::Kind;
 use pcmk_daemon::{Arguments, Environment, Machine, Started};
 use pcmk_ipc::ClusterUser;
+use pcmk_proto::attrd::SERVICE;
 use pcmk_types::FeatureSet;
 use sansio::Now;
 

@@ -6,8 +6,8 @@
 //! of the CIB are as in Pacemaker 2.1.5 (`lib/cib/cib_attrs.c`), so that either
 //! implementation finds what the other wrote.
 
-use cib_client::{Call, CallOptions};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use crate::cib_source::CibSource;
@@ -156,7 +156,7 @@ pub(crate) fn update(
     let options = options.with(CallOptions::QUORUM_OVERRIDE);
     let asked = section.to_owned();
     let (section, input) = (Some(section), Some(input.root()));
-    let reply = cib.call(Call { section, input, options, ..Call::new("cib_modify") });
+    let reply = cib.call(Call { section, data: input, options, ..Call::new("cib_modify") });
     check(reply.code).map_err(|code| Trouble::Refused(code, asked, set))
 }
 
@@ -182,7 +182,7 @@ pub(crate) fn delete(
     fill(&mut input, root, &[("id", id), ("name", wanted.name)])?;
     let options = options.with(CallOptions::QUORUM_OVERRIDE);
     let (section, input) = (Some(wanted.section), Some(input.root()));
-    let reply = cib.call(Call { section, input, options, ..Call::new("cib_delete") });
+    let reply = cib.call(Call { section, data: input, options, ..Call::new("cib_delete") });
     check(reply.code)?;
     Ok(looked_for)
 }

@@ -12,8 +12,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cib_client::{Call, CallOptions, Channel, Client, Reply};
+use cib_client::{Channel, Client};
 use ha_xml::Document;
+use pcmk_proto::cib::{Call, CallOptions, Reply};
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use crate::print::{NO_CLUSTER, hint, print_error};

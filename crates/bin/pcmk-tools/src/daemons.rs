@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use ha_xml::{Document, Form, NodeRef};
 use pcmk_ipc::{Client, Error};
+use pcmk_proto::attrd::{self, Failures, Refusal, Request, Sender, Update};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
@@ -14,27 +15,6 @@ const ENOTCONN: ReturnCode = ReturnCode(107);
 const ECONNREFUSED: ReturnCode = ReturnCode(111);
 pub(crate) const ECONNRESET: ReturnCode = ReturnCode(104);
 const EAGAIN: ReturnCode = ReturnCode(11);
-const EACCES: ReturnCode = ReturnCode(13);
-const ETIME: ReturnCode = ReturnCode(62);
-const EINVAL: ReturnCode = ReturnCode(22);
-const EPROTO: ReturnCode = ReturnCode(71);
-
-/// An attribute of a node that lasts until the node leaves the cluster.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Transient<'a> {
-    pub(crate) node: Option<&'a str>,
-    pub(crate) is_remote: bool,
-    /// Its name; a regular expression of names with `is_pattern`.
-    pub(crate) name: &'a str,
-    pub(crate) is_pattern: bool,
-    /// Without a value it is to go.
-    pub(crate) value: Option<&'a str>,
-    pub(crate) set: Option<&'a str>,
-    /// The element of its set, if that is not `instance_attributes`.
-    pub(crate) set_kind: Option<&'a str>,
-    /// Who must have the value before the manager answers: see [`sync_point`].
-    pub(crate) wait: Option<&'a str>,
-}
 
 /// Why a request to the attribute manager failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,30 +49,13 @@ pub(crate) fn sync_point(until: &str) -> Result<Option<&str>, &'static str> {
 ///
 /// # Errors
 /// See [`AttrdError`].
-pub(crate) fn set_transient(tool: &str, attribute: Transient<'_>) -> Result<(), AttrdError> {
-    let name = if attribute.is_pattern { "attr_regex" } else { "attr_name" };
-    let is_remote = if attribute.is_remote { "1" } else { "0" };
-    let message = message(
-        "create_attrd_op",
-        &[
-            ("t", Some("attrd")),
-            ("src", Some(tool)),
-            (name, Some(attribute.name)),
-            ("task", Some("update")),
-            ("attr_value", attribute.value),
-            ("attr_host", attribute.node),
-            ("attr_set", attribute.set),
-            ("attr_set_type", attribute.set_kind),
-            ("attr_sync_point", attribute.wait),
-            ("attr_is_remote", Some(is_remote)),
-            ("attr_is_private", Some("0")),
-        ],
-    );
-    send_to_attrd(&message)
+pub(crate) fn set_transient(tool: &str, update: Update<'_>) -> Result<(), AttrdError> {
+    send_to_attrd(tool, Request::Update(update))
 }
 
-fn send_to_attrd(message: &str) -> Result<(), AttrdError> {
-    let attrd = Client::connect("attrd");
+fn send_to_attrd(tool: &str, request: Request<'_>) -> Result<(), AttrdError> {
+    let message = request.to_xml(Sender::Tool(tool));
+    let attrd = Client::connect(attrd::SERVICE);
     let mut attrd = attrd.map_err(|why| AttrdError::Unavailable(unreachable(&why)))?;
     let ack = attrd.request(message.as_bytes(), Some(WAIT));
     let ack = ack.map_err(|why| AttrdError::Unavailable(code(&why)))?;
@@ -106,26 +69,7 @@ fn send_to_attrd(message: &str) -> Result<(), AttrdError> {
 /// # Errors
 /// The request was refused, or did not reach its sync point in time.
 pub(crate) fn check_attrd_ack(ack: &Document) -> Result<(), ReturnCode> {
-    match ack.root().attr("status").and_then(|status| status.parse().ok()).map(ExitCode) {
-        Some(ExitCode::INSUFFICIENT_PRIV) => Err(EACCES),
-        Some(ExitCode::TIMEOUT) => Err(ETIME),
-        Some(ExitCode::DISCONNECT) => Err(ENOTCONN),
-        Some(ExitCode::TEMPFAIL) => Err(EAGAIN),
-        Some(ExitCode::PROTOCOL) => Err(EPROTO),
-        // A request with a sync point was invalid, for example because of its pattern.
-        Some(ExitCode::NOSUCH) => Err(EINVAL),
-        _ => Ok(()),
-    }
-}
-
-/// Failures that the attribute manager is to forget; nothing stands for all.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Failures<'a> {
-    pub(crate) node: Option<&'a str>,
-    pub(crate) is_remote: bool,
-    pub(crate) rsc: Option<&'a str>,
-    pub(crate) operation: Option<&'a str>,
-    pub(crate) interval: Option<&'a str>,
+    attrd::check_acknowledgement(ack.root()).map_err(Refusal::code)
 }
 
 /// Has the attribute manager forget how often resources failed.
@@ -133,20 +77,7 @@ pub(crate) struct Failures<'a> {
 /// # Errors
 /// It cannot be reached.
 pub(crate) fn clear_failures(tool: &str, failures: Failures<'_>) -> Result<(), ReturnCode> {
-    let message = message(
-        "create_attrd_op",
-        &[
-            ("t", Some("attrd")),
-            ("src", Some(tool)),
-            ("task", Some("clear-failure")),
-            ("attr_host", failures.node),
-            ("attr_resource", failures.rsc),
-            ("attr_clear_operation", failures.operation),
-            ("attr_clear_interval", failures.interval),
-            ("attr_is_remote", Some(if failures.is_remote { "1" } else { "0" })),
-        ],
-    );
-    send_to_attrd(&message).map_err(AttrdError::code)
+    send_to_attrd(tool, Request::ClearFailures(failures)).map_err(AttrdError::code)
 }
 
 /// The name of this node, of the controller.

@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_ipc::{Client, Error};
+use pcmk_proto::{attrd, fencer};
 use pcmk_types::codes::ReturnCode;
 
-use crate::daemons::{code, hello, message, request, unreachable};
+use crate::daemons::{code, hello, request, unreachable};
 
 /// Between tries to connect to a daemon that is busy starting.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -197,8 +198,8 @@ fn read(text: &[u8], task: &str) -> Option<Answer> {
 /// # Errors
 /// It cannot be reached.
 pub(crate) fn tell_fencer(tool: &str, attributes: &[(&str, &str)]) -> Result<(), ReturnCode> {
-    let mut fencer = Client::connect("stonith-ng").map_err(|why| unreachable(&why))?;
-    let text = request(tool, "rm_node_cache", Some("stonith-ng"));
+    let mut fencer = Client::connect(fencer::SERVICE).map_err(|why| unreachable(&why))?;
+    let text = request(tool, "rm_node_cache", Some(fencer::SERVICE));
     let mut message = Document::parse(text.as_bytes()).expect("a message of our own");
     let root = message.root().id();
     for (name, value) in attributes {
@@ -213,9 +214,12 @@ pub(crate) fn tell_fencer(tool: &str, attributes: &[(&str, &str)]) -> Result<(),
 ///
 /// # Errors
 /// It cannot be reached, or does not answer.
-pub(crate) fn ask_attributes(attributes: &[(&str, Option<&str>)]) -> Result<Document, ReturnCode> {
-    let text = message("create_attrd_op", attributes);
-    let mut manager = Client::connect("attrd").map_err(|why| unreachable(&why))?;
+pub(crate) fn ask_attributes(
+    tool: &str,
+    request: attrd::Request<'_>,
+) -> Result<Document, ReturnCode> {
+    let text = request.to_xml(attrd::Sender::Tool(tool));
+    let mut manager = Client::connect(attrd::SERVICE).map_err(|why| unreachable(&why))?;
     let answer = manager.request(text.as_bytes(), Some(TAKEN)).map_err(|why| code(&why))?;
     Document::parse(&answer.text).map_err(|_| ReturnCode(71))
 }

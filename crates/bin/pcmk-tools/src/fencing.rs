@@ -4,23 +4,25 @@
 
 use std::time::Duration;
 
-use ha_xml::{Document, NodeRef};
+use ha_xml::Document;
 use pcmk_ipc::Client;
+use pcmk_proto::fencer::{
+    Command, HistoryEntry, HistoryState, Incoming, Request, SERVICE, Sender, options, registration,
+    subscription,
+};
 use pcmk_types::codes::ReturnCode;
 use status::{FenceEvent, FenceState, sort_fencing};
 
-use crate::daemons::{code, message, unreachable};
+use crate::daemons::{code, unreachable};
 
 const WAIT: Duration = Duration::from_secs(180);
 const EPROTO: ReturnCode = ReturnCode(71);
-/// The answer is to come as a response.
-const SYNC_CALL: &str = "4096";
-const COMMAND: &str = "stonith_command";
+const HISTORY_TIMEOUT_S: i64 = 120;
 
 /// A connection to the fencer.
 pub(crate) struct Fencer {
     client: Client,
-    calls: u32,
+    calls: i32,
 }
 
 impl Fencer {
@@ -29,21 +31,17 @@ impl Fencer {
     /// # Errors
     /// Nobody serves, or not as a fencer does.
     pub(crate) fn connect(tool: &str) -> Result<Self, ReturnCode> {
-        let client = Client::connect("stonith-ng").map_err(|why| unreachable(&why))?;
+        let client = Client::connect(SERVICE).map_err(|why| unreachable(&why))?;
         let mut fencer = Self { client, calls: 0 };
-        let hello = [("t", "stonith-ng"), ("st_op", "register"), ("st_clientname", tool)];
-        let answer = fencer.ask(&hello)?;
-        match answer.root().attr("st_clientid") {
+        let answer = fencer.ask(&registration(tool))?;
+        match Incoming(answer.root()).client_id() {
             Some(_) => Ok(fencer),
             None => Err(EPROTO),
         }
     }
 
-    fn ask(&mut self, attributes: &[(&str, &str)]) -> Result<Document, ReturnCode> {
-        let attributes: Vec<_> =
-            attributes.iter().map(|(name, value)| (*name, Some(*value))).collect();
-        let text = message(COMMAND, &attributes).into_bytes();
-        let answer = self.client.request(&text, Some(WAIT)).map_err(|why| code(&why))?;
+    fn ask(&mut self, text: &str) -> Result<Document, ReturnCode> {
+        let answer = self.client.request(text.as_bytes(), Some(WAIT)).map_err(|why| code(&why))?;
         Document::parse(&answer.text).map_err(|_| EPROTO)
     }
 
@@ -52,8 +50,7 @@ impl Fencer {
     /// # Errors
     /// It does not answer.
     pub(crate) fn follow(&mut self, what: &str) -> Result<(), ReturnCode> {
-        let wanted = [("t", "stonith-ng"), ("st_op", "st_notify"), ("st_notify_activate", what)];
-        self.ask(&wanted).map(drop)
+        self.ask(&subscription(Sender::Monitor, what)).map(drop)
     }
 
     /// Becomes readable when an event comes, or the end.
@@ -76,37 +73,20 @@ impl Fencer {
     /// It does not answer, or says that it failed.
     pub(crate) fn history(&mut self) -> Result<Vec<FenceEvent>, ReturnCode> {
         self.calls += 1;
-        let call = self.calls.to_string();
-        let answer = self.ask(&[
-            ("t", "stonith-ng"),
-            ("st_op", "st_fence_history"),
-            ("st_callid", &call),
-            ("st_callopt", SYNC_CALL),
-            ("st_timeout", "120"),
-        ])?;
-        let list = answer.root().descendants().find(|element| element.is("st_history"));
-        let events = list.into_iter().flat_map(NodeRef::elements).map(event);
-        Ok(sort_fencing(events.collect()))
+        let command = Command::History(None);
+        let request = Request { command, options: options::SYNC, timeout_s: HISTORY_TIMEOUT_S };
+        let answer = self.ask(&request.to_xml(Sender::Monitor, self.calls))?;
+        Ok(sort_fencing(Incoming(answer.root()).history().map(event).collect()))
     }
 }
 
-fn event(op: NodeRef<'_>) -> FenceEvent {
-    let given = |name| op.attr(name).map(str::to_owned);
-    let text = |name| given(name).unwrap_or_default();
-    let number = |name| op.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-    let state = match number("st_state") {
-        2 => FenceState::Succeeded,
-        4 => FenceState::Failed,
-        other => FenceState::Pending(i32::try_from(other).unwrap_or(0)),
+fn event(entry: HistoryEntry) -> FenceEvent {
+    let HistoryEntry { target, action, origin, client, delegate, reason, state, completed } = entry;
+    let state = match state {
+        HistoryState::Done => FenceState::Succeeded,
+        HistoryState::Failed => FenceState::Failed,
+        HistoryState::Pending(number) => FenceState::Pending(number),
     };
-    FenceEvent {
-        action: text("st_device_action"),
-        target: text("st_target"),
-        client: text("st_clientname"),
-        origin: text("st_origin"),
-        delegate: given("st_delegate"),
-        state,
-        reason: given("exit-reason"),
-        completed: (number("st_date"), u32::try_from(number("st_date_nsec")).unwrap_or(0)),
-    }
+    let completed = (completed.0, u32::try_from(completed.1).unwrap_or(0));
+    FenceEvent { action, target, client, origin, delegate, state, reason, completed }
 }

@@ -5,11 +5,9 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use crm_ipc::Flags;
-use ha_xml::{Document, EditError, Form};
+use ha_xml::{Document, EditError, ParseOptions};
+use pcmk_proto::cib::{self, Call, CallOptions, Incoming, Reply, registration, subscription};
 use pcmk_types::codes::LegacyCode;
-
-use crate::CallOptions;
-use crate::message::{Call, Reply, number, parse};
 
 /// How long a call waits where nothing else is said, as in `cibadmin`.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,9 +36,9 @@ pub enum Channel {
 impl Channel {
     fn service(self) -> &'static str {
         match self {
-            Self::Query => "cib_ro",
-            Self::Command => "cib_rw",
-            Self::SharedMemory => "cib_shm",
+            Self::Query => cib::SERVICE_READ_ONLY,
+            Self::Command => cib::SERVICE_READ_WRITE,
+            Self::SharedMemory => cib::SERVICE_SHARED_MEMORY,
         }
     }
 }
@@ -108,17 +106,17 @@ impl Client {
     /// [`Error::Unreachable`], [`Error::Registration`], [`Error::Communication`].
     pub fn connect(channel: Channel, name: &str) -> Result<Self, Error> {
         let mut ipc = pcmk_ipc::Client::connect(channel.service()).map_err(Error::Unreachable)?;
-        let hello = hello(name).map_err(Error::Call)?;
+        let hello = registration(name);
         let answer = ipc.request(hello.as_bytes(), None).map_err(Error::Communication)?;
         let answer = parse(&answer.text).map_err(Error::Registration)?;
-        let root = answer.root();
-        match (root.attr("cib_op"), root.attr("cib_clientid")) {
-            (Some("register"), Some(token)) => {
+        let answer = Incoming(answer.root());
+        match answer.token() {
+            Some(token) => {
                 let (token, notifications) = (token.to_string(), VecDeque::new());
                 Ok(Self { ipc, token, number: 0, timeout: TIMEOUT, notifications })
             }
-            (operation, _) => {
-                let operation = operation.unwrap_or("unnamed");
+            None => {
+                let operation = answer.operation().unwrap_or("unnamed");
                 Err(Error::Registration(format!("unexpected '{operation}' reply, or no client ID")))
             }
         }
@@ -137,7 +135,7 @@ impl Client {
     /// the daemon is a reply with its code.
     pub fn call(&mut self, call: Call<'_>) -> Result<Reply, Error> {
         self.number = self.number.checked_add(1).unwrap_or(1);
-        let text = call.to_text(&self.token, self.number).map_err(Error::Call)?;
+        let text = call.to_tool_xml(&self.token, self.number).map_err(Error::Call)?.into_bytes();
         let reply = if call.options.has(CallOptions::SYNC_CALL) {
             let answer = self.ipc.request(&text, Some(self.timeout));
             let answer = parse(&answer.map_err(Error::Communication)?.text);
@@ -152,7 +150,7 @@ impl Client {
     }
 
     fn is_ours(&self, answer: &Document) -> Result<(), Error> {
-        match number(answer) {
+        match Incoming(answer.root()).call_id() {
             Some(number) if number == self.number => Ok(()),
             Some(number) => {
                 let wanted = self.number;
@@ -168,10 +166,10 @@ impl Client {
         let end = Instant::now() + self.timeout;
         loop {
             let event = self.event(end)?;
-            match event.root().attr("t") {
-                Some("cib_notify") => self.keep(event),
-                _ if self.is_ours(&event).is_ok() => return Ok(event),
-                _ => {}
+            if Incoming(event.root()).is_notification() {
+                self.keep(event);
+            } else if self.is_ours(&event).is_ok() {
+                return Ok(event);
             }
         }
     }
@@ -198,7 +196,7 @@ impl Client {
     /// # Errors
     /// The daemon did not acknowledge it.
     pub fn notify(&mut self, kind: &str, wanted: bool) -> Result<(), Error> {
-        let text = subscription(kind, wanted).map_err(Error::Call)?;
+        let text = subscription(kind, wanted);
         let answer = self.ipc.request(text.as_bytes(), Some(self.timeout));
         answer.map(drop).map_err(Error::Communication)
     }
@@ -219,42 +217,14 @@ impl Client {
                 return Ok(kept);
             }
             let event = self.event(end)?;
-            if event.root().attr("t") == Some("cib_notify") {
+            if Incoming(event.root()).is_notification() {
                 return Ok(event);
             }
         }
     }
 }
 
-fn hello(name: &str) -> Result<String, EditError> {
-    let options = CallOptions::SYNC_CALL.0.to_string();
-    message(
-        "cib_command",
-        &[
-            ("t", "cib"),
-            ("cib_op", "register"),
-            ("cib_clientname", name),
-            ("cib_callopt", &options),
-        ],
-    )
-}
-
-fn subscription(kind: &str, wanted: bool) -> Result<String, EditError> {
-    message(
-        "cib-callback",
-        &[
-            ("cib_op", "cib_notify"),
-            ("cib_notify_type", kind),
-            ("cib_notify_activate", if wanted { "1" } else { "0" }),
-        ],
-    )
-}
-
-fn message(name: &str, attributes: &[(&str, &str)]) -> Result<String, EditError> {
-    let mut message = Document::new(name)?;
-    let root = message.root().id();
-    for (name, value) in attributes {
-        message.set_attr(root, name, value)?;
-    }
-    Ok(message.to_text(Form::UNFORMATTED))
+/// Parses a message. Text nodes are kept, because a tool prints what a query found.
+fn parse(text: &[u8]) -> Result<Document, String> {
+    Document::parse_with(text, ParseOptions::keeping_text()).map_err(|why| why.to_string())
 }

@@ -66,7 +66,11 @@ const DAEMONS: &[DaemonSpec] = &[
         services: &[pcmk_proto::executor::SERVICE],
         datagrams: false,
     },
-    DaemonSpec { name: "pacemaker-attrd", services: &[attrd::SERVICE], datagrams: false },
+    DaemonSpec {
+        name: "pacemaker-attrd",
+        services: &[pcmk_proto::attrd::SERVICE],
+        datagrams: false,
+    },
     DaemonSpec { name: "pacemaker-schedulerd", services: &[schedulerd::SERVICE], datagrams: false },
     DaemonSpec { name: CONTROLLER, services: &[controld::SERVICE], datagrams: false },
     DaemonSpec { name: CLIENT, services: &[], datagrams: false },

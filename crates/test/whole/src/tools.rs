@@ -34,7 +34,7 @@ impl Tools {
             "<attrd_request t=\"attrd\" src=\"attrd_updater\" task=\"update\" \
              attr_name=\"{name}\" attr_value=\"{value}\"/>"
         );
-        self.start(attrd::SERVICE, vec![update])
+        self.start(pcmk_proto::attrd::SERVICE, vec![update])
     }
 
     fn start(&mut self, service: &str, requests: Vec<String>) -> Output<NoJob> {

@@ -6,10 +6,11 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use cib_client::{Call, CallOptions, Channel, Client};
+use cib_client::{Channel, Client};
 use compare::based::{Based, Folder, Mode, Setup};
 use ha_xml::Document;
 use nix::sys::signal::Signal;
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::LegacyCode;
 
 const OURS: &str = env!("CARGO_BIN_EXE_pacemaker-based");
@@ -40,7 +41,7 @@ fn set(client: &mut Client, writer: usize, value: u64) -> bool {
     let input = Document::parse(text.as_bytes()).expect("well-formed");
     let mut modify = Call::new("cib_modify");
     modify.section = Some("crm_config");
-    modify.input = Some(input.root());
+    modify.data = Some(input.root());
     modify.options = CallOptions::SYNC_CALL;
     client.call(modify).is_ok_and(|reply| reply.code == LegacyCode(0))
 }

@@ -9,8 +9,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use cib::{Cib, Operation, Outcome};
-use cib_client::{Call, CallOptions, Reply};
 use ha_xml::{Document, Form, NodeRef};
+use pcmk_proto::cib::{Call, CallOptions, Reply};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
@@ -120,7 +120,7 @@ impl FileCib {
             groups: &groups,
             section: call.section,
             input: of_section(call),
-            options: cib::CallOptions(call.options.with(options).0),
+            options: call.options.with(options),
             user: call.user,
             level: self.cib.level().unwrap_or(FeatureSet::HIGHEST),
             limit: Some(FeatureSet::HIGHEST),
@@ -170,7 +170,7 @@ fn is_live(path: &Path) -> bool {
 
 /// Of a whole CIB that comes with the name of a section, the section is meant.
 fn of_section<'a>(call: &Call<'a>) -> Option<NodeRef<'a>> {
-    let (Some(input), Some(section)) = (call.input, call.section) else { return call.input };
+    let (Some(input), Some(section)) = (call.data, call.section) else { return call.data };
     if !input.is("cib") {
         return Some(input);
     }

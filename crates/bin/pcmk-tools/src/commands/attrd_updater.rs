@@ -4,6 +4,7 @@
 //! which are the same but for words.
 
 use ha_xml::Document;
+use pcmk_proto::attrd::{INSTANCE_ATTRIBUTES, Request, Update, UpdateKind, Value, values};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
@@ -13,6 +14,8 @@ use crate::nodes;
 use crate::output::Output;
 use crate::print::print_error;
 use crate::xml::Element;
+
+const TOOL: &str = "attrd_updater";
 
 const REQUIRED: Group = Group {
     help: "help-required",
@@ -131,7 +134,7 @@ type End = (ExitCode, String);
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
         called,
-        name: "attrd_updater",
+        name: TOOL,
         arguments: "",
         summary: "query and change transient node attributes",
         verbose_help: VERBOSE_IGNORED,
@@ -246,50 +249,36 @@ fn node(asked: &Asked) -> Option<String> {
 
 fn tell(asked: &Asked) -> Result<(), ReturnCode> {
     let node = node(asked);
-    let is = |on: bool| Some(if on { "1" } else { "0" });
-    let head = [("t", Some("attrd")), ("src", Some("attrd_updater"))];
-    let host = ("attr_host", node.as_deref());
     if asked.command == Command::Refresh {
-        return ask_attributes(&[head[0], head[1], ("task", Some("refresh")), host]).map(drop);
+        return ask_attributes(TOOL, Request::Refresh(node.as_deref())).map(drop);
     }
-    let task = match asked.command {
-        Command::Both => "update-both",
-        Command::Delay => "update-delay",
-        _ => "update",
-    };
     let deletes = asked.command == Command::Delete;
-    let name = if asked.is_pattern { "attr_regex" } else { "attr_name" };
-    let set_type = if asked.utilization { "utilization" } else { "instance_attributes" };
     // Without a value, the request would delete the attribute.
     let value = asked.value.as_deref().map(crate::xml::storable);
-    let attributes = [
-        head[0],
-        head[1],
-        (name, asked.name.as_deref()),
-        ("attr_set_type", Some(set_type)),
-        ("task", Some(task)),
-        ("attr_value", value.as_deref()),
-        ("attr_dampening", asked.delay.as_deref().filter(|_| !deletes)),
-        host,
-        ("attr_set", asked.set.as_deref().filter(|_| !deletes)),
-        ("attr_is_remote", is(false)),
-        ("attr_is_private", is(asked.private)),
-        ("attr_sync_point", asked.wait.as_deref()),
-    ];
-    crate::daemons::check_attrd_ack(&ask_attributes(&attributes)?)
+    let update = Update {
+        kind: match asked.command {
+            Command::Both => UpdateKind::Both,
+            Command::Delay => UpdateKind::Dampening,
+            _ => UpdateKind::Value,
+        },
+        node: node.as_deref(),
+        is_remote: false,
+        name: asked.name.as_deref().unwrap_or_default(),
+        is_pattern: asked.is_pattern,
+        value: value.as_deref(),
+        dampening: asked.delay.as_deref().filter(|_| !deletes),
+        set: asked.set.as_deref().filter(|_| !deletes),
+        set_type: Some(if asked.utilization { "utilization" } else { INSTANCE_ATTRIBUTES }),
+        is_private: asked.private,
+        sync_point: asked.wait.as_deref(),
+    };
+    crate::daemons::check_attrd_ack(&ask_attributes(TOOL, Request::Update(update))?)
 }
 
 fn query(asked: &Asked, output: &mut Output) -> Result<(), End> {
     let name = asked.name.as_deref().unwrap_or_default();
     let node = if asked.all { None } else { node(asked) };
-    let attributes = [
-        ("t", Some("attrd")),
-        ("src", Some("attrd_updater")),
-        ("attr_name", Some(name)),
-        ("task", Some("query")),
-        ("attr_host", node.as_deref()),
-    ];
-    let answer = ask_attributes(&attributes)
+    let answer = ask_attributes(TOOL, Request::Query { name, node: node.as_deref() })
         .map_err(|code| (code.exit(), format!("Could not connect to attrd: {}", code.text())))?;
     if show(&answer, output) == 0 {
         let text = format!("Could not query value of {name}: attribute does not exist");
@@ -300,14 +289,11 @@ fn query(asked: &Asked, output: &mut Output) -> Result<(), End> {
 
 /// Prints the values of an answer; how many there are.
 fn show(answer: &Document, output: &mut Output) -> usize {
-    let root = answer.root();
-    let Some(name) = root.attr("attr_name") else { return 0 };
     // The manager begins with the last node, as the reference's clients turn the
     // order round.
-    let nodes: Vec<_> = root.elements().filter(|node| node.is("node")).collect();
-    for node in nodes.iter().rev() {
-        let host = node.attr("attr_host").filter(|host| !host.is_empty());
-        let value = node.attr("attr_value").unwrap_or_default();
+    let nodes = values(answer.root());
+    for &Value { name, node: host, value } in nodes.iter().rev() {
+        let value = value.unwrap_or_default();
         let of_host = host.map(|host| format!("host=\"{host}\" ")).unwrap_or_default();
         output.line(&format!("name=\"{name}\" {of_host}value=\"{value}\""));
         let element = Element::new("attribute").with("name", name).with("value", value);

@@ -6,8 +6,9 @@
 use std::cmp::Ordering;
 use std::time::{Duration, Instant};
 
-use cib_client::{Call, CallOptions};
 use ha_xml::Document;
+use pcmk_proto::attrd::Request;
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
@@ -234,15 +235,8 @@ fn remove(node: &str) -> Result<(), End> {
     let node = spellings.first().map_or(node, String::as_str);
     let known_as = (if is_id { "id" } else { "uname" }, node);
     tell(NAME, Whom::Controller, "rm_node_cache", &[known_as]).map_err(end)?;
-    let by = if is_id { "attr_host_id" } else { "attr_host" };
-    let attributes = [
-        ("t", Some("attrd")),
-        ("src", Some(NAME)),
-        ("task", Some("peer-remove")),
-        ("reap", Some("true")),
-        (by, Some(node)),
-    ];
-    ask_attributes(&attributes).map_err(|code| cannot("attribute manager", code))?;
+    ask_attributes(NAME, Request::RemoveNode { node, is_id })
+        .map_err(|code| cannot("attribute manager", code))?;
     tell_fencer(NAME, &[known_as]).map_err(|code| cannot("fencer", code))?;
     for spelling in &spellings {
         forget(&mut cib, (known_as.0, spelling)).map_err(|code| cannot("CIB", code))?;
@@ -270,7 +264,7 @@ fn forget(cib: &mut CibSource, (attribute, value): (&str, &str)) -> Result<(), R
         input.set_attr(root, attribute, value).map_err(|_| ReturnCode(22))?;
         let (section, input) = (Some(section), Some(input.root()));
         let options = CallOptions::SYNC_CALL;
-        let code = cib.call(Call { section, input, options, ..Call::new("cib_delete") }).code;
+        let code = cib.call(Call { section, data: input, options, ..Call::new("cib_delete") }).code;
         if code.0 < 0 {
             return Err(code.modern());
         }

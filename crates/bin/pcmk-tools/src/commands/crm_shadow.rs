@@ -6,10 +6,10 @@ use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use cib_client::{Call, CallOptions};
 use cli_help::{Getopt, Opt};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Form};
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
 use crate::cib_source::{ACTIVE, CibSource, Place, shadow_path};
@@ -399,10 +399,10 @@ impl Shadow<'_> {
         let mut cib = cluster()?;
         let mut call = Call { options: self.asked.options, ..Call::new("cib_replace") };
         if self.asked.all {
-            call.input = Some(copy.root());
+            call.data = Some(copy.root());
         } else {
             call.section = Some("configuration");
-            call.input = copy.root().child("configuration");
+            call.data = copy.root().child("configuration");
         }
         let done = match cib.call(call).code {
             LegacyCode(0) => cib.finish(),

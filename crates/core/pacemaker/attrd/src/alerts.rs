@@ -9,8 +9,9 @@ use cib::{CallOptions, Operation};
 use crm_ipc::{Codec, Flags};
 use ha_time::{Here, Time};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::Incoming;
 use pcmk_proto::cib::session::Call;
-use pcmk_proto::xml::Text;
+use pcmk_proto::executor::{self, Request};
 use rules::{Facts, Findings};
 use sansio::edge::{Conn, Frame, Level, Output};
 use sansio::{Mono, Now};
@@ -19,10 +20,8 @@ use crate::Attrs;
 use crate::table::Value;
 
 const SECTION: &str = "/cib/configuration/alerts";
-/// The protocol that executors understand.
-const PROTOCOL: &str = "1.2";
-/// Nobody else is told how it went (`lrmd_opt_notify_orig_only`).
-const ORIGINATOR_ONLY: i32 = 2;
+/// The name under which this daemon is a client of the executor.
+const CLIENT: &str = "attrd";
 /// Orders that wait for the executor; more are dropped.
 const WAITING: usize = 1000;
 const ATTEMPTS: u32 = 10;
@@ -73,7 +72,7 @@ impl Alerts {
         self.conns += 1;
         self.state = State::Connecting;
         let conn = Conn(self.first_conn + self.conns);
-        Output::Connect { conn, service: pcmk_proto::executor::SERVICE.to_owned() }
+        Output::Connect { conn, service: executor::SERVICE.to_owned() }
     }
 
     fn frame(&mut self, text: &[u8]) -> Result<Output<sansio::NoJob>, String> {
@@ -99,8 +98,7 @@ impl Attrs {
         }
         // No answer does not say that there are none.
         let Some(message) = message else { return true };
-        let data = message.root().child("cib_calldata");
-        let section = data.and_then(|data| data.elements().next());
+        let section = Incoming(message.root()).output();
         let mut findings = Findings::default();
         let facts = Facts::at(local(now));
         let section = section.filter(|section| section.is("alerts"));
@@ -162,10 +160,7 @@ impl Attrs {
 
     pub(crate) fn executor_connected(&mut self) {
         self.alerts.state = State::SigningOn;
-        let mut text = Text::new("lrmd_command");
-        text.set("t", "lrmd").set("lrmd_op", "register").set("lrmd_clientname", "attrd");
-        text.set("lrmd_protocol_version", PROTOCOL);
-        if let Ok(output) = self.alerts.frame(&text.bytes()) {
+        if let Ok(output) = self.alerts.frame(executor::registration(CLIENT).as_bytes()) {
             self.out.push(output);
         }
     }
@@ -223,16 +218,6 @@ fn local(now: Now) -> Time {
 
 fn request(order: &Order) -> Vec<u8> {
     let timeout_ms = i32::try_from(order.timeout_ms).unwrap_or(i32::MAX);
-    let mut text = Text::new("lrmd_command");
-    text.set("t", "lrmd").set("lrmd_op", "lrmd_alert_exec");
-    text.number("lrmd_timeout", timeout_ms).number("lrmd_callopt", ORIGINATOR_ONLY);
-    let root = text.root();
-    let wrapper = text.add(root, "lrmd_calldata");
-    let data = text.add(wrapper, "lrmd_alert");
-    text.set_of(data, "lrmd_origin", "attrd");
-    text.set_of(data, "lrmd_alert_id", &order.id);
-    text.set_of(data, "lrmd_alert_path", &order.path);
-    text.set_of(data, "lrmd_timeout", &timeout_ms.to_string());
-    text.parameters(data, &order.variables);
-    text.bytes()
+    let (id, path, variables) = (&order.id, &order.path, &order.variables);
+    Request::Alert { id, path, timeout_ms, variables }.to_xml(CLIENT).into_bytes()
 }

@@ -6,6 +6,7 @@ use cpg_client::{Cluster, Event};
 use crm_ipc::Clients;
 use ha_types::Node;
 use pcmk_proto::cib::session::{Event as CibEvent, Routed, Session};
+use pcmk_proto::cib::{DIFF_NOTIFY, REFRESH_NOTIFY};
 use pcmk_types::FeatureSet;
 use sansio::edge::{self, Daemon, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Outbox};
@@ -20,14 +21,11 @@ use crate::waits::Waits;
 use crate::writer::Writer;
 use crate::writes::Writes;
 
-/// The service's name.
-pub const SERVICE: &str = "attrd";
-
 /// As which client of the CIB manager we are known.
 const CLIENT: &str = "attrd";
 /// What we want to hear of the CIB. The second is 2.1.5's word that somebody has put
 /// another CIB into the place of ours.
-const NOTICES: &[&str] = &["cib_diff_notify", "cib_refresh_notify"];
+const NOTICES: &[&str] = &[DIFF_NOTIFY, REFRESH_NOTIFY];
 /// Of one input: each of the clients that there may be gets something.
 const OUTPUTS_MAX: usize = 1 << 16;
 /// Seconds for which the CIB manager may be missing at the start.

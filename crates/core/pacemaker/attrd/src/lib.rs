@@ -44,4 +44,4 @@ mod writer;
 mod writes;
 
 pub use config::{Config, Patterns};
-pub use daemon::{Attrs, SERVICE};
+pub use daemon::Attrs;

@@ -2,6 +2,7 @@
 
 use cib::{CallOptions, Operation};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::Incoming;
 use pcmk_proto::cib::session::Call;
 use pcmk_types::FeatureSet;
 use sansio::Now;
@@ -68,8 +69,7 @@ impl Attrs {
     }
 
     pub(crate) fn learn_level(&mut self, rc: i32, message: Option<&Document>) {
-        let data = message.and_then(|message| message.root().child("cib_calldata"));
-        let cib = data.and_then(|data| data.elements().next());
+        let cib = message.and_then(|message| Incoming(message.root()).output());
         let Some(set) = cib.and_then(|cib| cib.attr("crm_feature_set")) else {
             let text = format!("Could not read the feature set from the CIB | rc={rc}");
             return self.log(edge::Level::Warning, text);
@@ -79,14 +79,15 @@ impl Attrs {
 
     /// A notification of the CIB manager.
     pub(crate) fn cib_changed(&mut self, now: Now, notice: NodeRef<'_>) {
-        if notice.attr("cib_rc").is_some_and(|rc| rc.trim() != "0") {
+        let notice = Incoming(notice);
+        if notice.reports_failure() {
             return;
         }
-        let patch = notice.child("cib_update_result").and_then(|result| result.elements().next());
+        let patch = notice.patchset();
         if patch.is_some_and(changes_level) {
             self.ask_level(now);
         }
-        if replaced(notice, ALERTS) || patch.is_some_and(touches_alerts) {
+        if notice.reports_replacement(ALERTS) || patch.is_some_and(touches_alerts) {
             self.ask_alerts(now);
         }
         if self.leaving || self.requesting_shutdown || !self.writer.is_us() {
@@ -103,20 +104,13 @@ impl Attrs {
 /// Who has changed nodes or status without knowing of attributes, if somebody has. A
 /// CIB manager of 2.1.5 does not say whose change it is, but tells when the CIB was
 /// replaced.
-fn careless(notice: NodeRef<'_>, patch: Option<NodeRef<'_>>) -> Option<String> {
-    if replaced(notice, NODES_OR_STATUS) {
+fn careless(notice: Incoming<'_>, patch: Option<NodeRef<'_>>) -> Option<String> {
+    if notice.reports_replacement(NODES_OR_STATUS) {
         return Some("a node join or a replace operation".to_owned());
     }
-    let client = notice.attr("cib_clientname")?;
+    let client = notice.client_name()?;
     let careful = CAREFUL.iter().any(|name| name.eq_ignore_ascii_case(client));
     (!careful && patch.is_some_and(touches_nodes_or_status)).then(|| client.to_owned())
-}
-
-/// Whether a notification says that one of these parts was replaced.
-fn replaced(notice: NodeRef<'_>, parts: i64) -> bool {
-    let sections = notice.attr("cib_change_section").and_then(|text| text.trim().parse().ok());
-    notice.attr("subt") == Some("cib_refresh_notify")
-        && sections.is_none_or(|sections: i64| sections & parts != 0)
 }
 
 /// Whether a patchset of format 2 changes a path below one of these; others cannot

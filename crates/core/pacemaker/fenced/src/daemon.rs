@@ -181,7 +181,7 @@ impl Fencer {
                 self.members(now);
                 if matches!(event, PeerEvent::Named { .. } | PeerEvent::State { .. }) {
                     // Who has just come learns our name by any message.
-                    let poke = format!("<stonith_command t=\"{}\" st_op=\"poke\"/>", SERVICE);
+                    let poke = format!("<stonith_command t=\"{SERVICE}\" st_op=\"poke\"/>");
                     self.send_if_in(now, &poke);
                 }
             }

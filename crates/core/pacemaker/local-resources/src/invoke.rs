@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::executor::{RegisteredAgent, Reply};
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
@@ -160,9 +161,8 @@ impl LocalResources {
     /// Whether a resource is registered, and with which agent: a running one keeps
     /// the agent that it was started with.
     pub(crate) fn informed(&mut self, now: Now, rsc: &str, rc: i32, reply: NodeRef<'_>) {
-        let text = |name: &str| reply.attr(name).filter(|t| !t.is_empty()).map(str::to_owned);
-        let agent = text("lrmd_class").zip(text("lrmd_type")).map(|(class, name)| {
-            Registration::As(Agent { class, provider: text("lrmd_provider"), name })
+        let agent = Reply(reply).agent().map(|RegisteredAgent { class, provider, name }| {
+            Registration::As(Agent { class, provider, name })
         });
         let found = agent.filter(|_| rc == 0).unwrap_or(Registration::Absent);
         self.registered.insert(rsc.to_owned(), found);

@@ -2,22 +2,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use ha_xml::NodeId;
-use pcmk_proto::xml::Text;
+use pcmk_proto::executor::{Action, Request, registration};
 
 use crate::deletion::Deletion;
 use crate::op::{Agent, Op};
 use crate::output::Output;
 use crate::resources::Active;
 
-/// The protocol that is spoken; executors take all of the same first number.
-const PROTOCOL: &str = "1.2";
-/// Recurring actions end with this connection (`lrmd_opt_drop_recurring`).
-const DROP_RECURRING: i32 = 3;
-/// Only other results than the last are told (`lrmd_opt_notify_changes_only`).
-const CHANGES_ONLY: i32 = 4;
-/// Nobody else is told (`lrmd_opt_notify_orig_only`).
-const ORIGINATOR_ONLY: i32 = 2;
+/// The sender that requests name.
+const ORIGIN: &str = "controller";
 
 /// How the connection stands.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -61,9 +54,7 @@ impl Link {
     /// The connection is there.
     pub(crate) fn open(&mut self, out: &mut VecDeque<Output>) {
         self.state = State::SigningOn;
-        let mut text = command("register");
-        text.set("lrmd_clientname", "crmd").set("lrmd_protocol_version", PROTOCOL);
-        self.ask(out, Asked::SignOn, &text);
+        self.ask(out, Asked::SignOn, registration("crmd"));
     }
 
     /// It is gone, and nothing will be answered any more. Returns what was asked.
@@ -106,85 +97,53 @@ impl Link {
         })
     }
 
-    fn ask(&mut self, out: &mut VecDeque<Output>, asked: Asked, text: &Text) {
+    fn ask(&mut self, out: &mut VecDeque<Output>, asked: Asked, text: String) {
         self.last = self.last.checked_add(1).unwrap_or(1);
         self.asked.insert(self.last, asked);
-        out.push_back(Output::Ask { id: self.last, text: text.bytes() });
+        out.push_back(Output::Ask { id: self.last, text: text.into_bytes() });
     }
 
     pub(crate) fn info(&mut self, out: &mut VecDeque<Output>, rsc: &str) {
-        let (text, _) = about("lrmd_rsc_info", 0, 0, rsc);
-        self.ask(out, Asked::Info(rsc.to_owned()), &text);
+        self.ask(out, Asked::Info(rsc.to_owned()), Request::Info(rsc).to_xml(ORIGIN));
     }
 
     pub(crate) fn register(&mut self, out: &mut VecDeque<Output>, rsc: &str, agent: &Agent) {
-        let (mut text, data) = about("lrmd_rsc_register", 0, DROP_RECURRING, rsc);
-        text.set_of(data, "lrmd_class", &agent.class);
-        if let Some(provider) = &agent.provider {
-            text.set_of(data, "lrmd_provider", provider);
-        }
-        text.set_of(data, "lrmd_type", &agent.name);
-        self.ask(out, Asked::Register(rsc.to_owned()), &text);
+        let (class, provider) = (&agent.class, agent.provider.as_deref());
+        let request = Request::Register { rsc, class, provider, agent: &agent.name };
+        self.ask(out, Asked::Register(rsc.to_owned()), request.to_xml(ORIGIN));
     }
 
     pub(crate) fn unregister(&mut self, out: &mut VecDeque<Output>, deletion: Deletion) {
-        let (text, _) = about("lrmd_rsc_unregister", 0, 0, &deletion.rsc);
-        self.ask(out, Asked::Unregister(Box::new(deletion)), &text);
+        let text = Request::Unregister(&deletion.rsc).to_xml(ORIGIN);
+        self.ask(out, Asked::Unregister(Box::new(deletion)), text);
     }
 
     pub(crate) fn execute(&mut self, out: &mut VecDeque<Output>, active: Active) {
         let op = &active.op;
-        let (mut text, data) = about("lrmd_rsc_exec", op.timeout_ms, CHANGES_ONLY, &op.rsc);
-        text.set_of(data, "lrmd_rsc_action", &op.action);
-        if let Some(key) = &op.key {
-            text.set_of(data, "lrmd_rsc_userdata_str", key);
-        }
-        text.set_of(data, "lrmd_rsc_interval", &op.interval_ms.to_string());
-        text.set_of(data, "lrmd_timeout", &op.timeout_ms.to_string());
-        text.set_of(data, "lrmd_rsc_start_delay", &op.delay_ms.to_string());
-        let all: Vec<_> = op.parameters.clone().into_iter().collect();
-        text.parameters(data, &all);
-        self.ask(out, Asked::Execute(Box::new(active)), &text);
+        let parameters: Vec<_> = op.parameters.clone().into_iter().collect();
+        let action = Action {
+            rsc: &op.rsc,
+            name: &op.action,
+            user_data: op.key.as_deref(),
+            interval_ms: op.interval_ms,
+            timeout_ms: op.timeout_ms,
+            start_delay_ms: op.delay_ms,
+            parameters: &parameters,
+        };
+        let text = Request::Execute(action).to_xml(ORIGIN);
+        self.ask(out, Asked::Execute(Box::new(active)), text);
     }
 
     pub(crate) fn cancel(&mut self, out: &mut VecDeque<Output>, op: &Op) {
-        let (mut text, data) = about("lrmd_rsc_cancel", 0, 0, &op.rsc);
-        text.set_of(data, "lrmd_rsc_action", &op.action);
-        text.set_of(data, "lrmd_rsc_interval", &op.interval_ms.to_string());
-        self.ask(out, Asked::Cancel { rsc: op.rsc.clone(), call: op.call }, &text);
+        let request =
+            Request::Cancel { rsc: &op.rsc, action: &op.action, interval_ms: op.interval_ms };
+        self.ask(out, Asked::Cancel { rsc: op.rsc.clone(), call: op.call }, request.to_xml(ORIGIN));
     }
 
     pub(crate) fn alert(&mut self, out: &mut VecDeque<Output>, order: &alerts::Order) {
         let timeout_ms = i32::try_from(order.timeout_ms).unwrap_or(i32::MAX);
-        let mut text = command("lrmd_alert_exec");
-        text.number("lrmd_timeout", timeout_ms).number("lrmd_callopt", ORIGINATOR_ONLY);
-        let data = calldata(&mut text, "lrmd_alert");
-        text.set_of(data, "lrmd_alert_id", &order.id);
-        text.set_of(data, "lrmd_alert_path", &order.path);
-        text.set_of(data, "lrmd_timeout", &timeout_ms.to_string());
-        text.parameters(data, &order.variables);
-        self.ask(out, Asked::Alert(order.id.clone()), &text);
+        let (id, path, variables) = (&order.id, &order.path, &order.variables);
+        let request = Request::Alert { id, path, timeout_ms, variables };
+        self.ask(out, Asked::Alert(id.clone()), request.to_xml(ORIGIN));
     }
-}
-
-fn command(op: &str) -> Text {
-    let mut text = Text::new("lrmd_command");
-    text.set("t", "lrmd").set("lrmd_op", op);
-    text
-}
-
-fn calldata(text: &mut Text, name: &str) -> NodeId {
-    let root = text.root();
-    let wrapper = text.add(root, "lrmd_calldata");
-    let data = text.add(wrapper, name);
-    text.set_of(data, "lrmd_origin", "controller");
-    data
-}
-
-fn about(op: &str, timeout_ms: i32, options: i32, rsc: &str) -> (Text, NodeId) {
-    let mut text = command(op);
-    text.number("lrmd_timeout", timeout_ms).number("lrmd_callopt", options);
-    let data = calldata(&mut text, "lrmd_rsc");
-    text.set_of(data, "lrmd_rsc_id", rsc);
-    (text, data)
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ha_xml::NodeRef;
-use pcmk_proto::executor::Data;
+use pcmk_proto::executor::{ActionResult, Data};
 use pcmk_types::interval::interval_ms;
 use pcmk_types::key::{op_key, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
@@ -151,29 +151,25 @@ impl Op {
 
     /// The executor's notification of an end; none for one of something else.
     pub(crate) fn ended(event: NodeRef<'_>) -> Option<Self> {
-        let data = Data::of(event);
-        if data.text("lrmd_op") != Some("lrmd_rsc_exec") {
-            return None;
-        }
-        let seconds = |name: &str| i64::from(data.number(name).max(0));
+        let result = ActionResult::read(event)?;
         Some(Self {
-            rsc: data.owned("lrmd_rsc_id")?,
-            action: data.owned("lrmd_rsc_action")?,
-            interval_ms: data.milliseconds("lrmd_rsc_interval"),
-            timeout_ms: data.number("lrmd_timeout"),
-            delay_ms: data.number("lrmd_rsc_start_delay"),
-            key: data.owned("lrmd_rsc_userdata_str"),
-            parameters: data.parameters().into_iter().collect(),
-            call: data.number("lrmd_callid"),
-            exit: data.number("lrmd_exec_rc"),
-            status: Some(ExecStatus::from_number(data.number("lrmd_exec_op_status"))),
-            reason: data.owned("lrmd_rsc_exit_reason"),
-            output: data.owned("lrmd_rsc_output"),
-            begun_s: seconds("lrmd_run_time"),
-            changed_s: seconds("lrmd_rcchange_time"),
-            exec_ms: data.number("lrmd_exec_time"),
-            queue_ms: data.number("lrmd_queue_time"),
-            is_deleted: data.number("lrmd_rsc_deleted") != 0,
+            rsc: result.rsc,
+            action: result.action,
+            interval_ms: result.interval_ms,
+            timeout_ms: result.timeout_ms,
+            delay_ms: result.start_delay_ms,
+            key: result.user_data,
+            parameters: result.parameters.into_iter().collect(),
+            call: result.call_id,
+            exit: result.exit,
+            status: Some(result.status),
+            reason: result.reason,
+            output: result.output,
+            begun_s: result.started_s,
+            changed_s: result.changed_s,
+            exec_ms: result.exec_ms,
+            queue_ms: result.queue_ms,
+            is_deleted: result.is_deleted,
         })
     }
 

@@ -7,6 +7,7 @@ use agent_metadata::standard::Places;
 use alerts::{Alert, Event, Moment};
 use ha_time::{Here, Time};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::executor::Reply;
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
@@ -258,8 +259,7 @@ impl LocalResources {
                 Document::new("lrmd_reply").expect("a name of XML")
             }
         };
-        let rc = doc.root().attr("lrmd_rc").and_then(|rc| rc.parse().ok());
-        let rc: i32 = rc.unwrap_or(NO_MESSAGE);
+        let rc = Reply(doc.root()).rc().unwrap_or(NO_MESSAGE);
         match asked {
             Asked::SignOn => self.signed_on(rc),
             Asked::Info(rsc) => self.informed(now, &rsc, rc, doc.root()),

@@ -1,10 +1,29 @@
 //! The client of the executor.
+//!
+//! A client sends a [`registration`] and then [`Request`]s. Each has one [`Reply`], in order.
+//! The result of an action arrives later as an event, an [`ActionResult`].
+//!
+//! Sources: `lib/lrmd` of Pacemaker 2.1.5 and 2.1.9, and Debian's executor as observed.
 
 mod data;
+mod incoming;
+mod request;
 
 pub use data::Data;
+pub use incoming::{ActionResult, RegisteredAgent, Reply};
+pub use request::{Action, Request, registration};
 
 /// The name of the executor's IPC service.
 pub const SERVICE: &str = "lrmd";
 /// The protocol version that Systole speaks. Executors accept clients of version 1.0 or later.
 pub const PROTOCOL: &str = "1.2";
+
+/// The bits of `lrmd_callopt`.
+pub mod options {
+    /// Only the client that made the request is notified.
+    pub const ORIGINATOR_ONLY: i32 = 1 << 1;
+    /// A recurring action's result is reported only when it changes.
+    pub const CHANGES_ONLY: i32 = 1 << 2;
+    /// The resource's recurring actions end when their client disconnects.
+    pub const DROP_RECURRING: i32 = 0b11;
+}

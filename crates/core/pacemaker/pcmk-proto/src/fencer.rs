@@ -1,10 +1,29 @@
 //! The client of the fencer.
+//!
+//! A client sends a [`registration`] and then [`Request`]s. A request with [`options::SYNC`] is
+//! answered by a response, and any other by an event with its call ID. [`Incoming`] reads both, and
+//! the notifications of a [`subscription`]. The fencer itself uses [`Message`] and [`Verdict`] too.
+//!
+//! Sources: `lib/fencing` of Pacemaker 2.1.5 and 2.1.9, and Debian's fencer as observed.
 
+mod incoming;
 mod message;
+mod request;
+mod result;
 mod verdict;
 
+pub use incoming::{EventKind, FenceEvent, HistoryEntry, HistoryState, Incoming};
 pub use message::{Message, integer};
+pub use request::{Command, Fencing, LevelTarget, Request, Sender, registration, subscription};
+pub use result::FenceResult;
 pub use verdict::Verdict;
+
+/// The notification that a fencing operation has completed.
+pub const NOTIFY_FENCE: &str = "st_notify_fence";
+/// The notification that the fencing history has changed.
+pub const NOTIFY_HISTORY: &str = "st_notify_history";
+/// The notification that the fencers have exchanged their history.
+pub const NOTIFY_HISTORY_SYNCED: &str = "st_notify_history_synced";
 
 /// The name of the fencer's IPC service and of its process group.
 pub const SERVICE: &str = "stonith-ng";

@@ -1,8 +1,11 @@
 //! Builds the XML of messages.
 
-use ha_xml::{Document, EditError, Form, NodeId};
+use ha_xml::{Document, EditError, Form, NodeId, NodeRef};
 
-/// A text that is made up.
+/// An attribute's name, and its value if it is to be set.
+pub(crate) type Attribute<'a> = (&'a str, Option<&'a str>);
+
+/// An XML document under construction.
 #[derive(Debug)]
 pub struct Text {
     doc: Document,
@@ -43,10 +46,33 @@ impl Text {
     /// Sets an attribute of an element. What XML cannot hold is left out of the
     /// value: a client could not read the rest either.
     pub fn set_of(&mut self, node: NodeId, name: &str, value: &str) {
-        if let Err(EditError::InvalidCharacter(_)) = self.doc.set_attr(node, name, value) {
-            let clean: String = value.chars().filter(|c| is_xml(*c)).collect();
-            let _ = self.doc.set_attr(node, name, &clean);
+        set_lossy(&mut self.doc, node, name, value);
+    }
+
+    /// Sets the attributes that have a value, in this order.
+    pub(crate) fn set_all(&mut self, node: NodeId, attributes: &[Attribute<'_>]) {
+        for (name, value) in attributes {
+            if let Some(value) = value {
+                self.set_of(node, name, value);
+            }
         }
+    }
+
+    /// A message whose root has the attributes that have a value.
+    pub(crate) fn with(root: &str, attributes: &[Attribute<'_>]) -> Self {
+        let mut text = Self::new(root);
+        text.set_all(text.root(), attributes);
+        text
+    }
+
+    /// Appends a copy of an element, unless it is nested too deeply.
+    pub(crate) fn copy(&mut self, parent: NodeId, node: NodeRef<'_>) {
+        let _ = self.doc.insert_copy(parent, None, node);
+    }
+
+    /// The unformatted XML.
+    pub(crate) fn to_xml(&self) -> String {
+        self.doc.to_text(Form::UNFORMATTED)
     }
 
     /// A new element.
@@ -82,8 +108,31 @@ impl Text {
 
     /// As it is sent.
     pub fn bytes(&self) -> Vec<u8> {
-        self.doc.to_text(Form::UNFORMATTED).into_bytes()
+        self.to_xml().into_bytes()
     }
+}
+
+/// Whether XML can hold every character of a value.
+pub fn is_storable(value: &str) -> bool {
+    value.chars().all(is_xml)
+}
+
+/// Sets an attribute, without the characters that XML cannot hold.
+pub(crate) fn set_lossy(doc: &mut Document, node: NodeId, name: &str, value: &str) {
+    if let Err(EditError::InvalidCharacter(_)) = doc.set_attr(node, name, value) {
+        let clean: String = value.chars().filter(|c| is_xml(*c)).collect();
+        let _ = doc.set_attr(node, name, &clean);
+    }
+}
+
+/// An attribute as a number.
+pub(crate) fn number<T: std::str::FromStr>(node: NodeRef<'_>, name: &str) -> Option<T> {
+    node.attr(name)?.trim().parse().ok()
+}
+
+/// An element followed by all elements below it.
+pub(crate) fn subtree(node: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
+    std::iter::once(node).chain(node.descendants()).filter(|node| node.is_element())
 }
 
 fn is_xml(c: char) -> bool {

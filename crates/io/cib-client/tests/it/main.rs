@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use cib_client::{Call, CallOptions, Channel, Client, Error};
+use cib_client::{Channel, Client, Error};
 use compare::based::{Based, Folder, Mode, Setup};
 use ha_xml::{Document, Form};
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::LegacyCode;
 
 /// Debian's daemon on an empty folder, and what is done beside it.
@@ -34,7 +35,7 @@ fn calls_are_answered_by_response_and_by_event() {
                 let input = document(&format!("<node id=\"{id}\" uname=\"{id}\"/>"));
                 let mut create = Call::new("cib_create");
                 create.section = Some("nodes");
-                create.input = Some(input.root());
+                create.data = Some(input.root());
                 create.options = options;
                 assert_eq!(client.call(create).expect("answered").code, LegacyCode(0));
                 // Again: what is there already is refused.
@@ -59,7 +60,7 @@ fn long_messages_travel_both_ways() {
         let input = document(&format!("<nodes>{nodes}</nodes>"));
         let mut replace = Call::new("cib_replace");
         replace.section = Some("nodes");
-        replace.input = Some(input.root());
+        replace.data = Some(input.root());
         replace.options = CallOptions::SYNC_CALL;
         assert_eq!(client.call(replace).expect("answered").code, LegacyCode(0));
         let mut query = Call::new("cib_query");

@@ -11,9 +11,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use cib_client::{Call, CallOptions, Channel, Client};
+use cib_client::{Channel, Client};
 use compare::based::{Folder, REFERENCE};
 use ha_xml::Document;
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::LegacyCode;
 
 const NODES: usize = 3;
@@ -49,7 +50,7 @@ fn write(client: u64, seconds: u64) -> Result<(), String> {
         let input = Document::parse(text.as_bytes()).map_err(|why| why.to_string())?;
         let mut modify = Call::new("cib_modify");
         modify.section = Some("crm_config");
-        modify.input = Some(input.root());
+        modify.data = Some(input.root());
         modify.options = CallOptions::SYNC_CALL;
         let began = Instant::now();
         let reply = connection.call(modify).map_err(|why| format!("{why:?}"))?;

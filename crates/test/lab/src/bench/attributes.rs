@@ -11,8 +11,9 @@ use std::process::{Child, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use cib_client::{Call, CallOptions, Channel};
+use cib_client::Channel;
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::{Call, CallOptions};
 
 use super::{Options, median};
 use crate::client::Lab;

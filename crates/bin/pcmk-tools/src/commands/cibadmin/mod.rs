@@ -7,9 +7,9 @@ mod options;
 
 use std::time::Duration;
 
-use cib_client::{Call, CallOptions, Reply};
 use ha_xml::xpath::XPath;
 use ha_xml::{Document, Escaping, Form, NodeRef, digest, patchset};
+use pcmk_proto::cib::{Call, CallOptions, Reply};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
@@ -104,7 +104,7 @@ fn on_cib(request: &Request, mut input: Option<Document>) -> Result<ExitCode, Ex
     let call = Call {
         host: request.host.as_deref(),
         section: request.section.as_deref(),
-        input: input.as_ref().map(Document::root),
+        data: input.as_ref().map(Document::root),
         options: request.options,
         user,
         ..Call::new(request.operation)
@@ -183,7 +183,7 @@ fn tell_result(request: &Request, reply: &Reply, cib: &mut CibSource, call: Call
     }
     print_error(&format!("Call failed: {}\n", code.text()));
     if code == ReturnCode::SCHEMA_VALIDATION && upgrades {
-        let query = Call { input: None, section: None, ..call };
+        let query = Call { data: None, section: None, ..call };
         tell_upgrade(cib.call(Call { operation: "cib_query", ..query }));
     } else if code == ReturnCode::SCHEMA_VALIDATION
         && let Some(refused) = reply.output()

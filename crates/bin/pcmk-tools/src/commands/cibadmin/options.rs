@@ -1,7 +1,7 @@
 //! The command line.
 
-use cib_client::CallOptions;
 use cli_help::{Getopt, Opt};
+use pcmk_proto::cib::CallOptions;
 use pcmk_types::codes::ExitCode;
 
 use crate::input::Origin;

@@ -5,7 +5,7 @@
 
 mod transient;
 
-use cib_client::CallOptions;
+use pcmk_proto::cib::CallOptions;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use posix_regex::Regex;
 

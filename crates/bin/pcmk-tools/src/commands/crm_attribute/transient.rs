@@ -1,8 +1,10 @@
 //! Changes of transient attributes, which go through the attribute manager in a running cluster.
 
+use pcmk_proto::attrd::Update;
+
 use super::{Action, Asked, End};
 use crate::cib_source::Place;
-use crate::daemons::{self, AttrdError, Transient};
+use crate::daemons::{self, AttrdError};
 use crate::nodes;
 use crate::output::Output;
 
@@ -28,15 +30,16 @@ pub(super) fn send(
     else {
         return Ok(false);
     };
-    let attribute = Transient {
+    let attribute = Update {
         node: Some(node.name.as_deref().unwrap_or(uname)),
         is_remote: node.is_remote,
         name,
         is_pattern: asked.pattern.is_some(),
         value,
         set: if value.is_some() { asked.set.as_deref() } else { None },
-        set_kind: asked.set_kind,
-        wait,
+        set_type: asked.set_kind,
+        sync_point: wait,
+        ..Update::default()
     };
     match daemons::set_transient("crm_attribute", attribute) {
         Ok(()) => Ok(true),

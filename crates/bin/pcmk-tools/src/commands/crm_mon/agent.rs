@@ -13,7 +13,7 @@ use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, PosixSpawnFlags, posix_s
 use nix::sys::signal::SigSet;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
-use pcmk_proto::fencer::Verdict;
+use pcmk_proto::fencer::{Incoming, NOTIFY_FENCE, Verdict};
 use pcmk_types::ExecStatus;
 use pcmk_types::key::{parse_op_key, parse_transition_key, parse_transition_magic};
 use pcmk_types::ocf::{self, agent_status_text};
@@ -96,8 +96,7 @@ impl Agent {
 
     /// Tells of the operations in a change of the CIB.
     pub(super) fn changed(&mut self, notification: &Document) {
-        let result = notification.root().child("cib_update_result");
-        let patch = result.and_then(NodeRef::first_child);
+        let patch = pcmk_proto::cib::Incoming(notification.root()).patchset();
         for change in patch.into_iter().flat_map(NodeRef::elements) {
             let path = change.attr("path").unwrap_or_default();
             let made = match change.attr("operation") {
@@ -126,8 +125,7 @@ impl Agent {
 ///
 /// Source: `stonith__event_description()` of Pacemaker 2.1.9.
 fn fencing(event: NodeRef<'_>) -> Option<News> {
-    let told = event.descendants().find(|element| element.is("st_notify_fence"))?;
-    let text = |name: &str, default: &str| told.attr(name).unwrap_or(default).to_owned();
+    let told = Incoming(event).fence_event()?;
     let result = Verdict::read(event);
     let how = match result.status {
         Some(ExecStatus::Done) if result.is_ok() => "OK",
@@ -138,17 +136,17 @@ fn fencing(event: NodeRef<'_>) -> Option<News> {
     let reason = result.reason.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
     let sentence = format!(
         "Operation {} of {} by {} for {}@{}: {how}{reason} (ref={})",
-        text("st_device_action", "st_notify_fence"),
-        text("st_target", "no node"),
-        text("st_delegate", "the cluster"),
-        text("st_clientname", "a client"),
-        text("st_origin", "a node"),
-        text("st_remote_op", "(none)"),
+        told.action.unwrap_or(NOTIFY_FENCE),
+        told.target.unwrap_or("no node"),
+        told.executioner.unwrap_or("the cluster"),
+        told.client.unwrap_or("a client"),
+        told.origin.unwrap_or("a node"),
+        told.id.unwrap_or("(none)"),
     );
     Some(News {
-        node: text("st_target", ""),
+        node: told.target.unwrap_or_default().to_owned(),
         rsc: None,
-        task: "st_notify_fence".to_owned(),
+        task: NOTIFY_FENCE.to_owned(),
         target_rc: 0,
         rc: result.legacy_code(),
         status: 0,

@@ -8,6 +8,8 @@ use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{SigSet, Signal};
 use nix::sys::signalfd::{SfdFlags, SignalFd};
+use pcmk_proto::cib::DIFF_NOTIFY;
+use pcmk_proto::fencer::{NOTIFY_FENCE, NOTIFY_HISTORY};
 use pcmk_types::codes::ExitCode;
 
 use super::agent::Agent;
@@ -126,14 +128,14 @@ impl Follower<'_> {
 
     fn subscribe(&self, cluster: &mut Cluster) -> bool {
         self.follow_fencer(cluster);
-        cluster.cib.notify("cib_diff_notify", true).is_ok()
+        cluster.cib.notify(DIFF_NOTIFY, true).is_ok()
     }
 
     fn follow_fencer(&self, cluster: &mut Cluster) {
         if let Some(fencer) = &mut cluster.fencer {
             let what = match self.settings.watches_fencing {
-                true => "st_notify_fence",
-                false => "st_notify_history",
+                true => NOTIFY_FENCE,
+                false => NOTIFY_HISTORY,
             };
             // Without notifications the history is as old as the last change of the CIB.
             let _ = fencer.follow(what);

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use cib_client::{Call, CallOptions, Channel, Client};
+use cib_client::{Channel, Client};
 use ha_xml::Document;
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use status::{Launcher, Sections};
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use pcmk_proto::attrd::Failures;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::key::clone_strip;
 use sched_model::{Cluster, Kind, NodeIdx, RscFlags, RscIdx};
@@ -13,7 +14,7 @@ use super::reasons::check;
 use super::scene::Scene;
 use crate::cib_source::Place;
 use crate::controller::{Controller, Wanted};
-use crate::daemons::{Failures, clear_failures};
+use crate::daemons::clear_failures;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
 use crate::tables::Table;

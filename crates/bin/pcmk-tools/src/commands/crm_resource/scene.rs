@@ -1,7 +1,7 @@
 //! The cluster that a command is about, with the resource and the node that were named.
 
-use cib_client::{Call, CallOptions};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use sched_model::{Cluster, NodeIdx, RscIdx, View};
 
@@ -88,12 +88,7 @@ impl Scene {
     ) -> Result<(), ReturnCode> {
         let call = Call::new(operation);
         let options = CallOptions::SYNC_CALL;
-        checked(&self.cib.call(Call {
-            section: Some(section),
-            input: Some(input),
-            options,
-            ..call
-        }))
+        checked(&self.cib.call(Call { section: Some(section), data: Some(input), options, ..call }))
     }
 
     /// Deletes what an expression selects; that there is nothing is no failure.
@@ -110,7 +105,7 @@ pub(super) fn forgiving(result: Result<(), ReturnCode>) -> Result<(), ReturnCode
     if result == Err(ENXIO) { Ok(()) } else { result }
 }
 
-fn checked(reply: &cib_client::Reply) -> Result<(), ReturnCode> {
+fn checked(reply: &pcmk_proto::cib::Reply) -> Result<(), ReturnCode> {
     if reply.code.0 < 0 { Err(reply.code.modern()) } else { Ok(()) }
 }
 

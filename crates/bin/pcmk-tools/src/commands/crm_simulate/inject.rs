@@ -1,6 +1,6 @@
 //! What is pretended to have happened before the cluster is looked at.
 
-use cib_client::CallOptions;
+use pcmk_proto::cib::CallOptions;
 use pcmk_types::codes::ExitCode;
 use pcmk_types::key::parse_op_key;
 use pcmk_types::score::{INFINITY, readable_score};

@@ -1,7 +1,7 @@
 //! Changes of a ticket's state.
 
-use cib_client::{Call, CallOptions};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
@@ -127,7 +127,7 @@ fn fill(
 
 fn call(cib: &mut CibSource, operation: &str, input: NodeRef<'_>) -> Result<(), ReturnCode> {
     let (section, input, options) = (Some("status"), Some(input), CallOptions::SYNC_CALL);
-    let reply = cib.call(Call { section, input, options, ..Call::new(operation) });
+    let reply = cib.call(Call { section, data: input, options, ..Call::new(operation) });
     if reply.code.0 < 0 { Err(reply.code.modern()) } else { Ok(()) }
 }
 

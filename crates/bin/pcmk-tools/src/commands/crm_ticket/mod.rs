@@ -7,8 +7,8 @@
 mod change;
 mod tickets;
 
-use cib_client::{Call, CallOptions};
 use ha_xml::{Document, NodeRef};
+use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};

@@ -1,93 +1,65 @@
 //! What was fenced when, and by whom.
 
 use ha_time::{Here, Style, Time};
-use ha_xml::{Document, NodeRef};
-use pcmk_proto::fencer::options as flags;
+use pcmk_proto::fencer::HistoryState::{Done, Failed, Pending};
+use pcmk_proto::fencer::{Command, HistoryEntry, Incoming, options as flags};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
-use super::client::{Client, escaped};
+use super::client::{Client, printable};
 use super::options::Asked;
 use crate::output::Output;
 use crate::xml::Element;
 
-/// States by their numbers.
-const DONE: i32 = 2;
-const FAILED: i32 = 4;
 /// A history is asked for with this timeout where nobody gives one.
 const TIMEOUT_S: i64 = 120;
 
 /// One fencing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Event {
-    target: String,
-    action: String,
-    origin: String,
-    client: String,
-    delegate: Option<String>,
-    reason: Option<String>,
-    state: i32,
-    /// Seconds since 1970, and nanoseconds.
-    completed: (i64, i64),
-}
+struct Event(HistoryEntry);
 
 impl Event {
-    fn read(node: NodeRef<'_>) -> Self {
-        let text = |name: &str| node.attr(name).map(str::to_owned);
-        let number =
-            |name: &str| node.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-        Self {
-            target: text("st_target").unwrap_or_default(),
-            action: text("st_device_action").unwrap_or_default(),
-            origin: text("st_origin").unwrap_or_default(),
-            client: text("st_clientname").unwrap_or_default(),
-            delegate: text("st_delegate"),
-            reason: text("exit-reason"),
-            state: i32::try_from(number("st_state")).unwrap_or(FAILED),
-            completed: (number("st_date"), number("st_date_nsec")),
-        }
-    }
-
     fn is_over(&self) -> bool {
-        matches!(self.state, DONE | FAILED)
+        matches!(self.0.state, Done | Failed)
     }
 
     fn time(&self) -> String {
-        let micros = u32::try_from(self.completed.1 / 1000).unwrap_or(0);
-        local(self.completed.0).show(Style { micros: Some(micros), ..Style::LOCAL })
+        let micros = u32::try_from(self.0.completed.1 / 1000).unwrap_or(0);
+        local(self.0.completed.0).show(Style { micros: Some(micros), ..Style::LOCAL })
     }
 
     /// Who has done later what failed here, in a sorted history.
     fn done_later<'a>(&self, newer: &'a [Self]) -> Option<&'a str> {
         let same = |other: &&Self| {
-            other.state == DONE
-                && other.target.eq_ignore_ascii_case(&self.target)
-                && other.action == self.action
-                && other.completed > self.completed
+            other.0.state == Done
+                && other.0.target.eq_ignore_ascii_case(&self.0.target)
+                && other.0.action == self.0.action
+                && other.0.completed > self.0.completed
         };
-        let by_same = |other: &&Self| self.delegate.is_none() || other.delegate == self.delegate;
+        let by_same =
+            |other: &&Self| self.0.delegate.is_none() || other.0.delegate == self.0.delegate;
         let first = newer.iter().find(same)?;
         let best = newer.iter().filter(same).find(by_same).unwrap_or(first);
-        Some(best.delegate.as_deref().unwrap_or("some node"))
+        Some(best.0.delegate.as_deref().unwrap_or("some node"))
     }
 
     fn describe(&self, whole: bool, later: Option<&str>) -> String {
-        let action = match &*self.action {
+        let action = match &*self.0.action {
             "on" => "unfencing",
             "off" => "turning off",
             action => action,
         };
-        let state = match self.state {
-            DONE => "successful",
-            FAILED => "failed",
-            _ => "pending",
+        let state = match self.0.state {
+            Done => "successful",
+            Failed => "failed",
+            Pending(_) => "pending",
         };
-        let failed = self.state == FAILED;
-        let reason = self.reason.as_ref().filter(|_| failed).map(|reason| format!(" ({reason})"));
-        let delegate = self.delegate.as_ref().filter(|_| self.is_over());
+        let failed = self.0.state == Failed;
+        let reason = self.0.reason.as_ref().filter(|_| failed).map(|reason| format!(" ({reason})"));
+        let delegate = self.0.delegate.as_ref().filter(|_| self.is_over());
         let mut text =
-            format!("{action} of {} {state}{}: ", self.target, reason.unwrap_or_default());
+            format!("{action} of {} {state}{}: ", self.0.target, reason.unwrap_or_default());
         text.extend(delegate.map(|delegate| format!("delegate={delegate}, ")));
-        text.push_str(&format!("client={}, origin={}", self.client, self.origin));
+        text.push_str(&format!("client={}, origin={}", self.0.client, self.0.origin));
         if self.is_over() {
             let what = match (whole, failed) {
                 (true, _) => "completed",
@@ -103,17 +75,23 @@ impl Event {
 
     fn element(&self) -> Element {
         let element = Element::new("fence_event")
-            .with("action", &*self.action)
-            .with("target", &*self.target)
-            .with("client", &*self.client)
-            .with("origin", &*self.origin);
-        let element = match self.state {
-            DONE => element.with("status", "success"),
-            FAILED => element.with("status", "failed").given("exit-reason", self.reason.as_deref()),
-            state => element.with("status", "pending").with("extended-status", state.to_string()),
+            .with("action", &*self.0.action)
+            .with("target", &*self.0.target)
+            .with("client", &*self.0.client)
+            .with("origin", &*self.0.origin);
+        let element = match self.0.state {
+            Done => element.with("status", "success"),
+            Failed => {
+                element.with("status", "failed").given("exit-reason", self.0.reason.as_deref())
+            }
+            Pending(state) => {
+                element.with("status", "pending").with("extended-status", state.to_string())
+            }
         };
         let completed = self.is_over().then(|| self.time());
-        element.given("delegate", self.delegate.as_deref()).given("completed", completed.as_deref())
+        element
+            .given("delegate", self.0.delegate.as_deref())
+            .given("completed", completed.as_deref())
     }
 }
 
@@ -128,19 +106,17 @@ fn ask(
     options: i32,
     timeout_s: i64,
 ) -> Result<Vec<Event>, ReturnCode> {
-    let data = node.map(|node| format!("<stonith_admin st_target=\"{}\"/>", escaped(node)));
-    let answer: Document =
-        client.call("st_fence_history", options, timeout_s, &data.unwrap_or_default())?;
-    let list = answer.root().descendants().find(|node| node.is("st_history"));
-    let events = list.into_iter().flat_map(NodeRef::elements).map(Event::read);
+    let node = node.map(printable);
+    let answer = client.call(Command::History(node.as_deref()), options, timeout_s)?;
+    let events = Incoming(answer.root()).history().map(Event);
     let (pending, mut over): (Vec<_>, Vec<_>) = events.partition(|event| !event.is_over());
-    over.sort_by_key(|event| std::cmp::Reverse(event.completed));
+    over.sort_by_key(|event| std::cmp::Reverse(event.0.completed));
     Ok(pending.into_iter().rev().chain(over).collect())
 }
 
 /// The most recent successful event. Pacemaker's `--history` prints the oldest one as the last.
 fn last_success(history: &[Event]) -> Option<&Event> {
-    history.iter().filter(|event| event.state == DONE).max_by_key(|event| event.completed)
+    history.iter().filter(|event| event.0.state == Done).max_by_key(|event| event.0.completed)
 }
 
 /// `--last`.
@@ -157,7 +133,7 @@ pub(super) fn last(
         _ => Ok(Vec::new()),
     };
     let history = history.unwrap_or_default();
-    match last_success(&history).map(|event| event.completed.0) {
+    match last_success(&history).map(|event| event.0.completed.0) {
         Some(when) => {
             output.line(&format!("Node {node} last fenced at: {}", local(when).show_like_ctime()));
             let when = local(when).show(Style::LOCAL);
@@ -208,7 +184,7 @@ pub(super) fn show(
     if asked.quiet {
         // What the reference prints so it does not count.
         counted = 0;
-        latest.iter().for_each(|event| output.line(&event.completed.0.to_string()));
+        latest.iter().for_each(|event| output.line(&event.0.completed.0.to_string()));
     } else {
         let mark = if asked.fancy { "  * " } else { "" };
         shown.iter().for_each(|(_, text)| output.line(&format!("{mark}{text}")));
@@ -223,13 +199,15 @@ pub(super) fn show(
 
 #[cfg(test)]
 mod tests {
+    use ha_xml::Document;
+
     use super::*;
 
     #[test]
     fn the_last_success_is_the_newest() {
-        let history = [(FAILED, 30), (DONE, 20), (DONE, 10)].map(|(state, date)| {
+        let history = [(4, 30), (2, 20), (2, 10)].map(|(state, date)| {
             let text = format!("<event st_state='{state}' st_date='{date}'/>");
-            Event::read(Document::parse(text.as_bytes()).expect("XML").root())
+            Event(HistoryEntry::read(Document::parse(text.as_bytes()).expect("XML").root()))
         });
         assert_eq!(last_success(&history), Some(&history[1]));
     }

@@ -1,6 +1,6 @@
 //! `--output-as=html`: a page rendered from the elements of the command's result.
 
-use super::client::escaped;
+use super::client::printable;
 use crate::xml::Element;
 
 pub(super) fn page(result: &Element) -> String {
@@ -58,6 +58,12 @@ fn item(element: &Element) -> String {
 fn preformatted(element: &Element) -> String {
     let lines: Vec<String> = element.content().trim().lines().map(escaped).collect();
     format!("<pre>{}</pre>\n", lines.join("\n"))
+}
+
+/// As the value of an attribute.
+fn escaped(text: &str) -> String {
+    let text = printable(text);
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 #[cfg(test)]

@@ -95,18 +95,14 @@ fn with_fencer(asked: &Asked, client: &mut Client, output: &mut Output) -> ExitC
             ended(output, format!("Can't register device {device} using agent {agent}"), result)
         }
         Action::Deregister(device) => {
-            let result = client.change(
-                "st_device_remove",
-                &format!("<st_device_id id=\"{}\"/>", client::escaped(device)),
-            );
+            let result = client.unregister(device);
             ended(output, format!("Can't unregister device {device}"), result)
         }
         Action::Level { target, add } => {
-            let op = if *add { "st_level_add" } else { "st_level_remove" };
             let what = if *add { "register" } else { "unregister" };
             let text = format!("Can't {what} topology level {} for {target}", asked.level);
-            let devices = if *add { &asked.devices[..] } else { &[] };
-            let result = client.change(op, &client::level(target, asked.level, devices));
+            let devices = add.then_some(&asked.devices[..]);
+            let result = client.set_level(target, asked.level, devices);
             ended(output, text, result)
         }
         Action::Confirm(target) => {

@@ -10,11 +10,12 @@ use election::{ProcessorTime, State};
 use ha_types::Node;
 use ha_xml::{Document, Form};
 use messages::{Destination, Processes, Received};
+use pcmk_proto::attrd::SERVICE;
 use pcmk_types::FeatureSet;
 use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Output};
 use sansio::{Core, Mono, Now, Wall};
 
-use crate::{Attrs, Config, Patterns, SERVICE};
+use crate::{Attrs, Config, Patterns};
 
 struct Age(u64);
 

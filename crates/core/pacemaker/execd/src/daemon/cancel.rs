@@ -1,11 +1,12 @@
 //! Actions that are wanted no more.
 
 use agent_metadata::standard::Outcome;
+use pcmk_proto::executor::options::DROP_RECURRING;
 use pcmk_types::ExecStatus;
 use sansio::edge::Output;
 use sansio::{Now, mutant};
 
-use super::op::{DROP_RECURRING, OpId};
+use super::op::OpId;
 use super::requests::NOT_THERE_TO_CANCEL;
 use super::{Executor, Runs, Wake};
 

@@ -10,11 +10,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use agent_metadata::linux_ha;
 use agent_metadata::standard::Outcome;
 use crm_ipc::{Codec, Flags};
-use ha_xml::{Document, NodeRef};
-use pcmk_proto::xml::Text;
+use ha_xml::Document;
+use pcmk_proto::fencer::{
+    Command, EventKind, Incoming, Request, SERVICE, Sender, options, registration,
+};
 use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
@@ -22,12 +23,9 @@ use sansio::edge::{Conn, Frame, Level, Output};
 use super::op::OpId;
 use super::{Executor, Wake};
 
-const SERVICE: &str = "stonith-ng";
 /// How often the fencer is looked for before an action fails.
 const ATTEMPTS: u32 = 10;
 const RETRY: Duration = Duration::from_secs(1);
-/// The fencer answers a call with a response instead of an event.
-const SYNC_CALL: i32 = 1 << 12;
 
 /// What a probe is answered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -144,17 +142,15 @@ impl Executor {
 
     pub(super) fn fencer_connected(&mut self) {
         self.fencer.state = State::SigningOn;
-        let mut text = Text::new("stonith_command");
-        text.set("t", SERVICE).set("st_op", "register").set("st_clientname", "pacemaker-execd");
-        self.ask_fencer(&text, Some(Asked::SignOn));
+        self.ask_fencer(&registration("pacemaker-execd"), Some(Asked::SignOn));
     }
 
     /// Sends a request; one with a use for the response gets one.
-    fn ask_fencer(&mut self, text: &Text, asked: Option<Asked>) {
+    fn ask_fencer(&mut self, text: &str, asked: Option<Asked>) {
         self.fencer.messages = self.fencer.messages.checked_add(1).unwrap_or(1);
         let number = self.fencer.messages;
         let flags = if asked.is_some() { Flags::CLIENT_RESPONSE } else { Flags::NONE };
-        match self.fencer.codec.request(number, flags, &text.bytes()) {
+        match self.fencer.codec.request(number, flags, text.as_bytes()) {
             Ok(frame) => {
                 if let Some(asked) = asked {
                     self.fencer.asked.insert(number, asked);
@@ -171,74 +167,40 @@ impl Executor {
         }
     }
 
-    /// A call: the command, with `data` filled in by `fill`.
-    fn call(
-        &mut self,
-        op: &str,
-        options: i32,
-        timeout_s: i32,
-        fill: impl FnOnce(&mut Text),
-    ) -> (i32, Text) {
+    /// The call ID and the XML of the next request.
+    fn call(&mut self, command: Command<'_>, options: i32, timeout_s: i32) -> (i32, String) {
         self.fencer.last_call = self.fencer.last_call.checked_add(1).unwrap_or(1);
         let call = self.fencer.last_call;
-        let mut text = Text::new("stonith_command");
-        text.set("t", SERVICE).set("st_op", op).number("st_callid", call);
-        text.number("st_callopt", options).number("st_timeout", timeout_s);
-        fill(&mut text);
-        (call, text)
+        let request = Request { command, options, timeout_s: timeout_s.into() };
+        (call, request.to_xml(Sender::Executor, call))
     }
 
     fn register_device(&mut self, id: OpId) {
         let Some(op) = self.ops.get(&id).cloned() else { return };
         let rsc = self.resources.get(&op.rsc);
-        let mut agent = rsc.and_then(|rsc| rsc.agent.clone()).unwrap_or_default();
-        let mut namespace = rsc.and_then(|rsc| rsc.provider.clone());
-        let mut parameters = op.parameters.to_vec();
-        // Pacemaker's fencer expects its clients to wrap Linux-HA plugins.
-        if linux_ha::is_plugin(&agent) {
-            let plugin = std::mem::replace(&mut agent, linux_ha::WRAPPER.to_owned());
-            parameters.retain(|(name, _)| name != linux_ha::PARAMETER);
-            parameters.push((linux_ha::PARAMETER.to_owned(), plugin));
-            namespace = Some(linux_ha::NAMESPACE.to_owned());
-        }
-        let (_, text) = self.call("st_device_register", SYNC_CALL, 0, |text| {
-            let root = text.root();
-            let wrapper = text.add(root, "st_calldata");
-            let device = text.add(wrapper, "st_device_id");
-            text.set_of(device, "id", &op.rsc);
-            text.set_of(device, "st_origin", "execd");
-            text.set_of(device, "agent", &agent);
-            if let Some(namespace) = namespace.filter(|name| is_namespace(name)) {
-                text.set_of(device, "namespace", &namespace);
-            }
-            text.parameters(device, &parameters);
-        });
+        let agent = rsc.and_then(|rsc| rsc.agent.clone()).unwrap_or_default();
+        let namespace = rsc.and_then(|rsc| rsc.provider.clone()).filter(|name| is_namespace(name));
+        let command = Command::RegisterDevice {
+            id: &op.rsc,
+            agent: &agent,
+            namespace: namespace.as_deref(),
+            parameters: &op.parameters,
+        };
+        let (_, text) = self.call(command, options::SYNC, 0);
         self.ask_fencer(&text, Some(Asked::Register(id)));
     }
 
     fn remove_device(&mut self, id: OpId) {
         let Some(name) = self.ops.get(&id).map(|op| op.rsc.clone()) else { return };
-        let (_, text) = self.call("st_device_remove", SYNC_CALL, 0, |text| {
-            let root = text.root();
-            let wrapper = text.add(root, "st_calldata");
-            let device = text.add(wrapper, "st_device_id");
-            text.set_of(device, "st_origin", "execd");
-            text.set_of(device, "id", &name);
-        });
+        let (_, text) = self.call(Command::RemoveDevice(&name), options::SYNC, 0);
         self.ask_fencer(&text, Some(Asked::Remove(id)));
     }
 
     fn monitor_device(&mut self, id: OpId) {
         let Some(op) = self.ops.get(&id) else { return };
         let (name, timeout_s) = (op.rsc.clone(), op.timeout_ms / 1000);
-        let (call, text) = self.call("st_execute", 0, timeout_s, |text| {
-            let root = text.root();
-            let wrapper = text.add(root, "st_calldata");
-            let device = text.add(wrapper, "st_device_id");
-            text.set_of(device, "st_origin", "execd");
-            text.set_of(device, "st_device_id", &name);
-            text.set_of(device, "st_device_action", "monitor");
-        });
+        let command = Command::Execute { device: &name, action: "monitor" };
+        let (call, text) = self.call(command, 0, timeout_s);
         self.fencer.calls.insert(call, id);
         self.ask_fencer(&text, None);
     }
@@ -256,24 +218,23 @@ impl Executor {
                 return self.log(Level::Error, text);
             }
         };
-        let root = doc.root();
+        let message = Incoming(doc.root());
         if frame.channel == sansio::edge::Channel::Response {
             if let Some(asked) = self.fencer.asked.remove(&number) {
-                self.fencer_answered(now, asked, root);
+                self.fencer_answered(now, asked, message);
             }
             return;
         }
-        let call = root.attr("st_callid").and_then(|text| text.parse::<i32>().ok());
-        if root.attr("t") == Some(SERVICE)
-            && let Some(id) = call.and_then(|call| self.fencer.calls.remove(&call))
+        if message.kind() == Some(EventKind::Reply)
+            && let Some(id) = message.call_id().and_then(|call| self.fencer.calls.remove(&call))
         {
-            self.fencing_ended(now, id, result(root));
+            self.fencing_ended(now, id, message.outcome());
         }
     }
 
-    fn fencer_answered(&mut self, now: Now, asked: Asked, root: NodeRef<'_>) {
+    fn fencer_answered(&mut self, now: Now, asked: Asked, message: Incoming<'_>) {
         match asked {
-            Asked::SignOn if root.attr("st_op") == Some("register") => {
+            Asked::SignOn if message.is_registration() => {
                 self.fencer.state = State::Ready;
                 self.log(Level::Debug, "Connected to the fencer".into());
                 for id in std::mem::take(&mut self.fencer.waiting) {
@@ -286,12 +247,12 @@ impl Executor {
                 self.out.push(Output::Close { conn, why: why.clone() });
                 self.fencer_lost(now, &why);
             }
-            Asked::Register(id) => match result(root) {
+            Asked::Register(id) => match message.outcome() {
                 outcome if outcome.is_ok() => self.monitor_device(id),
                 outcome => self.fencing_ended(now, id, outcome),
             },
             Asked::Remove(id) => {
-                let mut outcome = result(root);
+                let mut outcome = message.outcome();
                 if outcome.is_ok() {
                     // The reference's text for no error, which it keeps in the history.
                     outcome.reason = Some("OK".into());
@@ -401,43 +362,6 @@ fn probed(probe: Probe) -> Outcome {
             status: ExecStatus::NoFenceDevice,
             ..Outcome::default()
         },
-    }
-}
-
-/// The result in a message of the fencer; an older one has a single number.
-fn result(root: NodeRef<'_>) -> Outcome {
-    let number = |name: &str| root.attr(name).and_then(|text| text.parse::<i32>().ok());
-    let reason = root.attr("exit-reason").map(str::to_owned);
-    if let Some((exit, status)) = number("rc-code").zip(number("op-status")) {
-        return Outcome { exit, status: ExecStatus::from_number(status), reason, output: None };
-    }
-    match number("st_rc") {
-        Some(rc) => Outcome {
-            exit: if rc >= 0 { ocf::OK } else { ocf::UNKNOWN_ERROR },
-            status: legacy_status(rc),
-            reason: (rc < 0).then(|| pcmk_types::codes::LegacyCode(rc).text()),
-            output: None,
-        },
-        None => Outcome::failed(
-            ocf::UNKNOWN_ERROR,
-            ExecStatus::Error,
-            "Fencer reply contained neither a full result nor a legacy return code (bug?)",
-        ),
-    }
-}
-
-fn legacy_status(rc: i32) -> ExecStatus {
-    match rc {
-        0.. => ExecStatus::Done,
-        -13 => ExecStatus::NoSecrets,
-        -125 => ExecStatus::Cancelled,
-        -113 | -71 => ExecStatus::Invalid,
-        -19 => ExecStatus::NoFenceDevice,
-        -2 => ExecStatus::NotInstalled,
-        -107 => ExecStatus::NotConnected,
-        -95 | -93 => ExecStatus::NotSupported,
-        -62 | -110 => ExecStatus::Timeout,
-        _ => ExecStatus::Error,
     }
 }
 

@@ -1,6 +1,7 @@
 //! What clients are told.
 
 use crm_ipc::{Flags, IpcError};
+use pcmk_proto::executor::options::{CHANGES_ONLY, ORIGINATOR_ONLY};
 use pcmk_proto::xml::Text;
 use pcmk_types::ExecStatus;
 use pcmk_types::interval::readable_interval;
@@ -8,7 +9,7 @@ use sansio::Now;
 use sansio::edge::{Conn, Level, Output};
 
 use super::Executor;
-use super::op::{CHANGES_ONLY, ORIGINATOR_ONLY, Op};
+use super::op::Op;
 use crate::message::Request;
 
 /// What is left of an output that no message has room for, in bytes.

@@ -12,13 +12,6 @@ use crate::message::Request;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct OpId(pub(super) u64);
 
-/// Its client alone is told.
-pub(super) const ORIGINATOR_ONLY: i32 = 1 << 1;
-/// A recurring one's results are told when they change.
-pub(super) const CHANGES_ONLY: i32 = 1 << 2;
-/// Of a registration: recurring actions end with the client that asked.
-pub(super) const DROP_RECURRING: i32 = 0b11;
-
 /// Whose action it is, as registered when it began.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct OwnedAgent {

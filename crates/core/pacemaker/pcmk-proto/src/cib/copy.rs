@@ -21,7 +21,7 @@ mod tests;
 
 use std::collections::VecDeque;
 
-use cib::{CallOptions, Operation};
+use cib::Operation;
 use crm_ipc::Codec;
 use ha_xml::patchset::{self, Check, PatchError};
 use ha_xml::{Document, NodeRef};
@@ -29,6 +29,7 @@ use sansio::edge::{self, Conn, Level};
 use sansio::{Mono, Now};
 
 use super::session::{self, Call, Session};
+use super::{DIFF_NOTIFY, Incoming};
 
 /// So many tries to connect are made in silence: the CIB manager may be starting, too.
 const PATIENCE: u32 = 5;
@@ -76,7 +77,7 @@ impl CibCopy {
     /// [`session::CONNS`] numbers of connections from `first_conn` on.
     pub fn new(codec: Codec, name: &'static str, first_conn: u64) -> Self {
         Self {
-            session: Session::new(codec, name, &["cib_diff_notify"], first_conn),
+            session: Session::new(codec, name, &[DIFF_NOTIFY], first_conn),
             document: None,
             fetching: None,
             out: VecDeque::new(),
@@ -165,13 +166,12 @@ impl CibCopy {
 
     fn fetch(&mut self, now: Now) {
         if self.fetching.is_none() {
-            let query = Call { options: CallOptions::SCOPE_LOCAL, ..Call::new(Operation::Query) };
-            self.fetching = self.session.call(now, query);
+            self.fetching = self.session.call(now, Call::local(Operation::Query));
         }
     }
 
     fn fetched(&mut self, rc: i32, answer: Option<NodeRef<'_>>) {
-        let data = answer.and_then(|root| root.child("cib_calldata")?.elements().next());
+        let data = answer.and_then(|root| Incoming(root).output());
         match data.filter(|data| rc == 0 && data.is("cib")) {
             Some(cib) => {
                 self.document = Some(Document::from_node(cib));
@@ -186,12 +186,11 @@ impl CibCopy {
 
     /// A change that failed changes nothing; one that does not fit makes the copy useless.
     fn notified(&mut self, now: Now, root: NodeRef<'_>) {
-        let failed = root.attr("cib_rc").is_some_and(|rc| rc.trim() != "0");
-        if failed || self.fetching.is_some() {
+        let notification = Incoming(root);
+        if notification.reports_failure() || self.fetching.is_some() {
             return;
         }
-        let patch = root.child("cib_update_result").and_then(|result| result.elements().next());
-        let (Some(patch), Some(document)) = (patch, &mut self.document) else {
+        let (Some(patch), Some(document)) = (notification.patchset(), &mut self.document) else {
             return self.fetch(now);
         };
         let check = Check { version: true, digest: None };

@@ -22,11 +22,12 @@ mod tests;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use cib::{CallOptions, Operation};
 use crm_ipc::{Codec, Flags};
-use ha_xml::{Document, Form, NodeRef};
+use ha_xml::{Document, NodeRef};
 use sansio::edge::{self, Channel, Conn, Frame, Level};
 use sansio::{Mono, Now};
+
+use super::{Incoming, SERVICE_READ_WRITE, registration, subscription};
 
 /// Connection numbers that one session may use, from its first.
 pub const CONNS: u64 = 1 << 30;
@@ -43,27 +44,8 @@ const EPROTO: i32 = -71;
 const EMSGSIZE: i32 = -90;
 const ENOTCONN: i32 = -107;
 
-/// What is asked of the CIB.
-#[derive(Clone, Copy, Debug)]
-pub struct Call<'a> {
-    /// What.
-    pub operation: Operation,
-    /// A section, or an expression with [`CallOptions::XPATH`].
-    pub section: Option<&'a str>,
-    /// How.
-    pub options: CallOptions,
-    /// In whose name; None: the daemon's own.
-    pub user: Option<&'a str>,
-    /// What is to be created, changed, ...: one element as text.
-    pub data: Option<&'a str>,
-}
-
-impl Call<'_> {
-    /// An operation on the whole CIB.
-    pub fn new(operation: Operation) -> Self {
-        Self { operation, section: None, options: CallOptions::NONE, user: None, data: None }
-    }
-}
+/// A call whose data is already serialized.
+pub type Call<'a> = super::Call<'a, &'a str>;
 
 /// What happens.
 #[derive(Clone, Debug)]
@@ -217,7 +199,7 @@ impl Session {
     pub fn start(&mut self) {
         self.conns += 1;
         self.state = State::Connecting;
-        self.out.push_back(Output::Connect { conn: self.conn(), service: "cib_rw" });
+        self.out.push_back(Output::Connect { conn: self.conn(), service: SERVICE_READ_WRITE });
     }
 
     /// Whether calls are possible.
@@ -288,20 +270,7 @@ impl Session {
         }
         self.calls = self.calls.checked_add(1).unwrap_or(1);
         let number = self.calls;
-        let (id, options) = (number.to_string(), call.options.0.to_string());
-        let attributes = [
-            ("t", Some("cib")),
-            ("cib_async_id", Some(&*self.token)),
-            ("cib_op", Some(call.operation.name())),
-            ("cib_section", call.section),
-            ("cib_callid", Some(&*id)),
-            ("cib_user", call.user),
-            ("cib_callopt", Some(&*options)),
-        ];
-        let mut text = element("cib_command", &attributes);
-        if let (Some(data), Some(open)) = (call.data, text.strip_suffix("/>")) {
-            text = format!("{open}><cib_calldata>{data}</cib_calldata></cib_command>");
-        }
+        let text = call.to_xml(&self.token, number);
         match self.send(&text, Flags::NONE) {
             Ok(()) => {
                 self.asked.insert(number, now.mono + PATIENCE);
@@ -337,8 +306,8 @@ impl Session {
     }
 
     /// Sends something that is answered by a response.
-    fn ask(&mut self, now: Now, name: &str, attributes: &[(&str, Option<&str>)]) {
-        if let Err(why) = self.send(&element(name, attributes), Flags::CLIENT_RESPONSE) {
+    fn ask(&mut self, now: Now, request: &str) {
+        if let Err(why) = self.send(request, Flags::CLIENT_RESPONSE) {
             self.give_up(now, &why.to_string());
         }
     }
@@ -351,17 +320,7 @@ impl Session {
 
     fn register(&mut self, now: Now) {
         self.state = State::Registering;
-        let options = CallOptions::SYNC_CALL.0.to_string();
-        self.ask(
-            now,
-            "cib_command",
-            &[
-                ("t", Some("cib")),
-                ("cib_op", Some("register")),
-                ("cib_clientname", Some(self.name)),
-                ("cib_callopt", Some(&options)),
-            ],
-        );
+        self.ask(now, &registration(self.name));
     }
 
     fn subscribe(&mut self, now: Now, index: usize) {
@@ -371,15 +330,7 @@ impl Session {
             return self.event(Event::Ready);
         };
         self.state = State::Subscribing(index);
-        self.ask(
-            now,
-            "cib-callback",
-            &[
-                ("cib_op", Some("cib_notify")),
-                ("cib_notify_type", Some(notice)),
-                ("cib_notify_activate", Some("1")),
-            ],
-        );
+        self.ask(now, &subscription(notice, true));
     }
 
     fn frame(&mut self, now: Now, frame: &Frame) {
@@ -396,7 +347,7 @@ impl Session {
         match (self.state, frame.channel) {
             (State::Registering, Channel::Response) => self.registered(now, message.root()),
             (State::Subscribing(index), Channel::Response) => self.subscribe(now, index + 1),
-            (State::Ready, Channel::Event) if message.root().attr("t") == Some("cib_notify") => {
+            (State::Ready, Channel::Event) if Incoming(message.root()).is_notification() => {
                 self.event(Event::Notice(message));
             }
             (State::Ready, Channel::Event) => self.answered(message),
@@ -405,8 +356,7 @@ impl Session {
     }
 
     fn registered(&mut self, now: Now, root: NodeRef<'_>) {
-        let token = root.attr("cib_clientid").filter(|_| root.attr("cib_op") == Some("register"));
-        match token {
+        match Incoming(root).token() {
             Some(token) => {
                 self.token = token.to_owned();
                 self.subscribe(now, 0);
@@ -416,10 +366,9 @@ impl Session {
     }
 
     fn answered(&mut self, message: Document) {
-        let root = message.root();
-        let number = |name: &str| root.attr(name).and_then(|text| text.trim().parse::<i32>().ok());
-        let rc = number("cib_rc").unwrap_or(EPROTO);
-        if let Some(call) = number("cib_callid")
+        let reply = Incoming(message.root());
+        let rc = reply.rc().unwrap_or(EPROTO);
+        if let Some(call) = reply.call_id()
             && self.asked.remove(&call).is_some()
         {
             self.event(Event::Answer { call, rc, message: Some(message) });
@@ -442,17 +391,4 @@ impl Session {
         self.attempts += 1;
         self.event(Event::Unreachable { attempts: self.attempts, why });
     }
-}
-
-/// An element without content; names are ours.
-fn element(name: &str, attributes: &[(&str, Option<&str>)]) -> String {
-    let mut element = Document::new(name).expect("names of elements are ours");
-    let root = element.root().id();
-    for (name, value) in attributes {
-        if let Some(value) = value {
-            // Values that are no XML would not be understood either.
-            let _ = element.set_attr(root, name, value);
-        }
-    }
-    element.to_text(Form::UNFORMATTED)
 }

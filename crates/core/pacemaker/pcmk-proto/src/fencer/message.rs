@@ -1,6 +1,8 @@
 //! Messages of clients and peers: read wherever their data stands, and written.
 
-use ha_xml::{Document, EditError, Form, NodeId, NodeRef, ParseOptions};
+use ha_xml::{Document, Form, NodeId, NodeRef, ParseError, ParseOptions};
+
+use crate::xml::{set_lossy, subtree};
 
 /// Elements of messages are not nested deeper.
 const DEPTH_MAX: u32 = 64;
@@ -18,9 +20,9 @@ impl Message {
     ///
     /// # Errors
     /// It is no XML, or beyond the bounds of a message.
-    pub fn parse(text: &[u8]) -> Result<Self, String> {
+    pub fn parse(text: &[u8]) -> Result<Self, ParseError> {
         let options = ParseOptions { max_depth: DEPTH_MAX, ..ParseOptions::default() };
-        let doc = Document::parse_with(text, options).map_err(|why| why.to_string())?;
+        let doc = Document::parse_with(text, options)?;
         Ok(Self { doc })
     }
 
@@ -50,8 +52,7 @@ impl Message {
     }
 
     fn all(&self) -> impl Iterator<Item = NodeRef<'_>> {
-        let root = self.doc.root();
-        std::iter::once(root).chain(root.descendants()).filter(|node| node.is_element())
+        subtree(self.doc.root())
     }
 
     /// Whether all names, ids and numbers in it are of a sensible length; what agents have said
@@ -93,15 +94,7 @@ impl Message {
 
     /// Sets an attribute of one of its elements. What XML cannot hold is left out.
     pub fn set_of(&mut self, node: NodeId, name: &str, value: &str) {
-        if let Err(EditError::InvalidCharacter(_)) = self.doc.set_attr(node, name, value) {
-            let is_xml = |c: &char| {
-                matches!(c, '\t' | '\n' | '\r')
-                    || (*c >= ' ' && !matches!(c, '\u{fffe}' | '\u{ffff}'))
-            };
-            let clean: String = value.chars().filter(is_xml).collect();
-            // Nothing else can be wrong with it.
-            let _ = self.doc.set_attr(node, name, &clean);
-        }
+        set_lossy(&mut self.doc, node, name, value);
     }
 
     /// Adds an element.

@@ -8,6 +8,7 @@ use sansio::edge::{ChildEvent, Said};
 use sansio::mutant;
 
 use super::message::{Message, integer};
+use super::result::{EXIT, LEGACY, NO_RESULT, REASON, STATUS, legacy_status};
 
 /// What an agent complained of, as far as return codes of old tell it apart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -149,16 +150,13 @@ impl Verdict {
         let number = |name: &str| node.attr(name).and_then(integer);
         let said = |name: &str| node.attr(name).map(|text| cut(text).to_owned());
         let output = said("st_output");
-        let mut verdict = match (number("rc-code"), number("op-status"), number("st_rc")) {
+        let mut verdict = match (number(EXIT), number(STATUS), number(LEGACY)) {
             (Some(exit), Some(status), _) => Self {
                 status: (status != UNKNOWN).then(|| ExecStatus::from_number(status)),
-                ..Self::new(exit, ExecStatus::Error, said("exit-reason"))
+                ..Self::new(exit, ExecStatus::Error, said(REASON))
             },
             (_, _, Some(rc)) => Self::of_legacy(rc),
-            _ => Self::failed(
-                ExecStatus::Error,
-                "Fencer reply contained neither a full result nor a legacy return code (bug?)",
-            ),
+            _ => Self::failed(ExecStatus::Error, NO_RESULT),
         };
         verdict.output = output;
         verdict
@@ -169,41 +167,30 @@ impl Verdict {
         if rc >= 0 {
             return Self::ok();
         }
-        let status = match -rc {
-            13 => ExecStatus::NoSecrets,
-            125 => ExecStatus::Cancelled,
-            113 | 71 => ExecStatus::Invalid,
-            19 => ExecStatus::NoFenceDevice,
-            2 => ExecStatus::NotInstalled,
-            107 => ExecStatus::NotConnected,
-            95 | 93 => ExecStatus::NotSupported,
-            62 | 110 => ExecStatus::Timeout,
-            _ => ExecStatus::Error,
-        };
-        Self::failed(status, format!("error {}", -rc))
+        Self::failed(legacy_status(rc), format!("error {}", rc.unsigned_abs()))
     }
 
     /// Reads one of a peer's history, where old ones say nothing.
     pub fn read_of_history(node: NodeRef<'_>) -> Self {
-        if node.attr("rc-code").is_some() && node.attr("op-status").is_some() {
+        if node.attr(EXIT).is_some() && node.attr(STATUS).is_some() {
             return Self::read(node);
         }
-        let reason = node.attr("exit-reason").map(|text| cut(text).to_owned());
+        let reason = node.attr(REASON).map(|text| cut(text).to_owned());
         Self { status: None, ..Self::new(ExitCode::INDETERMINATE.0, ExecStatus::Error, reason) }
     }
 
     /// Writes it as attributes of an element.
     pub fn write(&self, message: &mut Message, node: ha_xml::NodeId) {
         let status = self.status.map_or(UNKNOWN, ExecStatus::number);
-        message.set_of(node, "op-status", &status.to_string());
-        message.set_of(node, "rc-code", &self.exit.to_string());
+        message.set_of(node, STATUS, &status.to_string());
+        message.set_of(node, EXIT, &self.exit.to_string());
         if let Some(reason) = &self.reason {
-            message.set_of(node, "exit-reason", reason);
+            message.set_of(node, REASON, reason);
         }
         if let Some(output) = &self.output {
             message.set_of(node, "st_output", output);
         }
-        message.set_of(node, "st_rc", &self.legacy_code().to_string());
+        message.set_of(node, LEGACY, &self.legacy_code().to_string());
     }
 }
 

@@ -5,9 +5,10 @@
 
 use std::time::Duration;
 
-use cib_client::{Call, CallOptions, Channel, Client, Error};
+use cib_client::{Channel, Client, Error};
 use compare::based::Mode;
 use ha_xml::{Document, Escaping, Form, NodeRef, digest, patchset};
+use pcmk_proto::cib::{Call, CallOptions};
 use sansio::Rng;
 
 use super::pairs::setup;
@@ -165,7 +166,7 @@ fn call(request: &Request) -> Call<'_> {
     Call {
         section: request.section.as_deref(),
         options: CallOptions(request.options.0),
-        input: request.input.as_ref().map(Document::root),
+        data: request.input.as_ref().map(Document::root),
         ..Call::new(request.operation.name())
     }
 }
@@ -230,7 +231,7 @@ fn run(seed: u64, documents: &[Document], both: &mut [Talk; 2]) -> Result<u64, W
         let root = document.root().id();
         document.set_attr(root, "admin_epoch", &version.to_string()).expect("short");
         document.set_attr(root, "crm_feature_set", "3.16.1").expect("short");
-        let begin = Call { input: Some(document.root()), ..Call::new("cib_replace") };
+        let begin = Call { data: Some(document.root()), ..Call::new("cib_replace") };
         before = compare(both, begin, &before, || format!("seed {seed} begins"))?;
     }
     let mut changed = 0;

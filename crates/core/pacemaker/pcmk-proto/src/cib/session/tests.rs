@@ -1,3 +1,4 @@
+use cib::{CallOptions, Operation};
 use sansio::Wall;
 use sansio::edge::Credentials;
 

@@ -1,0 +1,154 @@
+//! Requests to the executor.
+
+use super::options::{CHANGES_ONLY, DROP_RECURRING, ORIGINATOR_ONLY};
+use super::{PROTOCOL, SERVICE};
+use crate::xml::Text;
+
+/// An action to run on a registered resource.
+#[derive(Clone, Copy, Debug)]
+pub struct Action<'a> {
+    /// The resource's ID.
+    pub rsc: &'a str,
+    /// The action's name, such as `start`.
+    pub name: &'a str,
+    /// Text that comes back with the result. The controller sends the transition key.
+    pub user_data: Option<&'a str>,
+    /// 0 for an action that runs once.
+    pub interval_ms: u32,
+    /// How long the agent may run.
+    pub timeout_ms: i32,
+    /// How long the executor waits before the first run.
+    pub start_delay_ms: i32,
+    /// The agent's parameters and the action's meta-attributes.
+    pub parameters: &'a [(String, String)],
+}
+
+/// A request of a registered client.
+#[derive(Clone, Copy, Debug)]
+pub enum Request<'a> {
+    /// Asks whether the resource with this ID is registered, and with which agent.
+    Info(&'a str),
+    /// Registers a resource. Its recurring actions end with this client's connection.
+    Register {
+        /// The resource's ID.
+        rsc: &'a str,
+        /// The agent's standard, such as `ocf`.
+        class: &'a str,
+        /// The provider of an OCF agent.
+        provider: Option<&'a str>,
+        /// The agent's name.
+        agent: &'a str,
+    },
+    /// Unregisters the resource with this ID.
+    Unregister(&'a str),
+    /// Runs an action. A recurring one is reported only when its result changes.
+    Execute(Action<'a>),
+    /// Cancels a recurring action.
+    Cancel {
+        /// The resource's ID.
+        rsc: &'a str,
+        /// The action's name.
+        action: &'a str,
+        /// The action's interval.
+        interval_ms: u32,
+    },
+    /// Runs an alert agent. Only this client is notified of the result.
+    Alert {
+        /// The alert's ID.
+        id: &'a str,
+        /// The agent's path.
+        path: &'a str,
+        /// How long the agent may run.
+        timeout_ms: i32,
+        /// The agent's environment.
+        variables: &'a [(String, String)],
+    },
+}
+
+impl Request<'_> {
+    /// The request's XML. `origin` names the sender for people who read the message.
+    pub fn to_xml(self, origin: &str) -> String {
+        let (operation, timeout_ms, options) = match self {
+            Self::Info(_) => ("lrmd_rsc_info", 0, 0),
+            Self::Register { .. } => ("lrmd_rsc_register", 0, DROP_RECURRING),
+            Self::Unregister(_) => ("lrmd_rsc_unregister", 0, 0),
+            Self::Execute(action) => ("lrmd_rsc_exec", action.timeout_ms, CHANGES_ONLY),
+            Self::Cancel { .. } => ("lrmd_rsc_cancel", 0, 0),
+            Self::Alert { timeout_ms, .. } => ("lrmd_alert_exec", timeout_ms, ORIGINATOR_ONLY),
+        };
+        let mut text = command(operation);
+        text.number("lrmd_timeout", timeout_ms).number("lrmd_callopt", options);
+        self.add_data(&mut text, origin);
+        text.to_xml()
+    }
+
+    fn add_data(self, text: &mut Text, origin: &str) {
+        let wrapper = text.add(text.root(), "lrmd_calldata");
+        let name = if matches!(self, Self::Alert { .. }) { "lrmd_alert" } else { "lrmd_rsc" };
+        let data = text.add(wrapper, name);
+        text.set_of(data, "lrmd_origin", origin);
+        match self {
+            Self::Info(rsc) | Self::Unregister(rsc) => text.set_of(data, "lrmd_rsc_id", rsc),
+            Self::Register { rsc, class, provider, agent } => {
+                text.set_of(data, "lrmd_rsc_id", rsc);
+                text.set_all(data, &[("lrmd_class", Some(class)), ("lrmd_provider", provider)]);
+                text.set_of(data, "lrmd_type", agent);
+            }
+            Self::Execute(action) => {
+                text.set_of(data, "lrmd_rsc_id", action.rsc);
+                text.set_of(data, "lrmd_rsc_action", action.name);
+                text.set_all(data, &[("lrmd_rsc_userdata_str", action.user_data)]);
+                text.set_of(data, "lrmd_rsc_interval", &action.interval_ms.to_string());
+                text.set_of(data, "lrmd_timeout", &action.timeout_ms.to_string());
+                text.set_of(data, "lrmd_rsc_start_delay", &action.start_delay_ms.to_string());
+                text.parameters(data, action.parameters);
+            }
+            Self::Cancel { rsc, action, interval_ms } => {
+                text.set_of(data, "lrmd_rsc_id", rsc);
+                text.set_of(data, "lrmd_rsc_action", action);
+                text.set_of(data, "lrmd_rsc_interval", &interval_ms.to_string());
+            }
+            Self::Alert { id, path, timeout_ms, variables } => {
+                text.set_of(data, "lrmd_alert_id", id);
+                text.set_of(data, "lrmd_alert_path", path);
+                text.set_of(data, "lrmd_timeout", &timeout_ms.to_string());
+                text.parameters(data, variables);
+            }
+        }
+    }
+}
+
+/// The first request on a connection.
+pub fn registration(client_name: &str) -> String {
+    let mut text = command("register");
+    text.set("lrmd_clientname", client_name).set("lrmd_protocol_version", PROTOCOL);
+    text.to_xml()
+}
+
+fn command(operation: &str) -> Text {
+    Text::with("lrmd_command", &[("t", Some(SERVICE)), ("lrmd_op", Some(operation))])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_action_carries_its_timeout_twice() {
+        let action = Action {
+            rsc: "db",
+            name: "monitor",
+            user_data: Some("key"),
+            interval_ms: 10,
+            timeout_ms: 20,
+            start_delay_ms: 0,
+            parameters: &[("a".into(), "b".into())],
+        };
+        let expected = "<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_exec' lrmd_timeout='20' \
+            lrmd_callopt='4'><lrmd_calldata><lrmd_rsc lrmd_origin='test' lrmd_rsc_id='db' \
+            lrmd_rsc_action='monitor' lrmd_rsc_userdata_str='key' lrmd_rsc_interval='10' \
+            lrmd_timeout='20' lrmd_rsc_start_delay='0'><attributes a='b'/></lrmd_rsc>\
+            </lrmd_calldata></lrmd_command>";
+        assert_eq!(Request::Execute(action).to_xml("test").replace('"', "'"), expected);
+    }
+}
