@@ -1,0 +1,12 @@
+//! Tests of one controller among mock daemons and peers.
+
+mod fenced;
+mod hostile;
+mod kit;
+mod level;
+mod partition;
+mod patience;
+mod returns;
+mod rules;
+mod throttle;
+mod users;

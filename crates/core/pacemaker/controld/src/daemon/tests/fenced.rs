@@ -1,0 +1,202 @@
+//! What follows a fencing, and what must not lead to one.
+
+use crm_ipc::{Codec, Flags};
+use sansio::Core;
+use sansio::edge::{Input, Level, Output};
+
+use super::kit::{Kit, UUID, action, fence, message, plan};
+use super::rules::{START, fenced, fencing, last_call, notice};
+use crate::fsm::State;
+use crate::nodes::JoinPhase;
+
+#[test]
+fn what_was_promoted_on_a_fenced_member_is_promoted_elsewhere() {
+    let promote = |after| action(2, "promote", "id=\"db\"", 2, after);
+    let mut kit = Kit::decides();
+    kit.states = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' expected='member'>\
+         <lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op id='db_last_0' operation='promote'/>\
+         </lrm_resource></lrm_resources></lrm></node_state>"
+        .into();
+    kit.plan(&plan(50, &(fence("") + &promote("1"))));
+    kit.states.clear();
+    kit.graphs.push_back(plan(51, &promote("")));
+    kit.event("stonith-ng", &fenced(last_call(&kit), 0));
+    assert_eq!(kit.count("peer", &["operation=\"promote\""]), 1);
+}
+
+#[test]
+fn a_deleted_history_confirms_no_fencing() {
+    let mut kit = fencing();
+    let head = format!("crm_sys_to='crmd' crm_sys_from='tengine' transition-key='1:50:0:{UUID}'");
+    kit.hears(2, &message("lrm_delete", &head, "<crm_event mode='cib' on_node='n3'/>"));
+    assert_eq!(kit.count("peer", &START), 0);
+}
+
+#[test]
+fn who_is_fenced_by_hand_and_hangs_is_not_waited_for() {
+    let mut kit = Kit::decides();
+    kit.silent.insert(2);
+    kit.event("stonith-ng", &notice("n2", 0));
+    kit.pass(3);
+    assert_eq!(kit.state(), State::Idle);
+}
+
+#[test]
+fn a_node_that_only_the_cib_knows_is_fenced_by_hand() {
+    let mut kit = Kit::decides();
+    let old = messages::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
+    kit.core.nodes.with_cache(|peers| peers.set_configured(&[old]));
+    kit.event("stonith-ng", &notice("n9", 0));
+    assert_eq!(kit.count("cib_shm", &["uname=\"n9\"", "expected=\"down\""]), 1);
+}
+
+#[test]
+fn a_state_that_an_administrator_deleted_is_written_again() {
+    let mut kit = Kit::decides();
+    kit.asked.clear();
+    let news = "<notify t='cib_notify' subt='cib_diff_notify' cib_clientname='cibadmin'>\
+         <cib_update_result><diff format='2'><change operation='delete' \
+         path=\"/cib/status/node_state[@id='2']\"/></diff></cib_update_result></notify>";
+    kit.event("cib_shm", news);
+    assert_eq!(kit.count("cib_shm", &["<node_state id=\"2\"", "join=\"member\""]), 1);
+    assert_eq!(kit.count("pengine", &[]), 0, "not before all have joined again");
+}
+
+#[test]
+fn no_patience_is_the_default_and_attempts_may_be_infinite() {
+    let mut kit = Kit::follows();
+    let options = "<crm_config><cluster_property_set id='s'>\
+         <nvpair id='a' name='shutdown-escalation' value='0'/>\
+         <nvpair id='b' name='stonith-max-attempts' value='INFINITY'/>\
+         </cluster_property_set></crm_config>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.load_options(&options);
+    kit.input(Input::Stop);
+    kit.pass(60);
+    assert_eq!((kit.exit, kit.core.options.fencing_max_attempts), (None, 1_000_000));
+}
+
+#[test]
+fn a_fencing_takes_no_time_from_others_that_join() {
+    let mut kit = Kit::new();
+    kit.silent.extend([2, 3]);
+    kit.is_elected();
+    kit.event("stonith-ng", &notice("n2", 0));
+    kit.pass(10);
+    assert_eq!((kit.join_of(2), kit.join_of(3)), (JoinPhase::None, JoinPhase::Welcomed));
+}
+
+#[test]
+fn the_log_says_for_whom_a_promotion_waits() {
+    let mut kit = Kit::decides();
+    kit.states =
+        "<node_state id='3' uname='n3' in_ccm='true' crmd='online' join='down' expected='banned'/>"
+            .into();
+    kit.plan(&plan(50, &action(2, "promote", "id=\"db\"", 2, "")));
+    assert_eq!(kit.count("peer", &["operation=\"promote\""]), 0);
+    assert_eq!(kit.count("log", &["Promotions wait for n3"]), 1);
+}
+
+#[test]
+fn alerts_get_the_task_and_the_code_of_a_fencing() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.load_options(&options);
+    kit.event("stonith-ng", &notice("n3", 1).replace(" rc-code", " st_rc='-62' rc-code"));
+    let told = ["CRM_alert_task=\"st_notify_fence\"", "CRM_alert_rc=\"-62\""];
+    assert_eq!(kit.count("lrmd", &told), 1, "{:?}", kit.asked);
+}
+
+#[test]
+fn a_failed_fencing_is_logged_and_alerted_as_an_error() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'/></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.load_options(&options);
+    kit.event("stonith-ng", &notice("n3", 1));
+    let alert = "Operation reboot of n3 by n3 for someone@n3: Error (ref=id)";
+    assert_eq!(kit.count("lrmd", &[alert]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("log", &["Peer n3 was not terminated", "someone@n3: Error |"]), 1);
+
+    let mut kit = fencing();
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(kit.count("log", &["Fence operation for n3 failed: Error"]), 1, "{:?}", kit.asked);
+}
+
+#[test]
+fn the_priority_fencing_delay_reaches_the_fencer() {
+    let mut kit = Kit::decides();
+    let delayed = "<attributes CRM_meta_priority_fencing_delay=\"15\"";
+    kit.plan(&plan(50, &fence("").replace("<attributes", delayed)));
+    let sent =
+        kit.asked.iter().find(|(to, text)| to == "stonith-ng" && text.contains("\"st_fence\""));
+    let command = ha_xml::Document::parse(sent.expect("a request").1.as_bytes()).expect("XML");
+    assert_eq!(command.root().attr("st_delay"), Some("15"));
+}
+
+#[test]
+fn being_fenced_while_alive_is_critical() {
+    let mut kit = Kit::follows();
+    let conn = kit.conn("stonith-ng").expect("connected");
+    let frame = Codec::default().event(1, Flags::NONE, notice("n1", 0).as_bytes()).expect("short");
+    Core::handle(&mut kit.core, kit.now, Input::Frame { conn, frame });
+    let level = std::iter::from_fn(|| kit.core.poll_output()).find_map(|output| match output {
+        Output::Log { level, text, .. } if text.contains("allegedly just fenced") => Some(level),
+        _ => None,
+    });
+    assert_eq!(level, Some(Level::Critical));
+}
+
+#[test]
+fn history_is_deleted_whatever_the_case_of_the_node_name() {
+    let mut kit = Kit::decides();
+    kit.goes(3);
+    kit.event("stonith-ng", &notice("N3", 0));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "]/*"]), 1, "{:?}", kit.asked);
+
+    let cleanup = "<rsc_op mode='cib' on_node='N3'><primitive id='web'/></rsc_op>";
+    kit.hears(2, &message("lrm_delete", "crm_sys_to='crmd' crm_sys_from='client'", cleanup));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "n3", "web"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("cib_shm", &["N3"]), 0);
+}
+
+#[test]
+fn a_successful_fencing_clears_earlier_failures() {
+    let mut member = Kit::follows();
+    member.event("stonith-ng", &notice("n3", 1));
+    let mut dc = fencing();
+    dc.event("stonith-ng", &fenced(last_call(&dc), 1));
+    for mut kit in [member, dc] {
+        assert!(kit.core.fencing.has_failed("n3"));
+        kit.event("stonith-ng", &notice("n3", 0));
+        assert!(!kit.core.fencing.has_failed("n3"));
+    }
+}
+
+#[test]
+fn alerts_and_their_invalid_values_are_logged() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
+         <meta_attributes id='m'><nvpair id='t' name='timeout' value='soon'/></meta_attributes>\
+         <recipient id='r' value='admin'/></alert></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    for _ in 0..2 {
+        kit.load_options(&options);
+    }
+    kit.event("stonith-ng", &notice("n3", 1));
+    assert_eq!(kit.count("log", &["Alert a has invalid timeout value 'soon'"]), 1);
+    assert_eq!(kit.count("log", &["Sending fencing alert via a to admin"]), 1);
+}
+
+#[test]
+fn an_alert_variable_may_have_any_name() {
+    let mut kit = Kit::follows();
+    let options = "<found><crm_config/><alerts><alert id='a' path='/bin/tell'>\
+         <instance_attributes id='i'><nvpair id='n' name='a/b' value='x'/></instance_attributes>\
+         </alert></alerts></found>";
+    let options = ha_xml::Document::parse(options.as_bytes()).expect("XML");
+    kit.load_options(&options);
+    kit.event("stonith-ng", &notice("n3", 1));
+    assert_eq!(kit.count("lrmd", &["lrmd_alert_exec", "<param name=\"a/b\" value=\"x\""]), 1);
+}

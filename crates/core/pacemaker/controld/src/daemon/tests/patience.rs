@@ -1,0 +1,187 @@
+//! What is waited for, and what is done when it does not come.
+
+use std::time::Duration;
+
+use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};
+use super::rules::{START, fenced, last_call};
+use crate::fsm::State;
+use crate::links::cib::{CibRequest, Purpose};
+use crate::nodes::JoinPhase;
+use crate::xml::element;
+
+#[test]
+fn the_first_plan_after_a_join_is_delayed_too() {
+    let mut kit = Kit::new();
+    kit.silent.insert(2);
+    kit.is_elected();
+    let options = "<crm_config><cluster_property_set id='set'><nvpair id='delay' \
+                   name='transition-delay' value='30s'/></cluster_property_set></crm_config>";
+    kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));
+    kit.silent.clear();
+    kit.hears(
+        2,
+        &join_request(&kit.core.round.id().to_string(), "0\" epoch=\"1\" num_updates=\"1"),
+    );
+    kit.pass(29);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.pass(2);
+    assert_eq!((kit.count("pengine", &[]), &kit.state()), (1, &State::Idle));
+}
+
+#[test]
+fn a_node_joins_with_every_schema_that_upstream_accepts() {
+    for (schema, refusals) in [
+        ("", 0),
+        ("validate-with='None'", 0),
+        ("validate-with='pacemaker-next'", 0),
+        ("validate-with='pacemaker-1.1'", 0),
+        ("validate-with='pacemaker-99.0'", 1),
+    ] {
+        let mut kit = Kit::new();
+        kit.silent.insert(2);
+        kit.is_elected();
+        kit.silent.clear();
+        let request = join_request(&kit.core.round.id().to_string(), "9");
+        kit.hears(2, &request.replace("validate-with=\"pacemaker-3.9\"", schema));
+        assert_eq!(kit.count("log", &["unknown schema"]), refusals, "{schema}");
+        assert_eq!(kit.join_of(2) == JoinPhase::Confirmed, refusals == 0, "{schema}");
+    }
+}
+
+#[test]
+fn a_lost_migration_is_written_with_both_ends() {
+    let ends = "<attributes CRM_meta_migrate_source='n2' CRM_meta_migrate_target='n3'";
+    let migration = action(1, "migrate_to", "id='vm'", 2, "").replace("<attributes", ends);
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, &migration));
+    kit.pass(200);
+    let entry = [" id=\"vm_migrate_to_0\"", "migrate_source=\"n2\"", "migrate_target=\"n3\""];
+    assert_eq!((kit.count("cib_shm", &entry), kit.count("cib_shm", &["vm_last_0"])), (1, 0));
+}
+
+#[test]
+fn a_promotion_waits_for_a_probe_that_waits_for_unfencing() {
+    let unfence = fence("").replace("reboot", "on");
+    let probe = action(2, "monitor", "id='db'", 3, "1");
+    let mut kit = Kit::decides();
+    let all = unfence + &probe + &action(3, "promote", "id='db'", 2, "");
+    kit.plan(&plan(50, &all));
+    assert!(kit.is_under_way(1) && !kit.is_under_way(3));
+    kit.graphs.push_back(plan(51, &all));
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert!(kit.is_under_way(3), "one node without its disks does not keep a service down");
+}
+
+#[test]
+fn a_history_that_exceeds_the_ipc_buffer_is_written() {
+    let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));
+    let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
+    let state = element("node_state", &[("x", &noise)]);
+    kit.core.cib.send(
+        &mut kit.core.rt,
+        CibRequest::modify("status", &state),
+        Purpose::History("n2".into()),
+    );
+    kit.run();
+    assert_eq!((kit.exit, kit.count("cib_shm", &["cib_modify", noise.as_str()])), (None, 1));
+    assert!(!kit.core.cib.has_pending_updates());
+}
+
+#[test]
+fn a_history_that_cannot_be_sent_does_not_count_as_written() {
+    let mut kit = Kit::new();
+    kit.core.cib.ipc_mut().set_text_max(10_000);
+    kit.silent.insert(2);
+    kit.is_elected();
+    let join = kit.core.round.id().to_string();
+    kit.hears(2, &join_request(&join, "0"));
+    let history = format!("<lrm_resources x='{}'/>", "x".repeat(10_000));
+    kit.hears(2, &join_confirm(2, &join).replace("<lrm_resources/>", &history));
+    kit.pass(1);
+    assert_eq!(kit.count("log", &["exceeds the IPC limit"]), 1, "{:?}", kit.asked);
+    assert_eq!(kit.count("log", &["history update for node n2 failed"]), 1);
+    assert_eq!((kit.exit, kit.count("pengine", &[])), (Some(1), 0));
+}
+
+#[test]
+fn a_fencer_that_does_not_come_ends_the_transition() {
+    let mut kit = Kit::decides();
+    kit.absent = "stonith-ng";
+    kit.loses("stonith-ng");
+    kit.plan(&plan(50, &(fence("") + &start(2, 2, "1"))));
+    assert_eq!(kit.state(), State::Transition);
+    kit.pass(40);
+    assert_eq!((&kit.state(), kit.count("peer", &START)), (&State::Idle, 0));
+    assert_eq!(kit.count("log", &["for n3 failed: cannot connect to pacemaker-fenced"]), 1);
+}
+
+#[test]
+fn the_wish_to_leave_is_written_again_where_it_was_lost() {
+    let mut kit = Kit::decides();
+    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    kit.plan(&plan(50, &start(1, 2, "")));
+    kit.asked.clear();
+    kit.declines();
+    assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\"", "attr_value"]), 1);
+}
+
+/// An idle DC whose last transition asked for a recheck in ten minutes.
+fn recheck_in_ten_minutes(interval: Duration) -> Kit {
+    let mut kit = Kit::decides();
+    kit.core.options.recheck_interval = interval;
+    let recheck = format!("recheck-by='{}' transition_id", kit.core.rt.epoch_s() + 600);
+    kit.plan(&plan(50, "").replace("transition_id", &recheck));
+    kit.asked.clear();
+    kit
+}
+
+#[test]
+fn failures_expire_although_polling_is_off() {
+    let mut kit = recheck_in_ten_minutes(Duration::ZERO);
+    kit.pass(599);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.pass(2);
+    assert_eq!(kit.count("pengine", &[]), 1);
+}
+
+#[test]
+fn a_clock_step_past_the_recheck_time_runs_the_scheduler() {
+    let mut kit = recheck_in_ten_minutes(Duration::from_secs(900));
+    kit.pass(60);
+    assert_eq!(kit.count("pengine", &[]), 0);
+    kit.now.wall.0 += 3600 * 1_000_000_000;
+    kit.pass(60);
+    assert_eq!(kit.count("pengine", &[]), 1);
+}
+
+#[test]
+fn an_update_that_attrd_did_not_acknowledge_is_sent_once_more() {
+    let mut kit = Kit::decides();
+    kit.attrd_hangs = true;
+    kit.hears(2, &message("req_shutdown", "crm_sys_to='crmd' crm_sys_from='crmd'", ""));
+    for repeats in [1, 0] {
+        kit.asked.clear();
+        kit.loses("attrd");
+        kit.pass(2);
+        assert_eq!(kit.count("attrd", &[]), repeats);
+        assert_eq!(kit.count("attrd", &["\"shutdown\"", "\"n2\""]), repeats);
+    }
+}
+
+#[test]
+fn both_entries_of_a_probe_allow_a_reload() {
+    for (failure, digests) in [("0:0;1", 2), ("0:7;2", 1)] {
+        let mut kit = Kit::decides();
+        kit.states = format!(
+            "<node_state id='2'><lrm><lrm_resources><lrm_resource id='web'>\
+             <lrm_rsc_op id='web_last_failure_0' transition-magic='{failure}'/>\
+             <lrm_rsc_op id='web_last_0' transition-magic='0:0;1' operation='monitor' rc-code='0' \
+             op-force-restart=' root ' op-restart-digest='abc'/>\
+             </lrm_resource></lrm_resources></lrm></node_state>"
+        );
+        kit.plan(&plan(50, ""));
+        let (_, input) = kit.asked.iter().rfind(|(to, _)| to == "pengine").expect("a request");
+        assert_eq!(input.matches("op-restart-digest=\"abc\"").count(), digests);
+        assert_eq!(input.matches("op-force-restart=\" root \"").count(), digests);
+    }
+}

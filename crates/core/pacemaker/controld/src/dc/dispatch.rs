@@ -1,0 +1,94 @@
+//! Sends initiated actions to executors and controllers.
+
+use ha_xml::Document;
+use local_resources::Asker;
+use messages::Kind;
+use sansio::edge::Level;
+use transition::{Action, ActionIx};
+
+use super::transition::{Abort, Transition, is_no_wait, router, target};
+use crate::executors::Executors;
+use crate::fsm::Fsm;
+use crate::message::{CrmMessage, Header, system};
+use crate::nodes::{Expected, Nodes};
+use crate::runtime::Runtime;
+use crate::xml::set_root;
+
+pub(crate) struct Dispatcher<'a> {
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) fsm: &'a mut Fsm,
+    pub(crate) nodes: &'a mut Nodes,
+    pub(crate) executors: &'a mut Executors,
+    pub(crate) transition: &'a mut Transition,
+}
+
+impl Dispatcher<'_> {
+    pub(crate) fn send_to_executor(&mut self, index: ActionIx) {
+        let Some((action, xml)) = self.with_key(index) else { return };
+        let (task, key, id) = (&action.header.operation, &action.header.key, action.header.id);
+        let (router, node) = (router(&action), target(&action));
+        let is_local = self.nodes.is_local(router);
+        let locally = if is_local { " locally" } else { "" };
+        let no_wait = if is_no_wait(&action) { " without waiting" } else { "" };
+        let text =
+            format!("Initiating {task} operation {key}{locally} on {node}{no_wait} | action {id}");
+        self.rt.log(Level::Notice, text);
+        self.transition.await_result(self.rt, index);
+        if is_local {
+            let asker = Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
+            return self.executors.invoke(self.rt, "lrm_invoke", &asker, xml.root());
+        }
+        let request = self.request("lrm_invoke", system::EXECUTOR, Some(router), &xml);
+        if !self.nodes.send_text(self.rt, Some(router), Kind::LRMD, &request.text()) {
+            self.fail_unsent(index);
+        }
+    }
+
+    pub(crate) fn send_to_controller(&mut self, index: ActionIx) {
+        let Some((action, xml)) = self.with_key(index) else { return };
+        let (header, node) = (&action.header, target(&action));
+        let (task, id) = (&*header.operation, header.id);
+        // The DC itself deletes the history of a node that is down.
+        let is_cib_only = task == "lrm_delete" && header.mode.as_deref() == Some("cib");
+        let is_local = is_cib_only && header.router.is_none();
+        let router = if is_local { self.nodes.local_name() } else { router(&action) }.to_owned();
+        self.rt.log(Level::Info, format!("Handling controller request '{id}' ({task} on {node})"));
+        if task == "do_shutdown"
+            && let Some(node) = self.nodes.id_of(&router)
+        {
+            self.nodes.roster_mut().expect(node, Expected::Down);
+        }
+        self.transition.await_result(self.rt, index);
+        let request = self.request(task, system::CONTROLLER, Some(&router), &xml);
+        let request = request.with("transition-key", &self.transition.key_of(&action));
+        if !self.nodes.send(self.rt, &router, &request) {
+            self.fail_unsent(index);
+        }
+    }
+
+    /// Any controller may host the connection to a remote node, so all get the list.
+    pub(crate) fn broadcast_maintenance(&mut self, index: ActionIx) {
+        let xml = self.transition.action(index).and_then(|action| self.transition.xml_of(action));
+        let Some(xml) = xml else { return };
+        let request = self.request("maintenance_nodes", system::CONTROLLER, None, &xml);
+        self.nodes.broadcast(self.rt, &request);
+    }
+
+    /// An action, and its XML with the transition key.
+    fn with_key(&self, index: ActionIx) -> Option<(Action, Document)> {
+        let action = self.transition.action(index)?;
+        let mut xml = self.transition.xml_of(action)?;
+        set_root(&mut xml, "transition-key", &self.transition.key_of(action));
+        Some((action.clone(), xml))
+    }
+
+    fn request(&mut self, task: &str, to: &str, host: Option<&str>, xml: &Document) -> CrmMessage {
+        let header = Header { task, to, from: system::TRANSITIONER, host };
+        CrmMessage::request(self.rt, self.fsm, header).with_data(xml.root())
+    }
+
+    fn fail_unsent(&mut self, index: ActionIx) {
+        self.transition.confirm(index, true);
+        self.transition.abort(self.rt, self.fsm, Abort::restart("Action could not be sent"));
+    }
+}

@@ -1,0 +1,321 @@
+//! Fencing: the DC's requests and their results, and notifications of any client's fencing.
+
+mod notification;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use pcmk_types::ExecStatus;
+use sansio::edge::Level;
+use sansio::{Mono, mutant};
+use transition::{Action, ActionIx, Next};
+
+use super::transition::{Abort, ActionRef, PlannedDown, Transition, target};
+use crate::fsm::{Fsm, Signal};
+use crate::links::attrd::AttrdLink;
+use crate::links::cib::{CibLink, CibRequest};
+use crate::links::fencer::{CLIENT_NAME, FenceRequest, FenceResult, FencerLink};
+use crate::nodes::status::{Fields, node_state, unseen_state};
+use crate::nodes::{Expected, JoinPhase, Nodes};
+use crate::options::Options;
+use crate::runtime::Runtime;
+
+pub(crate) use self::notification::send_alert;
+
+/// After each run of this many failed attempts to connect, queued requests fail.
+const ATTEMPTS: u32 = 30;
+/// How long after the fencing timeout the fencer itself is considered to have failed.
+const GRACE: Duration = Duration::from_secs(60);
+
+/// A request that the fencer has not answered.
+#[derive(Debug)]
+struct PendingFence {
+    action: ActionRef,
+    target: String,
+    deadline: Mono,
+}
+
+#[derive(Debug)]
+pub(crate) struct FencingState {
+    /// The name by which the fencer's notifications refer to this controller.
+    client_name: String,
+    pending: BTreeMap<i32, PendingFence>,
+    /// Actions that wait for the connection to the fencer.
+    queued: Vec<ActionRef>,
+    /// Consecutive failures, by target in lower case.
+    failures: BTreeMap<String, u32>,
+    /// Nodes that were fenced while there was no DC, or that were the DC. If this node becomes
+    /// the next DC, it records them as down.
+    unrecorded: Vec<String>,
+}
+
+impl FencingState {
+    pub(crate) fn new(pid: u32) -> Self {
+        Self {
+            client_name: format!("{CLIENT_NAME}.{pid}"),
+            pending: BTreeMap::new(),
+            queued: Vec::new(),
+            failures: BTreeMap::new(),
+            unrecorded: Vec::new(),
+        }
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        self.pending.values().map(|fence| fence.deadline).min()
+    }
+
+    /// Applies the timeout that the fencer has calculated for a call.
+    pub(crate) fn set_timeout(&mut self, rt: &Runtime, call: i32, timeout: Duration) {
+        if let Some(fence) = self.pending.get_mut(&call) {
+            fence.deadline = rt.now().mono + timeout + GRACE;
+        }
+    }
+
+    /// [CTRL-29] A node that is a member again must not be recorded as down.
+    pub(crate) fn on_node_returned(&mut self, name: &str) {
+        let keeps = mutant::active("CTRL-29/remove");
+        self.unrecorded.retain(|other| keeps || !other.eq_ignore_ascii_case(name));
+    }
+
+    /// Another node has become the DC, and has recorded the fenced nodes itself.
+    pub(crate) fn clear_unrecorded(&mut self) {
+        self.unrecorded.clear();
+    }
+
+    /// Whether the last attempt to fence or unfence a node has failed.
+    pub(crate) fn has_failed(&self, name: &str) -> bool {
+        self.failures.contains_key(&name.to_ascii_lowercase())
+    }
+
+    pub(crate) fn clear_failures(&mut self, name: &str) {
+        self.failures.remove(&name.to_ascii_lowercase());
+    }
+
+    /// Returns the new count.
+    fn count_failure(&mut self, name: &str) -> u32 {
+        let count = self.failures.entry(name.to_ascii_lowercase()).or_default();
+        *count += 1;
+        *count
+    }
+}
+
+pub(crate) struct Fencing<'a> {
+    pub(crate) state: &'a mut FencingState,
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) fsm: &'a mut Fsm,
+    pub(crate) options: &'a Options,
+    pub(crate) nodes: &'a mut Nodes,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) attrd: &'a mut AttrdLink,
+    pub(crate) link: &'a mut FencerLink,
+    pub(crate) transition: &'a mut Transition,
+}
+
+impl Fencing<'_> {
+    /// Executes a `stonith` action, which may also unfence.
+    pub(crate) fn request(&mut self, index: ActionIx) {
+        let reference = self.transition.reference(index);
+        if !self.link.is_ready() {
+            self.state.queued.push(reference);
+            return self.link.connect(self.rt, self.fsm);
+        }
+        let Some(walk) = self.transition.walk().filter(|walk| walk.is_under_way(index)) else {
+            return;
+        };
+        let action = walk.action(index);
+        let delay = action.meta("priority-fencing-delay").and_then(|text| text.parse().ok());
+        let request = FenceRequest {
+            target: target(action),
+            action: action.meta("stonith_action").unwrap_or("reboot"),
+            timeout_s: u64::from(walk.graph().settings.fencing_timeout_ms()) / 1000,
+            delay_s: delay.unwrap_or(0),
+            allows_self_fencing: self.nodes.roster().count(JoinPhase::Confirmed) == 1,
+        };
+        let FenceRequest { target, timeout_s, delay_s, .. } = request;
+        let text = format!(
+            "Requesting fencing ({}) targeting node {target} | action={} timeout={timeout_s}",
+            request.action, action.header.id
+        );
+        self.rt.log(Level::Notice, text);
+        let call = self.link.fence(self.rt, request);
+        let delay = Duration::from_secs(u64::try_from(delay_s).unwrap_or(0));
+        let deadline = self.rt.now().mono + Duration::from_secs(timeout_s) + delay + GRACE;
+        let fence = PendingFence { action: reference, target: target.to_owned(), deadline };
+        self.state.pending.insert(call, fence);
+    }
+
+    pub(crate) fn on_connected(&mut self) {
+        for index in self.take_queued() {
+            self.request(index);
+        }
+    }
+
+    pub(crate) fn on_connect_failed(&mut self, attempts: u32, reason: &str) {
+        // A transition that kept waiting for the fencer would block every join and calculation.
+        if attempts.is_multiple_of(ATTEMPTS) {
+            for index in self.take_queued() {
+                let node =
+                    self.transition.action(index).map(target).filter(|name| !name.is_empty());
+                let text = format!(
+                    "Fence operation for {} failed: cannot connect to pacemaker-fenced on this \
+                     node. Check the log to see why it is not running",
+                    node.unwrap_or("a node")
+                );
+                self.rt.log(Level::Error, text);
+                self.fail_action(index, Next::Restart, None);
+            }
+        }
+        let level = if attempts % ATTEMPTS == 1 { Level::Notice } else { Level::Debug };
+        self.rt.log(level, format!("Fencer connection failed (will retry): {reason}"));
+    }
+
+    /// [CTRL-28] A request whose result was lost with the connection has failed.
+    pub(crate) fn on_connection_lost(&mut self) {
+        for fence in std::mem::take(&mut self.state.pending).into_values() {
+            if !self.transition.is_current(fence.action) {
+                continue;
+            }
+            if mutant::active("CTRL-28/weaken") {
+                self.transition.confirm(fence.action.index(), false);
+            } else {
+                self.fail_action(fence.action.index(), Next::Restart, None);
+            }
+        }
+    }
+
+    pub(crate) fn on_timeout(&mut self) {
+        let now = self.rt.now().mono;
+        if let Some((&call, _)) = self.state.pending.iter().find(|(_, fence)| fence.deadline <= now)
+        {
+            let reason = "Fencer accepted request but did not reply in time";
+            self.on_result(call, &FenceResult::failure(ExecStatus::Timeout, reason));
+        }
+    }
+
+    /// [CTRL-25] Only a success confirms the action, and only in the graph that requested it.
+    pub(crate) fn on_result(&mut self, call: i32, result: &FenceResult) {
+        let Some(fence) = self.state.pending.remove(&call) else { return };
+        let (index, target) = (fence.action.index(), fence.target.as_str());
+        let is_current =
+            self.transition.is_current(fence.action) || mutant::active("CTRL-25/weaken");
+        let is_awaited = is_current && !self.transition.is_complete();
+        let Some(action) = is_awaited.then(|| self.transition.action(index).cloned()).flatten()
+        else {
+            let text = format!("Fencing of {target} completed after its transition: {result}");
+            return self.rt.log(Level::Info, text);
+        };
+        let is_unfencing =
+            action.meta("stonith_action").is_some_and(|kind| kind.eq_ignore_ascii_case("on"));
+        if !result.is_ok() && !mutant::active("CTRL-25/remove") {
+            return self.on_failure(index, target, is_unfencing, result);
+        }
+        self.rt.log(Level::Info, format!("Fence operation for {target} succeeded"));
+        self.state.clear_failures(target);
+        if is_unfencing {
+            self.record_unfenced(target, &action);
+        } else if let Some(place) = &action.header.node {
+            self.record_fenced(target, &place.uuid);
+            // [CTRL-37] Promotions may have been held back because of this node.
+            if self.transition.has_holds() {
+                let abort = Abort::restart("Node fenced while promotions were deferred");
+                self.transition.abort(self.rt, self.fsm, abort.by(target));
+            }
+        }
+        self.transition.confirm(index, false);
+    }
+
+    /// As a new DC, records the fencing that happened while there was none.
+    pub(crate) fn record_earlier_fencing(&mut self) {
+        for name in std::mem::take(&mut self.state.unrecorded) {
+            let Some(node) = self.nodes.configured_id_of(&name) else { continue };
+            let text = format!("Marking {name}, target of a previous stonith action, as clean");
+            self.rt.log(Level::Notice, text);
+            self.record_fenced(&name, &node.to_string());
+        }
+    }
+
+    /// The queued actions that belong to the current graph.
+    fn take_queued(&mut self) -> Vec<ActionIx> {
+        let queued = self.state.queued.drain(..);
+        queued.filter(|action| self.transition.is_current(*action)).map(ActionRef::index).collect()
+    }
+
+    fn on_failure(
+        &mut self,
+        index: ActionIx,
+        target: &str,
+        is_unfencing: bool,
+        result: &FenceResult,
+    ) {
+        let count = self.state.count_failure(target);
+        // [CTRL-37] Promotions may have been held back for the first attempt to unfence.
+        let gives_up =
+            result.status() == ExecStatus::NoFenceDevice && !(is_unfencing && count == 1);
+        let (level, next, consequence) = if gives_up {
+            (Level::Warning, Next::Wait, "aborting transition and giving up for now")
+        } else {
+            (Level::Notice, Next::Restart, "aborting transition")
+        };
+        self.rt
+            .log(level, format!("Fence operation for {target} failed: {result} ({consequence})"));
+        self.fail_action(index, next, Some(target));
+    }
+
+    /// After `stonith-max-attempts` failures, fencing is not retried until something changes.
+    fn fail_action(&mut self, index: ActionIx, mut next: Next, target: Option<&str>) {
+        self.transition.confirm(index, true);
+        let exhausted = self.state.failures.iter().find(|(name, count)| {
+            **count >= self.options.fencing_max_attempts
+                && target.is_none_or(|target| target.eq_ignore_ascii_case(name))
+        });
+        if let Some((name, count)) = exhausted {
+            let text = format!("Too many failures ({count}) to fence {name}, giving up");
+            self.rt.log(Level::Warning, text);
+            next = Next::Wait;
+        }
+        self.transition.abort(self.rt, self.fsm, Abort::new(next, "Stonith failed").by(target));
+    }
+
+    /// The digests tell the scheduler with which device parameters the node was unfenced.
+    fn record_unfenced(&mut self, target: &str, action: &Action) {
+        let time = self.rt.epoch_s().to_string();
+        for (name, value) in [
+            ("#node-unfenced", Some(time.as_str())),
+            ("#digests-all", action.meta("digests-all")),
+            ("#digests-secure", action.meta("digests-secure")),
+        ] {
+            self.attrd.set(self.rt, target, name, value);
+        }
+    }
+
+    /// Marks a node as down in the CIB, and deletes its history and transient attributes.
+    fn record_fenced(&mut self, name: &str, node_id: &str) {
+        let name = self.nodes.canonical_name(name);
+        let node = node_id.parse::<u32>().ok();
+        let may_be_back = node.is_some_and(|node| self.may_be_back(node));
+        let state = node.and_then(|node| {
+            self.nodes.roster_mut().mark_down(node);
+            node_state(self.nodes, self.fsm, node, Fields::JOIN | Fields::EXPECTED)
+        });
+        let state =
+            state.unwrap_or_else(|| unseen_state(self.fsm, node_id, &name, Some(Expected::Down)));
+        let update = CibRequest::modify("status", &state);
+        self.cib.update(self.rt, update, format!("Fencing update for {name}"));
+        let xpath = format!("//node_state[@uname='{name}']/*");
+        let description = format!("Deletion of the node state of {name}");
+        self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
+        if may_be_back {
+            self.fsm.raise(Signal::FencedNodeActive(name));
+        }
+    }
+
+    /// [CTRL-17] Whether a node may have rebooted before the result of its fencing arrived. No
+    /// join completes during the transition that fences it, so then it would still be joining.
+    fn may_be_back(&self, node: u32) -> bool {
+        let is_planned =
+            self.transition.planned_down(&node.to_string()) == Some(PlannedDown::Fencing);
+        let phase = self.nodes.roster().get(node).join;
+        let is_joining = (JoinPhase::Welcomed..JoinPhase::Confirmed).contains(&phase);
+        self.nodes.is_active(node) && (is_joining || !is_planned)
+    }
+}

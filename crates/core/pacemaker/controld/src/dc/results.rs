@@ -1,0 +1,296 @@
+//! Matches action results to the transition, and counts failures.
+
+mod lost;
+mod patch;
+
+use ha_xml::NodeRef;
+use pcmk_types::key::{parse_op_key, parse_transition_key};
+use pcmk_types::ocf::agent_status_text;
+use pcmk_types::score::{INFINITY, parse_score};
+use pcmk_types::{ExecStatus, ocf};
+use sansio::edge::Level;
+use sansio::mutant;
+use transition::Kind;
+
+use super::transition::{Abort, Transition, target};
+use crate::fsm::{Fsm, Signal, State};
+use crate::links::attrd::AttrdLink;
+use crate::links::cib::{CibLink, CibRequest};
+use crate::nodes::{Expected, JoinPhase, Nodes};
+use crate::runtime::Runtime;
+
+/// The transition number of an action that a tool requested.
+const EXTERNAL: i64 = -1;
+
+/// An `<lrm_rsc_op>`.
+struct ActionResult<'a> {
+    /// The operation key: resource, action and interval.
+    key: &'a str,
+    node: &'a str,
+    /// The ID of the `<node_state>` that holds the entry.
+    node_id: Option<&'a str>,
+    status: ExecStatus,
+    rc: i32,
+    call: i32,
+    /// The node has repeated its history at a join.
+    is_replayed: bool,
+}
+
+impl<'a> ActionResult<'a> {
+    fn read(entry: NodeRef<'a>, node_id: Option<&'a str>) -> Self {
+        let number = |name: &str| entry.attr(name).and_then(|text| text.parse().ok());
+        // A degraded resource counts as healthy.
+        let rc = match number("rc-code").unwrap_or(-1) {
+            ocf::DEGRADED => ocf::OK,
+            ocf::DEGRADED_PROMOTED => ocf::PROMOTED,
+            other => other,
+        };
+        Self {
+            key: entry.attr("operation_key").unwrap_or_default(),
+            node: entry.attr("on_node").unwrap_or("unknown node"),
+            node_id,
+            status: ExecStatus::from_history(number("op-status").unwrap_or(0)),
+            rc,
+            call: number("call-id").unwrap_or(-1),
+            is_replayed: entry.attr("crm-debug-origin") == Some("build_active_RAs"),
+        }
+    }
+}
+
+/// How a failure is counted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Counting {
+    /// Only recurring actions, starts, stops, promotions and demotions count.
+    Normal,
+    /// Every action counts, so that `crm_resource --fail` takes effect.
+    External,
+    /// With `on-fail=ignore`, only the time of the failure is recorded.
+    Ignored,
+}
+
+pub(crate) struct Results<'a> {
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) fsm: &'a mut Fsm,
+    pub(crate) nodes: &'a Nodes,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) attrd: &'a mut AttrdLink,
+    pub(crate) transition: &'a mut Transition,
+}
+
+impl Results<'_> {
+    /// [CTRL-21] Handles a new or changed history entry, from the CIB or directly from its node.
+    pub(crate) fn on_entry(&mut self, entry: NodeRef<'_>, node_id: Option<&str>) {
+        let Some(key) = entry.attr("transition-key").filter(|_| entry.is("lrm_rsc_op")) else {
+            return;
+        };
+        let result = ActionResult::read(entry, node_id);
+        if result.status == ExecStatus::Pending {
+            return;
+        }
+        let Some((action, number, target_rc, uuid)) = parse_transition_key(key) else {
+            let text = format!("Can't process action {} result: bad key '{key}'", result.key);
+            self.rt.log(Level::Error, text);
+            return self.abort(Abort::restart("Bad event").by(result.key));
+        };
+        let is_foreign = uuid != self.transition.uuid() && !mutant::active("CTRL-21/remove");
+        let is_earlier = i64::from(self.transition.number()) != number;
+        let is_late = is_earlier && !mutant::active("CTRL-21/weaken");
+        let (reason, description) = if number == EXTERNAL {
+            if !self.transition.note_external_action(action) {
+                return;
+            }
+            ("Unexpected event", "initiated outside of the cluster")
+        } else if action < 0 || is_foreign {
+            ("Foreign event", "initiated by a different DC")
+        } else if !is_late && !self.transition.is_complete() {
+            return self.on_expected(&result, action, target_rc);
+        } else if parse_op_key(result.key).is_some_and(|(_, _, interval)| interval > 0) {
+            if result.status == ExecStatus::Cancelled {
+                self.confirm_cancellation(result.key, node_id);
+                return;
+            }
+            ("Change in recurring result", "arrived after initial scheduling")
+        } else if is_earlier {
+            ("Old event", "arrived really late")
+        } else {
+            ("Inactive graph", "arrived late")
+        };
+        self.abort(Abort::restart(reason).by(result.key));
+        let label = label(number, action, &result);
+        if result.status != ExecStatus::Invalid && result.rc != target_rc && !result.is_replayed {
+            let counting = if number == EXTERNAL { Counting::External } else { Counting::Normal };
+            self.count_failure(&result, counting);
+            self.log_failure(&label, &result, target_rc, &format!(" event='{description}'"));
+        } else {
+            let text = format!("{label}: {description} | rc={} target-rc={target_rc}", result.rc);
+            self.rt.log(Level::Info, text);
+        }
+    }
+
+    /// [CTRL-23] An action whose result does not arrive in time has failed.
+    pub(crate) fn on_timeout(&mut self) {
+        let Some(index) = self.transition.pop_timed_out(self.rt.now().mono) else { return };
+        let Some(action) = self.transition.action(index).cloned() else { return };
+        let (node, key, timeout) = (target(&action), &action.header.key, action.timeout_ms());
+        let text = format!(
+            "Node {node} did not send {key} result within {timeout}ms (action timeout plus \
+             cluster-delay)"
+        );
+        self.rt.log(Level::Error, text);
+        if self.transition.is_complete() {
+            return;
+        }
+        if mutant::active("CTRL-23/remove") {
+            return self.transition.confirm(index, false);
+        }
+        self.transition.confirm(index, true);
+        self.abort(Abort::restart("Action lost"));
+        if action.header.kind != Kind::Resource || mutant::active("CTRL-23/weaken") {
+            return;
+        }
+        // Without an entry in the CIB, the scheduler would still see the action as pending.
+        let key = self.transition.key_of(&action);
+        let entry = lost::timeout_entry(&action, &key, self.fsm.feature_set(), self.rt.epoch_s());
+        if let Some((operation, state)) = entry {
+            let description = format!("Recording the timeout of {operation}");
+            self.cib.update(self.rt, CibRequest::modify("status", &state), description);
+        }
+    }
+
+    /// [CTRL-21] The history that the action with this key was to delete is gone. That confirms
+    /// only an `lrm_delete` of the current transition. Returns false if the key is invalid.
+    pub(crate) fn on_deletion(&mut self, key: &str) -> bool {
+        let Some((id, number, _, uuid)) = parse_transition_key(key) else { return false };
+        let transition = &mut *self.transition;
+        let is_current = uuid == transition.uuid() && number == i64::from(transition.number());
+        let deletion = transition.find(id).filter(|index| {
+            transition
+                .action(*index)
+                .is_some_and(|action| &*action.header.operation == "lrm_delete")
+        });
+        if let Some(index) = deletion.filter(|_| is_current) {
+            transition.confirm(index, false);
+        }
+        true
+    }
+
+    /// Handles a result that has the number of the running transition.
+    fn on_expected(&mut self, result: &ActionResult<'_>, id: i64, target_rc: i32) {
+        let Some((walk, index)) = self.transition.walk().zip(self.transition.find(id)) else {
+            return self.abort(Abort::restart("Unknown event").by(result.key));
+        };
+        if walk.is_confirmed(index) {
+            return;
+        }
+        let action = walk.action(index);
+        // A resource's history must never confirm a fencing or a shutdown.
+        if action.header.kind != Kind::Resource {
+            let abort = Abort::restart("Resource result for a non-resource action");
+            return self.abort(abort.by(result.key));
+        }
+        let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
+        if result.rc != target_rc && !is_ignored {
+            let synapse = walk.graph().synapses.iter().find(|synapse| {
+                synapse.actions.iter().any(|other| other.header.id == action.header.id)
+            });
+            let priority = synapse.map_or(0, |synapse| synapse.priority).saturating_add(1);
+            self.transition.confirm(index, true);
+            self.abort(Abort::restart("Event failed").by(result.key).below(priority));
+        } else {
+            self.transition.confirm(index, false);
+        }
+        let label = label(self.transition.number().into(), id, result);
+        let ActionResult { rc, call, .. } = *result;
+        if result.status == ExecStatus::Invalid {
+            self.on_refusal(result.node);
+            self.rt.log(Level::Info, format!("{label}: Cannot execute now"));
+        } else if rc == target_rc {
+            let status = agent_status_text(rc);
+            let text = format!("{label} confirmed: {status} | rc={rc} call-id={call}");
+            self.rt.log(Level::Info, text);
+        } else {
+            if !result.is_replayed {
+                let counting = if is_ignored { Counting::Ignored } else { Counting::Normal };
+                self.count_failure(result, counting);
+            }
+            self.log_failure(&label, result, target_rc, "");
+        }
+    }
+
+    /// [CTRL-19] A joined node has refused an action, and would refuse it in every transition.
+    /// Either it does not consider itself joined, or the scheduler has missed its shutdown.
+    fn on_refusal(&mut self, name: &str) {
+        let Some(node) = self.nodes.id_of(name) else { return };
+        let record = self.nodes.roster().get(node);
+        if record.join != JoinPhase::Confirmed || *self.fsm.state() != State::Transition {
+            return;
+        }
+        match record.expected {
+            Some(Expected::Member) => self.fsm.raise(Signal::NodeJoin(Some(name.to_owned()))),
+            Some(Expected::Leaving) => self.attrd.request_shutdown(self.rt, name),
+            _ => {}
+        }
+    }
+
+    /// Returns whether the transition has an action that cancels this operation.
+    fn confirm_cancellation(&mut self, key: &str, node_id: Option<&str>) -> bool {
+        let Some(index) = self.transition.cancellation(key, node_id) else { return false };
+        self.transition.confirm(index, false);
+        self.rt.log(Level::Info, format!("Cancellation of {key} confirmed"));
+        true
+    }
+
+    /// Updates the node attributes from which the scheduler reads failures.
+    fn count_failure(&mut self, result: &ActionResult<'_>, counting: Counting) {
+        let Some((resource, task, interval)) = parse_op_key(result.key) else { return };
+        let Some(node_id) = result.node_id else { return };
+        let name = node_id.parse().ok().and_then(|node| self.nodes.name_of(node));
+        let node = name.as_deref().unwrap_or(node_id);
+        let changes_state = ["promote", "demote", "start", "stop"].contains(&task);
+        if !(counting == Counting::External || interval > 0 || changes_state) {
+            return;
+        }
+        let value = if interval == 0 && self.is_fatal(task) { "INFINITY" } else { "value++" };
+        let (suffix, time) = (format!("{resource}#{task}_{interval}"), self.rt.epoch_s());
+        let what = if counting == Counting::Ignored { "last failure" } else { "failcount" };
+        let text = format!(
+            "Updating {what} for {resource} on {node} after failed {task}: rc={} (update={value}, \
+             time={time})",
+            result.rc
+        );
+        self.rt.log(Level::Info, text);
+        if counting != Counting::Ignored {
+            self.attrd.set(self.rt, node, &format!("fail-count-{suffix}"), Some(value));
+        }
+        self.attrd.set(self.rt, node, &format!("last-failure-{suffix}"), Some(&time.to_string()));
+    }
+
+    /// Whether one failure of this action sets the fail count to infinity.
+    fn is_fatal(&self, task: &str) -> bool {
+        let Some(walk) = self.transition.walk() else { return false };
+        let offset = match task {
+            "start" => &walk.graph().settings.failed_start_offset,
+            "stop" => &walk.graph().settings.failed_stop_offset,
+            _ => return false,
+        };
+        offset.as_deref().is_none_or(|offset| parse_score(offset) == Some(INFINITY))
+    }
+
+    fn log_failure(&mut self, label: &str, result: &ActionResult<'_>, target_rc: i32, more: &str) {
+        let ActionResult { rc, call, .. } = *result;
+        let (expected, actual) = (agent_status_text(target_rc), agent_status_text(rc));
+        let text = format!(
+            "{label}: expected '{expected}' but got '{actual}' | target-rc={target_rc} rc={rc} \
+             call-id={call}{more}"
+        );
+        self.rt.log(Level::Notice, text);
+    }
+
+    fn abort(&mut self, abort: Abort<'_>) {
+        self.transition.abort(self.rt, self.fsm, abort);
+    }
+}
+
+fn label(transition: i64, action: i64, result: &ActionResult<'_>) -> String {
+    format!("Transition {transition} action {action} ({} on {})", result.key, result.node)
+}

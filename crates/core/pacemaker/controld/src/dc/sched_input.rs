@@ -1,0 +1,127 @@
+//! Builds the scheduler's input: the CIB, plus what only the DC knows. It has no side effects.
+
+mod absent;
+pub(crate) mod corrections;
+pub(crate) mod expiry;
+mod holds;
+pub(crate) mod migrations;
+mod status;
+
+use ha_xml::{Document, NodeRef};
+use sansio::Now;
+
+pub(crate) use self::holds::Holds;
+use crate::fsm::Fsm;
+use crate::nodes::Nodes;
+use crate::options::Options;
+use crate::xml::{add, set, set_root};
+
+/// What the DC knows beyond the CIB.
+#[derive(Clone, Copy)]
+pub(crate) struct DcView<'a> {
+    pub(crate) now: Now,
+    pub(crate) fsm: &'a Fsm,
+    pub(crate) nodes: &'a Nodes,
+    pub(crate) has_sbd: bool,
+}
+
+pub(crate) struct SchedulerInput {
+    pub(crate) cib: Document,
+    /// Node states that the input has and the real CIB must get: of nodes that are absent.
+    pub(crate) absent: Vec<Document>,
+    /// Likewise, of members that the CIB wrongly expects to be down.
+    pub(crate) rejoined: Vec<Document>,
+    pub(crate) holds: Holds,
+}
+
+pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
+    let options = options_in(cib, view.now);
+    let absent = absent::absent_nodes(view, &options, cib);
+    let rejoined = absent::rejoined_members(view, cib);
+    let mut input = Document::from_node(cib);
+    set_quorum(&mut input, view.nodes);
+    set_have_watchdog(&mut input, view.has_sbd);
+    for state in absent.iter().chain(&rejoined) {
+        merge_node_state(&mut input, state.root());
+    }
+    corrections::drop_unfinished_shutdowns(&mut input);
+    if options.freezes && !view.nodes.is_quorate() {
+        corrections::discount_failed_probes(&mut input);
+    }
+    migrations::assume_started_on_target(&mut input);
+    // This includes the pending starts that the previous step adds.
+    expiry::postpone(&mut input, view.now.wall.0.div_euclid(1_000_000_000));
+    corrections::share_restart_digests(&mut input);
+    SchedulerInput { cib: input, absent, rejoined, holds: Holds::read(cib) }
+}
+
+/// The options as the scheduler will read them. The controller's copy may be slightly older.
+fn options_in(cib: NodeRef<'_>, now: Now) -> Options {
+    crm_config(cib).map(|section| Options::read(section, now)).unwrap_or_default()
+}
+
+fn crm_config(cib: NodeRef<'_>) -> Option<NodeRef<'_>> {
+    cib.child("configuration")?.child("crm_config")
+}
+
+fn set_quorum(input: &mut Document, nodes: &Nodes) {
+    let dc = nodes.local().map(|local| local.id.to_string()).unwrap_or_default();
+    set_root(input, "dc-uuid", &dc);
+    set_root(input, "have-quorum", if nodes.is_quorate() { "1" } else { "0" });
+    if !nodes.is_quorate() && nodes.has_been_quorate() {
+        set_root(input, "no-quorum-panic", "1");
+    }
+}
+
+fn set_have_watchdog(input: &mut Document, has_sbd: bool) {
+    let Some(config) = crm_config(input.root()) else { return };
+    let value = if has_sbd { "true" } else { "false" };
+    let is_option = |node: &NodeRef<'_>| {
+        node.is_element() && node.is("nvpair") && node.attr("name") == Some("have-watchdog")
+    };
+    let pairs: Vec<_> = config.descendants().filter(is_option).map(NodeRef::id).collect();
+    if pairs.is_empty() {
+        let (config, first) = (config.id(), config.child("cluster_property_set").map(NodeRef::id));
+        let set_id = [("id", "cib-bootstrap-options")];
+        let parent = first.unwrap_or_else(|| add(input, config, "cluster_property_set", &set_id));
+        let id = "cib-bootstrap-options-have-watchdog";
+        add(input, parent, "nvpair", &[("id", id), ("name", "have-watchdog"), ("value", value)]);
+    }
+    for pair in pairs {
+        set(input, pair, "value", value);
+    }
+}
+
+/// Overwrites the attributes of a `<node_state>`, and keeps its history.
+fn merge_node_state(input: &mut Document, state: NodeRef<'_>) {
+    let status = input.root().child("status");
+    let target =
+        state.xml_id().zip(status).and_then(|(id, all)| all.child_with_id("node_state", id));
+    let Some(target) = target.map(NodeRef::id) else { return };
+    for attribute in state.attrs().filter(|attribute| attribute.name != "id") {
+        set(input, target, attribute.name, attribute.value);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_policy_that_is_outranked_does_not_count() {
+        let set = |id: &str, policy: &str| {
+            format!(
+                "<cluster_property_set id='{id}'><nvpair id='{id}-q' name='no-quorum-policy' \
+                 value='{policy}'/></cluster_property_set>"
+            )
+        };
+        for (first, counts, freezes) in [("freeze", "ignore", false), ("stop", "Freeze", true)] {
+            let sets = set("other", first) + &set("cib-bootstrap-options", counts);
+            let cib = format!(
+                "<cib><configuration><crm_config>{sets}</crm_config></configuration></cib>"
+            );
+            let cib = Document::parse(cib.as_bytes()).expect("XML");
+            assert_eq!(options_in(cib.root(), Now::default()).freezes, freezes);
+        }
+    }
+}

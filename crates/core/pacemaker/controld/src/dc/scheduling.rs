@@ -1,0 +1,226 @@
+//! Gets a transition graph: queries the CIB, sends it to the scheduler, and checks the reply.
+
+use std::time::Duration;
+
+use cib::Operation;
+use ha_xml::{Document, Form, NodeRef};
+use messages::ConfiguredNode;
+use sansio::edge::{Level, Output, PersistId};
+use sansio::{Mono, mutant};
+
+use super::sched_input::{self, DcView};
+use super::transition::Transition;
+use crate::fsm::{Fsm, Scheduling, Signal, State};
+use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
+use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
+use crate::message::{CrmMessage, Header, system};
+use crate::nodes::Nodes;
+use crate::options::Options;
+use crate::runtime::{Exit, Runtime, Timer};
+
+/// The directory of the scheduler's saved inputs. The controller saves one there after a crash.
+pub const FOLDER: &str = "/var/lib/pacemaker/pengine";
+/// How long a calculation may take before another node gets the chance to be DC.
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// The delay if the scheduler asks for a recheck at a time that has passed.
+const RECHECK_MIN: Duration = Duration::from_millis(500);
+
+/// Saves the CIB after a scheduler crash, only once because it may crash on every attempt.
+#[derive(Debug, Default)]
+pub(crate) struct CrashReport {
+    is_requested: bool,
+}
+
+pub(crate) struct Scheduler<'a> {
+    pub(crate) rt: &'a mut Runtime,
+    pub(crate) fsm: &'a mut Fsm,
+    pub(crate) nodes: &'a mut Nodes,
+    pub(crate) cib: &'a mut CibLink,
+    pub(crate) link: &'a mut SchedulerLink,
+    pub(crate) transition: &'a mut Transition,
+    pub(crate) crash_report: &'a mut CrashReport,
+}
+
+impl Scheduler<'_> {
+    /// [CTRL-20] Starts a calculation on a CIB that has all of this controller's updates.
+    pub(crate) fn schedule(&mut self) {
+        if self.fsm.invalidate_calculation() {
+            // The scheduler handles one request at a time. Its stale reply triggers the next.
+            return;
+        }
+        let is_settled = !self.cib.has_pending_updates() || mutant::active("CTRL-20/remove");
+        match self.fsm.state() {
+            // The change was notified before the reply to the query, so the reply includes it.
+            State::Scheduling(Scheduling::Reading { .. }) if is_settled => return,
+            State::Scheduling(_) => self.set_step(Scheduling::Waiting),
+            _ => return,
+        }
+        if !self.link.is_ready() {
+            return self.connect();
+        }
+        if let Some(deadline) = self.nodes.roster().respawn_deadline(self.rt.now().mono) {
+            return self.rt.arm_at(Timer::Respawn, deadline);
+        }
+        if is_settled && self.rt.deadline(Timer::TransitionDelay).is_none() {
+            let query = CibRequest::local(Operation::Query);
+            let call = self.cib.send(self.rt, query, Purpose::SchedulerInput);
+            self.set_step(Scheduling::Reading { call });
+        }
+    }
+
+    pub(crate) fn connect(&mut self) {
+        if self.fsm.is_dc() {
+            self.link.connect(self.rt);
+        }
+    }
+
+    /// Sends the queried CIB to the scheduler.
+    pub(crate) fn on_input(&mut self, reply: &CibReply) {
+        if *self.fsm.state() != State::Scheduling(Scheduling::Reading { call: reply.call }) {
+            return;
+        }
+        let Some(cib) = reply.output().filter(|cib| reply.is_ok() && cib.is("cib")) else {
+            let text =
+                format!("Could not retrieve the Cluster Information Base: {}", reply.error());
+            return self.rt.fail(Level::Error, text);
+        };
+        let configured = configured_nodes(cib);
+        self.nodes.with_cache(|peers| peers.set_configured(&configured));
+        let has_sbd = self.rt.machine().has_sbd();
+        let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
+        let input = sched_input::build(view, cib);
+        self.transition.set_holds(input.holds);
+        let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };
+        let request = CrmMessage::request(self.rt, self.fsm, header).with_data(input.cib.root());
+        if let Err(error) = self.link.send(self.rt, &request) {
+            return self.rt.fail(Level::Error, format!("Could not contact the scheduler: {error}"));
+        }
+        let (reference, deadline) = (request.reference(), self.rt.now().mono + TIMEOUT);
+        self.set_step(Scheduling::Calculating { reference, deadline, is_stale: false });
+        for state in &input.absent {
+            let name = state.root().attr("uname").unwrap_or_default();
+            let text = format!("Node {name} is absent and is not known to have shut down cleanly");
+            self.rt.log(Level::Notice, text);
+            let description = format!("Status update for absent node {name}");
+            self.cib.update(self.rt, CibRequest::modify("status", state), description);
+        }
+        for state in &input.rejoined {
+            let description = "Correction of a member's expected state";
+            self.cib.update(self.rt, CibRequest::modify("status", state), description);
+        }
+    }
+
+    pub(crate) fn on_event(&mut self, event: SchedulerEvent) {
+        match event {
+            SchedulerEvent::Ready => self.schedule(),
+            SchedulerEvent::Reply(reply) => self.on_reply(reply),
+            SchedulerEvent::Disconnected => self.on_disconnected(),
+        }
+    }
+
+    /// [CTRL-20] A graph is executed only if nothing has changed since its input was read.
+    fn on_reply(&mut self, reply: Document) {
+        let State::Scheduling(Scheduling::Calculating { reference, is_stale, .. }) =
+            self.fsm.state()
+        else {
+            return;
+        };
+        if reply.root().attr("reference") != Some(reference) {
+            self.rt.log(Level::Info, "Ignoring an obsolete scheduler calculation");
+        } else if *is_stale && !mutant::active("CTRL-20/weaken") {
+            self.set_step(Scheduling::Waiting);
+            self.schedule();
+        } else {
+            self.fsm.raise(Signal::Calculated(reply));
+        }
+    }
+
+    /// pacemakerd respawns the scheduler, and the request is repeated after the reconnect.
+    fn on_disconnected(&mut self) {
+        let State::Scheduling(step) = self.fsm.state() else { return };
+        let was_calculating = matches!(step, Scheduling::Calculating { .. });
+        if was_calculating && !std::mem::replace(&mut self.crash_report.is_requested, true) {
+            self.cib.send(self.rt, CibRequest::local(Operation::Query), Purpose::CrashInput);
+        }
+        self.set_step(Scheduling::Waiting);
+    }
+
+    /// Saves the CIB that the scheduler may have crashed on.
+    pub(crate) fn on_crash_input(&mut self, reply: &CibReply) {
+        let Some(cib) = reply.output().filter(|cib| cib.is("cib")) else { return };
+        let name = format!("pe-core-{}.bz2", self.transition.uuid());
+        let text = format!(
+            "Saving the CIB to {FOLDER}/{name} because the scheduler disconnected during a \
+             calculation"
+        );
+        self.rt.log(Level::Notice, text);
+        let mut text = String::new();
+        cib.write(Form::FORMATTED, &mut text);
+        let bytes = messages::compress(text.as_bytes());
+        self.rt.push(Output::Persist { id: PersistId(1), name, bytes });
+    }
+
+    fn set_step(&mut self, step: Scheduling) {
+        self.fsm.set_step(State::Scheduling(step));
+    }
+}
+
+pub(crate) fn on_save_failed(rt: &mut Runtime, errno: i32) {
+    let text = format!(
+        "Could not save the CIB in {FOLDER} after the scheduler disconnected: errno {errno}"
+    );
+    rt.log(Level::Error, text);
+}
+
+/// When the pending calculation times out.
+pub(crate) fn deadline(fsm: &Fsm) -> Option<Mono> {
+    match fsm.state() {
+        State::Scheduling(Scheduling::Calculating { deadline, .. }) => Some(*deadline),
+        _ => None,
+    }
+}
+
+pub(crate) fn on_timeout(rt: &mut Runtime) {
+    let text = format!(
+        "The scheduler did not respond within {}s: exiting so that another node can become DC",
+        TIMEOUT.as_secs()
+    );
+    rt.log(Level::Error, text);
+    rt.exit(Exit::Fatal);
+}
+
+/// Arms the recheck for the time that the scheduler asked for, or `cluster-recheck-interval`.
+pub(crate) fn arm_recheck(rt: &mut Runtime, options: &Options, transition: &Transition) {
+    // An interval of 0 turns off polling only. Failure timeouts and rules still expire.
+    let interval = Some(options.recheck_interval).filter(|interval| !interval.is_zero());
+    let requested = transition.recheck_by().map(|time| {
+        let left_s = u64::try_from(time.saturating_sub(rt.epoch_s())).unwrap_or(0);
+        Duration::from_secs(left_s).max(RECHECK_MIN)
+    });
+    if let Some(delay) = requested.into_iter().chain(interval).min() {
+        rt.arm(Timer::Recheck, delay);
+    }
+}
+
+/// The recheck timer is monotonic, but rules and failure timeouts follow the wall clock.
+/// This check runs every `period` and catches a forward step of that clock.
+pub(crate) fn has_clock_stepped(rt: &Runtime, transition: &Transition, period: Duration) -> bool {
+    let is_overdue = transition.recheck_by().is_some_and(|time| time <= rt.epoch_s());
+    is_overdue && rt.deadline(Timer::Recheck).is_some_and(|at| at > rt.now().mono + period)
+}
+
+pub(crate) fn recheck(rt: &mut Runtime, fsm: &mut Fsm, cib: &mut CibLink) {
+    rt.log(Level::Info, "Cluster Recheck Timer just popped");
+    Options::query(rt, cib);
+    fsm.raise(Signal::Calculate("Cluster Recheck Timer"));
+}
+
+/// The nodes in the configuration, which includes those that were never seen.
+fn configured_nodes(cib: NodeRef<'_>) -> Vec<ConfiguredNode> {
+    let list = cib.child("configuration").and_then(|section| section.child("nodes"));
+    let nodes = list.into_iter().flat_map(NodeRef::elements).filter_map(|node| {
+        let (uuid, name) = (node.xml_id()?.to_owned(), node.attr("uname")?.to_owned());
+        Some(ConfiguredNode { uuid, name })
+    });
+    nodes.collect()
+}

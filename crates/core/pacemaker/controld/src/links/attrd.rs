@@ -1,0 +1,172 @@
+//! The link to the attribute manager. It connects on demand and queues updates until then.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use crm_ipc::{Codec, Flags};
+use ha_xml::{Document, Form};
+use sansio::edge::{Channel, Frame, Level};
+
+use super::ipc::{IpcLink, LinkInput};
+use crate::runtime::{LinkId, Runtime, Timer};
+use crate::xml::{element, set_root};
+
+const SERVICE: &str = "attrd";
+const RETRY: Duration = Duration::from_secs(1);
+const ATTEMPTS: u32 = 60;
+const QUEUE_MAX: usize = 10_000;
+
+#[derive(Debug)]
+pub(crate) enum AttrdEvent {
+    /// All attempts to connect have failed, so shutdown requests and failures are not recorded.
+    Unreachable { reason: String },
+}
+
+#[derive(Debug)]
+struct Update {
+    text: String,
+    /// An update is repeated only once, in case it is what makes the daemon exit.
+    is_repeat: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct AttrdLink {
+    ipc: IpcLink,
+    queued: VecDeque<Update>,
+    /// Updates that are sent but not acknowledged, with their request numbers, oldest first.
+    in_flight: VecDeque<(i32, Update)>,
+}
+
+impl AttrdLink {
+    pub(crate) fn new(codec: Codec) -> Self {
+        let ipc = IpcLink::new(LinkId::Attrd, SERVICE, "the attribute manager", codec);
+        Self { ipc, queued: VecDeque::new(), in_flight: VecDeque::new() }
+    }
+
+    pub(crate) fn connect(&mut self, rt: &mut Runtime) {
+        self.ipc.connect(rt);
+    }
+
+    /// Sets a transient attribute of a cluster node, or deletes it if `value` is `None`.
+    pub(crate) fn set(&mut self, rt: &mut Runtime, node: &str, name: &str, value: Option<&str>) {
+        let mut request = element(
+            "attrd_update",
+            &[
+                ("t", SERVICE),
+                ("src", "pacemaker-controld"),
+                ("attr_name", name),
+                ("attr_set_type", "instance_attributes"),
+                ("task", "update"),
+                ("attr_host", node),
+                ("attr_is_remote", "0"),
+                ("attr_is_private", "0"),
+            ],
+        );
+        if let Some(value) = value {
+            set_root(&mut request, "attr_value", value);
+        }
+        self.request(rt, &request);
+    }
+
+    /// Sets a node's `shutdown` attribute, which makes the scheduler stop its resources.
+    pub(crate) fn request_shutdown(&mut self, rt: &mut Runtime, node: &str) {
+        let time = rt.epoch_s().to_string();
+        self.set(rt, node, "shutdown", Some(&time));
+    }
+
+    /// Clears the failures of a resource on a node: all, or those of one action and interval.
+    pub(crate) fn clear_failures(
+        &mut self,
+        rt: &mut Runtime,
+        node: &str,
+        resource: &str,
+        action: Option<(&str, u32)>,
+        is_remote: bool,
+    ) {
+        let mut request = element(
+            "attrd_clear_failure",
+            &[
+                ("t", SERVICE),
+                ("src", "pacemaker-controld"),
+                ("task", "clear-failure"),
+                ("attr_host", node),
+                ("attr_resource", resource),
+                ("attr_is_remote", if is_remote { "1" } else { "0" }),
+            ],
+        );
+        if let Some((action, interval_ms)) = action {
+            set_root(&mut request, "attr_clear_operation", action);
+            if interval_ms > 0 {
+                set_root(&mut request, "attr_clear_interval", &format!("{interval_ms}ms"));
+            }
+        }
+        self.request(rt, &request);
+    }
+
+    pub(crate) fn handle(&mut self, rt: &mut Runtime, input: LinkInput<'_>) -> Option<AttrdEvent> {
+        match input {
+            LinkInput::Connected => {
+                self.ipc.mark_ready();
+                for update in std::mem::take(&mut self.queued) {
+                    self.send(rt, update);
+                }
+            }
+            LinkInput::Frame(frame) => self.on_acknowledgement(frame),
+            LinkInput::Closed(reason) => return self.on_closed(rt, reason),
+        }
+        None
+    }
+
+    /// The daemon acknowledges requests in order, so earlier ones have arrived too.
+    fn on_acknowledgement(&mut self, frame: &Frame) {
+        let index = self.in_flight.iter().position(|(id, _)| *id == frame.id);
+        if let Some(index) = index.filter(|_| frame.channel == Channel::Response) {
+            self.in_flight.drain(..=index);
+        }
+    }
+
+    fn on_closed(&mut self, rt: &mut Runtime, reason: &str) -> Option<AttrdEvent> {
+        self.ipc.mark_closed(rt);
+        // [CTRL-50] Nothing else would repeat a lost shutdown request or fail count.
+        let lost = self.in_flight.drain(..).filter(|(_, update)| !update.is_repeat);
+        self.queued.extend(lost.map(|(_, update)| Update { is_repeat: true, ..update }));
+        if self.queued.is_empty() {
+            return None;
+        }
+        if self.ipc.attempts() >= ATTEMPTS {
+            return Some(AttrdEvent::Unreachable { reason: reason.to_owned() });
+        }
+        rt.arm(Timer::AttrdRetry, RETRY);
+        None
+    }
+
+    fn request(&mut self, rt: &mut Runtime, request: &Document) {
+        self.send(rt, Update { text: request.to_text(Form::UNFORMATTED), is_repeat: false });
+    }
+
+    fn send(&mut self, rt: &mut Runtime, update: Update) {
+        if !self.ipc.is_ready() {
+            return self.enqueue(rt, update);
+        }
+        match self.ipc.try_send(rt, Flags::CLIENT_RESPONSE, &update.text) {
+            Ok(id) if self.in_flight.len() < QUEUE_MAX => self.in_flight.push_back((id, update)),
+            Ok(_) => {}
+            Err(error) => {
+                let text = format!("Could not send an update to the attribute manager: {error}");
+                rt.log(Level::Error, text);
+            }
+        }
+    }
+
+    fn enqueue(&mut self, rt: &mut Runtime, update: Update) {
+        if self.queued.len() >= QUEUE_MAX {
+            let text = format!(
+                "Dropping a node attribute update: the limit of {QUEUE_MAX} updates queued for \
+                 the attribute manager is reached"
+            );
+            return rt.log(Level::Error, text);
+        }
+        self.queued.push_back(update);
+        self.connect(rt);
+    }
+}

@@ -1,0 +1,275 @@
+//! The link to the CIB manager: requests with timeouts, and change notifications.
+
+mod purpose;
+mod request;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use cib::CallOptions;
+use crm_ipc::{Codec, Flags};
+use ha_xml::{Document, Form, NodeRef};
+use pcmk_types::boolean::is_true;
+use pcmk_types::codes::{LegacyCode, ReturnCode};
+use sansio::edge::{Channel, Frame, Level};
+use sansio::{Mono, mutant};
+
+pub(crate) use self::purpose::Purpose;
+pub(crate) use self::request::{CibRequest, transaction};
+use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, Stage};
+use crate::fsm::Fsm;
+use crate::runtime::{LinkId, Runtime, Timer};
+use crate::xml::{element, number};
+
+/// The attempts to connect before the controller exits.
+const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
+/// The timeout of a request grows with the cluster.
+const TIMEOUT_MIN: Duration = Duration::from_secs(30);
+const TIMEOUT_PER_NODE: Duration = Duration::from_secs(10);
+const ETIME: i32 = -62;
+
+#[derive(Debug)]
+pub(crate) enum CibEvent {
+    /// The controller is registered and subscribed.
+    Ready,
+    Notification(Document),
+    Reply(Purpose, CibReply),
+}
+
+/// The result of a request.
+#[derive(Debug)]
+pub(crate) struct CibReply {
+    pub(crate) call: i32,
+    /// A legacy return code: negative for a failure.
+    pub(crate) rc: i32,
+    pub(crate) message: Option<Document>,
+}
+
+impl CibReply {
+    /// What a query found.
+    pub(crate) fn output(&self) -> Option<NodeRef<'_>> {
+        self.message.as_ref()?.root().child("cib_calldata")?.elements().next()
+    }
+
+    pub(crate) fn is_ok(&self) -> bool {
+        self.rc >= 0
+    }
+
+    /// The description of `rc`.
+    pub(crate) fn error(&self) -> String {
+        LegacyCode(self.rc).text()
+    }
+}
+
+#[derive(Debug)]
+struct PendingCall {
+    purpose: Purpose,
+    deadline: Mono,
+}
+
+#[derive(Debug)]
+pub(crate) struct CibLink {
+    ipc: IpcLink,
+    client_id: String,
+    /// The subscriptions that are not acknowledged yet.
+    pending_subscriptions: u32,
+    has_refresh_notifications: bool,
+    pending: BTreeMap<i32, PendingCall>,
+    last_call: i32,
+    active_nodes: u32,
+}
+
+impl CibLink {
+    pub(crate) fn new(codec: Codec) -> Self {
+        Self {
+            ipc: IpcLink::new(LinkId::Cib, "cib_shm", "the CIB manager", codec),
+            client_id: String::new(),
+            pending_subscriptions: 0,
+            has_refresh_notifications: false,
+            pending: BTreeMap::new(),
+            last_call: 0,
+            active_nodes: 0,
+        }
+    }
+
+    pub(crate) fn connect(&mut self, rt: &mut Runtime) {
+        self.ipc.connect(rt);
+    }
+
+    pub(crate) fn is_ready(&self) -> bool {
+        self.ipc.is_ready()
+    }
+
+    /// Whether the CIB manager reports a replacement by `cib_refresh_notify`, as up to 2.1.8.
+    pub(crate) fn has_refresh_notifications(&self) -> bool {
+        self.has_refresh_notifications
+    }
+
+    /// Whether a query of the CIB might miss an update that this controller has sent.
+    pub(crate) fn has_pending_updates(&self) -> bool {
+        self.pending.values().any(|call| call.purpose.affects_scheduling())
+    }
+
+    /// Scales the timeout of later requests.
+    pub(crate) fn set_active_nodes(&mut self, count: usize) {
+        self.active_nodes = u32::try_from(count).unwrap_or(u32::MAX);
+    }
+
+    /// Sends a request and returns its call ID. The reply comes back with `purpose`.
+    pub(crate) fn send(
+        &mut self,
+        rt: &mut Runtime,
+        request: CibRequest<'_>,
+        purpose: Purpose,
+    ) -> i32 {
+        self.last_call = self.last_call.checked_add(1).unwrap_or(1);
+        let call = self.last_call;
+        if !self.is_ready() {
+            let operation = request.operation.name();
+            let text = format!(
+                "Not connected to the CIB manager, skipping {operation} request: {purpose}"
+            );
+            rt.log(Level::Info, text);
+            return call;
+        }
+        let is_sent = self.ipc.send(rt, Flags::NONE, &request.text(&self.client_id, call));
+        let scaled = TIMEOUT_PER_NODE * self.active_nodes.saturating_add(1).min(1000);
+        // A request that cannot be sent fails at once, so that no part continues as if it were done.
+        let timeout = if is_sent { TIMEOUT_MIN.max(scaled) } else { Duration::ZERO };
+        self.pending.insert(call, PendingCall { purpose, deadline: rt.now().mono + timeout });
+        call
+    }
+
+    /// Sends an update whose failure is only logged, with this description.
+    pub(crate) fn update(
+        &mut self,
+        rt: &mut Runtime,
+        request: CibRequest<'_>,
+        description: impl Into<String>,
+    ) {
+        self.send(rt, request, Purpose::Update(description.into()));
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        self.pending.values().map(|call| call.deadline).min()
+    }
+
+    /// Fails one request that has timed out.
+    pub(crate) fn expire(&mut self, rt: &mut Runtime) -> Option<CibEvent> {
+        let (&call, _) = self.pending.iter().find(|(_, call)| call.deadline <= rt.now().mono)?;
+        let purpose = self.pending.remove(&call)?.purpose;
+        rt.log(Level::Error, format!("Request to the CIB manager timed out: {purpose}"));
+        Some(CibEvent::Reply(purpose, CibReply { call, rc: ETIME, message: None }))
+    }
+
+    pub(crate) fn handle(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        input: LinkInput<'_>,
+    ) -> Option<CibEvent> {
+        match input {
+            LinkInput::Connected => self.register(rt),
+            LinkInput::Frame(frame) => return self.on_frame(rt, fsm, frame),
+            LinkInput::Closed(reason) => self.on_closed(rt, fsm, reason),
+        }
+        None
+    }
+
+    fn register(&mut self, rt: &mut Runtime) {
+        self.ipc.mark_registering();
+        // A new CIB manager does not acknowledge what its predecessor was asked.
+        self.pending_subscriptions = 0;
+        let options = CallOptions::SYNC_CALL.0.to_string();
+        let attributes = [
+            ("t", "cib"),
+            ("cib_op", "register"),
+            ("cib_clientname", "crmd"),
+            ("cib_callopt", &options),
+        ];
+        let text = element("cib_command", &attributes).to_text(Form::UNFORMATTED);
+        self.ipc.send(rt, Flags::CLIENT_RESPONSE, &text);
+    }
+
+    fn subscribe(&mut self, rt: &mut Runtime) {
+        for kind in ["cib_diff_notify", "cib_refresh_notify"] {
+            let attributes =
+                [("cib_op", "cib_notify"), ("cib_notify_type", kind), ("cib_notify_activate", "1")];
+            let text = element("cib-callback", &attributes).to_text(Form::UNFORMATTED);
+            self.pending_subscriptions += 1;
+            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &text);
+        }
+    }
+
+    fn on_frame(&mut self, rt: &mut Runtime, fsm: &Fsm, frame: &Frame) -> Option<CibEvent> {
+        let message = self.ipc.receive(rt, frame)?;
+        let root = message.root();
+        if frame.channel == Channel::Response {
+            return self.on_handshake_response(rt, fsm, root);
+        }
+        if root.attr("t") == Some("cib_notify") {
+            return Some(CibEvent::Notification(message));
+        }
+        let call = number(root, "cib_callid")?;
+        let purpose = self.pending.remove(&call)?.purpose;
+        // A patch that did not apply makes the CIB manager fetch the whole CIB; that is a success.
+        let resync = ReturnCode::DIFF_RESYNC.legacy().0;
+        let rc = number(root, "cib_rc").filter(|rc| *rc != resync).unwrap_or(0);
+        Some(CibEvent::Reply(purpose, CibReply { call, rc, message: Some(message) }))
+    }
+
+    fn on_handshake_response(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        response: NodeRef<'_>,
+    ) -> Option<CibEvent> {
+        if self.ipc.stage() != Stage::Registering {
+            return None;
+        }
+        if self.pending_subscriptions > 0 {
+            self.pending_subscriptions -= 1;
+            // The last acknowledgement is that of `cib_refresh_notify`.
+            self.has_refresh_notifications =
+                response.attr("status").is_none_or(|status| status == "0" || is_true(status));
+            if self.pending_subscriptions == 0 {
+                self.ipc.mark_ready();
+                return Some(CibEvent::Ready);
+            }
+        } else if let Some(id) = response.attr("cib_clientid") {
+            id.clone_into(&mut self.client_id);
+            self.subscribe(rt);
+        } else {
+            let reason = "the CIB manager rejected the registration";
+            self.ipc.close(rt, reason);
+            self.on_closed(rt, fsm, reason);
+        }
+        None
+    }
+
+    /// [CTRL-32] The controller exits if it loses an established connection.
+    fn on_closed(&mut self, rt: &mut Runtime, fsm: &Fsm, reason: &str) {
+        let was_ready = self.ipc.mark_closed(rt);
+        self.pending.clear();
+        if fsm.is_stopping() {
+            return;
+        }
+        if was_ready && !mutant::active("CTRL-32/weaken") {
+            let text = format!("Lost connection to the CIB manager, shutting down: {reason}");
+            return rt.fail(Level::Critical, text);
+        }
+        let attempts = self.ipc.attempts();
+        if attempts >= ATTEMPTS {
+            let text = format!("Could not complete CIB registration {attempts} times: {reason}");
+            return rt.fail(Level::Error, text);
+        }
+        let level = if attempts > QUICK_ATTEMPTS + 3 { Level::Warning } else { Level::Info };
+        rt.log(level, format!("Couldn't complete CIB registration {attempts} times, retrying"));
+        rt.arm(Timer::CibRetry, self.ipc.retry_delay());
+    }
+
+    #[cfg(test)]
+    pub(crate) fn ipc_mut(&mut self) -> &mut IpcLink {
+        &mut self.ipc
+    }
+}
