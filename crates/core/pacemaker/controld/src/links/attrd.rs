@@ -4,14 +4,12 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crm_ipc::{Codec, Flags};
-use ha_xml::{Document, Form};
+use pcmk_proto::attrd::{self, Failures, INSTANCE_ATTRIBUTES, Request, SERVICE, Sender};
 use sansio::edge::{Channel, Frame, Level};
 
 use super::ipc::{IpcLink, LinkInput};
 use crate::runtime::{LinkId, Runtime, Timer};
-use crate::xml::{element, set_root};
 
-const SERVICE: &str = "attrd";
 const RETRY: Duration = Duration::from_secs(1);
 const ATTEMPTS: u32 = 60;
 const QUEUE_MAX: usize = 10_000;
@@ -49,23 +47,9 @@ impl AttrdLink {
 
     /// Sets a transient attribute of a cluster node, or deletes it if `value` is `None`.
     pub(crate) fn set(&mut self, rt: &mut Runtime, node: &str, name: &str, value: Option<&str>) {
-        let mut request = element(
-            "attrd_update",
-            &[
-                ("t", SERVICE),
-                ("src", "pacemaker-controld"),
-                ("attr_name", name),
-                ("attr_set_type", "instance_attributes"),
-                ("task", "update"),
-                ("attr_host", node),
-                ("attr_is_remote", "0"),
-                ("attr_is_private", "0"),
-            ],
-        );
-        if let Some(value) = value {
-            set_root(&mut request, "attr_value", value);
-        }
-        self.request(rt, &request);
+        let (node, set_type) = (Some(node), Some(INSTANCE_ATTRIBUTES));
+        let update = attrd::Update { node, name, value, set_type, ..attrd::Update::default() };
+        self.request(rt, Request::Update(update));
     }
 
     /// Sets a node's `shutdown` attribute, which makes the scheduler stop its resources.
@@ -83,24 +67,15 @@ impl AttrdLink {
         action: Option<(&str, u32)>,
         is_remote: bool,
     ) {
-        let mut request = element(
-            "attrd_clear_failure",
-            &[
-                ("t", SERVICE),
-                ("src", "pacemaker-controld"),
-                ("task", "clear-failure"),
-                ("attr_host", node),
-                ("attr_resource", resource),
-                ("attr_is_remote", if is_remote { "1" } else { "0" }),
-            ],
-        );
-        if let Some((action, interval_ms)) = action {
-            set_root(&mut request, "attr_clear_operation", action);
-            if interval_ms > 0 {
-                set_root(&mut request, "attr_clear_interval", &format!("{interval_ms}ms"));
-            }
-        }
-        self.request(rt, &request);
+        let interval = action.filter(|(_, ms)| *ms > 0).map(|(_, ms)| format!("{ms}ms"));
+        let failures = Failures {
+            node: Some(node),
+            is_remote,
+            rsc: Some(resource),
+            operation: action.map(|(name, _)| name),
+            interval: interval.as_deref(),
+        };
+        self.request(rt, Request::ClearFailures(failures));
     }
 
     pub(crate) fn handle(&mut self, rt: &mut Runtime, input: LinkInput<'_>) -> Option<AttrdEvent> {
@@ -140,8 +115,8 @@ impl AttrdLink {
         None
     }
 
-    fn request(&mut self, rt: &mut Runtime, request: &Document) {
-        self.send(rt, Update { text: request.to_text(Form::UNFORMATTED), is_repeat: false });
+    fn request(&mut self, rt: &mut Runtime, request: Request<'_>) {
+        self.send(rt, Update { text: request.to_xml(Sender::Controller), is_repeat: false });
     }
 
     fn send(&mut self, rt: &mut Runtime, update: Update) {

@@ -1,25 +1,24 @@
 //! The link to the CIB manager: requests with timeouts, and change notifications.
 
 mod purpose;
-mod request;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cib::CallOptions;
 use crm_ipc::{Codec, Flags};
-use ha_xml::{Document, Form, NodeRef};
-use pcmk_types::boolean::is_true;
-use pcmk_types::codes::{LegacyCode, ReturnCode};
+use ha_xml::{Document, NodeRef};
+pub(crate) use pcmk_proto::cib::transaction;
+use pcmk_proto::cib::{
+    Call, DIFF_NOTIFY, Incoming, REFRESH_NOTIFY, SERVICE_SHARED_MEMORY, registration, subscription,
+};
+use pcmk_types::codes::LegacyCode;
 use sansio::edge::{Channel, Frame, Level};
 use sansio::{Mono, mutant};
 
 pub(crate) use self::purpose::Purpose;
-pub(crate) use self::request::{CibRequest, transaction};
 use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, Stage};
 use crate::fsm::Fsm;
 use crate::runtime::{LinkId, Runtime, Timer};
-use crate::xml::{element, number};
 
 /// The attempts to connect before the controller exits.
 const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
@@ -27,6 +26,8 @@ const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
 const TIMEOUT_MIN: Duration = Duration::from_secs(30);
 const TIMEOUT_PER_NODE: Duration = Duration::from_secs(10);
 const ETIME: i32 = -62;
+
+pub(crate) type CibRequest<'a> = Call<'a, NodeRef<'a>>;
 
 #[derive(Debug)]
 pub(crate) enum CibEvent {
@@ -48,7 +49,7 @@ pub(crate) struct CibReply {
 impl CibReply {
     /// What a query found.
     pub(crate) fn output(&self) -> Option<NodeRef<'_>> {
-        self.message.as_ref()?.root().child("cib_calldata")?.elements().next()
+        Incoming(self.message.as_ref()?.root()).output()
     }
 
     pub(crate) fn is_ok(&self) -> bool {
@@ -82,7 +83,7 @@ pub(crate) struct CibLink {
 impl CibLink {
     pub(crate) fn new(codec: Codec) -> Self {
         Self {
-            ipc: IpcLink::new(LinkId::Cib, "cib_shm", "the CIB manager", codec),
+            ipc: IpcLink::new(LinkId::Cib, SERVICE_SHARED_MEMORY, "the CIB manager", codec),
             client_id: String::new(),
             pending_subscriptions: 0,
             has_refresh_notifications: false,
@@ -125,14 +126,14 @@ impl CibLink {
         self.last_call = self.last_call.checked_add(1).unwrap_or(1);
         let call = self.last_call;
         if !self.is_ready() {
-            let operation = request.operation.name();
+            let operation = request.operation;
             let text = format!(
                 "Not connected to the CIB manager, skipping {operation} request: {purpose}"
             );
             rt.log(Level::Info, text);
             return call;
         }
-        let is_sent = self.ipc.send(rt, Flags::NONE, &request.text(&self.client_id, call));
+        let is_sent = self.ipc.send(rt, Flags::NONE, &request.to_xml(&self.client_id, call));
         let scaled = TIMEOUT_PER_NODE * self.active_nodes.saturating_add(1).min(1000);
         // A request that cannot be sent fails at once, so that no part continues as if it were done.
         let timeout = if is_sent { TIMEOUT_MIN.max(scaled) } else { Duration::ZERO };
@@ -180,41 +181,28 @@ impl CibLink {
         self.ipc.mark_registering();
         // A new CIB manager does not acknowledge what its predecessor was asked.
         self.pending_subscriptions = 0;
-        let options = CallOptions::SYNC_CALL.0.to_string();
-        let attributes = [
-            ("t", "cib"),
-            ("cib_op", "register"),
-            ("cib_clientname", "crmd"),
-            ("cib_callopt", &options),
-        ];
-        let text = element("cib_command", &attributes).to_text(Form::UNFORMATTED);
-        self.ipc.send(rt, Flags::CLIENT_RESPONSE, &text);
+        self.ipc.send(rt, Flags::CLIENT_RESPONSE, &registration("crmd"));
     }
 
     fn subscribe(&mut self, rt: &mut Runtime) {
-        for kind in ["cib_diff_notify", "cib_refresh_notify"] {
-            let attributes =
-                [("cib_op", "cib_notify"), ("cib_notify_type", kind), ("cib_notify_activate", "1")];
-            let text = element("cib-callback", &attributes).to_text(Form::UNFORMATTED);
+        for kind in [DIFF_NOTIFY, REFRESH_NOTIFY] {
             self.pending_subscriptions += 1;
-            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &text);
+            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &subscription(kind, true));
         }
     }
 
     fn on_frame(&mut self, rt: &mut Runtime, fsm: &Fsm, frame: &Frame) -> Option<CibEvent> {
         let message = self.ipc.receive(rt, frame)?;
-        let root = message.root();
+        let incoming = Incoming(message.root());
         if frame.channel == Channel::Response {
-            return self.on_handshake_response(rt, fsm, root);
+            return self.on_handshake_response(rt, fsm, incoming);
         }
-        if root.attr("t") == Some("cib_notify") {
+        if incoming.is_notification() {
             return Some(CibEvent::Notification(message));
         }
-        let call = number(root, "cib_callid")?;
+        let call = incoming.call_id()?;
         let purpose = self.pending.remove(&call)?.purpose;
-        // A patch that did not apply makes the CIB manager fetch the whole CIB; that is a success.
-        let resync = ReturnCode::DIFF_RESYNC.legacy().0;
-        let rc = number(root, "cib_rc").filter(|rc| *rc != resync).unwrap_or(0);
+        let rc = incoming.result().map_or(0, |code| code.0);
         Some(CibEvent::Reply(purpose, CibReply { call, rc, message: Some(message) }))
     }
 
@@ -222,7 +210,7 @@ impl CibLink {
         &mut self,
         rt: &mut Runtime,
         fsm: &Fsm,
-        response: NodeRef<'_>,
+        response: Incoming<'_>,
     ) -> Option<CibEvent> {
         if self.ipc.stage() != Stage::Registering {
             return None;
@@ -230,13 +218,12 @@ impl CibLink {
         if self.pending_subscriptions > 0 {
             self.pending_subscriptions -= 1;
             // The last acknowledgement is that of `cib_refresh_notify`.
-            self.has_refresh_notifications =
-                response.attr("status").is_none_or(|status| status == "0" || is_true(status));
+            self.has_refresh_notifications = response.accepts_subscription();
             if self.pending_subscriptions == 0 {
                 self.ipc.mark_ready();
                 return Some(CibEvent::Ready);
             }
-        } else if let Some(id) = response.attr("cib_clientid") {
+        } else if let Some(id) = response.client_id() {
             id.clone_into(&mut self.client_id);
             self.subscribe(rt);
         } else {

@@ -1,31 +1,26 @@
 //! The link to the fencer. It reconnects for as long as the controller runs.
 
-mod result;
-
 use std::time::Duration;
 
 use crm_ipc::{Codec, Flags};
-use ha_xml::{Document, Form, NodeRef};
+pub(crate) use pcmk_proto::fencer::FenceResult;
+use pcmk_proto::fencer::{
+    Command, EventKind, Fencing, Incoming, NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED, Request, SERVICE,
+    Sender, options, registration, subscription,
+};
 use sansio::edge::{Channel, Frame, Level};
 
-pub(crate) use self::result::{FenceNotification, FenceResult};
 use super::ipc::{IpcLink, LinkInput, Stage};
 use crate::fsm::Fsm;
 use crate::runtime::{LinkId, Runtime, Timer};
-use crate::xml::{add, element, number, set_root};
 
 /// The name under which the controller registers. The fencer appends the process ID.
 pub(crate) const CLIENT_NAME: &str = "pacemaker-controld";
 
-const SERVICE: &str = "stonith-ng";
 const RETRY: Duration = Duration::from_secs(1);
 /// How long a newly started fencer has to synchronize its history by itself.
 const HISTORY_SYNC_DELAY: Duration = Duration::from_secs(30);
-const QUERY_TIMEOUT_S: u64 = 5;
-/// Call option: the target may execute its own fencing.
-const ALLOW_SELF_FENCING: u32 = 1 << 1;
-const SYNC_CALL: u32 = 1 << 12;
-const BROADCAST: u32 = 1 << 20;
+const QUERY_TIMEOUT_S: i64 = 5;
 
 #[derive(Debug)]
 pub(crate) enum FencerEvent {
@@ -60,6 +55,37 @@ pub(crate) struct FenceRequest<'a> {
     pub(crate) allows_self_fencing: bool,
 }
 
+/// A completed fencing operation, whichever client requested it.
+#[derive(Debug)]
+pub(crate) struct FenceNotification {
+    pub(crate) target: String,
+    pub(crate) action: String,
+    /// The node that ran the fence agent.
+    pub(crate) executioner: String,
+    pub(crate) client: String,
+    /// The client's node.
+    pub(crate) origin: String,
+    pub(crate) id: String,
+    pub(crate) result: FenceResult,
+}
+
+impl FenceNotification {
+    pub(crate) const NAME: &str = NOTIFY_FENCE;
+
+    fn read(message: Incoming<'_>) -> Option<Self> {
+        let event = message.fence_event()?;
+        Some(Self {
+            target: event.target.unwrap_or_default().to_owned(),
+            action: event.action.unwrap_or("reboot").to_owned(),
+            executioner: event.executioner.unwrap_or("the cluster").to_owned(),
+            client: event.client.unwrap_or("a client").to_owned(),
+            origin: event.origin.unwrap_or("?").to_owned(),
+            id: event.id.unwrap_or_default().to_owned(),
+            result: message.result(),
+        })
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct FencerLink {
     ipc: IpcLink,
@@ -83,37 +109,24 @@ impl FencerLink {
 
     /// Returns the call ID of the reply.
     pub(crate) fn fence(&mut self, rt: &mut Runtime, request: FenceRequest<'_>) -> i32 {
-        let (timeout, delay) = (request.timeout_s.to_string(), request.delay_s.to_string());
-        let options = if request.allows_self_fencing { ALLOW_SELF_FENCING } else { 0 };
-        let mut command = self.command("st_fence", options, request.timeout_s);
-        // The fencer reads the delay from the command, not from its data.
-        set_root(&mut command, "st_delay", &delay);
-        let data = [
-            ("st_target", request.target),
-            ("st_device_action", request.action),
-            ("st_timeout", &timeout),
-            ("st_tolerance", "0"),
-            ("st_delay", &delay),
-        ];
-        add_data(&mut command, "stonith_api_fence", &data);
-        self.send(rt, Flags::NONE, &command);
-        self.last_call
+        let FenceRequest { target, action, timeout_s, delay_s, allows_self_fencing } = request;
+        let command = Command::Fence(Fencing { target, action, tolerance_s: 0, delay_s });
+        let options = if allows_self_fencing { options::SELF_FENCING } else { 0 };
+        let timeout_s = i64::try_from(timeout_s).unwrap_or(i64::MAX);
+        self.call(rt, Request { command, options, timeout_s })
     }
 
     /// Asks which nodes use watchdog fencing. Returns the call ID of the reply.
     pub(crate) fn list_watchdog_nodes(&mut self, rt: &mut Runtime) -> i32 {
-        let mut command = self.command("st_execute", 0, QUERY_TIMEOUT_S);
-        let data = [("st_device_id", "watchdog"), ("st_device_action", "list")];
-        add_data(&mut command, "st_device_id", &data);
-        self.send(rt, Flags::NONE, &command);
-        self.last_call
+        let command = Command::Execute { device: "watchdog", action: "list" };
+        self.call(rt, Request { command, options: 0, timeout_s: QUERY_TIMEOUT_S })
     }
 
     /// Makes all fencers exchange their history.
     pub(crate) fn sync_history(&mut self, rt: &mut Runtime) {
         if self.is_ready() {
-            let command = self.command("st_fence_history", SYNC_CALL | BROADCAST, QUERY_TIMEOUT_S);
-            self.send(rt, Flags::CLIENT_RESPONSE, &command);
+            let (command, options) = (Command::History(None), options::SYNC | options::BROADCAST);
+            self.call(rt, Request { command, options, timeout_s: QUERY_TIMEOUT_S });
         }
     }
 
@@ -126,8 +139,7 @@ impl FencerLink {
         match input {
             LinkInput::Connected => {
                 self.ipc.mark_registering();
-                let hello = [("t", SERVICE), ("st_op", "register"), ("st_clientname", CLIENT_NAME)];
-                self.send(rt, Flags::CLIENT_RESPONSE, &element("stonith_command", &hello));
+                self.ipc.send(rt, Flags::CLIENT_RESPONSE, &registration(CLIENT_NAME));
                 None
             }
             LinkInput::Frame(frame) => self.on_frame(rt, frame),
@@ -137,36 +149,35 @@ impl FencerLink {
 
     fn on_frame(&mut self, rt: &mut Runtime, frame: &Frame) -> Option<FencerEvent> {
         let message = self.ipc.receive(rt, frame)?;
-        let root = message.root();
+        let incoming = Incoming(message.root());
         if frame.channel == Channel::Response {
             return (self.ipc.stage() == Stage::Registering).then(|| self.on_registered(rt));
         }
-        let call = number(root, "st_callid");
-        match (root.attr("t")?, root.attr("subt")) {
-            ("st_notify", Some(FenceNotification::NAME)) => {
-                FenceNotification::read(root).map(FencerEvent::Notification)
+        match incoming.kind()? {
+            EventKind::Notification(NOTIFY_FENCE) => {
+                FenceNotification::read(incoming).map(FencerEvent::Notification)
             }
-            ("st_notify", Some("st_notify_history_synced")) => {
+            EventKind::Notification(NOTIFY_HISTORY_SYNCED) => {
                 rt.disarm(Timer::FenceHistory);
                 None
             }
-            ("st-async-timeout-value", _) => {
-                let timeout = Duration::from_secs(number(root, "st_timeout")?);
-                Some(FencerEvent::Timeout { call: call?, timeout })
+            EventKind::Timeout => {
+                let timeout = Duration::from_secs(incoming.timeout_s()?);
+                Some(FencerEvent::Timeout { call: incoming.call_id()?, timeout })
             }
-            (SERVICE, _) => {
-                let (result, output) = (FenceResult::read(root), agent_output(root));
-                Some(FencerEvent::Reply { call: call?, result, output })
+            EventKind::Reply => {
+                let (result, output) =
+                    (incoming.result(), incoming.agent_output().map(str::to_owned));
+                Some(FencerEvent::Reply { call: incoming.call_id()?, result, output })
             }
-            _ => None,
+            EventKind::Notification(_) => None,
         }
     }
 
     fn on_registered(&mut self, rt: &mut Runtime) -> FencerEvent {
         self.ipc.mark_ready();
-        for kind in [FenceNotification::NAME, "st_notify_history_synced"] {
-            let attributes = [("t", SERVICE), ("st_op", "st_notify"), ("st_notify_activate", kind)];
-            self.send(rt, Flags::CLIENT_RESPONSE, &element("stonith_command", &attributes));
+        for kind in [NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED] {
+            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &subscription(Sender::Controller, kind));
         }
         rt.log(Level::Notice, "Fencer successfully connected");
         rt.arm(Timer::FenceHistory, HISTORY_SYNC_DELAY);
@@ -188,31 +199,12 @@ impl FencerLink {
         Some(FencerEvent::Lost)
     }
 
-    /// A command with the next call ID.
-    fn command(&mut self, operation: &str, options: u32, timeout_s: u64) -> Document {
+    /// Sends a request and returns its call ID.
+    fn call(&mut self, rt: &mut Runtime, request: Request<'_>) -> i32 {
         self.last_call = self.last_call.checked_add(1).unwrap_or(1);
-        let attributes = [
-            ("t", SERVICE),
-            ("st_op", operation),
-            ("st_callid", &self.last_call.to_string()),
-            ("st_callopt", &options.to_string()),
-            ("st_timeout", &timeout_s.to_string()),
-        ];
-        element("stonith_command", &attributes)
+        let is_sync = request.options & options::SYNC != 0;
+        let flags = if is_sync { Flags::CLIENT_RESPONSE } else { Flags::NONE };
+        self.ipc.send(rt, flags, &request.to_xml(Sender::Controller, self.last_call));
+        self.last_call
     }
-
-    fn send(&mut self, rt: &mut Runtime, flags: Flags, command: &Document) {
-        self.ipc.send(rt, flags, &command.to_text(Form::UNFORMATTED));
-    }
-}
-
-fn add_data(command: &mut Document, name: &str, attributes: &[(&str, &str)]) {
-    let root = command.root().id();
-    let wrapper = add(command, root, "st_calldata", &[]);
-    add(command, wrapper, name, attributes);
-}
-
-fn agent_output(reply: NodeRef<'_>) -> Option<String> {
-    let all = std::iter::once(reply).chain(reply.descendants());
-    all.filter(|node| node.is_element()).find_map(|node| node.attr("st_output")).map(str::to_owned)
 }
