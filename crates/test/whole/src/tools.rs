@@ -8,7 +8,7 @@ use sansio::NoJob;
 use sansio::edge::{Channel, Conn, Frame, Input, Output};
 
 /// Connections of its own, apart from those to the CIB manager.
-const FIRST: u64 = 2 * cib_session::CONNS;
+const FIRST: u64 = 2 * pcmk_proto::cib::session::CONNS;
 
 /// The running tools, each with the requests that it sends once it is connected.
 pub(crate) struct Tools {
@@ -34,7 +34,7 @@ impl Tools {
             "<attrd_request t=\"attrd\" src=\"attrd_updater\" task=\"update\" \
              attr_name=\"{name}\" attr_value=\"{value}\"/>"
         );
-        self.start(attrd::SERVICE, vec![update])
+        self.start(pcmk_proto::attrd::SERVICE, vec![update])
     }
 
     fn start(&mut self, service: &str, requests: Vec<String>) -> Output<NoJob> {

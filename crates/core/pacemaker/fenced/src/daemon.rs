@@ -8,17 +8,17 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cib_copy::CibCopy;
 use cpg_client::{Cluster, Event, Routed, SendError};
 use crm_ipc::{Clients, Users};
 use messages::{Destination, Kind, PeerEvent, Received};
+use pcmk_proto::cib::copy::{self, CibCopy};
+use pcmk_proto::fencer::{Message, SERVICE};
 use sansio::edge::{Conn, Daemon, Input, Level, Output};
 use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox};
 
 use crate::config::Config;
 use crate::configured::{Configured, Reading};
 use crate::engine::{Deed, Engine, Settings};
-use crate::message::Message;
 use clients::Session;
 
 /// Of one input: everything that waits ends, and every client is told.
@@ -116,8 +116,8 @@ impl Fencer {
                 }
             } else if let Some(output) = self.cib.as_mut().and_then(|cib| cib.poll_output(now)) {
                 match output {
-                    cib_copy::Routed::Output(output) => self.out.push(output),
-                    cib_copy::Routed::Event(event) => self.cib_event(&event),
+                    copy::Routed::Output(output) => self.out.push(output),
+                    copy::Routed::Event(event) => self.cib_event(&event),
                 }
             } else if let Some(deed) = self.engine.as_mut().and_then(Engine::poll) {
                 self.carry_out(now, deed);
@@ -181,8 +181,7 @@ impl Fencer {
                 self.members(now);
                 if matches!(event, PeerEvent::Named { .. } | PeerEvent::State { .. }) {
                     // Who has just come learns our name by any message.
-                    let poke =
-                        format!("<stonith_command t=\"{}\" st_op=\"poke\"/>", crate::SERVICE);
+                    let poke = format!("<stonith_command t=\"{SERVICE}\" st_op=\"poke\"/>");
                     self.send_if_in(now, &poke);
                 }
             }
@@ -269,8 +268,8 @@ impl Fencer {
         }
     }
 
-    fn cib_event(&mut self, event: &cib_copy::Event) {
-        if matches!(event, cib_copy::Event::Changed { configuration: true }) {
+    fn cib_event(&mut self, event: &copy::Event) {
+        if matches!(event, copy::Event::Changed { configuration: true }) {
             self.changed = true;
         }
     }

@@ -1,7 +1,7 @@
 //! A daemon's own copy of the CIB.
 //!
 //! Owned by the daemon's core, which hands it what comes in ([`CibCopy::take`]) and
-//! drains what it wants done ([`CibCopy::poll_output`]). Over a [`cib_session::Session`]
+//! drains what it wants done ([`CibCopy::poll_output`]). Over a [`Session`]
 //! it fetches the whole document and applies each patch that it is told of; one that
 //! does not fit makes it fetch the whole again.
 //!
@@ -21,15 +21,15 @@ mod tests;
 
 use std::collections::VecDeque;
 
-use cib::{CallOptions, Operation};
-use cib_session::{Call, Session};
+use cib::Operation;
 use crm_ipc::Codec;
 use ha_xml::patchset::{self, Check, PatchError};
 use ha_xml::{Document, NodeRef};
 use sansio::edge::{self, Conn, Level};
 use sansio::{Mono, Now};
 
-pub use cib_session::CONNS;
+use super::session::{self, Call, Session};
+use super::{DIFF_NOTIFY, Incoming};
 
 /// So many tries to connect are made in silence: the CIB manager may be starting, too.
 const PATIENCE: u32 = 5;
@@ -55,7 +55,7 @@ pub enum Routed<J> {
     Event(Event),
 }
 
-/// The copy. See the crate's header.
+/// The copy. See the module's header.
 #[derive(Clone, Debug)]
 pub struct CibCopy {
     session: Session,
@@ -74,10 +74,10 @@ enum Said {
 
 impl CibCopy {
     /// Nothing is said until [`CibCopy::start`]. `name` is the client's; it uses
-    /// [`CONNS`] numbers of connections from `first_conn` on.
+    /// [`session::CONNS`] numbers of connections from `first_conn` on.
     pub fn new(codec: Codec, name: &'static str, first_conn: u64) -> Self {
         Self {
-            session: Session::new(codec, name, &["cib_diff_notify"], first_conn),
+            session: Session::new(codec, name, &[DIFF_NOTIFY], first_conn),
             document: None,
             fetching: None,
             out: VecDeque::new(),
@@ -126,28 +126,28 @@ impl CibCopy {
                 });
             }
             match self.session.poll_output()?.route() {
-                cib_session::Routed::Output(output) => return Some(Routed::Output(output)),
-                cib_session::Routed::Event(event) => self.event(now, event),
+                session::Routed::Output(output) => return Some(Routed::Output(output)),
+                session::Routed::Event(event) => self.event(now, event),
             }
         }
     }
 
-    fn event(&mut self, now: Now, event: cib_session::Event) {
+    fn event(&mut self, now: Now, event: session::Event) {
         match event {
-            cib_session::Event::Ready => self.fetch(now),
-            cib_session::Event::Notice(notice) => self.notified(now, notice.root()),
-            cib_session::Event::Answer { call, rc, message } if self.fetching == Some(call) => {
+            session::Event::Ready => self.fetch(now),
+            session::Event::Notice(notice) => self.notified(now, notice.root()),
+            session::Event::Answer { call, rc, message } if self.fetching == Some(call) => {
                 self.fetching = None;
                 self.fetched(rc, message.as_ref().map(Document::root));
             }
-            cib_session::Event::Answer { .. } => {}
-            cib_session::Event::Lost { why } => {
+            session::Event::Answer { .. } => {}
+            session::Event::Lost { why } => {
                 self.fetching = None;
                 let text = format!("Lost connection to the CIB manager ({why}), reconnecting");
                 self.log(Level::Error, text);
                 self.out.push_back(Said::Event(Event::Lost));
             }
-            cib_session::Event::Unreachable { attempts, why } => {
+            session::Event::Unreachable { attempts, why } => {
                 if attempts.is_multiple_of(PATIENCE) {
                     let text = format!("Could not connect to the CIB manager (will retry): {why}");
                     self.log(Level::Warning, text);
@@ -166,13 +166,12 @@ impl CibCopy {
 
     fn fetch(&mut self, now: Now) {
         if self.fetching.is_none() {
-            let query = Call { options: CallOptions::SCOPE_LOCAL, ..Call::new(Operation::Query) };
-            self.fetching = self.session.call(now, query);
+            self.fetching = self.session.call(now, Call::local(Operation::Query));
         }
     }
 
     fn fetched(&mut self, rc: i32, answer: Option<NodeRef<'_>>) {
-        let data = answer.and_then(|root| root.child("cib_calldata")?.elements().next());
+        let data = answer.and_then(|root| Incoming(root).output());
         match data.filter(|data| rc == 0 && data.is("cib")) {
             Some(cib) => {
                 self.document = Some(Document::from_node(cib));
@@ -187,12 +186,11 @@ impl CibCopy {
 
     /// A change that failed changes nothing; one that does not fit makes the copy useless.
     fn notified(&mut self, now: Now, root: NodeRef<'_>) {
-        let failed = root.attr("cib_rc").is_some_and(|rc| rc.trim() != "0");
-        if failed || self.fetching.is_some() {
+        let notification = Incoming(root);
+        if notification.reports_failure() || self.fetching.is_some() {
             return;
         }
-        let patch = root.child("cib_update_result").and_then(|result| result.elements().next());
-        let (Some(patch), Some(document)) = (patch, &mut self.document) else {
+        let (Some(patch), Some(document)) = (notification.patchset(), &mut self.document) else {
             return self.fetch(now);
         };
         let check = Check { version: true, digest: None };

@@ -1,0 +1,49 @@
+//! The client of the fencer.
+//!
+//! A client sends a [`registration`] and then [`Request`]s. A request with [`options::SYNC`] is
+//! answered by a response, and any other by an event with its call ID. [`Incoming`] reads both, and
+//! the notifications of a [`subscription`]. The fencer itself uses [`Message`] and [`Verdict`] too.
+//!
+//! Sources: `lib/fencing` of Pacemaker 2.1.5 and 2.1.9, and Debian's fencer as observed.
+
+mod incoming;
+mod message;
+mod request;
+mod result;
+mod verdict;
+
+pub use incoming::{EventKind, FenceEvent, HistoryEntry, HistoryState, Incoming};
+pub use message::{Message, integer};
+pub use request::{Command, Fencing, LevelTarget, Request, Sender, registration, subscription};
+pub use result::FenceResult;
+pub use verdict::Verdict;
+
+/// The notification that a fencing operation has completed.
+pub const NOTIFY_FENCE: &str = "st_notify_fence";
+/// The notification that the fencing history has changed.
+pub const NOTIFY_HISTORY: &str = "st_notify_history";
+/// The notification that the fencers have exchanged their history.
+pub const NOTIFY_HISTORY_SYNCED: &str = "st_notify_history_synced";
+
+/// The name of the fencer's IPC service and of its process group.
+pub const SERVICE: &str = "stonith-ng";
+
+/// Options of a request (`enum stonith_call_options`).
+pub mod options {
+    /// The target may fence itself.
+    pub const SELF_FENCING: i32 = 1 << 1;
+    /// Somebody has seen that the target is off.
+    pub const CONFIRMED: i32 = 1 << 3;
+    /// Nobody waits for a reply.
+    pub const NO_REPLY: i32 = 1 << 4;
+    /// A fencing topology decides.
+    pub const TOPOLOGY: i32 = 1 << 6;
+    /// The target is the number of a node.
+    pub const NUMBER: i32 = 1 << 9;
+    /// The client waits for the response.
+    pub const SYNC: i32 = 1 << 12;
+    /// Of the history: forget.
+    pub const CLEANUP: i32 = 1 << 19;
+    /// Of the history: share with peers.
+    pub const BROADCAST: i32 = 1 << 20;
+}
