@@ -9,19 +9,14 @@
 //! slept. A core that states a pause limit is looked after four times in it,
 //! so that a gap is seen when it happens and not at the next input.
 
-use std::os::fd::{AsFd, OwnedFd};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use nix::sys::time::TimeSpec;
-use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
-use sansio::edge::{Daemon, Input, Output, ProcessEvent, Who};
+use sansio::edge::{Conn, Daemon, Frame, Input, Output, ProcessEvent, Who};
 use sansio::{Job, Mono, Now};
-use tokio::io::unix::AsyncFd;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use crate::child::Children;
@@ -38,7 +33,8 @@ use crate::observer::Observer;
 use crate::persist::Persister;
 use crate::process::Processes;
 use crate::recorder::{Digest, Recorder};
-use crate::sys;
+use crate::streams::{Streams, Target};
+use crate::wakeups::{Asked, Signals, Timer};
 
 type Outcome<D> = <<D as Daemon>::Jobs as Job>::Outcome;
 
@@ -96,21 +92,12 @@ pub(crate) struct Sources<R> {
     pub(crate) timer: Timer,
     pub(crate) links: Links,
     pub(crate) ipc: Ipc,
+    pub(crate) streams: Streams<R>,
     pub(crate) signals: Signals,
     /// Answers of children, disk and jobs.
     pub(crate) inbox: mpsc::UnboundedReceiver<Input<R>>,
     /// Taken from the inbox while waiting, not fed yet.
     pub(crate) held: Option<Input<R>>,
-}
-
-/// A signal that means something.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asked {
-    Stop,
-    /// SIGQUIT: as `Stop`, but for who looks after others.
-    Quit,
-    Reload,
-    DumpRecording,
 }
 
 impl<D: Daemon> Drive<D> {
@@ -166,6 +153,11 @@ impl<D: Daemon> Drive<D> {
             if let Some(named) = named {
                 self.feed(named);
             }
+        }
+        for _ in 0..BATCH {
+            let Some(input) = self.sources.streams.take() else { break };
+            busy = true;
+            self.feed(input);
         }
         for datagram in self.sources.links.receive() {
             busy = true;
@@ -298,14 +290,20 @@ impl<D: Daemon> Drive<D> {
             Output::Connect { conn, service } => {
                 self.framer.connect(&mut self.sources.ipc, conn, service);
             }
-            Output::Frame { conn, frame } => {
-                if let Some(why) = self.framer.send(&mut self.sources.ipc, conn, frame) {
-                    let _ = self.inbox.send(Input::Closed { conn, why });
-                }
-            }
+            Output::Frame { conn, frame } => self.send(conn, frame),
             Output::FlowControl { conn, level } => self.sources.ipc.flow_control(conn, level),
-            Output::Close { conn, why } => self.framer.close(&mut self.sources.ipc, conn, &why),
-            Output::Dial { .. } | Output::Listen { .. } | Output::StopListening(_) => {}
+            Output::Close { conn, why } => self.close(conn, &why),
+            Output::Dial { conn, host, port, security, timeout } => {
+                self.sources.streams.dial(
+                    conn,
+                    Target { host: Some(host), port, security },
+                    timeout,
+                );
+            }
+            Output::Listen { id, address, port, security } => {
+                self.sources.streams.listen(id, Target { host: address, port, security });
+            }
+            Output::StopListening(id) => self.sources.streams.stop_listening(id),
             Output::Spawn(spawn) => self.children.spawn(spawn),
             Output::Kill(child) => self.children.kill(child),
             Output::Persist { id, name, bytes } => self.persister.replace(id, name, bytes),
@@ -349,6 +347,20 @@ impl<D: Daemon> Drive<D> {
             }
             Output::Exit { code } => self.progress.exit = self.progress.exit.or(Some(code)),
         }
+    }
+
+    fn send(&mut self, conn: Conn, frame: Frame) {
+        if self.sources.streams.owns(conn) {
+            self.sources.streams.send(conn, frame);
+        } else if let Some(why) = self.framer.send(&mut self.sources.ipc, conn, frame) {
+            let _ = self.inbox.send(Input::Closed { conn, why });
+        }
+    }
+
+    /// Each kind of connection ignores the numbers of the other.
+    fn close(&mut self, conn: Conn, why: &str) {
+        self.sources.streams.close(conn);
+        self.framer.close(&mut self.sources.ipc, conn, why);
     }
 
     /// The recorder writes all the time: what it holds is on its way to the disk.
@@ -415,7 +427,10 @@ impl<D: Daemon> Drive<D> {
         self.jobs.cancel_all();
         let second = code == EXIT_SECOND_STOP && self.progress.stopping;
         if !second {
-            self.sources.ipc.finish(LAST_WORDS).await;
+            tokio::join!(
+                self.sources.ipc.finish(LAST_WORDS),
+                self.sources.streams.finish(LAST_WORDS)
+            );
             self.persister.finish(LAST_FILES);
             self.files.finish(LAST_FILES);
         }
@@ -483,105 +498,9 @@ impl<R> Sources<R> {
             self.timer.poll_expired(cx),
             self.links.poll_ready(cx),
             self.ipc.poll_ready(cx),
+            self.streams.poll_ready(cx),
             self.signals.poll_ready(cx),
         ];
         ready.iter().any(Poll::is_ready)
-    }
-}
-
-/// How far ahead a timer must be to be left as it is, though the deadline is later.
-const EARLY: Duration = Duration::from_millis(50);
-
-/// A deadline that wakes the loop to the nanosecond, on CLOCK_BOOTTIME.
-pub(crate) struct Timer {
-    timer: TimerFd,
-    /// A second descriptor of the same timer, for the runtime.
-    readable: AsyncFd<OwnedFd>,
-    set: Option<Mono>,
-}
-
-impl Timer {
-    pub(crate) fn new() -> std::io::Result<Self> {
-        let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
-        let timer = TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?;
-        let readable = sys::watch(timer.as_fd().try_clone_to_owned()?)?;
-        Ok(Self { timer, readable, set: None })
-    }
-
-    /// A timer that is set for an earlier time stays: the loop finds nothing due then
-    /// and sets it anew, which costs less than a system call for each token. One that is
-    /// about to fire would wake the loop for nothing.
-    fn set(&mut self, at: Option<Mono>) {
-        let soon = crate::clock::mono() + EARLY;
-        let early = self.set.is_some_and(|set| set > soon && at.is_none_or(|at| set <= at));
-        if self.set == at || early {
-            return;
-        }
-        self.set = at;
-        let done = match at {
-            // Zero would disarm; a deadline in the past fires at once.
-            Some(at) => {
-                let at = TimeSpec::from_duration(Duration::from_nanos(at.0.max(1)));
-                self.timer.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)
-            }
-            None => self.timer.unset(),
-        };
-        if let Err(errno) = done {
-            tracing::error!("Cannot set the event loop's timer: {errno}");
-        }
-    }
-
-    /// What the runtime knows may be of a time that was replaced since.
-    fn poll_expired(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        while let Poll::Ready(Ok(mut ready)) = self.readable.poll_read_ready(cx) {
-            // Reading would clear it too, but setting it again does both.
-            ready.clear_ready();
-            if self.set.is_some_and(|at| at <= crate::clock::mono()) {
-                self.set = None;
-                return Poll::Ready(());
-            }
-        }
-        Poll::Pending
-    }
-}
-
-/// The signals that the driver answers. Each has a task that waits for it: asking seven
-/// in each turn would cost more than a token does.
-pub(crate) struct Signals {
-    asked: mpsc::UnboundedReceiver<Asked>,
-    /// Taken while waiting.
-    held: Option<Asked>,
-}
-
-impl Signals {
-    /// The last three switch on, write and switch off the reference's flight recorder:
-    /// administrators send them without a thought, and nobody may die of one.
-    pub(crate) fn new() -> std::io::Result<Self> {
-        let heeded = [
-            (SignalKind::terminate(), Asked::Stop),
-            (SignalKind::interrupt(), Asked::Stop),
-            (SignalKind::quit(), Asked::Quit),
-            (SignalKind::hangup(), Asked::Reload),
-            (SignalKind::user_defined1(), Asked::DumpRecording),
-            (SignalKind::from_raw(libc::SIGTRAP), Asked::DumpRecording),
-            (SignalKind::user_defined2(), Asked::DumpRecording),
-        ];
-        let (told, asked) = mpsc::unbounded_channel();
-        for (kind, means) in heeded {
-            let (mut signal, told) = (signal(kind)?, told.clone());
-            tokio::spawn(async move {
-                while signal.recv().await.is_some() && told.send(means).is_ok() {}
-            });
-        }
-        Ok(Self { asked, held: None })
-    }
-
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        self.asked.poll_recv(cx).map(|asked| self.held = asked)
-    }
-
-    /// Also what came while the loop was busy.
-    fn take(&mut self) -> Option<Asked> {
-        self.held.take().or_else(|| self.asked.try_recv().ok())
     }
 }

@@ -40,6 +40,7 @@ pub mod recorder;
 pub mod replay;
 pub mod secret;
 mod starters;
+mod streams;
 mod sys;
 pub mod tape;
 #[cfg(test)]
@@ -47,6 +48,7 @@ mod testing;
 mod threads;
 mod units;
 mod variables;
+mod wakeups;
 
 use std::net::UdpSocket;
 use std::path::PathBuf;
@@ -62,7 +64,7 @@ use tokio::sync::mpsc;
 use child::Children;
 pub use child::Limits as ChildLimits;
 pub use clock::{now, offset_at};
-use drive::{Drive, Progress, Signals, Sources, Timer};
+use drive::{Drive, Progress, Sources};
 pub use framing::Framing;
 pub use ipc::{Filtered, RequestFilter, Service};
 use launch::Baseline;
@@ -73,7 +75,9 @@ use privileges::Privileges;
 pub use protection::Protection;
 use realtime::Realtime;
 use recorder::{Recorder, format::Header};
+pub use streams::StreamSettings;
 pub use units::Units;
+use wakeups::{Signals, Timer};
 
 /// What a process is, besides its core.
 pub struct Config {
@@ -141,6 +145,8 @@ pub struct Config {
     pub request_filter: Option<Box<dyn RequestFilter>>,
     /// How the core's own connections are made.
     pub connect: qb_ipc::ConnectOptions,
+    /// The key, algorithms and socket options for `Dial` and `Listen`.
+    pub streams: StreamSettings,
 }
 
 /// The network of a daemon that goes on when it goes away.
@@ -219,6 +225,7 @@ impl Config {
             services: Vec::new(),
             request_filter: None,
             connect: qb_ipc::ConnectOptions::new(MESSAGE_MAX),
+            streams: StreamSettings::default(),
         }
     }
 }
@@ -455,6 +462,7 @@ impl Process {
                 timer: Timer::new().map_err(system)?,
                 links,
                 ipc: ipc::Ipc::start(services, config).map_err(system)?,
+                streams: streams::Streams::new(config.streams.clone()),
                 signals: Signals::new().map_err(system)?,
                 inbox: answers,
                 held: None,

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use sansio::edge::{
     self, Care, Channel, Child, ChildEvent, Conn, Daemon, FileStep, FilesId, Frame, Input, Lane,
-    Level, Link, Output, PersistId, Spawn,
+    Level, Link, ListenerId, Output, PersistId, Security, Spawn,
 };
 use sansio::{
     Cancel, Core, Elided, Job, JobId, Mono, Now, Outbox, Record, RecordError, Recorded, Secrets,
@@ -145,6 +145,27 @@ impl Tester {
         self.out.push(Output::Files { id: FilesId(number(1)), lane, steps });
     }
 
+    /// `dial CONN PORT SECURITY HOST TIMEOUT_MS`, `listen ID PORT SECURITY [ADDRESS]`, `unlisten ID`
+    fn stream(&mut self, words: &[&str]) {
+        let number = |at: usize| words.get(at).and_then(|w| w.parse::<u16>().ok()).unwrap_or(0);
+        let (id, port) = (ListenerId(number(1).into()), number(2));
+        let security = match words.get(3) {
+            Some(&"Psk") => Security::Psk,
+            Some(&"Anonymous") => Security::Anonymous,
+            _ => Security::Clear,
+        };
+        let address = words.get(4).map(|word| (*word).to_owned());
+        self.out.push(match words[0] {
+            "dial" => {
+                let (conn, host) = (Conn(number(1).into()), address.unwrap_or_default());
+                let timeout = Duration::from_millis(number(5).into());
+                Output::Dial { conn, host, port, security, timeout }
+            }
+            "listen" => Output::Listen { id, address, port, security },
+            _ => Output::StopListening(id),
+        });
+    }
+
     /// `VERB ARGUMENT...`; an unknown verb is echoed.
     fn command(&mut self, text: &str) {
         let words: Vec<&str> = text.split(' ').collect();
@@ -188,6 +209,7 @@ impl Tester {
                 let service = words.get(2).copied().unwrap_or_default().to_string();
                 self.out.push(Output::Connect { conn: Conn(number(1)), service });
             }
+            "dial" | "listen" | "unlisten" => self.stream(&words),
             "request" => self.frame(Channel::Request, Conn(number(1)), number(2), number(3)),
             "event" => self.frame(Channel::Event, Conn(number(1)), number(2), number(3)),
             "events" => {

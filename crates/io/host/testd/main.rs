@@ -71,6 +71,11 @@ fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) {
             rule: qb_ipc::allow_all(),
             waits_for_ready: false,
         }),
+        "key" => config.streams.tls.key_files = vec![value.into()],
+        "priorities" => config.streams.tls.priorities = value.into(),
+        "user-timeout" => {
+            config.streams.user_timeout = Some(std::time::Duration::from_millis(number().into()));
+        }
         "leftovers" => config.leftovers = Some(value.into()),
         "umask" => {
             let mask = nix::sys::stat::Mode::from_bits_truncate(number());

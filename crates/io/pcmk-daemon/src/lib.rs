@@ -72,6 +72,7 @@ pub fn start(role: Role, environment: &Environment, options: &Options) -> Starte
     let mut config = Config::new(daemon);
     config.logs = logs;
     config.framing = Some(Box::new(multipart::Multipart::new()));
+    config.streams = stream_settings(environment);
     let privileges = role.privileges();
     config.privileges = Some(match Uid::effective().is_root() {
         true => privileges,
@@ -79,6 +80,13 @@ pub fn start(role: Role, environment: &Environment, options: &Options) -> Starte
         false => Privileges { user: None, group: None, ..privileges },
     });
     Started { config, warnings }
+}
+
+/// The settings of Pacemaker Remote and remote CIB connections: `PCMK_authkey_location`,
+/// `PCMK_tls_priorities`, `PCMK_dh_min_bits` and `PCMK_dh_max_bits`. [`start`] applies them.
+pub fn stream_settings(environment: &Environment) -> host::StreamSettings {
+    let tls = tls::Settings::from_options(|name| environment.option(name).map(str::to_owned));
+    host::StreamSettings { tls, user_timeout: None }
 }
 
 /// What `--version` prints: the release that daemons behave as, and ours.

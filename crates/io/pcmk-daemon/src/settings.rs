@@ -7,7 +7,7 @@ use crate::Environment;
 /// A setting's name without its prefix, the test of its value, and the values that pass it.
 type Rule = (&'static str, fn(&str) -> bool, &'static str);
 
-const RULES: [Rule; 9] = [
+const RULES: [Rule; 11] = [
     ("logfacility", is_facility, "a syslog facility, such as daemon or local0, or none"),
     ("logpriority", is_priority, "emerg, alert, crit, error, warning, notice, info or debug"),
     ("logfile_mode", is_mode, "an octal mode, such as 0660"),
@@ -16,6 +16,8 @@ const RULES: [Rule; 9] = [
     ("shutdown_delay", is_duration, "a duration, such as 10s"),
     ("node_action_limit", |value| value.parse::<i64>().is_ok(), "a number"),
     ("ipc_buffer", |value| value.parse::<u64>().is_ok(), "a number of bytes"),
+    ("dh_min_bits", |value| value.parse::<u32>().is_ok(), "a number of bits"),
+    ("dh_max_bits", |value| value.parse::<u32>().is_ok(), "a number of bits"),
     ("ipc_type", |value| matches!(value, "shared-mem" | "socket"), "shared-mem or socket"),
 ];
 

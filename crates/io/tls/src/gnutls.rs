@@ -262,7 +262,10 @@ impl Session {
 
     /// Repeats a call as long as it consumes input. The library also asks to be called again
     /// after a message that carries no data, such as a session ticket.
-    fn until_starved<T>(&self, mut call: impl FnMut() -> Result<T, Code>) -> Result<Option<T>, Code> {
+    fn until_starved<T>(
+        &self,
+        mut call: impl FnMut() -> Result<T, Code>,
+    ) -> Result<Option<T>, Code> {
         loop {
             let before = self.transport().incoming.len();
             match call() {

@@ -48,7 +48,11 @@ fn transfer(from: &mut Connection, to: &mut Connection) {
 }
 
 /// The client and the server after their handshake, or the first error of each.
-fn join(security: Security, client: &Settings, server: &Settings) -> [Result<Connection, Error>; 2] {
+fn join(
+    security: Security,
+    client: &Settings,
+    server: &Settings,
+) -> [Result<Connection, Error>; 2] {
     let mut client = Connection::new(Role::Client, security, client).unwrap();
     let mut server = Connection::new(Role::Server, security, server).unwrap();
     let (mut client_state, mut server_state) = (Ok(false), Ok(false));
@@ -133,7 +137,8 @@ fn unusable_key_files_are_skipped_and_named() {
 
 #[test]
 fn invalid_priorities_are_reported_before_a_missing_key() {
-    let settings = Settings { key_files: vec![], priorities: "BOGUS".into(), ..Settings::default() };
+    let settings =
+        Settings { key_files: vec![], priorities: "BOGUS".into(), ..Settings::default() };
     let error = Connection::new(Role::Server, Security::Psk, &settings).err().unwrap();
     assert!(error.to_string().contains("'BOGUS:+DHE-PSK:+PSK'"), "{error}");
 }

@@ -11,6 +11,7 @@ mod process;
 mod realtime;
 mod recording;
 mod sinks;
+mod streams;
 #[path = "../../testd/core.rs"]
 #[allow(dead_code, reason = "the daemon uses the rest")]
 mod tester;

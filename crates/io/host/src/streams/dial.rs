@@ -1,0 +1,83 @@
+//! Establishes an outgoing stream.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use sansio::edge::Conn;
+use tls::{Error, HANDSHAKE_TIMEOUT, Role};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout};
+
+use super::setup::{Established, Setup};
+use super::{Reporter, StreamEvent, Target};
+
+pub(super) async fn run(setup: Setup, target: Target, limit: Duration, reporter: Reporter<Conn>) {
+    let mut step = "";
+    let outcome = timeout(limit, establish(&setup, &target, limit, &mut step)).await;
+    let event = match outcome.unwrap_or(Err(Error::TimedOut)) {
+        Ok(stream) => StreamEvent::Dialed(stream),
+        Err(error) => {
+            let step = if matches!(error, Error::TimedOut) { step } else { "" };
+            let why = format!("cannot connect to {target}: {error}{step}");
+            StreamEvent::DialFailed(error.dial_error(), why)
+        }
+    };
+    reporter.report(event).await;
+}
+
+/// `step` is kept up to date for the message about a timeout.
+async fn establish(
+    setup: &Setup,
+    target: &Target,
+    limit: Duration,
+    step: &mut &'static str,
+) -> Result<Box<Established>, Error> {
+    let started = Instant::now();
+    *step = " while reading the key";
+    let context = format!("Connection to {target}");
+    let connection = setup.prepare(Role::Client, target.security, &context).await?;
+    *step = " while resolving the name";
+    let host = target.host.as_deref().unwrap_or_default();
+    let addresses = setup.resolver.resolve(host, target.port).await?;
+    *step = "";
+    let socket = connect_any(&addresses, limit.saturating_sub(started.elapsed())).await?;
+    *step = " during the TLS handshake";
+    let handshake = timeout(HANDSHAKE_TIMEOUT, setup.handshake(socket, connection));
+    handshake.await.unwrap_or(Err(Error::TimedOut))
+}
+
+/// Tries each address with an equal share of the remaining time, so that one that drops packets
+/// cannot use up all of it.
+async fn connect_any(addresses: &[SocketAddr], limit: Duration) -> Result<TcpStream, Error> {
+    let started = Instant::now();
+    let mut failure = Error::TimedOut;
+    for (index, address) in addresses.iter().enumerate() {
+        let untried = u32::try_from(addresses.len() - index).unwrap_or(u32::MAX);
+        let share = limit.saturating_sub(started.elapsed()) / untried;
+        match timeout(share, TcpStream::connect(address)).await {
+            Ok(Ok(socket)) => return Ok(socket),
+            Ok(Err(error)) => failure = error.into(),
+            Err(_) => failure = Error::TimedOut,
+        }
+    }
+    Err(failure)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpSocket;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_next_address_is_tried_after_a_refusal() {
+        let [closed, open] = [(); 2].map(|()| TcpSocket::new_v4().unwrap());
+        let addresses = [&closed, &open].map(|socket| {
+            socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+            socket.local_addr().unwrap()
+        });
+        let _listener = open.listen(1).unwrap();
+        let socket = connect_any(&addresses, Duration::from_secs(30)).await.unwrap();
+        assert_eq!(socket.peer_addr().unwrap(), addresses[1]);
+    }
+}
