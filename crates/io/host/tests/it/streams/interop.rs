@@ -5,7 +5,8 @@ use std::process::{Child, Command, Stdio};
 
 use super::*;
 
-const VERSIONS: [&str; 2] = ["NORMAL:+DHE-PSK:+PSK", "NORMAL:-VERS-TLS1.3:+DHE-PSK:+PSK"];
+/// With TLS 1.2, a server would choose the certificate suites that the tools otherwise offer.
+const VERSIONS: [&str; 2] = ["NORMAL:+DHE-PSK:+PSK", "NORMAL:-VERS-TLS1.3:-KX-ALL:+DHE-PSK:+PSK"];
 
 /// A tool that is killed on drop.
 struct Tool(Child);
