@@ -153,6 +153,11 @@ impl Executor {
         executor
     }
 
+    /// Updates [`Config::sbd_timeout_ms`], for a daemon that can start before sbd.
+    pub fn set_sbd_timeout_ms(&mut self, timeout_ms: Option<u64>) {
+        self.config.sbd_timeout_ms = timeout_ms;
+    }
+
     fn log(&mut self, level: Level, text: String) {
         self.out.push(Output::Log { part: "execd", level, text });
     }

@@ -1,7 +1,7 @@
 //! Actions that are wanted no more.
 
 use pcmk_types::ExecStatus;
-use sansio::edge::Output;
+use sansio::edge::{Conn, Output};
 use sansio::{Now, mutant};
 
 use super::op::{DROP_RECURRING, OpId};
@@ -87,11 +87,26 @@ impl Executor {
     /// A client has gone: what it wanted repeated ends with it where the
     /// resource was registered so.
     pub(super) fn client_left(&mut self, now: Now, client: &str) {
+        self.drop_recurring_of(now, Some(client));
+    }
+
+    fn drop_recurring_of(&mut self, now: Now, client: Option<&str>) {
         let names = self.resources.iter();
         let names = names.filter(|(_, rsc)| rsc.options & DROP_RECURRING == DROP_RECURRING);
         for name in names.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            self.cancel_recurring(now, &name, Some(client));
+            self.cancel_recurring(now, &name, client);
         }
+    }
+
+    /// Removes a cluster node's connection to a remote node. Its recurring actions continue,
+    /// because another cluster node may have taken the connection over.
+    pub fn detach_client(&mut self, conn: Conn) {
+        self.clients.closed(conn);
+    }
+
+    /// Cancels the recurring actions that would end with their clients, for all clients.
+    pub fn drop_recurring(&mut self, now: Now) {
+        self.drop_recurring_of(now, None);
     }
 
     /// Forgets a resource. What waits is told of as cancelled, recurring actions

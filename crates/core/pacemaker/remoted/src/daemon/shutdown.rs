@@ -1,0 +1,84 @@
+//! The shutdown handshake, by which the cluster moves the node's resources away before the
+//! daemon exits.
+
+use std::time::Duration;
+
+use sansio::edge::{Conn, Input, Level, Output};
+use sansio::{Now, mutant};
+
+use super::{Phase, Remoted, Timer};
+use crate::LISTENER;
+
+/// How long a controller has to answer the shutdown request.
+const ACK_TIMEOUT: Duration = Duration::from_secs(20);
+
+impl Remoted {
+    pub(super) fn stop(&mut self, now: Now) {
+        match (self.phase, self.controller()) {
+            (Phase::Starting | Phase::Serving, None) => self.exit(now),
+            (Phase::Starting | Phase::Serving, Some(controller)) => {
+                self.out.push(Output::StopListening(LISTENER));
+                self.request_shutdown(now, controller);
+            }
+            (Phase::ShutdownRequested(_) | Phase::ShutdownAcknowledged(_) | Phase::Exiting, _) => {}
+        }
+    }
+
+    pub(super) fn request_shutdown(&mut self, now: Now, controller: Conn) {
+        let address = self.address(controller);
+        self.log(Level::Notice, format!("Sending shutdown request to cluster node {address}"));
+        self.phase = Phase::ShutdownRequested(controller);
+        self.timers.arm(Timer::ShutdownAck, now.mono + ACK_TIMEOUT);
+        // The controller recognizes a proxy message by its session, so this one has a dummy.
+        self.notify(controller, "shutdown_req", "0", &[]);
+    }
+
+    /// [RMD-1] Resources may take any time to stop, so the timer ends here.
+    pub(super) fn shutdown_acknowledged(&mut self, peer: Conn) {
+        if self.phase != Phase::ShutdownRequested(peer) {
+            return self.log(Level::Debug, "Ignoring unexpected shutdown acknowledgement".into());
+        }
+        self.phase = Phase::ShutdownAcknowledged(peer);
+        if !mutant::active("RMD-1/remove") {
+            self.timers.disarm(Timer::ShutdownAck);
+        }
+        self.log(Level::Notice, "Waiting for the cluster to stop resources before exiting".into());
+    }
+
+    pub(super) fn shutdown_declined(&mut self, now: Now, peer: Conn) {
+        if self.phase != Phase::ShutdownRequested(peer) {
+            return self.log(Level::Debug, "Ignoring unexpected shutdown refusal".into());
+        }
+        let text = "Exiting without stopping resources because this node is in maintenance mode";
+        self.log(Level::Notice, text.into());
+        self.exit(now);
+    }
+
+    pub(super) fn shutdown_unanswered(&mut self, now: Now) {
+        let text = format!(
+            "Exiting because the cluster did not answer the shutdown request within {}s; \
+             resources may still be running, and the cluster may fence this node",
+            ACK_TIMEOUT.as_secs()
+        );
+        self.log(Level::Warning, text);
+        self.exit(now);
+    }
+
+    /// [RMD-1] Only the controller that was asked signals, by disconnecting, that it is done.
+    pub(super) fn exit_if_released(&mut self, now: Now, closed: Conn) {
+        if let Phase::ShutdownRequested(asked) | Phase::ShutdownAcknowledged(asked) = self.phase
+            && (asked == closed || mutant::active("RMD-1/weaken"))
+        {
+            self.exit(now);
+        }
+    }
+
+    /// Lets the executor finish its alerts and exit.
+    pub(super) fn exit(&mut self, now: Now) {
+        if self.phase != Phase::Exiting {
+            self.phase = Phase::Exiting;
+            self.timers.clear();
+            self.delegate(now, Input::Stop);
+        }
+    }
+}
