@@ -153,7 +153,7 @@ impl Remoted {
         };
         match frame.channel {
             Channel::Response => self.send(conn, message::reply(doc, frame.id)),
-            Channel::Request | Channel::Event => self.send(conn, fitted_notification(doc)),
+            Channel::Request | Channel::Event => self.send(conn, message::notification(doc)),
         }
     }
 
@@ -201,16 +201,6 @@ impl Remoted {
     pub(super) fn address(&self, conn: Conn) -> &str {
         self.peers.get(&conn).map_or("a disconnected client", |peer| &peer.address)
     }
-}
-
-/// A result whose agent output does not fit a message is sent without that output.
-fn fitted_notification(mut doc: Document) -> Result<Frame, EditError> {
-    let whole = message::notification(doc.snapshot())?;
-    if whole.body.len() <= message::MESSAGE_MAX {
-        return Ok(whole);
-    }
-    doc.remove_attr(doc.root().id(), "lrmd_rsc_output");
-    message::notification(doc)
 }
 
 /// The major and minor number of a version. A part that is missing or invalid counts as 0.

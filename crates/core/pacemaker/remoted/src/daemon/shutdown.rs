@@ -66,9 +66,17 @@ impl Remoted {
 
     /// [RMD-1] Only the controller that was asked signals, by disconnecting, that it is done.
     pub(super) fn exit_if_released(&mut self, now: Now, closed: Conn) {
-        if let Phase::ShutdownRequested(asked) | Phase::ShutdownAcknowledged(asked) = self.phase
-            && (asked == closed || mutant::active("RMD-1/weaken"))
-        {
+        let (Phase::ShutdownRequested(asked) | Phase::ShutdownAcknowledged(asked)) = self.phase
+        else {
+            return;
+        };
+        if asked != closed && !mutant::active("RMD-1/weaken") {
+            return;
+        }
+        // A newer peer is taking over, and is asked in turn when it registers.
+        if self.peers.range(asked..).any(|(conn, _)| !self.controllers.contains(conn)) {
+            self.timers.arm(Timer::ShutdownAck, now.mono + ACK_TIMEOUT);
+        } else {
             self.exit(now);
         }
     }
