@@ -67,6 +67,8 @@ impl Refusal {
     pub const NOT_READY: Self = Self(libc::EAGAIN);
     /// The service ends.
     pub const ENDING: Self = Self(libc::ECONNREFUSED);
+    /// This is a Pacemaker Remote node, and the service is not available on it.
+    pub const REMOTE_NODE: Self = Self(libc::EREMOTEIO);
 }
 
 /// Decides about each client, before anything is made for it.
@@ -122,6 +124,11 @@ impl UidGidTable {
     /// Names a group or no longer; primary groups alone count.
     pub fn set_gid(&self, gid: u32, allowed: bool) {
         change(&mut self.lock().gids, gid, allowed);
+    }
+
+    /// Whether the table names this user.
+    pub fn has_uid(&self, uid: u32) -> bool {
+        self.lock().uids.contains(&uid)
     }
 
     fn names(&self, uid: u32, gid: u32) -> bool {

@@ -104,6 +104,8 @@ impl Server {
         let service = &self.config.service;
         if refusal == Refusal::NOT_READY {
             tracing::debug!("{service} is not ready: asking {peer} to retry");
+        } else if refusal == Refusal::REMOTE_NODE {
+            tracing::debug!("{service} is not available on this remote node: refusing {peer}");
         } else {
             let sansio::edge::Credentials { uid, gid, .. } = peer.credentials;
             tracing::warn!("Denied connection attempt from {uid}:{gid} to {service} ({peer})");
