@@ -14,6 +14,7 @@ use membership::Membership;
 use miniature::keeper::{self, Keeper};
 use miniature::ring::{self, Ring};
 use pcmk_daemon::{Machine, patterns};
+use remoted::Remoted;
 use sansio::setup::SetupError;
 use sansio::{Now, RecordError};
 use schedulerd::Schedulerd;
@@ -26,7 +27,7 @@ use crate::run::Replay;
 type Play = fn(&Replay) -> Verdict;
 
 /// The daemons by the name in the headers of their recordings.
-pub(crate) const CORES: [(&str, Play); 10] = [
+pub(crate) const CORES: [(&str, Play); 11] = [
     ("corosync", |replay| replay.play(corosync)),
     ("pacemakerd", |replay| replay.play(pacemakerd)),
     ("pacemaker-attrd", |replay| replay.play(attrd)),
@@ -34,6 +35,7 @@ pub(crate) const CORES: [(&str, Play); 10] = [
     ("pacemaker-controld", |replay| replay.play(controld)),
     ("pacemaker-execd", |replay| replay.play(execd)),
     ("pacemaker-fenced", |replay| replay.play(fenced)),
+    ("pacemaker-remoted", |replay| replay.play(remoted)),
     ("pacemaker-schedulerd", |replay| replay.play(schedulerd)),
     ("mini-ring", |replay| replay.play(mini_ring)),
     ("mini-keeper", |replay| replay.play(mini_keeper)),
@@ -70,6 +72,10 @@ fn execd(now: Now, setup: &[u8]) -> Result<Executor, SetupError> {
 fn fenced(now: Now, setup: &[u8]) -> Result<Fencer, SetupError> {
     let config = fenced::Config::decode(setup, patterns::matches)?;
     Ok(Fencer::new(now, config, machine()).with_patterns(&posix_regex::Extended))
+}
+
+fn remoted(now: Now, setup: &[u8]) -> Result<Remoted, SetupError> {
+    Ok(Remoted::new(now, remoted::Config::decode(setup)?))
 }
 
 fn schedulerd(_: Now, setup: &[u8]) -> Result<Schedulerd, SetupError> {

@@ -161,6 +161,8 @@ pub(crate) static TABLE: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     table
 });
 
+const REMOTED: Source = built("pacemaker-remoted", "pacemaker-remoted");
+
 const COMMANDS: &[[Entry; 3]] = &[
     pacemaker_tool!("attrd_updater", "--help-all"),
     pacemaker_tool!("cibadmin", "--help"),
@@ -191,6 +193,7 @@ const COMMANDS: &[[Entry; 3]] = &[
     command!("/usr/sbin", "fence_legacy", "--help", Source::File("agents/fence/fence_legacy")),
     command!("/usr/sbin", "fence_watchdog", "--help", Source::File("agents/fence/fence_watchdog")),
     pacemaker_tool!("iso8601", "--help-all"),
+    command!("/usr/sbin", "pacemaker-remoted", "--help", REMOTED),
     command!("/usr/sbin", "pacemakerd", "--help-all", built("pacemakerd", "pacemakerd")),
     pacemaker_tool!("stonith_admin", "--help-all"),
     command!("/usr/sbin", "systole-replay", "--help", built("systole-replay", "systole-replay")),
@@ -233,6 +236,7 @@ const FILES: &[Entry] = &[
     folder("/etc/init.d"),
     script("/etc/init.d/corosync", "systemd/corosync.init"),
     script("/etc/init.d/pacemaker", "systemd/pacemaker.init"),
+    script("/etc/init.d/pacemaker_remote", "systemd/pacemaker_remote.init"),
     folder("/etc/logrotate.d"),
     file("/etc/logrotate.d/corosync", "packaging/corosync.logrotate"),
     file("/etc/logrotate.d/pacemaker", "packaging/pacemaker.logrotate"),
@@ -248,12 +252,15 @@ const FILES: &[Entry] = &[
     folder("/usr/lib/systemd/system"),
     file("/usr/lib/systemd/system/corosync.service", "systemd/corosync.service"),
     file("/usr/lib/systemd/system/pacemaker.service", "systemd/pacemaker.service"),
+    file("/usr/lib/systemd/system/pacemaker_remote.service", "systemd/pacemaker_remote.service"),
     folder("/usr/lib/systole"),
     folder("/usr/lib/sysusers.d"),
     file("/usr/lib/sysusers.d/pacemaker.conf", "systemd/pacemaker.sysusers"),
     folder("/usr/lib/tmpfiles.d"),
     file("/usr/lib/tmpfiles.d/pacemaker.conf", "systemd/pacemaker.tmpfiles"),
     folder("/usr/sbin"),
+    // The name before Pacemaker 2.0, which bundles and container images still use.
+    executable("/usr/sbin/pacemaker_remoted", REMOTED),
     folder("/usr/share"),
     folder("/usr/share/bash-completion"),
     folder("/usr/share/bash-completion/completions"),

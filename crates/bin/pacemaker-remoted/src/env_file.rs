@@ -1,0 +1,48 @@
+//! The format of `pcmk-init.env`: lines of `NAME=value`, with optional quotes and comments.
+
+/// The assignments in a file. Invalid lines are skipped.
+pub(crate) fn parse(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.lines().filter(|line| !line.contains('\0')).filter_map(assignment)
+}
+
+fn assignment(line: &str) -> Option<(&str, &str)> {
+    let (name, rest) = line.trim_start().split_once('=')?;
+    let is_name = name.starts_with(|c: char| !c.is_ascii_digit())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let (value, rest) = match rest.chars().next() {
+        Some(quote @ ('"' | '\'')) => {
+            let quoted = &rest[1..];
+            let end = find_unescaped(quoted, |c| c == quote)?;
+            (&quoted[..end], &quoted[end + 1..])
+        }
+        _ => rest.split_at(find_unescaped(rest, char::is_whitespace).unwrap_or(rest.len())),
+    };
+    let rest = rest.trim_start();
+    (is_name && (rest.is_empty() || rest.starts_with('#'))).then_some((name, value))
+}
+
+/// The first match that does not follow a backslash. As in Pacemaker, the backslash stays part of
+/// the value.
+fn find_unescaped(text: &str, is_match: impl Fn(char) -> bool) -> Option<usize> {
+    let found = text.char_indices().find(|(at, c)| is_match(*c) && !text[..*at].ends_with('\\'));
+    found.map(|(at, _)| at)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_may_be_quoted_and_followed_by_a_comment() {
+        let text = "A=1\n  B_2='x y' # note\nC=\"a\\\"b\"\nD=\nE=a\\ b\r\nF=a#b";
+        let wanted =
+            [("A", "1"), ("B_2", "x y"), ("C", "a\\\"b"), ("D", ""), ("E", "a\\ b"), ("F", "a#b")];
+        assert_eq!(parse(text).collect::<Vec<_>>(), wanted);
+    }
+
+    #[test]
+    fn invalid_lines_are_skipped() {
+        let text = "# A=1\n1A=1\n=1\nA =1\nA='open\nA=x y\nexport A=1\nA=\0\nA\n";
+        assert_eq!(parse(text).count(), 0);
+    }
+}

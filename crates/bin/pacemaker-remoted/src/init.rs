@@ -1,0 +1,128 @@
+//! The duties of a container's first process: load the environment file, reap orphans and pass
+//! signals on.
+//!
+//! The daemon runs as a child, so that reaping cannot take the exit status of an agent from it.
+//! It is started by executing this program again, which is also how it gets its environment.
+
+use std::convert::Infallible;
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, ExitCode};
+
+use nix::sys::prctl;
+use nix::sys::signal::{SigSet, Signal, kill};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::Pid;
+use pcmk_daemon::Environment;
+
+use crate::{DAEMON, env_file};
+
+const ENV_FILE: &str = "/etc/pacemaker/pcmk-init.env";
+/// A container has /var/log, but not always /var/log/pacemaker.
+const LOG_FILE: &str = "/var/log/pcmk-init.log";
+
+/// The signals that the daemon handles.
+const FORWARDED: [Signal; 7] = [
+    Signal::SIGTERM,
+    Signal::SIGINT,
+    Signal::SIGQUIT,
+    Signal::SIGHUP,
+    Signal::SIGUSR1,
+    Signal::SIGUSR2,
+    Signal::SIGTRAP,
+];
+
+/// Acts as the init process if this is PID 1 or `PCMK_remote_pid1` asks for it, and returns the
+/// exit status. None: this process is to be the daemon.
+pub(crate) fn run_if_required(environment: &Environment) -> Option<ExitCode> {
+    let mode =
+        if std::process::id() == 1 { Some("full") } else { environment.option("remote_pid1") };
+    let result = match mode {
+        Some("full") => supervise(environment),
+        Some("vars") => replace_process().map(|never| match never {}),
+        // A child inherits the signal mask of the init process.
+        _ => match SigSet::empty().thread_set_mask() {
+            Ok(()) => return None,
+            Err(errno) => Err(errno.into()),
+        },
+    };
+    Some(result.unwrap_or_else(|why| {
+        eprintln!("{DAEMON}: cannot start the daemon: {why}");
+        ExitCode::FAILURE
+    }))
+}
+
+fn replace_process() -> io::Result<Infallible> {
+    Err(daemon_command()?.exec())
+}
+
+/// This program with the same arguments, and with the variables of the environment file.
+fn daemon_command() -> io::Result<Command> {
+    let mut arguments = std::env::args_os();
+    let name = arguments.next();
+    // Without /proc, the program is found as it was the first time.
+    let program = std::env::current_exe().or_else(|why| name.map(Into::into).ok_or(why))?;
+    let mut command = Command::new(program);
+    command.args(arguments);
+    let file = std::fs::read(ENV_FILE).unwrap_or_else(|why| {
+        if why.kind() != io::ErrorKind::NotFound {
+            eprintln!("{DAEMON}: ignoring {ENV_FILE}: {why}");
+        }
+        Vec::new()
+    });
+    // The bundle's own settings take precedence, and so does the first of two assignments.
+    for (name, value) in env_file::parse(&String::from_utf8_lossy(&file)) {
+        if std::env::var_os(name).is_none() && !sets(&command, name) {
+            command.env(name, value);
+        }
+    }
+    command.env("PCMK_remote_pid1", "default");
+    Ok(command)
+}
+
+fn sets(command: &Command, variable: &str) -> bool {
+    command.get_envs().any(|(name, _)| name == variable)
+}
+
+/// Runs the daemon as a child until it exits, and returns its status.
+fn supervise(environment: &Environment) -> io::Result<ExitCode> {
+    let mut command = daemon_command()?;
+    let names = ["PCMK_logfile", "HA_logfile"];
+    if environment.option("logfile").is_none() && !names.iter().any(|name| sets(&command, name)) {
+        command.envs(names.map(|name| (name, LOG_FILE)));
+    }
+    // PID 1 discards a signal that has no handler, unless the signal is blocked.
+    let signals: SigSet = FORWARDED.into_iter().chain([Signal::SIGCHLD]).collect();
+    signals.thread_block()?;
+    // PID 1 adopts orphans anyway, so a container that forbids this call loses nothing.
+    let _ = prctl::set_child_subreaper(true);
+    let daemon = Pid::from_raw(command.spawn()?.id().cast_signed());
+    // sbd and the init script look for the daemon by its name.
+    let _ = prctl::set_name(c"pcmk-init");
+    loop {
+        match signals.wait()? {
+            Signal::SIGCHLD => {
+                if let Some(status) = reap(daemon) {
+                    return Ok(status);
+                }
+            }
+            // The daemon has not been reaped, so the PID is still its own.
+            signal => kill(daemon, signal)?,
+        }
+    }
+}
+
+/// Reaps all children that have exited. Returns the daemon's status if it is among them.
+fn reap(daemon: Pid) -> Option<ExitCode> {
+    loop {
+        match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
+            Ok(WaitStatus::Exited(pid, code)) if pid == daemon => {
+                return Some(u8::try_from(code).map_or(ExitCode::FAILURE, ExitCode::from));
+            }
+            Ok(WaitStatus::Signaled(pid, ..)) if pid == daemon => return Some(ExitCode::FAILURE),
+            Ok(WaitStatus::StillAlive) | Err(nix::Error::ECHILD) => return None,
+            // An error means that a child was reaped whose real-time signal nix cannot name.
+            Ok(_) | Err(_) => {}
+        }
+    }
+}

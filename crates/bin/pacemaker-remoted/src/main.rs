@@ -1,0 +1,90 @@
+//! pacemaker-remoted: the executor of a remote node, a guest node or a bundle's container.
+//!
+//! The command line, the environment and the exit status are those of Pacemaker 2.1.9's daemon.
+
+mod env_file;
+mod init;
+mod services;
+mod settings;
+
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cli_help::Opt;
+use host::Made;
+use host::privileges::Role;
+use pcmk_daemon::{Arguments, Environment, LOGFILE_OPTION, Program, Started, sbd};
+use remoted::{Config, Remoted};
+use sansio::edge::Level;
+
+use settings::SchemaDirectory;
+
+const DAEMON: &str = "pacemaker-remoted";
+
+/// The `crm_exit_t` with which the daemon stays down.
+const FATAL: u8 = 100;
+
+const PROGRAM: Program = Program {
+    name: DAEMON,
+    purpose: "The remote executor runs resource agents on a node that is not a cluster member.",
+    options: &[
+        LOGFILE_OPTION,
+        Opt::new("port", 'p', "Listen on this TCP port (default: PCMK_remote_port, or 3121)")
+            .takes("PORT"),
+    ],
+    words: &[],
+    single_word: false,
+};
+
+fn main() -> ExitCode {
+    PROGRAM.run(std::env::args_os(), |given| {
+        let environment = Environment::of_process();
+        init::run_if_required(&environment).unwrap_or_else(|| serve(given, environment))
+    })
+}
+
+fn serve(given: &Arguments, environment: Environment) -> ExitCode {
+    // This comes before the daemon's umask is set, because all tools need to read the directory.
+    let schemas = SchemaDirectory::prepare(&environment);
+    let mut started = pcmk_daemon::start(Role::Remoted, &environment, &given.logs);
+    let user = match execd_host::prepare(&mut started) {
+        Ok(user) => user,
+        Err(status) => return status,
+    };
+    let Started { config: mut process, mut warnings } = started;
+    if let Err(why) = services::add(&mut process) {
+        return execd_host::cannot_serve(&process, &why);
+    }
+    let port = match settings::port(given, &environment) {
+        Ok(port) => port,
+        Err(why) => {
+            host::say_once(&process, "main", &[(Level::Error, &why.to_string())]);
+            return ExitCode::from(FATAL);
+        }
+    };
+    warnings.extend(pcmk_daemon::ignored_settings(&environment));
+    let schemas = schemas.map_err(|why| warnings.push(why.to_string())).ok();
+    let (directory, newest_schema) = schemas.map(|found| (found.path, found.newest)).unzip();
+    process.state_folder = directory;
+    // A second SIGTERM must not end the daemon while the cluster is stopping its resources.
+    process.supervises = true;
+    process.read_config = Some(Arc::new(|_| Ok(remoted::encode_sbd_timeout(sbd::timeout_ms()))));
+    // sbd has to see the loss of the cluster early enough to reset the node in time.
+    let sbd_configured_ms = sbd::configured_timeout_ms().filter(|ms| *ms > 0);
+    process.streams.user_timeout = sbd_configured_ms.map(|ms| Duration::from_millis(ms / 2));
+    host::run(process, move |now, _| {
+        for warning in warnings {
+            host::log::say("main", Level::Warning, &warning);
+        }
+        host::log::say("main", Level::Notice, "Starting Pacemaker remote executor");
+        let config = Config {
+            executor: execd_host::core_config(now, &environment, user, DAEMON),
+            address: settings::value(&environment, "remote_address").map(str::to_owned),
+            port,
+            newest_schema,
+            sbd_configured_ms,
+        };
+        Ok(Made { setup: config.encode(), core: Remoted::new(now, config) })
+    })
+}

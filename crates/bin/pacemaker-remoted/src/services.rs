@@ -1,0 +1,55 @@
+//! The IPC services that stand in for the cluster's daemons.
+
+use host::Service;
+use qb_ipc::{Refusal, Rule, UidGidTable};
+use remoted::{PROXIED_SERVICES, PROXY_GATE};
+use sansio::edge::{Level, Who};
+
+/// Adds the proxied services, and `pacemakerd`, whose refusal tells tools that they run on a
+/// remote node.
+pub(crate) fn add(process: &mut host::Config) -> Result<(), String> {
+    for (name, _) in PROXIED_SERVICES {
+        let (config, rule) = pcmk_ipc::service(name)?;
+        let rule = while_connected(name, rule, process.allowed.clone());
+        process.services.push(Service { config, rule, waits_for_ready: false });
+    }
+    let (config, _) = pcmk_ipc::service("pacemakerd")?;
+    let rule: Rule = Box::new(|_| Err(Refusal::REMOTE_NODE));
+    process.services.push(Service { config, rule, waits_for_ready: false });
+    Ok(())
+}
+
+/// Extends a rule to refuse all clients while no controller is connected.
+fn while_connected(service: &'static str, mut rule: Rule, allowed: UidGidTable) -> Rule {
+    Box::new(move |peer| {
+        let grant = rule(peer)?;
+        if matches!(PROXY_GATE, Who::User(uid) if allowed.has_uid(uid)) {
+            return Ok(grant);
+        }
+        let text = format!(
+            "Cannot proxy the connection of {peer} to {service}: this node is not connected to \
+             the cluster"
+        );
+        host::log::say("remoted", Level::Warning, &text);
+        Err(Refusal::REMOTE_NODE)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use qb_ipc::Peer;
+
+    use super::*;
+
+    #[test]
+    fn clients_are_refused_without_a_controller_and_other_users_always() {
+        let allowed = UidGidTable::default();
+        let mut rule = while_connected("attrd", qb_ipc::pacemaker_rule(189, 189), allowed.clone());
+        let (root, mut other) = (Peer::default(), Peer::default());
+        other.credentials.uid = 1000;
+        assert_eq!(rule(&root), Err(Refusal(121)));
+        allowed.set_uid(0, true);
+        assert!(rule(&root).is_ok());
+        assert_eq!(rule(&other), Err(Refusal::DENIED));
+    }
+}

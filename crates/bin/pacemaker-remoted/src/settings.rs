@@ -1,0 +1,127 @@
+//! The settings that only this daemon has.
+
+use std::path::{Path, PathBuf};
+use std::{fmt, fs, io};
+
+use pcmk_daemon::{Arguments, Environment};
+
+const INSTALLED_SCHEMAS: &str = "/usr/share/pacemaker";
+const FETCHED_SCHEMAS: &str = "/var/lib/pacemaker/schemas";
+
+/// A setting, unless it is empty.
+pub(crate) fn value<'a>(environment: &'a Environment, name: &str) -> Option<&'a str> {
+    environment.option(name).filter(|value| !value.is_empty())
+}
+
+/// A value of `--port` or `PCMK_remote_port` that is not a port.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct InvalidPort(String);
+
+impl fmt::Display for InvalidPort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let remedy = "set --port or PCMK_remote_port to a number from 1 to 65535";
+        write!(f, "Cannot listen on port '{}': {remedy}", self.0)
+    }
+}
+
+/// The port to listen on. The command line overrides the environment.
+pub(crate) fn port(given: &Arguments, environment: &Environment) -> Result<u16, InvalidPort> {
+    let option = given.value("port").map(|text| text.to_string_lossy());
+    let Some(text) = option.as_deref().or(value(environment, "remote_port")) else {
+        return Ok(remoted::DEFAULT_PORT);
+    };
+    text.parse().ok().filter(|port| *port > 0).ok_or_else(|| InvalidPort(text.into()))
+}
+
+/// The directory for the schemas that are fetched from the cluster.
+pub(crate) struct SchemaDirectory {
+    pub(crate) path: PathBuf,
+    /// The newest schema that is installed, and so need not be fetched.
+    pub(crate) newest: String,
+}
+
+/// Why no schemas are fetched.
+#[derive(Debug)]
+pub(crate) enum SchemaDirectoryError {
+    NoneInstalled(PathBuf),
+    SameAsInstalled(PathBuf),
+    Unusable(PathBuf, io::Error),
+}
+
+impl fmt::Display for SchemaDirectoryError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Not fetching newer schemas from the cluster: ")?;
+        match self {
+            Self::NoneInstalled(path) => write!(f, "none are installed in {}", path.display()),
+            Self::SameAsInstalled(path) => write!(
+                f,
+                "they would replace those installed in {}; change PCMK_remote_schema_directory",
+                path.display()
+            ),
+            Self::Unusable(path, why) => write!(f, "cannot create {}: {why}", path.display()),
+        }
+    }
+}
+
+impl SchemaDirectory {
+    /// Creates the directory if it is missing.
+    pub(crate) fn prepare(environment: &Environment) -> Result<Self, SchemaDirectoryError> {
+        let path_of = |name, default| PathBuf::from(value(environment, name).unwrap_or(default));
+        let installed = path_of("schema_directory", INSTALLED_SCHEMAS);
+        let Some(newest) = newest_schema(&installed) else {
+            return Err(SchemaDirectoryError::NoneInstalled(installed));
+        };
+        let path = path_of("remote_schema_directory", FETCHED_SCHEMAS);
+        let path = execd_host::make_directory(&path)
+            .and_then(|()| path.canonicalize())
+            .map_err(|why| SchemaDirectoryError::Unusable(path, why))?;
+        if installed.canonicalize().is_ok_and(|installed| installed == path) {
+            return Err(SchemaDirectoryError::SameAsInstalled(path));
+        }
+        Ok(Self { path, newest })
+    }
+}
+
+fn newest_schema(directory: &Path) -> Option<String> {
+    let names = fs::read_dir(directory).ok()?.flatten().map(|entry| entry.file_name());
+    let (major, minor) = names.filter_map(|name| schema_version(name.to_str()?)).max()?;
+    Some(format!("pacemaker-{major}.{minor}"))
+}
+
+fn schema_version(file_name: &str) -> Option<(u32, u32)> {
+    let version = file_name.strip_prefix("pacemaker-")?.strip_suffix(".rng")?;
+    let (major, minor) = version.split_once('.')?;
+    Some((major.parse().ok()?, minor.parse().ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use pcmk_daemon::Request;
+
+    use super::*;
+
+    fn port_of(line: &str, variable: &str) -> Result<u16, InvalidPort> {
+        let Ok(Request::Serve(given)) = crate::PROGRAM.parse(line.split(' ')) else {
+            panic!("the daemon does not run")
+        };
+        port(&given, &Environment::of(&[("PCMK_remote_port", variable)]))
+    }
+
+    #[test]
+    fn the_command_line_overrides_the_environment() {
+        assert_eq!(port_of("remoted", ""), Ok(3121));
+        assert_eq!(port_of("remoted", "4000"), Ok(4000));
+        assert_eq!(port_of("remoted -p 5000", "4000"), Ok(5000));
+        for invalid in ["0", "65536", "http"] {
+            assert_eq!(port_of("remoted", invalid), Err(InvalidPort(invalid.into())));
+        }
+    }
+
+    #[test]
+    fn schema_versions_compare_as_numbers() {
+        assert!(schema_version("pacemaker-3.10.rng") > schema_version("pacemaker-3.9.rng"));
+        for other in ["pacemaker.rng", "pacemaker-next.rng", "nodes-3.9.rng"] {
+            assert_eq!(schema_version(other), None);
+        }
+    }
+}
