@@ -10,17 +10,25 @@ use schema::{VERSIONS, Validator, Version, Violation};
 /// Where schemas lie unless `PCMK_schema_directory` says otherwise.
 const DIRECTORY: &str = "/usr/share/pacemaker";
 
-fn directory() -> PathBuf {
-    let set = ["PCMK_schema_directory", "HA_schema_directory"].into_iter();
+/// Where pacemaker-remoted stores the schemas that it has fetched from the cluster.
+const REMOTE_DIRECTORY: &str = "/var/lib/pacemaker/schemas";
+
+fn directory(setting: &str, default: &str) -> PathBuf {
+    let set = ["PCMK_", "HA_"].into_iter().map(|prefix| format!("{prefix}{setting}"));
     let set = set.filter_map(std::env::var_os).find(|value| !value.is_empty());
-    set.map_or_else(|| DIRECTORY.into(), PathBuf::from)
+    set.map_or_else(|| default.into(), PathBuf::from)
 }
 
 /// The newest schema that is installed: what an upgrade leads to, and what a
 /// new CIB has. Without any, the newest that we know.
 pub(crate) fn newest() -> Version {
-    let directory = directory();
-    let is_there = |version: &&Version| directory.join(format!("{}.rng", version.name())).exists();
+    let directories = [
+        directory("schema_directory", DIRECTORY),
+        directory("remote_schema_directory", REMOTE_DIRECTORY),
+    ];
+    let is_there = |version: &&Version| {
+        directories.iter().any(|path| path.join(format!("{}.rng", version.name())).exists())
+    };
     let newest = VERSIONS.last().copied().unwrap_or(Version::new(3, 0));
     VERSIONS.iter().rev().find(is_there).copied().unwrap_or(newest)
 }

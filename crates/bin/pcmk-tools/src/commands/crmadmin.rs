@@ -67,6 +67,8 @@ const ADDITIONAL: Group = Group {
     ],
 };
 
+/// How `pacemakerd` refuses a connection on a remote node.
+const EREMOTEIO: ReturnCode = ReturnCode(121);
 const OPTIONS: &[Opt] = &[Opt::new("quiet", 'q', "Print only the state, name or feature set")];
 
 /// States of pacemakerd: as it says them, and for people.
@@ -200,6 +202,16 @@ impl Asker {
 
     fn launcher(&self, asker: &str, output: &mut Output) -> Result<(), ReturnCode> {
         let answer = ask(asker, Whom::Launcher, "ping", &[], self.timeout);
+        if answer.as_ref().is_err_and(|silence| silence.code == EREMOTEIO) {
+            let (state, now_s) = (status::Launcher::Remote, host::now().wall.0 / 1_000_000_000);
+            self.say_state(
+                "pacemaker-remoted",
+                (state.name(), state.sentence()),
+                Some(now_s),
+                output,
+            );
+            return Ok(());
+        }
         let answer = answer.map_err(|silence| said(&silence, output))?;
         let system = answer.attr("crm_subsystem").unwrap_or("pacemakerd");
         let state = answer.attr("pacemakerd_state");
@@ -211,6 +223,17 @@ impl Asker {
             None => ("invalid", "Invalid pacemakerd state"),
         };
         let seconds = answer.attr("crm-timestamp").and_then(|text| text.trim().parse().ok());
+        self.say_state(system, (word, text), seconds, output);
+        Ok(())
+    }
+
+    fn say_state(
+        &self,
+        system: &str,
+        (word, text): (&str, &str),
+        seconds: Option<i64>,
+        output: &mut Output,
+    ) {
         let updated = seconds.filter(|seconds: &i64| *seconds > 0).map(local);
         let since = updated.as_deref().unwrap_or("at unknown time");
         self.say(
@@ -220,7 +243,6 @@ impl Asker {
         );
         let element = Element::new("pacemakerd").with("sys_from", system).with("state", word);
         output.element(element.given("last_updated", updated.as_deref()));
-        Ok(())
     }
 
     fn nodes(&self, types: &str, export: bool, output: &mut Output) -> Result<(), ReturnCode> {
