@@ -24,8 +24,10 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("apache2", LongTests, "interop: agent apache"),
     ("binutils", Demo, "dist: strip"),
     ("bridge-utils", Tests, "lab: inspecting bridges"),
+    ("containernetworking-plugins", LongTests, "lab: the network of podman bundles"),
     ("corosync", ReferenceDemo, "lab: upstream's membership daemon"),
     ("crmsh", Tests, "lab: the crm shell"),
+    ("crun", LongTests, "lab: the runtime of podman bundles"),
     ("curl", Tests, "lab: a client of the web server"),
     ("debootstrap", LongTests, "lab: the image of full nodes"),
     ("e2fsprogs", LongTests, "interop: agent Filesystem"),
@@ -33,6 +35,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("gcc", Demo, "interop: C peers for libqb; linking"),
     ("groff-base", Tests, "dist: formats the man pages"),
     ("iproute2", Demo, "lab: interfaces of nodes"),
+    ("iptables", LongTests, "lab: port mappings of podman bundles"),
     ("iputils-arping", Demo, "lab: IPaddr2 announces addresses with it"),
     ("iputils-ping", Demo, "lab: probing addresses"),
     ("libc6-dev", Demo, "interop: C peers; linking"),
@@ -56,6 +59,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("pacemaker-common", Demo, "lab: the user hacluster"),
     ("pcs", Tests, "lab: the pcs command"),
     ("pkg-config", Tests, "interop: flags for libqb"),
+    ("podman", LongTests, "lab: bundles"),
     ("postgresql", LongTests, "interop: agent pgsql"),
     ("procps", Demo, "lab: inspecting processes"),
     ("psmisc", Demo, "lab: agents call fuser and killall"),
@@ -93,6 +97,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 /// Installs everything that the default or the long tests need.
 pub(crate) fn for_tests(workspace: &Workspace, is_long: bool) -> Result<(), Failure> {
     packages(if is_long { LongTests } else { Tests })?;
+    unpack_pacemaker_remote()?;
     CARGO_TOOLS.iter().try_for_each(|(name, version)| cargo_tool(workspace, name, version))
 }
 
@@ -164,6 +169,20 @@ fn install(missing: &BTreeSet<&'static str>) -> Result<(), Failure> {
         "apt-get could not install {}; see its output above",
         names(missing.iter().copied())
     )))
+}
+
+/// Provides Debian's pacemaker-remoted for the lab's remote nodes without installing it.
+fn unpack_pacemaker_remote() -> Result<(), Failure> {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", include_str!("unpack.sh"), "unpack.sh"]).stdin(Stdio::null());
+    if shell.status()?.success() {
+        println!("setup: pacemaker-remote is unpacked");
+        return Ok(());
+    }
+    Err(Failure::new(
+        "could not unpack pacemaker-remote; see the output above. This step needs root, and the \
+         mirror must have the installed version of pacemaker",
+    ))
 }
 
 /// Builds a cargo subcommand from crates.io if it is missing.
