@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use observe::Observation;
+
 use crate::layout::{self, RunDir};
 use crate::node::ENVIRONMENT;
 use crate::procs::Pid;
 use crate::spec::{Kind, Spec};
-use crate::{hub, keeper};
+use crate::{hub, journal, keeper};
 
 /// A running lab. Dropping the owner's handle ends the lab and waits until
 /// nothing of it is left; so does the owner's death, by whatever signal.
@@ -181,6 +183,11 @@ impl Lab {
             return Ok(table.to_string());
         }
         Err((complaints.to_string(), table.to_string()))
+    }
+
+    /// Everything that the power switch, the agents and the probes have journalled, by time.
+    pub fn observations(&self) -> Result<Vec<Observation>, String> {
+        journal::Reader::new(self.dir.power_journal(), self.dir.journals()).read()
     }
 
     /// Whether the owned lab's keeper still runs.

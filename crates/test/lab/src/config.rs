@@ -81,7 +81,7 @@ fn defaults(spec: &Spec) -> Vec<(String, String)> {
         ]),
         _ => {}
     }
-    if spec.nodes == 2 {
+    if (1..=spec.nodes).filter(|node| !spec.is_remote(*node)).count() == 2 {
         lines.push(("quorum.two_node", "1"));
     }
     lines.into_iter().map(|(name, value)| (name.into(), value.into())).collect()
@@ -272,6 +272,12 @@ mod tests {
         spec.nodes = 3;
         assert!(corosync_conf(&spec).contains("mcastaddr: 239.255.77.1"));
         assert!(!corosync_conf(&spec).contains("two_node"));
+    }
+
+    #[test]
+    fn remote_nodes_are_not_members() {
+        let text = corosync_conf(&Spec::with_remotes(2, 1));
+        assert!(text.contains("two_node: 1") && !text.contains("n3"), "{text}");
     }
 
     #[test]

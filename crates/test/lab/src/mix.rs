@@ -3,6 +3,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use crate::remote;
+
 /// A daemon of the stack and the place where its callers expect it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Daemon {
@@ -47,6 +49,10 @@ pub const DAEMONS: &[Daemon] = &[
     },
 ];
 
+/// The only daemon of a remote node.
+pub const REMOTED: Daemon =
+    Daemon { name: "pacemaker-remoted", path: "/usr/sbin/pacemaker-remoted", followers: &[] };
+
 /// In a mix: all programs that are no daemons.
 pub const TOOLS: &str = "tools";
 
@@ -65,7 +71,12 @@ const EVERYONE: &[&str] = &[
 
 /// The daemon of this name.
 pub fn daemon(name: &str) -> Option<&'static Daemon> {
-    DAEMONS.iter().find(|d| d.name == name)
+    all_daemons().find(|d| d.name == name)
+}
+
+/// The daemons of cluster nodes and of remote nodes.
+fn all_daemons() -> impl Iterator<Item = &'static Daemon> {
+    DAEMONS.iter().chain([&REMOTED])
 }
 
 /// Whose program it is.
@@ -145,7 +156,7 @@ fn rule(word: &str) -> Result<Rule, String> {
         Some(Ok(number)) if number > 0 => Some(number),
         _ => return Err(format!("\"{word}\": a place is n2, n2:DAEMON or all:DAEMON")),
     };
-    let known = || DAEMONS.iter().map(|d| d.name).chain([TOOLS]).collect::<Vec<_>>().join(", ");
+    let known = || all_daemons().map(|d| d.name).chain([TOOLS]).collect::<Vec<_>>().join(", ");
     let daemon = name
         .map(|name| {
             daemon(name)
@@ -177,6 +188,7 @@ impl fmt::Display for Mix {
 pub fn source(daemon: &Daemon, stack: Stack, base: &Path, dist: Option<&Path>) -> Option<PathBuf> {
     let relative = daemon.path.trim_start_matches('/');
     match stack {
+        Stack::Reference if *daemon == REMOTED => Some(remote::package().ok()?.join(relative)),
         Stack::Reference => Some(base.join(relative)),
         Stack::Ours => dist.map(|dist| dist.join(relative)),
     }
@@ -188,7 +200,8 @@ pub fn tools(dist: &Path) -> Vec<PathBuf> {
     let files = folders.iter().flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten());
     let mut found: Vec<PathBuf> = files
         .filter_map(|file| file.ok()?.path().strip_prefix(dist).ok().map(Path::to_path_buf))
-        .filter(|file| !DAEMONS.iter().any(|d| Path::new(d.path) == Path::new("/").join(file)))
+        .filter(|file| !all_daemons().any(|d| Path::new(d.path) == Path::new("/").join(file)))
+        .filter(|file| file != Path::new(remote::OLD_NAME))
         .collect();
     found.sort();
     found

@@ -56,6 +56,8 @@ pub struct Spec {
     pub pacemaker: bool,
     /// The nodes of the first nodelist.
     pub members: Vec<u32>,
+    /// The nodes that run pacemaker-remoted instead of the cluster stack.
+    pub remotes: Vec<u32>,
     /// Lines of corosync.conf beside or instead of the lab's own, as
     /// [`Scenario::corosync`] has them.
     pub corosync: Vec<(String, String)>,
@@ -88,6 +90,7 @@ impl Spec {
             transport: "udpu".into(),
             pacemaker: true,
             members: (1..=nodes).collect(),
+            remotes: Vec::new(),
             corosync: Vec::new(),
             mix: Mix::default(),
             upgrade: None,
@@ -97,6 +100,17 @@ impl Spec {
             agents: Vec::new(),
             cib: Cib { nodes, fencing: true, ..Cib::default() },
             files: Vec::new(),
+        }
+    }
+
+    /// Like [`Spec::new`], with remote nodes that are numbered after the cluster nodes. The
+    /// fencing device covers them, but the CIB has no connection resources.
+    pub fn with_remotes(cluster_nodes: u32, remote_nodes: u32) -> Self {
+        let nodes = cluster_nodes + remote_nodes;
+        Spec {
+            members: (1..=cluster_nodes).collect(),
+            remotes: (cluster_nodes + 1..=nodes).collect(),
+            ..Spec::new(nodes)
         }
     }
 
@@ -128,9 +142,18 @@ impl Spec {
         Ok(spec)
     }
 
-    /// The daemons that every node runs.
+    /// The daemons that every cluster node runs.
     pub fn daemons(&self) -> &'static [Daemon] {
         if self.pacemaker { DAEMONS } else { mix::MEMBERSHIP }
+    }
+
+    pub(crate) fn is_remote(&self, node: u32) -> bool {
+        self.remotes.contains(&node)
+    }
+
+    /// The daemons that a cluster node or remote node runs.
+    pub(crate) fn daemons_on(&self, node: u32) -> &'static [Daemon] {
+        if self.is_remote(node) { &[mix::REMOTED] } else { self.daemons() }
     }
 
     /// The tree that a node takes Systole's programs from.
@@ -155,6 +178,9 @@ impl Spec {
             self.pacemaker,
             join(&self.members)
         );
+        if !self.remotes.is_empty() {
+            text += &format!("remotes {}\n", join(&self.remotes));
+        }
         if let Some(mix) = &self.upgrade {
             text += &format!("upgrade {mix}\n");
         }
@@ -195,6 +221,7 @@ impl Spec {
                 "transport" => spec.transport = rest.to_string(),
                 "pacemaker" => spec.pacemaker = rest == "true",
                 "members" => spec.members = split(rest)?,
+                "remotes" => spec.remotes = split(rest)?,
                 "corosync" => {
                     let (name, value) = rest.split_once('=').unwrap_or((rest, ""));
                     spec.corosync.push((name.into(), value.into()));

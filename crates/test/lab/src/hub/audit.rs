@@ -132,7 +132,7 @@ impl Hub {
             }
             Some(life) => (life.leader, life.booted, life.baseline.clone()),
         };
-        let wanted = self.spec.daemons();
+        let wanted = self.spec.daemons_on(node);
         if daemons_of(leader).len() < wanted.len() && baseline.is_none() && booted.elapsed() < START
         {
             audit.table += &note("starting");

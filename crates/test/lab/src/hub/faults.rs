@@ -9,6 +9,7 @@ use super::Hub;
 use super::stack::daemons_of;
 use crate::mix;
 use crate::procs::{self, Pid};
+use crate::spec::Kind;
 
 const FREEZE: Duration = Duration::from_secs(5);
 const DEATH: Duration = Duration::from_secs(5);
@@ -61,6 +62,8 @@ impl Hub {
             life.excused.extend(names.map(|name| (name.to_string(), Instant::now())));
             // Corosync alone has nobody who starts it again.
             life.started &= self.spec.pacemaker;
+            // Only systemd restarts pacemaker-remoted.
+            life.started &= !self.spec.is_remote(node) || self.spec.kind == Kind::Full;
         }
         kill(NixPid::from_raw(pid), Signal::SIGKILL)
             .map_err(|e| format!("n{node}: {name}: {e}"))?;

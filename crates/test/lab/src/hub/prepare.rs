@@ -8,7 +8,7 @@ use std::path::Path;
 use crate::layout::RunDir;
 use crate::mix::{self, DAEMONS, Mix};
 use crate::spec::{Kind, Spec};
-use crate::{MEMBERSHIP_ONLY, NODE_PROGRAM, agents, config, tool};
+use crate::{MEMBERSHIP_ONLY, NODE_PROGRAM, agents, config, remote, tool};
 
 /// Directories of cluster state, with owner (of the cluster or root), and mode.
 /// Nothing that the host has there may be seen in a node.
@@ -60,6 +60,9 @@ pub(crate) fn all(dir: &RunDir, spec: &Spec) -> Result<(), String> {
         if let Some(dist) = spec.tree_of(node, false) {
             let home = dir.node(node);
             programs(dist, &spec.mix, node, [&home.join("layer"), &home.join("upper")])?;
+        }
+        if spec.is_remote(node) {
+            remote_node(dir, spec, node)?;
         }
         for agent in &spec.agents {
             agents::install(agent, spec.base(), &dir.node(node).join("layer"))?;
@@ -136,6 +139,24 @@ fn state(dir: &RunDir, spec: &Spec, node: u32, owner: Owner, key: &[u8]) -> io::
     }
     let cib = fs::read(dir.cib())?;
     put("var/lib/pacemaker/cib/cib.xml", &cib, 0o600, Some(owner.uid), Some(owner.gid))
+}
+
+/// Turns a prepared node into a remote node: it loses the files of a cluster member, and gets
+/// the pacemaker-remoted and the unit that the mix asks for.
+fn remote_node(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
+    let failed = |e: io::Error| format!("cannot prepare the remote node n{node}: {e}");
+    let disk = disk(dir, spec.kind, node);
+    for file in
+        ["etc/corosync/corosync.conf", "etc/corosync/authkey", "var/lib/pacemaker/cib/cib.xml"]
+    {
+        fs::remove_file(disk.join(file)).map_err(failed)?;
+    }
+    File::create(remote::marker(&dir.share(), &format!("n{node}"))).map_err(failed)?;
+    let tree = match spec.mix.stack_of(node, mix::REMOTED.name) {
+        mix::Stack::Reference => remote::package()?,
+        mix::Stack::Ours => spec.tree_of(node, false).ok_or("the mix needs --dist DIR")?.into(),
+    };
+    remote::install(&tree, &dir.node(node).join("layer"))
 }
 
 /// Where a node's state is: apart on a light node, in the overlay of a full one.

@@ -13,9 +13,10 @@ use observe::Event;
 use super::{Hub, prepare};
 use crate::NODE_PROGRAM;
 use crate::config;
-use crate::mix::DAEMONS;
+use crate::mix;
 use crate::node::ENVIRONMENT;
 use crate::procs::{self, Pid};
+use crate::remote;
 use crate::spec::{Kind, Spec};
 use crate::tool;
 
@@ -76,13 +77,16 @@ impl Hub {
             if hub.spec.kind == Kind::Full {
                 hub.enable(node, "enable")?;
             }
-            hub.run_in(node, &[NODE_PROGRAM, "__stack", "start-corosync"]).map(drop)
+            let verb = if hub.spec.is_remote(node) { "start" } else { "start-corosync" };
+            hub.run_in(node, &[NODE_PROGRAM, "__stack", verb]).map(drop)
         })?;
+        let members: Vec<u32> =
+            nodes.iter().copied().filter(|n| !self.spec.is_remote(*n)).collect();
         if self.spec.pacemaker && self.net().is_whole() {
-            procs::wait_until(MEET, || nodes.iter().all(|node| self.sees(*node, nodes)));
+            procs::wait_until(MEET, || members.iter().all(|node| self.sees(*node, &members)));
         }
         self.on_each(nodes, |hub, node| {
-            if hub.spec.pacemaker {
+            if hub.spec.pacemaker && !hub.spec.is_remote(node) {
                 hub.run_in(node, &[NODE_PROGRAM, "__stack", "start-pacemaker"])?;
             }
             hub.take_baseline(node)
@@ -126,8 +130,13 @@ impl Hub {
 
     /// Whether the units of a full node start at boot: `enable` or `disable`.
     fn enable(&self, node: u32, verb: &str) -> Result<(), String> {
-        let units: &[&str] =
-            if self.spec.pacemaker { &["corosync", "pacemaker"] } else { &["corosync"] };
+        let units: &[&str] = if self.spec.is_remote(node) {
+            &[remote::UNIT]
+        } else if self.spec.pacemaker {
+            &["corosync", "pacemaker"]
+        } else {
+            &["corosync"]
+        };
         self.run_in(node, &[&["systemctl", verb], units].concat()).map(drop)
     }
 
@@ -136,7 +145,7 @@ impl Hub {
     pub(super) fn reload(&self, members: &[u32]) -> Result<(), String> {
         let text = config::corosync_conf(&Spec { members: members.to_vec(), ..self.spec.clone() });
         let mut asked = None;
-        for node in self.nodes() {
+        for node in self.nodes().filter(|node| !self.spec.is_remote(*node)) {
             let life = self.slot(node)?.life.as_ref().map(|l| (l.leader, l.started && !l.frozen));
             let path = match life {
                 Some((leader, runs)) => {
@@ -170,7 +179,7 @@ impl Hub {
 
     /// Remembers which processes the daemons are, once all of them run.
     pub(super) fn take_baseline(&self, node: u32) -> Result<(), String> {
-        let wanted = self.spec.daemons();
+        let wanted = self.spec.daemons_on(node);
         let mut daemons = BTreeMap::new();
         let whole = procs::wait_until(WHOLE, || {
             let Ok(leader) = self.leader(node) else { return false };
@@ -192,7 +201,7 @@ pub(super) fn daemons_of(leader: Pid) -> BTreeMap<String, Pid> {
     let named = |pid: Pid| {
         let name = procs::exe(pid)?.file_name()?.to_string_lossy().into_owned();
         // While a daemon forks a child, the lower pid is the daemon itself.
-        DAEMONS.iter().any(|d| d.name == name).then_some((name, pid))
+        mix::daemon(&name).map(|_| (name, pid))
     };
     let mut found = BTreeMap::new();
     for (name, pid) in procs::in_namespace_of(leader).into_iter().filter_map(named) {

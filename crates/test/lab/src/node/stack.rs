@@ -12,8 +12,8 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::mix::DAEMONS;
-use crate::{MEMBERSHIP_ONLY, NODE_SHARE, procs, tool};
+use crate::mix::{DAEMONS, REMOTED};
+use crate::{MEMBERSHIP_ONLY, NODE_SHARE, procs, remote, tool};
 
 /// What every program in a node finds in its environment.
 pub(crate) const ENVIRONMENT: &[(&str, &str)] = &[
@@ -31,6 +31,8 @@ const BOOT: Duration = Duration::from_millis(400);
 /// One of `start`, `boot`, `start-corosync`, `start-pacemaker`, `stop`.
 pub(crate) fn command(verb: &str) -> Result<(), String> {
     match verb {
+        "start" | "boot" if remote::is_this_node() => start_remoted(),
+        "stop" if remote::is_this_node() => stop(&[remote::UNIT], &[REMOTED.name]),
         "start" | "boot" => {
             start_corosync()?;
             if Path::new(NODE_SHARE).join(MEMBERSHIP_ONLY).exists() {
@@ -43,7 +45,7 @@ pub(crate) fn command(verb: &str) -> Result<(), String> {
         }
         "start-corosync" => start_corosync(),
         "start-pacemaker" => start_pacemaker(),
-        "stop" => stop(),
+        "stop" => stop(&["pacemaker", "corosync"], &["pacemakerd", "corosync"]),
         _ => Err(format!("__stack: \"{verb}\"")),
     }
 }
@@ -94,11 +96,24 @@ fn corosync_starts_pacemaker() -> bool {
     })
 }
 
-fn stop() -> Result<(), String> {
+fn start_remoted() -> Result<(), String> {
     if has_systemd() {
-        return tool::run("systemctl", &["stop", "pacemaker", "corosync"]).map(drop);
+        tool::run("systemctl", &["start", remote::UNIT])?;
+    } else if running(REMOTED.name).is_empty() {
+        daemon(REMOTED.path, &[], "/var/log/pacemaker-remoted.out", &defaults())?;
     }
-    for name in ["pacemakerd", "corosync"] {
+    let listens = || tool::run("ss", &["-Hltn", "sport = :3121"]).is_ok_and(|s| !s.is_empty());
+    if procs::wait_until(START, listens) {
+        return Ok(());
+    }
+    Err("pacemaker-remoted does not listen; see /var/log/pacemaker in the node".into())
+}
+
+fn stop(units: &[&str], daemons: &[&str]) -> Result<(), String> {
+    if has_systemd() {
+        return tool::run("systemctl", &[&["stop"], units].concat()).map(drop);
+    }
+    for name in daemons {
         for pid in running(name) {
             let _ = kill(Pid::from_raw(pid), Signal::SIGTERM);
         }

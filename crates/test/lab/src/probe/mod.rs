@@ -13,7 +13,7 @@ use observe::Event;
 
 pub(crate) use writers::choose as choose_writers;
 
-use crate::{MEMBERSHIP_ONLY, NODE_SHARE, journal, plants};
+use crate::{MEMBERSHIP_ONLY, NODE_SHARE, journal, plants, remote};
 
 /// Where and as whom a probe reports.
 #[derive(Clone, Debug)]
@@ -44,6 +44,10 @@ pub(crate) fn main() -> Result<(), String> {
     let name = std::fs::read_to_string("/etc/hostname").map_err(|e| e.to_string())?;
     let number = name.trim().strip_prefix('n').and_then(|n| n.parse().ok());
     let node = number.ok_or_else(|| format!("{} is no node of a lab", name.trim()))?;
+    // A remote node has no membership and no copy of the CIB to report on.
+    while remote::is_this_node() {
+        thread::park();
+    }
     let share = Path::new(NODE_SHARE);
     let reporter = Reporter {
         node,
