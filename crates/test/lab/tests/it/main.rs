@@ -31,6 +31,7 @@ mod pcs;
 mod power;
 mod quorum_mixed;
 mod released;
+mod remote;
 mod replay;
 mod scenarios;
 mod schedulerd;

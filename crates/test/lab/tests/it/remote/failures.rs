@@ -1,0 +1,79 @@
+//! The loss of a remote node, and of the cluster node that hosts its connection.
+
+use std::time::Duration;
+
+use lab::Stack;
+use observe::{Event, Node, Step};
+
+use super::Pair;
+use super::fixture::{CONNECTION_OPS, REMOTE, RemoteLab};
+
+/// Only the monitor's timeout reveals a silent node, so it is short.
+const SHORT_OPS: &str = "<op id='n3-monitor' name='monitor' interval='1s' timeout='5s'/>\
+    <op id='n3-start' name='start' interval='0s' timeout='10s'/>";
+
+/// Applies a fault to the remote node, as an order to the lab.
+pub(super) fn fenced_after(pair: Pair, fault: &[&str]) {
+    let mut spec = pair.spec();
+    // The node stays off, so the service cannot return to it.
+    spec.cib.properties.push(("stonith-action".into(), "off".into()));
+    let lab = RemoteLab::start(spec);
+    lab.add_connection("", SHORT_OPS);
+    lab.add_service();
+    lab.ok(1, "crm_resource --ban --resource service --node n1");
+    assert_eq!(lab.history(), ["start n3"]);
+
+    lab.order(fault);
+    lab.wait_until_on(1, "service", "n2");
+    assert_eq!(lab.history()[..3], ["start n3", "fence n3", "start n2"]);
+    assert!(lab.run(REMOTE, "true").unwrap_err().contains("n3 has no power"));
+    lab.assert_no_respawn();
+}
+
+pub(super) fn host_killed(pair: Pair) {
+    let mut spec = pair.spec();
+    spec.cib.properties.push(("stonith-action".into(), "off".into()));
+    let lab = RemoteLab::with_service(spec);
+    lab.wait_until_on(2, "n3", "n1");
+    lab.ok(REMOTE, "attrd_updater --name color --update blue");
+    lab.wait_for_xpath(2, "//node_state[@uname='n3']//nvpair[@name='color']");
+
+    lab.order(&["kill", "1"]);
+    lab.wait_until_on(2, "n3", "n2");
+    lab.settle(2);
+    lab.wait_until_on(REMOTE, "service", "n3");
+    assert_eq!(lab.history(), ["start n3", "fence n1"]);
+    // The controller keeps attributes only if pacemaker-remoted reports its uptime. Pacemaker
+    // 2.1.5 does neither.
+    if (pair.cluster, pair.remoted) == (Stack::Ours, Stack::Ours) {
+        assert_eq!(lab.ok(2, "crm_attribute -N n3 -l reboot -n color -Gq"), "blue");
+    }
+    lab.assert_no_respawn();
+}
+
+/// The fenced node reboots at once, but the cluster waits for the interval before it reconnects.
+pub(super) fn reconnect_interval(pair: Pair) {
+    const INTERVAL: Duration = Duration::from_secs(15);
+    let mut spec = pair.spec();
+    spec.cib.properties.push(("cluster-recheck-interval".into(), "2s".into()));
+    let lab = RemoteLab::start(spec);
+    let seconds = INTERVAL.as_secs();
+    let parameter = format!("<nvpair id='n3-ri' name='reconnect_interval' value='{seconds}s'/>");
+    lab.add_connection(&parameter, CONNECTION_OPS);
+    lab.add_service();
+    lab.ok(1, "crm_resource --ban --resource service --node n1");
+    // The failure bans the connection only from the node on which it failed.
+    lab.ok(1, "crm_resource --ban --resource n3 --node n2");
+
+    lab.order(&["kill", "3"]);
+    let lost =
+        lab.observed("the loss", |seen| matches!(seen.event, Event::Power { on: false, .. }));
+    let back = lab.observed("the service's return", |seen| {
+        let is_start = matches!(seen.event, Event::Start { step: Step::Ok, .. });
+        is_start && seen.node == Node(REMOTE) && seen.at > lost.at
+    });
+    assert_eq!(lab.history(), ["start n3", "fence n3", "start n2", "stop n2", "start n3"]);
+    // The CIB has the time of a failure in whole seconds.
+    let delay = Duration::from_nanos(back.at - lost.at);
+    assert!(delay + Duration::from_secs(2) >= INTERVAL, "reconnected after {delay:?}");
+}

@@ -1,0 +1,212 @@
+//! The lab of all remote tests: the cluster nodes n1 and n2, and the remote node n3.
+
+use std::path::Path;
+use std::time::Duration;
+
+use lab::layout::MachineLock;
+use lab::{Lab, Mix, Spec};
+use observe::{Event, Node, Observation, Step};
+
+use super::Pair;
+use crate::support::{program, require, tree, wait_for};
+
+pub(super) const REMOTE: u32 = 3;
+pub(super) const LOG: &str = "/var/log/pacemaker/pacemaker.log";
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Operations of a connection resource whose timeouts no busy machine reaches.
+pub(super) const CONNECTION_OPS: &str = "<op id='n3-monitor' name='monitor' interval='1s' \
+    timeout='30s'/>";
+
+/// A running lab. If a test fails, it prints the status and the logs of all nodes.
+pub(super) struct RemoteLab {
+    lab: Lab,
+    _machine: MachineLock,
+}
+
+impl Pair {
+    pub(super) fn spec(self) -> Spec {
+        self.spec_with("")
+    }
+
+    /// The spec with more rules for the mix.
+    pub(super) fn spec_with(self, rules: &str) -> Spec {
+        let mix = format!("{},n3={},{rules}", self.cluster, self.remoted);
+        let mut spec = Spec::with_remotes(2, 1);
+        spec.mix = Mix::parse(&mix).unwrap();
+        spec.dist = mix.contains("ours").then(tree);
+        spec.agents.push("ocf:heartbeat:Dummy".into());
+        spec
+    }
+}
+
+impl RemoteLab {
+    /// Boots the nodes and starts no daemon.
+    pub(super) fn boot(spec: Spec) -> Self {
+        require(spec.kind);
+        let machine = MachineLock::acquire().unwrap();
+        RemoteLab { lab: Lab::start(program(), None, spec).unwrap(), _machine: machine }
+    }
+
+    /// Starts all daemons. The cluster does not know the remote node yet.
+    pub(super) fn start(spec: Spec) -> Self {
+        let lab = Self::boot(spec);
+        lab.start_nodes("1,2,3");
+        lab
+    }
+
+    /// A cluster in which n1 hosts the connection and `service` runs on the remote node.
+    pub(super) fn with_service(spec: Spec) -> Self {
+        let lab = Self::start(spec);
+        lab.add_connection("", CONNECTION_OPS);
+        lab.add_service();
+        lab
+    }
+
+    /// Starts the daemons of these nodes and waits until both cluster nodes are online.
+    pub(super) fn start_nodes(&self, nodes: &str) {
+        self.order(&["start", nodes]);
+        self.wait_until_online(1, "n1");
+        self.wait_until_online(1, "n2");
+        self.lab.audit().unwrap();
+    }
+
+    /// Creates the connection resource n3, which prefers n1.
+    pub(super) fn add_connection(&self, parameters: &str, operations: &str) {
+        self.configure(
+            &format!(
+                "<primitive id='n3' class='ocf' provider='pacemaker' type='remote'>\
+                 <instance_attributes id='n3-params'>{parameters}</instance_attributes>\
+                 <operations>{operations}</operations></primitive>"
+            ),
+            "<rsc_location id='n3-host' rsc='n3' node='n1' score='100'/>",
+        );
+    }
+
+    /// Creates `service`, which prefers the remote node, and waits until it runs there.
+    pub(super) fn add_service(&self) {
+        self.wait_until_online(1, "n3");
+        self.configure(
+            "<primitive id='service' class='ocf' provider='heartbeat' type='Dummy'><operations>\
+             <op id='service-monitor' name='monitor' interval='1s' timeout='60s'/>\
+             </operations></primitive>",
+            "<rsc_location id='service-home' rsc='service' node='n3' score='100'/>",
+        );
+        self.wait_until_on(1, "service", "n3");
+        self.settle(1);
+    }
+
+    /// Adds resources and constraints in one update, so that no transition sees only a part.
+    pub(super) fn configure(&self, resources: &str, constraints: &str) {
+        let xml = format!(
+            "<configuration><resources>{resources}</resources>\
+             <constraints>{constraints}</constraints></configuration>"
+        );
+        self.ok(1, &format!("cibadmin --modify --allow-create -o configuration -X \"{xml}\""));
+    }
+
+    /// Copies a file from this crate's `tests` into the lab, and returns its path in a node.
+    pub(super) fn share(&self, file: &str) -> String {
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests").join(file);
+        let name = file.rsplit('/').next().unwrap();
+        std::fs::copy(source, self.lab.dir().share().join(name)).unwrap();
+        format!("{}/{name}", lab::NODE_SHARE)
+    }
+
+    #[track_caller]
+    pub(super) fn order(&self, words: &[&str]) {
+        self.lab.order(words).unwrap();
+    }
+
+    /// Runs a shell command. The error has its exit status and its stderr.
+    pub(super) fn run(&self, node: u32, command: &str) -> Result<String, String> {
+        self.lab.run_in(node, &["timeout", "120", "sh", "-c", command])
+    }
+
+    /// Runs a shell command that must succeed, and returns its trimmed output.
+    #[track_caller]
+    pub(super) fn ok(&self, node: u32, command: &str) -> String {
+        self.run(node, command).unwrap().trim().to_owned()
+    }
+
+    /// Repeats a shell command until it succeeds.
+    #[track_caller]
+    pub(super) fn wait(&self, node: u32, command: &str) {
+        wait_for(&format!("n{node}: {command}"), TIMEOUT, || self.run(node, command).is_ok());
+    }
+
+    /// Waits until the CIB has a match for an XPath expression.
+    #[track_caller]
+    pub(super) fn wait_for_xpath(&self, node: u32, xpath: &str) {
+        self.wait(node, &format!("cibadmin --query --xpath \"{xpath}\""));
+    }
+
+    #[track_caller]
+    pub(super) fn wait_until_online(&self, observer: u32, name: &str) {
+        self.wait_for_node(observer, name, "online=\"true\"");
+    }
+
+    /// Waits until `crm_mon` shows a node with an XML attribute.
+    #[track_caller]
+    pub(super) fn wait_for_node(&self, observer: u32, name: &str, attribute: &str) {
+        let pattern = format!("<node name=\"{name}\" .*{attribute}");
+        self.wait(observer, &format!("crm_mon --output-as=xml | grep '{pattern}'"));
+    }
+
+    /// Waits until a resource is active on exactly this node.
+    #[track_caller]
+    pub(super) fn wait_until_on(&self, observer: u32, resource: &str, name: &str) {
+        self.wait(observer, &format!("test \"$(crm_resource -QW -r {resource})\" = {name}"));
+    }
+
+    /// Waits until the cluster has no action left to execute.
+    #[track_caller]
+    pub(super) fn settle(&self, observer: u32) {
+        self.ok(observer, "crm_resource --wait");
+    }
+
+    /// Waits until the lab's journals have a matching observation, and returns the first.
+    #[track_caller]
+    pub(super) fn observed(&self, what: &str, is: impl Fn(&Observation) -> bool) -> Observation {
+        let mut found = None;
+        wait_for(what, TIMEOUT, || {
+            found = self.lab.observations().unwrap().into_iter().find(&is);
+            found.is_some()
+        });
+        found.unwrap()
+    }
+
+    /// Every start and stop that an agent began and every fencing, in order, such as
+    /// `["start n3", "fence n3", "start n1"]`.
+    pub(super) fn history(&self) -> Vec<String> {
+        let describe = |seen: Observation| match (seen.event, seen.node) {
+            (Event::Start { step: Step::Begin, .. }, Node(node)) => Some(format!("start n{node}")),
+            (Event::Stop { step: Step::Begin, .. }, Node(node)) => Some(format!("stop n{node}")),
+            (Event::Fenced { target: Node(node), .. }, _) => Some(format!("fence n{node}")),
+            _ => None,
+        };
+        self.lab.observations().unwrap().into_iter().filter_map(describe).collect()
+    }
+
+    /// Checks that the cluster recorded no failure, and that no daemon was respawned.
+    #[track_caller]
+    pub(super) fn assert_healthy(&self) {
+        let status = self.ok(1, "crm_mon --output-as=xml");
+        assert!(!status.contains("<failure ") && !status.contains("fail-count"), "{status}");
+        self.assert_no_respawn();
+    }
+
+    #[track_caller]
+    pub(super) fn assert_no_respawn(&self) {
+        self.lab.audit().unwrap();
+    }
+}
+
+impl Drop for RemoteLab {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let status = self.run(2, "timeout 10 crm_mon -1rfA").unwrap_or_else(|why| why);
+            eprintln!("{status}\n{}", lab::diagnosis::of(&self.lab));
+        }
+    }
+}

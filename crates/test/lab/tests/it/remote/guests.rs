@@ -1,0 +1,74 @@
+//! Guest nodes and bundles.
+
+use observe::Event;
+
+use super::Pair;
+use super::fixture::{REMOTE, RemoteLab};
+
+/// The guest is the lab's node n3, and its agent uses the power switch. The switch journals each
+/// stop of the guest as a fencing.
+pub(super) fn guest(pair: Pair) {
+    let mut spec = pair.spec();
+    // The fencing device does not cover the guest.
+    spec.cib.nodes = 2;
+    spec.cib.properties.push(("stonith-action".into(), "off".into()));
+    let lab = RemoteLab::start(spec);
+    lab.order(&["kill", "3"]);
+    let agent = lab.share("agents/lab_guest");
+    for node in [1, 2] {
+        lab.ok(node, &format!("cp {agent} /usr/lib/ocf/resource.d/heartbeat/"));
+    }
+    lab.configure(
+        "<primitive id='vm' class='ocf' provider='heartbeat' type='lab_guest'>\
+         <meta_attributes id='vm-meta'><nvpair id='vm-node' name='remote-node' value='n3'/>\
+         </meta_attributes><operations><op id='vm-monitor' name='monitor' interval='1s'/>\
+         </operations></primitive>",
+        "<rsc_location id='vm-host' rsc='vm' node='n1' score='100'/>",
+    );
+    lab.add_service();
+    for node in ["n1", "n2"] {
+        lab.ok(1, &format!("crm_resource --ban --resource service --node {node}"));
+    }
+    assert_eq!(lab.ok(REMOTE, "crm_node --name"), "n3");
+
+    // The cluster recovers a failed guest by restarting its resource.
+    lab.order(&["kill-daemon", "3", "pacemaker-remoted"]);
+    lab.observed("the guest's stop", |seen| matches!(seen.event, Event::Fenced { .. }));
+    lab.wait(REMOTE, "test -e /run/resource-agents/Dummy-service.state");
+    lab.settle(1);
+    assert_eq!(lab.history(), ["start n3", "fence n3", "start n3"]);
+
+    // A guest dies with its host, so fencing the host is enough.
+    lab.order(&["kill", "1,3"]);
+    lab.wait_until_on(2, "vm", "n2");
+    lab.wait(REMOTE, "test -e /run/resource-agents/Dummy-service.state");
+    assert_eq!(lab.history()[3..], ["fence n1", "start n3"]);
+}
+
+/// The image has the pair's pacemaker-remoted and tools. Node n3 only builds it.
+pub(super) fn bundle(pair: Pair) {
+    let mut spec = pair.spec();
+    spec.cib.properties.push(("stonith-action".into(), "off".into()));
+    let lab = RemoteLab::boot(spec);
+    let archive = format!("{}/image.tar", lab::NODE_SHARE);
+    lab.ok(REMOTE, &format!("{} {archive}", lab.share("remote/image.sh")));
+    for node in [1, 2] {
+        lab.ok(node, &format!("{} {archive}", lab.share("remote/podman.sh")));
+    }
+    lab.start_nodes("1,2");
+    lab.ok(1, &format!("cibadmin --create -o resources -x {}", lab.share("remote/bundle.xml")));
+
+    // The agent writes its role into the mapped directory.
+    let is_promoted = "grep -qx Promoted /var/local/db/*/role";
+    lab.wait(1, "crm_mon --output-as=xml | grep 'id=\"state\".* role=\"Promoted\"'");
+    lab.settle(1);
+    let promoted = [1, 2].map(|node| lab.run(node, is_promoted).is_ok());
+    assert_ne!(promoted[0], promoted[1], "exactly one replica is promoted");
+    let (victim, survivor) = if promoted[0] { (1, 2) } else { (2, 1) };
+    lab.assert_healthy();
+
+    lab.order(&["kill", &victim.to_string()]);
+    lab.wait(survivor, is_promoted);
+    assert_eq!(lab.history(), [format!("fence n{victim}")]);
+    lab.assert_no_respawn();
+}
