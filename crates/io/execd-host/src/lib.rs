@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use execd::standard::Places;
+use agent_metadata::standard::Places;
 use host::Service;
 use pcmk_daemon::{Environment, Started};
 use pcmk_ipc::ClusterUser;
@@ -33,7 +33,7 @@ pub fn prepare(started: &mut Started) -> Result<ClusterUser, ExitCode> {
             "Could not create resource agent temporary directory {AGENTS_STATE}: {why}"
         ));
     }
-    let user = match (pcmk_ipc::service(execd::SERVICE), ClusterUser::find()) {
+    let user = match (pcmk_ipc::service(pcmk_proto::executor::SERVICE), ClusterUser::find()) {
         (Ok((config, rule)), Ok(user)) => {
             process.services.push(Service { config, rule, waits_for_ready: true });
             user

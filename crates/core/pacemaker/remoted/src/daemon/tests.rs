@@ -5,8 +5,8 @@ mod proxy;
 mod schemas;
 mod shutdown;
 
+use agent_metadata::standard::Places;
 use crm_ipc::{Codec, Flags};
-use execd::standard::Places;
 use ha_xml::Document;
 use sansio::edge::{Conn, Credentials, Frame, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Wall};
