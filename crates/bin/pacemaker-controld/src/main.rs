@@ -186,6 +186,6 @@ impl controld::Machine for ControllerMachine {
     }
 
     fn remote_port(&self) -> u16 {
-        self.1
+        Machine::remote_port(Some(self.1)).unwrap_or(self.1)
     }
 }

@@ -21,7 +21,7 @@ use schedulerd::Schedulerd;
 use supervisor::Supervisor;
 
 use crate::Verdict;
-use crate::run::Replay;
+use crate::play::Replay;
 
 /// Replays a recording on one daemon's core.
 type Play = fn(&Replay) -> Verdict;
@@ -122,5 +122,9 @@ impl controld::Machine for ControllerMachine {
 
     fn has_sbd(&self) -> bool {
         self.0.has_sbd()
+    }
+
+    fn remote_port(&self) -> u16 {
+        Machine::remote_port(None).unwrap_or(controld::REMOTE_PORT)
     }
 }

@@ -3,6 +3,7 @@
 
 mod cores;
 mod failover;
+mod play;
 mod print;
 mod run;
 

@@ -1,15 +1,12 @@
-//! Driving a core with its recording.
+//! The command `run`: finds the segments and the core that recorded them.
 
-use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
-use host::replay::{Report, Step, describe, read, replay, segments, show_time};
-use sansio::edge::{Daemon, Output};
-use sansio::{Job, Now};
+use host::replay::{read, segments};
 
 use crate::Verdict;
 use crate::cores::CORES;
-use crate::print::Out;
+use crate::play::Replay;
 
 /// Replays the recording in `path`. Without a `core`, the recording names its daemon.
 pub(crate) fn run(
@@ -38,57 +35,4 @@ pub(crate) fn run(
         return Err(format!("unknown core \"{core}\": use one of {names}"));
     };
     Ok(play(&Replay { files, quiet }))
-}
-
-/// The segments to replay, and how much to print.
-pub(crate) struct Replay {
-    files: Vec<PathBuf>,
-    quiet: bool,
-}
-
-impl Replay {
-    /// Replays the segments on the core that `make` builds from the recorded setup.
-    pub(crate) fn play<D: Daemon, E: Display>(
-        &self,
-        make: fn(Now, &[u8]) -> Result<D, E>,
-    ) -> Verdict {
-        let mut out = Out::new();
-        // A core that panics is part of what is shown; its backtrace is not.
-        std::panic::set_hook(Box::new(|panic| eprintln!("systole-replay: {panic}")));
-        let make = |now, setup: &[u8]| make(now, setup).map_err(|why| why.to_string());
-        let report = replay(&self.files, make, |step| match step {
-            Step::Note(text) => out.line(&format!("!! {text}")),
-            _ if self.quiet => {}
-            Step::Record(entry) => out.line(&format!("{} {}", show_time(entry), describe(entry))),
-            // A job holds a snapshot, which can be a whole CIB.
-            Step::Output(Output::Job { id, job }) => {
-                out.line(&format!("    -> Job {{ id: {id:?}, kind: {:?} }}", job.kind()));
-            }
-            Step::Output(output) => out.line(&format!("    -> {output:?}")),
-        });
-        if report.redacted > 0 {
-            out.line(&format!(
-                "!! {} inputs have placeholders for parameter values, which may be secret; these \
-                 values were not replayed or compared",
-                report.redacted
-            ));
-        }
-        out.line(&summary(&report));
-        let verdict = match (report.is_same(), report.missing.is_empty()) {
-            (false, _) => Verdict::Different,
-            (true, false) => Verdict::Incomplete,
-            (true, true) => Verdict::Same,
-        };
-        out.end(verdict)
-    }
-}
-
-fn summary(report: &Report) -> String {
-    let Report { inputs, deadlines, outputs, verified, snapshots_verified, .. } = report;
-    format!(
-        "{inputs} inputs, {deadlines} deadlines, {outputs} outputs; {verified} records and \
-         {snapshots_verified} snapshots compared; {} differences, {} gaps",
-        report.differences.len(),
-        report.missing.len()
-    )
 }

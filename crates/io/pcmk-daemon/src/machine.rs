@@ -53,6 +53,11 @@ impl Machine {
         ask_one(format_args!("sbd runs"), || Some(crate::sbd::runs())).unwrap_or(false)
     }
 
+    /// The default port of remote nodes. A replay passes `None` and gets the recorded one.
+    pub fn remote_port(configured: Option<u16>) -> Option<u16> {
+        ask_one(format_args!("remote port"), || configured)
+    }
+
     /// The abbreviation of the local time zone, such as `CET`, at a time in seconds since 1970.
     pub fn zone_name(epoch_s: i64) -> Option<String> {
         ask_one(format_args!("time zone at {epoch_s}"), || crate::zone::zone_name(epoch_s))
