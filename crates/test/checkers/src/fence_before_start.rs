@@ -8,7 +8,8 @@
 //! - a fence agent's success after its last start there, be it true or not
 //!   (`fencing-truth` asks that),
 //! - an administrator's switching the node off,
-//! - the node itself, back in a membership with others after it lost its power.
+//! - the node itself, back in a membership with others after it lost its power,
+//! - for a guest node, knowledge that its container runs nowhere.
 //!
 //! A node is lost when it is not in the starter's membership or has no power; a
 //! start beside a node that is neither is `single-active`'s business alone.
@@ -17,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use observe::{Event, Node, Observation, PowerCause, Step};
 
-use crate::{Checker, Finding, Report};
+use crate::{Checker, Finding, Report, Settings};
 
 pub(crate) const NAME: &str = "fence-before-start";
 
@@ -27,6 +28,7 @@ pub(crate) struct FenceBeforeStart {
     presumed: BTreeMap<String, BTreeMap<Node, usize>>,
     views: BTreeMap<Node, BTreeSet<Node>>,
     losses: BTreeMap<Node, Loss>,
+    containers: BTreeMap<String, Node>,
 }
 
 /// How far a node is that lost its power.
@@ -68,12 +70,25 @@ impl Checker for FenceBeforeStart {
                 self.views.remove(&node);
             }
             Event::View { members, .. } => self.meet(node, members),
-            _ => {}
+            _ => return,
         }
+        self.clear_stopped_guests();
     }
 }
 
 impl FenceBeforeStart {
+    pub(crate) fn new(settings: &Settings) -> Self {
+        Self { containers: settings.containers.clone(), ..Self::default() }
+    }
+
+    fn clear_stopped_guests(&mut self) {
+        let is_stopped = |rsc: &str| self.presumed.get(rsc).is_none_or(BTreeMap::is_empty);
+        let stopped = self.containers.iter().filter(|(rsc, _)| is_stopped(rsc));
+        for guest in stopped.map(|(_, guest)| *guest).collect::<Vec<_>>() {
+            self.clear(guest);
+        }
+    }
+
     fn clear(&mut self, node: Node) {
         for places in self.presumed.values_mut() {
             places.remove(&node);
@@ -182,6 +197,28 @@ mod tests {
         assert_eq!(verdict(&format!("{back}{met}")), [""; 0]);
         let alone = "7 n1 view 1.3 1\n7 n2 view 2.5 2,3\n8 n2 start begin a\n";
         assert_eq!(verdict(&format!("{back}{alone}")), ["fence-before-start"]);
+    }
+
+    #[test]
+    fn a_remote_node_that_rebooted_must_be_probed() {
+        let rebooted = "4 n9 start begin b\n5 n0 power n9 off fault\n6 n0 power n9 on operator\n";
+        assert_eq!(verdict(&format!("{rebooted}8 n2 start begin b\n")), ["fence-before-start"]);
+        assert_eq!(verdict(&format!("{rebooted}7 n9 stop ok b\n8 n2 start begin b\n")), [""; 0]);
+    }
+
+    #[test]
+    fn a_guest_is_known_clean_when_its_container_is() {
+        let mut settings = settings(3);
+        settings.containers.insert("a".into(), observe::Node(9));
+        let verdict = |text: &str| {
+            let lost = "4 n9 start begin b\n5 n0 power n9 off fault\n";
+            caught(&settings, &format!("{RUNNING}{lost}{text}9 n2 start begin b\n"))
+        };
+        assert_eq!(verdict(""), ["fence-before-start"]);
+        assert_eq!(verdict("6 n1 stop failed a\n"), ["fence-before-start"]);
+        assert_eq!(verdict("6 n2 stop ok a\n"), ["fence-before-start"]);
+        assert_eq!(verdict("6 n1 stop ok a\n"), [""; 0]);
+        assert_eq!(verdict("6 n0 power n1 off fence\n7 n2 fenced n1 yes\n"), [""; 0]);
     }
 
     #[test]

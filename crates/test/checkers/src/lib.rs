@@ -110,7 +110,7 @@ fn check_sorted(settings: &Settings, trace: &[Observation]) -> Vec<Violation> {
 fn checkers(settings: &Settings) -> Vec<Box<dyn Checker>> {
     let mut all: Vec<Box<dyn Checker>> = vec![
         Box::<single_active::SingleActive>::default(),
-        Box::<fence_before_start::FenceBeforeStart>::default(),
+        Box::new(fence_before_start::FenceBeforeStart::new(settings)),
         Box::new(quorum::Quorum::new(settings)),
         Box::new(quorum::Stale::new(settings)),
         Box::new(views::Views::new(settings)),

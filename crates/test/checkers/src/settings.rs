@@ -44,6 +44,8 @@ pub struct Settings {
     /// Resources, without what follows a colon, that stop after others. Those may be on nodes
     /// that are lost, and without quorum nobody ends them there.
     pub held_up: BTreeSet<String>,
+    /// The guest nodes, by the resource that runs each.
+    pub containers: BTreeMap<String, Node>,
     /// How long before its answer a fence agent may have switched the power.
     pub fence_window_ns: u64,
     /// Stretches in which a node could not act: frozen, or its cluster software
@@ -88,6 +90,7 @@ impl Settings {
             off: BTreeMap::new(),
             minority_stop_ns: 60_000_000_000,
             held_up: BTreeSet::new(),
+            containers: BTreeMap::new(),
             fence_window_ns: 120_000_000_000,
             unable: Vec::new(),
             quiet_from: None,
