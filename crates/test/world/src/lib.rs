@@ -3,8 +3,8 @@
 //! [`World`] runs the daemons of a [`Stack`] by the same rules as the process
 //! driver: each is fed inputs, its deadlines are handled before any input, all
 //! outputs are drained after each. Everything between them is simulated: local
-//! connections with flow control, datagrams, disks, jobs, agents, the power
-//! switch, and the clocks of each node. Nothing is read from outside: one seed
+//! connections with flow control, datagrams, TCP streams, disks, jobs, agents, the
+//! power switch, and the clocks of each node. Nothing is read from outside: one seed
 //! gives one trace.
 //!
 //! ```text
@@ -35,6 +35,7 @@ mod network;
 mod queue;
 mod sim;
 mod stack;
+mod stream;
 mod tape;
 mod trace;
 
@@ -43,5 +44,5 @@ pub use engine::{AgentWeather, Config, Counters, ProcessWeather, World};
 pub use machine::{Around, Driven, Machine};
 pub use network::{Network, Weather};
 pub use sim::{Outcome, Sim, run_scenario};
-pub use stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack, Verb};
+pub use stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, RemoteNode, Stack, Verb};
 pub use trace::{Keep, Trace};

@@ -107,6 +107,21 @@ impl Network {
         self.weather == Weather::default() && self.local.is_empty() && self.cuts.is_empty()
     }
 
+    /// Whether packets from one node reach another on the first link.
+    pub(crate) fn connects(&self, from: Node, to: Node) -> bool {
+        self.why_cut(from, to, Link(0)).is_none()
+    }
+
+    /// Whether all links from one node to another are cut, apart from any partition.
+    pub(crate) fn is_cut_one_way(&self, from: Node, to: Node) -> bool {
+        self.cuts.contains(&(from, to, None))
+    }
+
+    /// How the first link from one node to another behaves.
+    pub(crate) fn weather_between(&self, from: Node, to: Node) -> &Weather {
+        self.local.get(&(from, to, Link(0))).unwrap_or(&self.weather)
+    }
+
     fn why_cut(&self, from: Node, to: Node, link: Link) -> Option<&'static str> {
         let apart = |side: &BTreeSet<Node>| side.contains(&from) && side.contains(&to);
         if !self.sides.is_empty() && !self.sides.iter().any(apart) {

@@ -20,6 +20,15 @@ pub struct DaemonSpec {
     pub datagrams: bool,
 }
 
+/// A node that is no member of the cluster, and is reached only by TCP.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemoteNode {
+    /// Its number, which is above those of the cluster nodes.
+    pub node: Node,
+    /// For a guest node, the resource whose start and stop switch its power.
+    pub container: Option<String>,
+}
+
 /// What every node of a cluster is told.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Layout {
@@ -116,6 +125,16 @@ pub trait Stack {
 
     /// The daemons of a node in the order in which they start.
     fn daemons(&self) -> &[DaemonSpec];
+
+    /// The remote and guest nodes.
+    fn remote_nodes(&self) -> Vec<RemoteNode> {
+        Vec::new()
+    }
+
+    /// Whether the node runs the daemon in `slot` of [`Stack::daemons`].
+    fn runs(&self, _: Node, _slot: usize) -> bool {
+        true
+    }
 
     /// Starts the daemon in `slot` of [`Stack::daemons`].
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine>;

@@ -27,7 +27,7 @@ pub use coverage::never_reached;
 pub use draw::{Draw, Maker};
 #[cfg(debug_assertions)]
 pub use mutants::{Hunt, hunt};
-pub use plan::{Fault, Loss, Of, Plan, Timed};
+pub use plan::{Fault, HostFault, Loss, Of, Plan, Timed};
 pub(crate) use run::panic_text;
 pub use run::{Fault as Failure, RSC, Run, run, run_twice};
 pub use shrink::shrink;

@@ -120,6 +120,29 @@ pub enum Fault {
     /// The first node whose daemon is in this state is lost: now, or as soon as there is one
     /// within some seconds.
     LoseIn(&'static str, &'static str, Loss),
+    /// Something happens to the node that is connected to this remote node, if there is one.
+    OnHost(Node, HostFault),
+}
+
+/// What happens to the cluster node that hosts the connection to a remote node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HostFault {
+    /// It loses power.
+    Kill,
+    /// All its processes are stopped.
+    Freeze,
+    /// Its cluster software is stopped cleanly.
+    Stop,
+    /// This daemon gets SIGKILL.
+    KillDaemon(&'static str),
+    /// This daemon gets SIGSTOP.
+    Pause(&'static str),
+    /// It loses the other cluster nodes, but not the remote nodes.
+    CutFromCluster,
+    /// It loses the remote node, and nothing else.
+    CutFromRemote,
+    /// Its client gets this order.
+    Order(String),
 }
 
 /// How a node is lost.
@@ -216,7 +239,34 @@ impl Fault {
                 world.inject(*from, *to, *count, *within_ns);
             }
             Fault::LoseIn(daemon, state, loss) => lose_in(world, daemon, state, *loss),
+            Fault::OnHost(remote, fault) => fault.apply(world, *remote),
         }
+    }
+}
+
+impl HostFault {
+    fn apply(&self, world: &mut World, remote: Node) {
+        let Some(host) = world.connected_to(remote).pop() else { return };
+        let cut = |other| [Fault::OneWay(host, other), Fault::OneWay(other, host)];
+        let (counter, faults) = match self {
+            Self::Kill => ("fault: connection host killed", vec![Fault::Kill(host)]),
+            Self::Freeze => ("fault: connection host frozen", vec![Fault::Freeze(host)]),
+            Self::Stop => ("fault: connection host leaves", vec![Fault::Stop(host)]),
+            Self::KillDaemon(daemon) => {
+                ("fault: connection host loses a daemon", vec![Fault::KillDaemon(host, daemon)])
+            }
+            Self::Pause(daemon) => {
+                ("fault: connection host has a paused daemon", vec![Fault::Pause(host, daemon)])
+            }
+            Self::CutFromCluster => {
+                let others = world.nodes().into_iter().filter(|node| *node != host);
+                ("fault: connection host cut off", others.flat_map(cut).collect())
+            }
+            Self::CutFromRemote => ("fault: connection cut", cut(remote).into()),
+            Self::Order(order) => return Fault::Order(host, order.clone()).apply(world),
+        };
+        world.counters.count(counter);
+        faults.iter().for_each(|fault| fault.apply(world));
     }
 }
 

@@ -168,7 +168,7 @@ struct Life {
 /// Safety under faults, then healing and a deadline to be whole again.
 fn live(world: &mut World, plan: &Plan) -> Life {
     let subject = plan.subject();
-    for node in world.nodes() {
+    for node in world.all_nodes() {
         world.start(node);
     }
     let rests = suffer(world, plan);
@@ -219,7 +219,7 @@ fn suffer(world: &mut World, plan: &Plan) -> Vec<u64> {
 fn heal(world: &mut World) {
     world.heal();
     let daemons: Vec<&'static str> = world.stack().daemons().iter().map(|spec| spec.name).collect();
-    for node in world.nodes() {
+    for node in world.all_nodes() {
         world.thaw(node);
         for daemon in &daemons {
             world.resume_daemon(node, daemon).expect("it is a daemon of the stack");
@@ -259,7 +259,7 @@ fn converge(world: &mut World, plan: &Plan) -> Option<String> {
             return None;
         }
         // A node that was leaving when the others were told to start.
-        for node in world.nodes() {
+        for node in world.all_nodes() {
             if !world.is_enabled(node) {
                 world.start(node);
             }

@@ -40,8 +40,9 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
   --stack NAME     what the nodes run: miniature (the default); corosync, the
                    membership daemon with clients; cib, the CIB manager on it,
                    with a controller's part and writers; fencer, fencers with
-                   devices that know who has power; or whole, all daemons, with
-                   resources, agents and an administrator
+                   devices that know who has power; whole, all daemons, with
+                   resources, agents and an administrator; or remote, the same
+                   with remote and guest nodes
 
   --seeds N        run so many seeds (300), each twice
   --for TIME       run seeds for so long (90s, 10m, 1h)

@@ -245,6 +245,7 @@ impl World {
             }
             Verb::Monitor => self.found(node, rsc),
         };
+        self.follow_container(node, rsc, code == 0);
         if !(deaf && verb == Verb::Stop) {
             let step = if code == 0 { Step::Ok } else { Step::Failed };
             self.observe_call(node, rsc, verb, step);
@@ -387,6 +388,9 @@ impl World {
     /// The power switch does what it was asked.
     pub(super) fn switch(&mut self, target: Node, reboot: bool) {
         self.counters.count("power: fenced");
+        if self.is_remote(target) {
+            self.counters.count("power: remote node fenced");
+        }
         self.power_off(target, PowerCause::Fence);
         if reboot {
             let (least, most) = self.agents.reboot_ns;

@@ -30,6 +30,9 @@ impl World {
     pub(super) fn start_daemons(&mut self, node: Node) {
         let boot = self.node(node).boot;
         for slot in 0..self.stack.daemons().len() {
+            if !self.stack.runs(node, slot) {
+                continue;
+            }
             self.node(node).slots[slot].awaits_respawn = false;
             let gap = self.rng.processes.range(1_000_000, 80_000_000);
             let delay = gap + slot as u64 * 100_000_000;
@@ -73,13 +76,20 @@ impl World {
             PowerCause::Fence => "power: lost by fencing",
             PowerCause::Fault | PowerCause::Operator => "fault: node killed",
         });
+        self.remove_power(node, cause);
+    }
+
+    pub(super) fn remove_power(&mut self, node: Node, cause: PowerCause) {
         self.observe(Node(0), Event::Power { target: node, on: false, cause });
+        self.end_guests(node);
+        self.forget_sockets(node);
         for slot in 0..self.stack.daemons().len() {
             if let Some(pid) = self.pid(node, slot) {
                 self.forget_connections(pid);
             }
         }
         self.able_again(node);
+        let is_remote = self.is_remote(node);
         let state = self.nodes.get_mut(&node).expect("it was there a moment ago");
         let crash = state.disk.power_lost(&mut self.rng.disk);
         state.power = false;
@@ -90,8 +100,12 @@ impl World {
         state.agents.clear();
         state.calls.clear();
         state.active.clear();
-        state.promoting.clear();
-        state.starting.clear();
+        // A remote node joins no membership when it is back. The cluster learns what it has lost
+        // from probes, and `found` reports their results from these two sets.
+        if !is_remote {
+            state.promoting.clear();
+            state.starting.clear();
+        }
         state.running_unsaid.clear();
         state.stalled.clear();
         state.plants.held = None;
@@ -99,12 +113,13 @@ impl World {
         self.count_crash(crash);
     }
 
-    /// Gives the node power; what was started before starts again.
+    /// Gives the node power; what was started before starts again. A guest gets power only
+    /// through its container.
     pub fn power_on(&mut self, node: Node, cause: PowerCause) {
         let uptime = self.rng.processes.range(500_000_000, 3_000_000_000);
         let now = self.now;
         let state = self.node(node);
-        if state.power {
+        if state.power || state.container.is_some() && state.host.is_none() {
             return;
         }
         state.power = true;
@@ -131,12 +146,14 @@ impl World {
                 self.pause(pid);
             }
         }
+        self.guests_on(node).into_iter().for_each(|guest| self.freeze(guest));
     }
 
-    /// Lets a frozen node go on.
+    /// Lets a frozen node go on, unless it is the guest of a frozen node.
     pub fn thaw(&mut self, node: Node) {
+        let is_held = self.node(node).host.is_some_and(|host| self.is_frozen(host));
         let state = self.node(node);
-        if !state.frozen {
+        if !state.frozen || is_held {
             return;
         }
         state.frozen = false;
@@ -150,6 +167,7 @@ impl World {
                 self.resume(pid);
             }
         }
+        self.guests_on(node).into_iter().for_each(|guest| self.thaw(guest));
     }
 
     fn slot_named(&self, daemon: &str) -> Result<usize, String> {

@@ -8,10 +8,12 @@
 
 mod agents;
 mod faults;
+mod guests;
 mod node;
 mod observe;
 mod output;
 mod process;
+mod streams;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -23,7 +25,8 @@ use sansio::{JobId, NoJob, Rng};
 use crate::local::{Locals, Pid};
 use crate::network::{Network, address};
 use crate::queue::{Queue, Scheduled};
-use crate::stack::{Layout, Stack};
+use crate::stack::{Layout, RemoteNode, Stack};
+use crate::stream::TcpStreams;
 use crate::tape::Tape;
 use crate::trace::{Keep, Trace};
 
@@ -40,7 +43,7 @@ const LOCAL_BOUND: usize = 256;
 pub struct Config {
     /// Where all randomness comes from.
     pub seed: u64,
-    /// How many nodes, numbered from 1.
+    /// How many cluster nodes, numbered from 1.
     pub nodes: u32,
     /// The resource that the cluster keeps running.
     pub rsc: String,
@@ -84,6 +87,7 @@ pub struct World {
     layout: Layout,
     nodes: BTreeMap<Node, NodeState>,
     locals: Locals,
+    tcp: TcpStreams,
     shadow: bool,
     rng: Streams,
     trace: Trace,
@@ -111,6 +115,7 @@ struct Streams {
     agents: Rng,
     processes: Rng,
     hostile: Rng,
+    tcp: Rng,
 }
 
 /// What can happen.
@@ -124,6 +129,10 @@ enum What {
     Connect { pid: Pid, conn: Conn, service: String },
     /// The next message from this end of a local connection arrives.
     Transfer { local: u64, end: usize },
+    /// The first segment that this end of a TCP stream has sent arrives, or is lost.
+    Segment { stream: u64, end: usize },
+    /// The time for establishing a TCP stream is over.
+    DialTimeout { stream: u64 },
     /// A daemon learns something.
     Tell { pid: Pid, input: Input<NoJob> },
     /// A daemon's oldest write ends.
@@ -154,7 +163,13 @@ impl World {
         let slots = stack.daemons().len();
         let numbers = (1..=config.nodes).map(Node);
         let addresses = numbers.clone().map(|node| (node, vec![address(node, Link(0))])).collect();
-        let nodes = numbers.map(|node| (node, NodeState::new(&mut clocks, slots))).collect();
+        let mut nodes: BTreeMap<Node, NodeState> =
+            numbers.map(|node| (node, NodeState::new(&mut clocks, slots))).collect();
+        for RemoteNode { node, container } in stack.remote_nodes() {
+            let power = container.is_none();
+            nodes
+                .insert(node, NodeState { power, container, ..NodeState::new(&mut clocks, slots) });
+        }
         let rng = Streams {
             network: seed.fork(2),
             disk: seed.fork(3),
@@ -162,6 +177,7 @@ impl World {
             agents: seed.fork(5),
             processes: seed.fork(6),
             hostile: seed.fork(7),
+            tcp: seed.fork(8),
         };
         let mut world = Self {
             now: 0,
@@ -172,6 +188,7 @@ impl World {
             layout: Layout { addresses, rsc: config.rsc, members: config.members },
             nodes,
             locals: Locals::new(config.local_bound),
+            tcp: TcpStreams::default(),
             shadow: config.shadow,
             rng,
             trace: Trace::new(config.keep),
@@ -193,9 +210,18 @@ impl World {
         self.now
     }
 
-    /// Every node.
+    /// The cluster nodes.
     pub fn nodes(&self) -> Vec<Node> {
+        self.layout.addresses.keys().copied().collect()
+    }
+
+    /// The cluster nodes, then the remote and guest nodes.
+    pub fn all_nodes(&self) -> Vec<Node> {
         self.nodes.keys().copied().collect()
+    }
+
+    fn is_remote(&self, node: Node) -> bool {
+        !self.layout.addresses.contains_key(&node)
     }
 
     /// The stack that the nodes run.
@@ -255,6 +281,8 @@ impl World {
             }
             What::Connect { pid, conn, service } => self.connect(pid, conn, service),
             What::Transfer { local, end } => self.transfer(local, end),
+            What::Segment { stream, end } => self.deliver_segment(stream, end),
+            What::DialTimeout { stream } => self.dial_timeout(stream),
             What::Tell { pid, input } => self.tell(pid, input),
             What::DiskDone { pid } => self.disk_done(pid),
             What::FilesDone { pid, lane } => self.files_done(pid, lane),
@@ -274,7 +302,7 @@ impl World {
     }
 
     fn node(&mut self, node: Node) -> &mut NodeState {
-        self.nodes.get_mut(&node).expect("nodes are numbered from 1 to the count asked for")
+        self.nodes.get_mut(&node).expect("it is a cluster node or a remote node of the stack")
     }
 
     /// A line of the trace: time, place, what happened, and its cause.

@@ -15,6 +15,10 @@ use crate::disk::Disk;
 /// A node.
 pub(super) struct NodeState {
     pub(super) power: bool,
+    /// For a guest node, the resource that runs it.
+    pub(super) container: Option<String>,
+    /// For a guest node that has power, the node that it runs on.
+    pub(super) host: Option<observe::Node>,
     /// Counts boots, so that what was meant for an earlier one is known.
     pub(super) boot: u64,
     /// Whether the cluster software is to run.
@@ -107,6 +111,8 @@ impl NodeState {
         let zones = [0, 3600, -18_000, 20_700];
         Self {
             power: true,
+            container: None,
+            host: None,
             boot: 0,
             enabled: false,
             stopping: false,

@@ -57,7 +57,7 @@ impl World {
     }
 
     fn majority(&self) -> usize {
-        self.nodes.len() / 2 + 1
+        self.layout.addresses.len() / 2 + 1
     }
 
     /// Plants a violation that a checker must catch.

@@ -17,7 +17,7 @@ use crate::network::{Fate, address, resolve};
 const MULTICAST: Link = Link(2);
 
 /// Accepted connections are numbered from here.
-const ACCEPTED: u64 = 1 << 32;
+pub(super) const ACCEPTED: u64 = 1 << 32;
 
 impl World {
     pub(super) fn perform(&mut self, pid: Pid, output: Output<&'static str>) {
@@ -27,6 +27,11 @@ impl World {
                 let delay = self.local_delay(pid.node);
                 self.after(delay, What::Connect { pid, conn, service });
             }
+            Output::Dial { conn, host, port, security, timeout } => {
+                self.dial(End { pid, conn }, (&host, port), security, timeout);
+            }
+            Output::Listen { id, port, security, .. } => self.listen(pid, id, port, security),
+            Output::StopListening(id) => self.stop_listening(pid, id),
             Output::Frame { conn, frame } => self.queue_frame(pid, conn, frame),
             Output::FlowControl { conn, level } => self.flow_control(pid, conn, level),
             Output::Close { conn, why } => self.close(pid, conn, why),
@@ -70,9 +75,6 @@ impl World {
             | Output::Process(_)
             | Output::Reset(_)
             | Output::Flush
-            | Output::Dial { .. }
-            | Output::Listen { .. }
-            | Output::StopListening(_)
             | Output::LookAtLinks => {}
             Output::Observe(event) => self.observe(pid.node, event),
             Output::Ready => {
@@ -96,7 +98,7 @@ impl World {
             tape.keep(bytes);
         }
         if to.ip().is_multicast() {
-            let others = self.nodes.keys().copied().filter(|node| *node != pid.node);
+            let others = self.layout.addresses.keys().copied().filter(|node| *node != pid.node);
             for target in others.collect::<Vec<_>>() {
                 self.send_to(pid, target, (link, MULTICAST), bytes);
             }
@@ -182,8 +184,10 @@ impl World {
         if self.slot(pid).is_none() {
             return;
         }
-        let serves = |spec: &crate::DaemonSpec| spec.services.contains(&service.as_str());
-        let server = self.stack.daemons().iter().position(serves);
+        let serves = |(slot, spec): (usize, &crate::DaemonSpec)| {
+            spec.services.contains(&service.as_str()) && self.stack.runs(pid.node, slot)
+        };
+        let server = self.stack.daemons().iter().enumerate().position(serves);
         let server = server.and_then(|slot| self.pid(pid.node, slot));
         let ready = |world: &mut Self, pid| world.slot(pid).is_some_and(|slot| slot.ready);
         let Some(server) = server.filter(|server| *server == pid || ready(self, *server)) else {
@@ -209,6 +213,9 @@ impl World {
     }
 
     fn queue_frame(&mut self, pid: Pid, conn: Conn, frame: Frame) {
+        if let Some((stream, end)) = self.tcp.find(pid, conn) {
+            return self.send_on_stream(stream, end, frame);
+        }
         let Some((local, end)) = self.locals.find(pid, conn) else { return };
         self.trace.bytes(&frame.body);
         match self.locals.push(local, end, frame) {
@@ -283,6 +290,8 @@ impl World {
     fn close(&mut self, pid: Pid, conn: Conn, why: String) {
         if let Some((local, end)) = self.locals.find(pid, conn) {
             self.finish_flow(local, end, why);
+        } else if let Some((stream, end)) = self.tcp.find(pid, conn) {
+            self.close_socket(stream, end);
         }
     }
 

@@ -209,6 +209,7 @@ impl World {
         let Some(slot) = self.slot(pid) else { return };
         *slot = Slot::default();
         self.end_connections(pid);
+        self.close_sockets(pid);
         let crash = {
             let rng = &mut self.rng.disk;
             let node = self.nodes.get_mut(&pid.node).expect("it lived there");
@@ -289,6 +290,7 @@ impl World {
             slot.wake = None;
             self.after(0, What::Wake(pid));
             self.resume_connections(pid);
+            self.resume_streams(pid.node);
         }
     }
 

@@ -10,6 +10,8 @@ use super::*;
 use crate::stack::{AgentCall, Boot, Coverage, DaemonSpec, Verb};
 use crate::{DiskWeather, Machine};
 
+mod streams;
+
 const MS: u64 = 1_000_000;
 
 type Log = Rc<RefCell<Vec<String>>>;

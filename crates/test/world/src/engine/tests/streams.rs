@@ -1,0 +1,199 @@
+//! TCP streams and guest nodes. The server of each node listens, and its client dials when told to.
+
+use sansio::edge::{ListenerId, Security};
+
+use super::*;
+use crate::RemoteNode;
+
+const SECOND: u64 = 1_000 * MS;
+const PORT: u16 = 3121;
+const STREAM: Conn = Conn(1);
+const HOST: Node = Node(1);
+const PEER: Node = Node(2);
+const GUEST: Node = Node(9);
+
+const LISTEN: Script = |doll, input| {
+    if let Input::Reload = input {
+        let security = Security::Psk;
+        doll.say(Output::Listen { id: ListenerId(1), address: None, port: PORT, security });
+    }
+};
+
+const OBEY: Script = |doll, input| {
+    let Input::ConfigRead(Ok(order)) = input else { return };
+    match std::str::from_utf8(order).unwrap().split_once(' ').unwrap() {
+        ("dial", host) => doll.say(Output::Dial {
+            conn: STREAM,
+            host: host.into(),
+            port: PORT,
+            security: Security::Psk,
+            timeout: Duration::from_secs(3),
+        }),
+        ("send", id) => doll.frame(STREAM, Channel::Event, id.parse().unwrap()),
+        ("close", why) => doll.say(Output::Close { conn: STREAM, why: why.into() }),
+        (_, verb) => doll.call(1, verb, 5_000),
+    }
+};
+
+/// Two cluster nodes, and a guest whose container is the resource.
+struct WithGuest(Dolls);
+
+impl Stack for WithGuest {
+    fn name(&self) -> &'static str {
+        self.0.name()
+    }
+
+    fn daemons(&self) -> &[DaemonSpec] {
+        self.0.daemons()
+    }
+
+    fn remote_nodes(&self) -> Vec<RemoteNode> {
+        vec![RemoteNode { node: GUEST, container: Some("rsc".into()) }]
+    }
+
+    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+        self.0.boot(slot, boot)
+    }
+
+    fn coverage(&self, slot: usize) -> Coverage {
+        self.0.coverage(slot)
+    }
+
+    fn agent(&self, spawn: &Spawn) -> Option<AgentCall> {
+        self.0.agent(spawn)
+    }
+}
+
+struct Bench {
+    world: World,
+    log: Log,
+}
+
+impl Bench {
+    fn started() -> Self {
+        let log = Log::default();
+        let stack = WithGuest(Dolls { log: log.clone(), server: LISTEN, client: OBEY });
+        let mut world = World::new(Config::new(1, 2, "rsc"), Box::new(stack));
+        world.all_nodes().into_iter().for_each(|node| world.start(node));
+        let mut bench = Self { world, log };
+        bench.pass(1);
+        bench
+    }
+
+    fn connected() -> Self {
+        let mut bench = Self::started();
+        let seen = bench.order("dial n2", 1);
+        assert!(seen[0].starts_with("client Dialed") && seen[1].starts_with("server Incoming"));
+        assert_eq!(bench.world.connected_to(PEER), [HOST]);
+        bench
+    }
+
+    /// Lets time pass, and returns what the dolls have seen of streams and agents.
+    fn pass(&mut self, seconds: u64) -> Vec<String> {
+        self.world.run_until(self.world.now() + seconds * SECOND);
+        let is_noise = |line: &str| ["ConfigRead", "paused"].iter().any(|it| line.contains(it));
+        self.log.take().into_iter().filter(|line| !is_noise(line)).collect()
+    }
+
+    fn order(&mut self, order: &str, seconds: u64) -> Vec<String> {
+        self.world.order(HOST, "client", order).unwrap();
+        self.pass(seconds)
+    }
+}
+
+#[test]
+fn frames_arrive_in_order_and_before_the_close_despite_loss() {
+    let mut bench = Bench::connected();
+    bench.world.network.weather =
+        crate::Weather { loss: 300, delay_ns: (1, 50 * MS), ..crate::Weather::default() };
+    for order in ["send 1", "send 2", "send 3"] {
+        bench.world.order(HOST, "client", order).unwrap();
+    }
+    let frames = ["server Event 1", "server Event 2", "server Event 3"];
+    let seen = bench.order("close done", 60);
+    assert_eq!(seen, [&frames[..], &["server closed: closed by the peer"]].concat());
+}
+
+#[test]
+fn a_dial_fails_at_once_without_a_listener_and_late_without_an_answer() {
+    let mut bench = Bench::started();
+    assert!(bench.order("dial n7", 1)[0].contains("unknown host"));
+    bench.world.freeze(PEER);
+    assert_eq!(bench.order("dial n2", 2), [""; 0]);
+    assert!(bench.pass(2)[0].contains("timed out"));
+    bench.world.thaw(PEER);
+    assert_eq!(bench.pass(1), [""; 0]);
+    bench.world.kill_daemon(PEER, "server").unwrap();
+    assert!(bench.order("dial n2", 1)[0].contains("refused"));
+}
+
+#[test]
+fn a_killed_process_closes_its_streams() {
+    let mut bench = Bench::connected();
+    bench.world.kill_daemon(PEER, "server").unwrap();
+    assert_eq!(bench.pass(1)[0], "client closed: closed by the peer");
+}
+
+#[test]
+fn data_sent_during_a_cut_or_a_freeze_arrives_after_it() {
+    let mut bench = Bench::connected();
+    bench.world.network.cut(HOST, PEER, None);
+    assert_eq!(bench.order("send 1", 10), [""; 0]);
+    bench.world.network.heal();
+    assert_eq!(bench.pass(10), ["server Event 1"]);
+    bench.world.freeze(PEER);
+    assert_eq!(bench.order("send 2", 10), [""; 0]);
+    bench.world.thaw(PEER);
+    assert_eq!(bench.pass(1), ["server Event 2"]);
+}
+
+#[test]
+fn a_rebooted_node_is_silent_until_it_gets_data() {
+    let mut bench = Bench::connected();
+    bench.world.power_off(PEER, PowerCause::Fault);
+    bench.world.power_on(PEER, PowerCause::Operator);
+    assert!(bench.pass(60).iter().all(|line| !line.contains("closed")));
+    assert_eq!(bench.world.connected_to(PEER), []);
+    assert_eq!(bench.order("send 1", 1), ["client closed: connection reset by the peer"]);
+}
+
+#[test]
+fn the_kernel_gives_up_on_a_node_without_power_after_a_quarter_of_an_hour() {
+    let mut bench = Bench::connected();
+    bench.world.power_off(PEER, PowerCause::Fault);
+    assert_eq!(bench.order("send 1", 800), [""; 0]);
+    assert_eq!(bench.pass(200), ["client closed: connection timed out"]);
+}
+
+#[test]
+fn a_guest_has_power_while_its_container_runs() {
+    let mut bench = Bench::started();
+    bench.world.power_on(GUEST, PowerCause::Operator);
+    assert!(!bench.world.has_power(GUEST));
+    bench.order("call start", 2);
+    bench.order("dial n9", 1);
+    assert_eq!(bench.world.connected_to(GUEST), [HOST]);
+    bench.order("call stop", 1);
+    assert!(!bench.world.has_power(GUEST));
+}
+
+#[test]
+fn a_guest_shares_the_faults_of_its_host() {
+    let mut bench = Bench::started();
+    bench.order("call start", 2);
+    bench.world.freeze(HOST);
+    bench.world.thaw(GUEST);
+    assert!(bench.world.is_frozen(GUEST));
+    bench.world.thaw(HOST);
+    assert!(!bench.world.is_frozen(GUEST));
+    bench.world.power_off(HOST, PowerCause::Fault);
+    assert!(!bench.world.has_power(GUEST));
+}
+
+#[test]
+fn the_container_of_a_crashed_guest_is_not_running() {
+    let mut bench = Bench::started();
+    bench.order("call start", 2);
+    bench.world.power_off(GUEST, PowerCause::Fault);
+    assert!(bench.order("call monitor", 1)[0].contains("code: 7"));
+}
