@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `standby on`, `standby off` | his node takes no resources |
 //! | `standby-until-reboot` | sets the transient attribute `standby` of the node |
+//! | `attribute N` | sets a transient attribute of the node that no rule refers to |
 //! | `maintenance on`, `maintenance off` | the cluster leaves all resources alone |
 //! | `ticket true`, `ticket false` | the ticket is granted, or revoked |
 //! | `move ID` | the resource may not run on his node |
@@ -24,6 +25,7 @@ use sansio::{
     Core, Elided, Inspect, Mono, NoJob, Now, Outbox, Record, RecordError, Recorded, Secrets,
 };
 
+use crate::remotes;
 use crate::shape::TICKET;
 use crate::tools::Tools;
 
@@ -81,8 +83,13 @@ impl Administrator {
 
     fn standby(&mut self, now: Now, value: &str) {
         let node = self.node.0;
+        let identity = if remotes::is_remote(self.node) {
+            format!("id=\"n{node}\" type=\"remote\"")
+        } else {
+            format!("id=\"{node}\"")
+        };
         let data = format!(
-            "<nodes><node id=\"{node}\" uname=\"n{node}\"><instance_attributes id=\"nodes-{node}\">\
+            "<nodes><node {identity} uname=\"n{node}\"><instance_attributes id=\"nodes-{node}\">\
              <nvpair id=\"nodes-{node}-standby\" name=\"standby\" value=\"{value}\"/>\
              </instance_attributes></node></nodes>"
         );
@@ -153,6 +160,10 @@ impl Administrator {
             }
             ("standby-until-reboot", _) => {
                 let connect = self.tools.set_attribute("standby", "on");
+                self.out.push(connect);
+            }
+            ("attribute", value) => {
+                let connect = self.tools.set_attribute("load", value);
                 self.out.push(connect);
             }
             ("level", _) => {

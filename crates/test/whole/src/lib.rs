@@ -7,12 +7,15 @@
 //!                 └─ what really runs, what really has power
 //! ```
 //!
+//! Remote and guest nodes run `pacemaker-remoted` in place of all these daemons.
+//!
 //! An administrator on each node does as a plan says; nobody else needs him.
 
 mod administrator;
 pub mod campaign;
 mod deciding;
 mod inputs;
+mod remotes;
 mod run;
 mod shape;
 mod silent;
@@ -20,7 +23,7 @@ mod telling;
 mod tools;
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use attrd::Attrs;
@@ -34,21 +37,26 @@ use fenced::engine::Settings;
 use messages::Kind;
 use observe::Node;
 use pcmk_types::FeatureSet;
+use remoted::Remoted;
 use sansio::edge::{Reset, Spawn};
 use schedulerd::Schedulerd;
 use schema::Version;
 use world::corosync::shape::Shape as Ring;
 use world::corosync::{CLIENT, Corosync};
-use world::{AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, Stack, Verb};
+use world::{
+    AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, RemoteNode, Stack, Verb,
+};
 
 use administrator::Administrator;
 use deciding::Deciding;
 use inputs::Inputs;
+pub use remotes::Remotes;
 pub use run::{Outcome, run};
 pub use shape::{Part, Shape};
 use silent::Silent;
 use telling::Telling;
 
+/// The daemons of a cluster node, in the order in which they start.
 const DAEMONS: &[DaemonSpec] = &[
     DaemonSpec {
         name: "corosync",
@@ -64,6 +72,21 @@ const DAEMONS: &[DaemonSpec] = &[
     DaemonSpec { name: CLIENT, services: &[], datagrams: false },
 ];
 
+/// The only daemon of a remote or guest node. It has the slot before the administrator's.
+const REMOTED_SPEC: DaemonSpec = DaemonSpec {
+    name: REMOTED,
+    services: &[execd::SERVICE, "cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng", "crmd"],
+    datagrams: false,
+};
+
+/// The daemons of a cluster with remote nodes. A daemon's slot decides when it starts, so other
+/// clusters keep the table without [`REMOTED_SPEC`].
+static WITH_REMOTED: LazyLock<Vec<DaemonSpec>> = LazyLock::new(|| {
+    let mut daemons = DAEMONS.to_vec();
+    daemons.insert(DAEMONS.len() - 1, REMOTED_SPEC);
+    daemons
+});
+
 /// The agent of the power switch, and how it describes itself.
 const FENCE: &str = "/usr/sbin/fence_sim";
 const ABOUT_FENCE: &str = "<resource-agent name=\"fence_sim\"><parameters>\
@@ -77,6 +100,7 @@ const ABOUT_AGENT: &str = "<resource-agent name=\"sim\"><version>1.0</version><p
 
 /// The one of them that decides.
 const CONTROLLER: &str = "pacemaker-controld";
+const REMOTED: &str = "pacemaker-remoted";
 
 /// The resource that the cluster keeps running.
 pub const RESOURCE: &str = "web";
@@ -87,6 +111,8 @@ pub struct Whole {
     pub ring: Corosync,
     /// That of the cluster.
     pub shape: Shape,
+    /// Its remote and guest nodes.
+    pub remotes: Remotes,
     /// The id of the one resource that is always there.
     pub resource: String,
     /// Checkers that cannot judge what is played, each with the reason.
@@ -98,6 +124,7 @@ impl Default for Whole {
         Self {
             ring: Corosync { shape: Ring::plain() },
             shape: Shape::default(),
+            remotes: Remotes::default(),
             resource: RESOURCE.into(),
             off: Vec::new(),
         }
@@ -197,21 +224,20 @@ impl Whole {
         Based::new(boot.now, config, Arc::new(Root))
     }
 
-    fn executor(boot: &Boot<'_>) -> Executor {
+    fn executor_config(boot: &Boot<'_>) -> execd::Config {
         let places = Places {
             ocf_path: "/usr/lib/ocf/resource.d".into(),
             ocf_root: "/usr/lib/ocf".into(),
             ..Places::default()
         };
-        let config = execd::Config {
+        execd::Config {
             places,
             cluster_user: None,
             buffer: codec().buffer,
             seed: seed(boot),
             sbd_timeout_ms: None,
             start_state: None,
-        };
-        Executor::new(boot.now, config)
+        }
     }
 
     fn fencer(boot: &Boot<'_>) -> Fencer {
@@ -284,14 +310,27 @@ impl Stack for Whole {
     }
 
     fn daemons(&self) -> &[DaemonSpec] {
-        DAEMONS
+        if self.remotes.is_empty() { DAEMONS } else { &WITH_REMOTED }
+    }
+
+    fn remote_nodes(&self) -> Vec<RemoteNode> {
+        self.remotes.for_world()
+    }
+
+    fn runs(&self, node: Node, slot: usize) -> bool {
+        let name = self.daemons()[slot].name;
+        name == CLIENT || (name == REMOTED) == remotes::is_remote(node)
     }
 
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
-        match DAEMONS[slot].name {
+        match self.daemons()[slot].name {
             "corosync" => self.ring.boot(0, boot),
             "pacemaker-based" => Box::new(Driven::new(Telling::new(self.based(boot)), None)),
-            "pacemaker-execd" => driven(Self::executor(boot)),
+            "pacemaker-execd" => driven(Executor::new(boot.now, Self::executor_config(boot))),
+            REMOTED => {
+                let config = remoted::Config::new(Self::executor_config(boot));
+                Box::new(Driven::new(Remoted::new(boot.now, config), None))
+            }
             "pacemaker-schedulerd" => {
                 let config = schedulerd::Config {
                     buffer: codec().buffer,
@@ -311,7 +350,7 @@ impl Stack for Whole {
     }
 
     fn coverage(&self, slot: usize) -> Coverage {
-        match DAEMONS[slot].name {
+        match self.daemons()[slot].name {
             CONTROLLER => Coverage::of::<Controller>(),
             _ => Coverage { states: Vec::new(), timers: Vec::new() },
         }
@@ -345,10 +384,14 @@ impl Stack for Whole {
     }
 
     fn first_files(&self, _: Node) -> Vec<(&'static str, &'static str, Vec<u8>)> {
-        vec![("pacemaker-based", "cib.xml", self.shape.first_cib(&self.resource).into_bytes())]
+        let cib = self.shape.first_cib(&self.resource, &self.remotes);
+        vec![("pacemaker-based", "cib.xml", cib.into_bytes())]
     }
 
     fn configuration(&self, node: Node, layout: &Layout, number: u32) -> Result<Vec<u8>, String> {
+        if remotes::is_remote(node) {
+            return Ok(remoted::encode_sbd_timeout(None));
+        }
         self.ring.configuration(node, layout, number)
     }
 }

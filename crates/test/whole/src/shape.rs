@@ -1,9 +1,12 @@
 //! What a cluster is like: what each node speaks, what is configured, and what must run
 //! when all is well.
 
+use observe::Node;
 use pcmk_types::FeatureSet;
 use sansio::Rng;
 use world::corosync::shape::Shape as Ring;
+
+use crate::Remotes;
 
 /// A cluster's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,13 +115,16 @@ impl Shape {
     }
 
     /// The CIB that all begin with, with `rsc` as the one resource.
-    pub(crate) fn first_cib(&self, rsc: &str) -> String {
+    pub(crate) fn first_cib(&self, rsc: &str, remotes: &Remotes) -> String {
         let option = |(name, value): &(String, String)| {
             format!("<nvpair id=\"o-{name}\" name=\"{name}\" value=\"{value}\"/>")
         };
         let options: String = self.options.iter().map(option).collect();
         let resources: String = self.parts.iter().map(|part| part.resources()).collect();
         let constraints: String = self.parts.iter().map(|part| part.constraints(rsc)).collect();
+        let (resources, constraints) =
+            (resources + &remotes.resources(), constraints + &remotes.constraints());
+        let remote_hosts: String = remotes.fenceable().map(|node| format!(" {node}")).collect();
         let (level, web) = (self.level, primitive(rsc, "Dummy", "", &monitor(rsc, 10, "")));
         format!(
             "<cib crm_feature_set=\"{level}\" validate-with=\"pacemaker-3.9\" epoch=\"1\" \
@@ -127,7 +133,7 @@ impl Shape {
              </crm_config><nodes/><resources>{web}\
              <primitive id=\"switch\" class=\"stonith\" type=\"fence_sim\">\
              <instance_attributes id=\"switch-of\"><nvpair id=\"switch-list\" \
-             name=\"pcmk_host_list\" value=\"n1 n2 n3 n4 n5\"/></instance_attributes>\
+             name=\"pcmk_host_list\" value=\"n1 n2 n3 n4 n5{remote_hosts}\"/></instance_attributes>\
              </primitive>{resources}</resources><constraints>{constraints}</constraints>\
              <rsc_defaults><meta_attributes id=\"forget\"><nvpair id=\"forget-after\" \
              name=\"failure-timeout\" value=\"20s\"/></meta_attributes></rsc_defaults>\
@@ -136,8 +142,8 @@ impl Shape {
     }
 
     /// What runs on exactly one node each when all is well, as observations name it.
-    pub(crate) fn at_rest(&self, rsc: &str, nodes: u32) -> Vec<String> {
-        let each = |name: &str| (1..=nodes).map(|node| format!("{name}:n{node}")).collect();
+    pub(crate) fn at_rest(&self, rsc: &str, nodes: &[Node]) -> Vec<String> {
+        let each = |name: &str| nodes.iter().map(|node| format!("{name}:{node}")).collect();
         let mut all = vec![rsc.to_string()];
         for part in &self.parts {
             all.extend::<Vec<String>>(match part {
@@ -161,14 +167,14 @@ pub(crate) fn is_cloned(rsc: &str) -> bool {
     matches!(rsc, "ping" | "db")
 }
 
-fn monitor(rsc: &str, seconds: u32, role: &str) -> String {
+pub(crate) fn monitor(rsc: &str, seconds: u32, role: &str) -> String {
     format!(
         "<op id=\"{rsc}-monitor-{seconds}\" name=\"monitor\" interval=\"{seconds}s\" \
          timeout=\"20s\"{role}/>"
     )
 }
 
-fn primitive(id: &str, kind: &str, meta: &str, operations: &str) -> String {
+pub(crate) fn primitive(id: &str, kind: &str, meta: &str, operations: &str) -> String {
     let meta = match meta {
         "" => String::new(),
         name => format!(

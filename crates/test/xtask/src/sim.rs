@@ -15,8 +15,9 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 
 /// Cargo, about to run the simulator; its arguments are to follow.
 fn command(workspace: &Workspace, args: &[String]) -> Command {
-    // Only the whole stack needs all daemons to be built.
-    let whole = args.windows(2).any(|pair| pair == ["--stack", "whole"]);
+    // Only these two stacks need all daemons to be built.
+    let whole =
+        args.windows(2).any(|pair| pair == ["--stack", "whole"] || pair == ["--stack", "remote"]);
     let (package, program) = if whole { ("whole", "whole-sim") } else { ("world", "sim") };
     // Mutants exist only in the dev profile, and a seed that failed in `cargo xtask test` must
     // be repeated with the same assertions. Campaigns are long enough to repay a release build.
@@ -41,6 +42,7 @@ mod tests {
     #[test]
     fn the_whole_stack_is_built_only_where_it_is_asked_for() {
         assert!(passes_to_cargo(&["--seeds", "3", "--stack", "whole"], "whole"));
+        assert!(passes_to_cargo(&["--stack", "remote"], "whole"));
         assert!(!passes_to_cargo(&["--stack", "corosync"], "whole"));
     }
 

@@ -7,6 +7,7 @@ mod hunts;
 mod late_fencing;
 mod menu;
 mod moments;
+mod remote;
 mod routine;
 
 use checkers::Settings;
@@ -22,6 +23,7 @@ use crate::{CONTROLLER, DAEMONS, Shape, Whole};
 
 pub use menu::DECIDES;
 use menu::SECOND;
+pub use remote::RemoteCluster;
 
 /// All that can be simulated.
 pub const SUBJECTS: Subjects = &[
@@ -30,6 +32,7 @@ pub const SUBJECTS: Subjects = &[
     campaign::SUBJECTS[2],
     campaign::SUBJECTS[3],
     &Cluster,
+    &RemoteCluster,
 ];
 
 /// Clusters of the whole resource manager.
@@ -56,6 +59,12 @@ fn size_and_rest(seed: u64, nodes: Option<u32>) -> (u32, Rng) {
 
 fn shape(plan: &Plan) -> Shape {
     Shape::draw(&mut size_and_rest(plan.seed, None).1, plan.nodes)
+}
+
+fn whole(plan: &Plan) -> Whole {
+    let shape = shape(plan);
+    let ring = Corosync { shape: shape.ring() };
+    Whole { ring, shape, resource: RSC.into(), ..Whole::default() }
 }
 
 fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut Maker, &Shape)) -> Plan {
@@ -100,9 +109,7 @@ impl Subject for Cluster {
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
-        let shape = shape(plan);
-        let ring = Corosync { shape: shape.ring() };
-        Box::new(Whole { ring, shape, resource: RSC.into(), ..Whole::default() })
+        Box::new(whole(plan))
     }
 
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
@@ -128,7 +135,7 @@ impl Subject for Cluster {
 
     fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
         dc::two_decide(seen, settings)
-            .or_else(|| routine::needless_fencing(plan, seen))
+            .or_else(|| routine::needless_fencing(plan, seen, routine::FORMED_NS))
             .or_else(|| disks::lost_member(plan, seen))
             .or_else(|| disks::exited_daemon(plan, settings))
     }
@@ -148,7 +155,7 @@ impl Subject for Cluster {
     }
 
     fn obstacle(&self, plan: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
-        let at_rest = || shape(plan).at_rest(RSC, plan.nodes);
+        let at_rest = || shape(plan).at_rest(RSC, &world.nodes());
         disunion(world, picture).or_else(|| homeless(picture, at_rest())).or_else(|| {
             let nodes = world.nodes();
             let copy = picture.state(nodes[0]);

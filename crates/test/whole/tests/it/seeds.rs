@@ -1,7 +1,7 @@
 //! Seeds with random faults; `WHOLE_SEEDS` for more. `cargo xtask sim --stack whole` runs
 //! the same ones, faster, and repeats one.
 
-use whole::campaign::Cluster;
+use whole::campaign::{Cluster, RemoteCluster};
 use world::campaign::{Extent, campaign, never_reached};
 
 /// From so many seeds on everything must have occurred.
@@ -89,4 +89,9 @@ fn the_dc_stops_waiting_for_a_fenced_node_that_seemed_to_be_back() {
         counters.merge(&summary.counters);
     }
     assert!(counters.timers.contains_key(&("pacemaker-controld", "fenced")));
+}
+
+#[test]
+fn faults_on_remote_nodes_do_no_harm() {
+    assert_eq!(campaign(&RemoteCluster, 1, Extent::Seeds(2), None, |_| {}).failed, []);
 }

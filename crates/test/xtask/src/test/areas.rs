@@ -25,6 +25,7 @@ const AREAS: &[(&str, &[&str])] = &[
         ],
     ),
     ("packaging", &["dist ", "full::", "guides::", "rustdoc"]),
+    ("remote", &["remote"]),
     ("scheduler", &["sched", "transition"]),
     ("supervisor", &["supervisor", "pacemakerd"]),
     ("tools", &["tools", "beside", "status ", "pcs", "console::", "days::", "live::", "monitor::"]),

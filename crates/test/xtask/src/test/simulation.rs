@@ -23,12 +23,14 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack cib --seeds 40", None),
     ("--stack fencer --seeds 1000", None),
     ("--stack whole --seeds 40", None),
+    ("--stack remote --seeds 10", None),
     ("--stack miniature --mutants", None),
     ("--stack fencer --mutants", None),
     ("--stack miniature --seeds 300", LONG),
     ("--stack corosync --seeds 200", LONG),
     ("--stack cib --seeds 200", LONG),
     ("--stack whole --seeds 300", LONG),
+    ("--stack remote --seeds 300", LONG),
     ("--stack whole --mutants", LONG),
 ];
 
