@@ -353,6 +353,11 @@ fn raise_descriptor_limit() {
     }
 }
 
+fn open_links(config: &mut Config) -> Result<net::Links, net::NotOpen> {
+    let links = std::mem::take(&mut config.links);
+    net::Links::open(links, config.network.take(), config.protection.take())
+}
+
 impl Process {
     /// In the order of what needs privileges: first the pid file, then what the
     /// kernel grants to root, then everything as the daemon's own user. No
@@ -413,9 +418,7 @@ impl Process {
         let observer = config.observations.as_deref();
         let observer = observer.map(|path| observer::Observer::start(path, Node(config.node)));
         let (inbox, answers) = mpsc::unbounded_channel();
-        let links = std::mem::take(&mut config.links);
-        let links = net::Links::open(links, config.network.take(), config.protection.take());
-        let links = links.map_err(|e| match e {
+        let links = open_links(config).map_err(|e| match e {
             net::NotOpen::System(error) => system(error),
             net::NotOpen::Refused(why) => (exits.network, why),
         })?;
