@@ -4,12 +4,15 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use super::stack::daemons_of;
 use super::{Hub, prepare};
 use crate::mix::Stack;
 use crate::spec::Kind;
 use crate::{agents, procs};
+
+const CIB_WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Hub {
     /// Whose program a daemon of a node has to be now.
@@ -30,6 +33,10 @@ impl Hub {
     /// Gives a node the programs of the other mix, or the first ones back.
     pub(super) fn exchange(&self, node: u32, upgraded: bool) -> Result<(), String> {
         let leader = self.leader(node)?;
+        // Upstream's CIB manager writes the CIB in a child process, which may outlive it.
+        procs::wait_until(CIB_WRITE_TIMEOUT, || {
+            !daemons_of(leader).keys().eq(["pacemaker-based"].iter())
+        });
         if let Some(name) = daemons_of(leader).keys().next() {
             return Err(format!("n{node}: {name} runs; stop the node's cluster software first"));
         }
