@@ -87,7 +87,15 @@ const DAEMONS: &[DaemonSpec] = &[
 /// The only daemon of a remote or guest node. It has the slot before the administrator's.
 const REMOTED_SPEC: DaemonSpec = DaemonSpec {
     name: REMOTED,
-    services: &[execd::SERVICE, "cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng", "crmd"],
+    services: &[
+        pcmk_proto::executor::SERVICE,
+        "cib_ro",
+        "cib_rw",
+        "cib_shm",
+        "attrd",
+        "stonith-ng",
+        "crmd",
+    ],
     datagrams: false,
 };
 
