@@ -95,3 +95,10 @@ fn the_dc_stops_waiting_for_a_fenced_node_that_seemed_to_be_back() {
 fn faults_on_remote_nodes_do_no_harm() {
     assert_eq!(campaign(&RemoteCluster, 1, Extent::Seeds(2), None, |_| {}).failed, []);
 }
+
+/// Fencing failed until the failure of the connection had expired, and the lost node counted as
+/// online again.
+#[test]
+fn a_lost_remote_node_stays_lost_after_its_failure_timeout() {
+    assert_eq!(campaign(&RemoteCluster, 11, Extent::Seeds(1), None, |_| {}).failed, []);
+}
