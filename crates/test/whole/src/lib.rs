@@ -87,7 +87,15 @@ const DAEMONS: &[DaemonSpec] = &[
 /// The only daemon of a remote or guest node. It has the slot before the administrator's.
 const REMOTED_SPEC: DaemonSpec = DaemonSpec {
     name: REMOTED,
-    services: &[execd::SERVICE, "cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng", "crmd"],
+    services: &[
+        pcmk_proto::executor::SERVICE,
+        "cib_ro",
+        "cib_rw",
+        "cib_shm",
+        "attrd",
+        "stonith-ng",
+        "crmd",
+    ],
     datagrams: false,
 };
 
@@ -363,7 +371,8 @@ impl Stack for Whole {
 
     fn coverage(&self, slot: usize) -> Coverage {
         match self.daemons()[slot].name {
-            CONTROLLER => Coverage::of::<Controller>(),
+            // Campaigns with remote nodes aim too few faults at the cluster nodes to reach it all.
+            CONTROLLER if self.remotes.is_empty() => Coverage::of::<Controller>(),
             _ => Coverage { states: Vec::new(), timers: Vec::new() },
         }
     }

@@ -148,7 +148,7 @@ impl Core for Remoted {
             Input::Listening(_) => self.listening(),
             Input::ListenFailed { why, .. } => self.listen_failed(&why),
             Input::Incoming { conn, address, .. } => self.peer_connected(now, conn, address),
-            Input::Accepted { conn, service, peer } if service != execd::SERVICE => {
+            Input::Accepted { conn, service, peer } if service != pcmk_proto::executor::SERVICE => {
                 self.open_session(conn, &service, peer);
             }
             accepted @ Input::Accepted { .. } => {

@@ -29,7 +29,7 @@ pub const DEFAULT_PORT: u16 = 3121;
 pub const LISTENER: ListenerId = ListenerId(1);
 
 /// The IPC services that are relayed to the cluster, each with the name that the controller is
-/// asked for. The executor's own service, [`execd::SERVICE`], is served locally.
+/// asked for. The executor's own service, [`pcmk_proto::executor::SERVICE`], is served locally.
 pub const PROXIED_SERVICES: [(&str, &str); 6] = [
     ("cib_ro", "cib_ro"),
     ("cib_rw", "cib_rw"),

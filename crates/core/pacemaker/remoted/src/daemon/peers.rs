@@ -35,7 +35,7 @@ impl Remoted {
         }
         self.log(Level::Notice, format!("Remote client connection accepted from {address}"));
         self.peers.insert(conn, Peer { address, backlog: None });
-        let service = execd::SERVICE.into();
+        let service = pcmk_proto::executor::SERVICE.into();
         self.delegate(now, Input::Accepted { conn, service, peer: Credentials::default() });
     }
 

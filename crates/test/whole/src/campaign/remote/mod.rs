@@ -99,10 +99,6 @@ impl Subject for RemoteCluster {
         FAULTS
     }
 
-    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
-        Cluster.unreachable()
-    }
-
     fn mutants(&self) -> Vec<&'static str> {
         Vec::new()
     }
