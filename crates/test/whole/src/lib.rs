@@ -371,7 +371,8 @@ impl Stack for Whole {
 
     fn coverage(&self, slot: usize) -> Coverage {
         match self.daemons()[slot].name {
-            CONTROLLER => Coverage::of::<Controller>(),
+            // Campaigns with remote nodes aim too few faults at the cluster nodes to reach it all.
+            CONTROLLER if self.remotes.is_empty() => Coverage::of::<Controller>(),
             _ => Coverage { states: Vec::new(), timers: Vec::new() },
         }
     }
