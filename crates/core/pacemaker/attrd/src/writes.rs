@@ -328,7 +328,9 @@ impl Attrs {
         if value.remote {
             return Some(value.host.clone());
         }
-        self.node_id_of(value).map(|node| node.to_string())
+        // Only the controller marks its updates as remote. Those of tools name just the node.
+        let remote = || self.cluster.peers().remote_named(&value.host)?.name.clone();
+        self.node_id_of(value).map(|node| node.to_string()).or_else(remote)
     }
 
     /// The cluster ID of a value's node. Updates that name the node do not carry it.

@@ -120,4 +120,6 @@ pub const MUTANTS: &[&str] = &[
     "REM-6/weaken",
     "REM-7/remove",
     "REM-7/weaken",
+    "REM-8/remove",
+    "REM-8/weaken",
 ];

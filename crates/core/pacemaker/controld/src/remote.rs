@@ -192,9 +192,7 @@ impl Remote<'_> {
     /// Handles `remote_state`. It also completes a migration whose source cannot reach the node.
     pub(crate) fn on_announcement(&mut self, message: NodeRef<'_>) {
         if let Some(name) = status::on_announcement(self.status.rt, self.status.nodes, message) {
-            self.drive(&name.to_ascii_lowercase(), |connection, now| {
-                connection.on_other_host(now);
-            });
+            self.drive(&name.to_ascii_lowercase(), Connection::on_announced_host);
         }
     }
 
@@ -202,10 +200,16 @@ impl Remote<'_> {
     pub(crate) fn on_maintenance(&mut self, message: NodeRef<'_>) {
         let list = data(message).and_then(|action| action.child("maintenance"));
         for entry in list.into_iter().flat_map(NodeRef::elements) {
-            let Some(key) = entry.xml_id().map(str::to_ascii_lowercase) else { continue };
+            let Some(name) = entry.xml_id() else { continue };
+            let key = name.to_ascii_lowercase();
             let is_on = entry.attr("node_in_maintenance").is_some_and(is_true);
-            if let Some(node) = self.state.by_key.get(&key).filter(|n| n.connection.is_active()) {
-                self.status.set_maintenance(&node.name, is_on);
+            // The scheduler announces only differences from the CIB, so the CIB must get the flag
+            // even while the node has no host.
+            let is_host = self.state.by_key.get(&key).is_some_and(|n| n.connection.is_active());
+            if is_host
+                || (self.status.fsm.is_dc() && status::is_valid_name(self.status.nodes, name))
+            {
+                self.status.set_maintenance(name, is_on);
             }
             if is_on {
                 self.state.in_maintenance.insert(key);
@@ -338,6 +342,7 @@ impl Remote<'_> {
                 }
                 Effect::NodeUp => status.node_up(name, &node.greeting),
                 Effect::NodeMoved => status.node_moved(name),
+                Effect::Reprobe => status.force_probes(name),
                 Effect::NodeDown => status.node_down(name),
                 Effect::Report(call, result) => {
                     if let Some(local) = executors.local() {
@@ -362,6 +367,6 @@ fn check_watchdog(status: &mut RemoteStatus<'_>, watchdog: &WatchdogCheck, node:
     if let Some(stream) = node.stream.as_mut().filter(|_| is_checked)
         && let Some(timeout) = watchdog.timeout_for(status.options, &node.name)
     {
-        stream.check_watchdog(status.rt, timeout);
+        stream.check_watchdog(status.rt, &timeout);
     }
 }

@@ -53,10 +53,14 @@ impl WatchdogCheck {
     }
 
     /// [REM-7] `stonith-watchdog-timeout`, if a remote node must be able to honor it.
-    pub(crate) fn timeout_for<'a>(&self, options: &'a Options, node: &str) -> Option<&'a str> {
+    pub(crate) fn timeout_for(&self, options: &Options, node: &str) -> Option<String> {
         let list = self.nodes.as_deref().filter(|_| !mutant::active("REM-7/remove"))?;
         let is_missed = list.trim().is_empty() && mutant::active("REM-7/weaken");
-        options.watchdog_timeout.as_deref().filter(|_| is_listed(list, node) && !is_missed)
+        let text =
+            options.watchdog_timeout.as_deref().filter(|_| is_listed(list, node) && !is_missed)?;
+        // The remote node would derive a negative value from its own sbd, not from the cluster's.
+        let derived = || format!("{}ms", stonith_watchdog_ms(text, self.sbd_timeout_ms));
+        Some(if text.trim_start().starts_with('-') { derived() } else { text.to_owned() })
     }
 
     pub(crate) fn is_waiting_for(&self, call: i32) -> bool {

@@ -146,6 +146,12 @@ impl LocalResources {
 
     /// Forgets all, so that the scheduler looks at each resource anew.
     pub(crate) fn reprobe(&mut self, now: Now, asker: &Asker) {
+        // The history of a lost remote node is the only reason to fence it before a recovery.
+        if self.node.is_remote && !self.is_ready() {
+            let text = format!("Not reprobing {}: the node is not connected here", self.node.name);
+            self.log(Level::Error, text);
+            return self.acknowledge_reprobe(asker);
+        }
         // Written later, they would outlast the history that they belong to.
         self.finish_late(now, |_| true);
         self.log(Level::Notice, "Forcing the status of all resources to be redetected".to_owned());
@@ -159,6 +165,10 @@ impl LocalResources {
             let xpath = format!("//node_state[@uname={name}]/lrm");
             self.request(CibCall::DeletePath { xpath, multiple: true }, None, false);
         }
+        self.acknowledge_reprobe(asker);
+    }
+
+    fn acknowledge_reprobe(&mut self, asker: &Asker) {
         if !asker.is_transition() && asker.system != "pengine" {
             self.out.push_back(Output::Tell(Answer {
                 host: asker.host.clone(),

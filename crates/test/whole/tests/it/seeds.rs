@@ -102,3 +102,9 @@ fn faults_on_remote_nodes_do_no_harm() {
 fn a_lost_remote_node_stays_lost_after_its_failure_timeout() {
     assert_eq!(campaign(&RemoteCluster, 11, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A connection migrated to a node that had rebooted unnoticed, and its resources counted as running.
+#[test]
+fn a_remote_node_that_reboots_before_a_migration_is_probed() {
+    assert_eq!(campaign(&RemoteCluster, 78, Extent::Seeds(1), None, |_| {}).failed, []);
+}

@@ -194,6 +194,8 @@ const COMMANDS: &[[Entry; 3]] = &[
     command!("/usr/sbin", "fence_watchdog", "--help", Source::File("agents/fence/fence_watchdog")),
     pacemaker_tool!("iso8601", "--help-all"),
     command!("/usr/sbin", "pacemaker-remoted", "--help", REMOTED),
+    // The name before Pacemaker 2.0, which bundles and container images still use.
+    command!("/usr/sbin", "pacemaker_remoted", "--help", REMOTED),
     command!("/usr/sbin", "pacemakerd", "--help-all", built("pacemakerd", "pacemakerd")),
     pacemaker_tool!("stonith_admin", "--help-all"),
     command!("/usr/sbin", "systole-replay", "--help", built("systole-replay", "systole-replay")),
@@ -259,8 +261,6 @@ const FILES: &[Entry] = &[
     folder("/usr/lib/tmpfiles.d"),
     file("/usr/lib/tmpfiles.d/pacemaker.conf", "systemd/pacemaker.tmpfiles"),
     folder("/usr/sbin"),
-    // The name before Pacemaker 2.0, which bundles and container images still use.
-    executable("/usr/sbin/pacemaker_remoted", REMOTED),
     folder("/usr/share"),
     folder("/usr/share/bash-completion"),
     folder("/usr/share/bash-completion/completions"),

@@ -64,3 +64,12 @@ fn any_other_start_erases_the_values() {
         assert_eq!((world.value(1, "cpu", 2), world.in_cib(0).len()), (None, 0), "{state}");
     }
 }
+
+#[test]
+fn an_update_for_a_known_remote_node_needs_no_flag() {
+    let mut world = World::new(2);
+    world.ask(1, r#"<x task="update" attr_name="a" attr_host="far" attr_is_remote="1"/>"#);
+    world.ask(2, r#"<x task="update" attr_name="color" attr_value="blue" attr_host="far"/>"#);
+    world.rest();
+    assert_eq!(world.in_cib(0)[&("color".to_owned(), "far".to_owned())], "blue");
+}

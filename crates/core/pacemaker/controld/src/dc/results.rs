@@ -12,7 +12,7 @@ use sansio::edge::Level;
 use sansio::mutant;
 use transition::Kind;
 
-use super::transition::{Abort, Transition, target};
+use super::transition::{Abort, Transition, is_connection, target};
 use crate::fsm::{Fsm, Signal, State};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
@@ -189,6 +189,7 @@ impl Results<'_> {
             return self.abort(abort.by(result.key));
         }
         let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
+        let connects = is_connection(action) && &*action.header.operation == "start";
         if result.rc != target_rc && !is_ignored {
             let synapse = walk.graph().synapses.iter().find(|synapse| {
                 synapse.actions.iter().any(|other| other.header.id == action.header.id)
@@ -198,6 +199,10 @@ impl Results<'_> {
             self.abort(Abort::restart("Event failed").by(result.key).below(priority));
         } else {
             self.transition.confirm(index, false);
+            // After the loss of its host, the node's state does not change, but it must be probed.
+            if connects {
+                self.abort(Abort::restart("Pacemaker Remote node integrated").by(result.key));
+            }
         }
         let label = label(self.transition.number().into(), id, result);
         let ActionResult { rc, call, .. } = *result;

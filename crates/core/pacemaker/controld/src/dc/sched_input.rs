@@ -3,7 +3,7 @@
 mod absent;
 pub(crate) mod corrections;
 pub(crate) mod expiry;
-mod holds;
+pub(crate) mod holds;
 pub(crate) mod migrations;
 mod status;
 

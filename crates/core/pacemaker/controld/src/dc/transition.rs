@@ -14,7 +14,7 @@ use sansio::edge::Level;
 use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
 
 use self::gate::Gate;
-pub(crate) use self::gate::{Limits, Order, is_no_wait, router, target};
+pub(crate) use self::gate::{Limits, Order, is_connection, is_no_wait, router, target};
 use super::sched_input::Holds;
 use crate::fsm::Fsm;
 use crate::message::data;

@@ -36,6 +36,8 @@ pub(super) enum Effect {
     /// The node stays up, and its connection has migrated here.
     NodeMoved,
     NodeDown,
+    /// What runs on the node is no longer known.
+    Reprobe,
     Report(i32, ConnectionResult),
     /// Record a stop that nobody has requested.
     ReportStop,
@@ -177,6 +179,15 @@ impl Connection {
             self.queue.push(Queued { due, has_succeeded: true, ..queued });
         }
         self.advance(now);
+    }
+
+    /// Another controller has announced that it hosts the node. If the node has not reported that
+    /// takeover itself, it may have rebooted or cancelled its monitors before the new connection.
+    pub(super) fn on_announced_host(&mut self, now: Mono) {
+        if self.takeover == Takeover::Expected {
+            self.effects.push_back(Effect::Reprobe);
+        }
+        self.on_other_host(now);
     }
 
     /// [REM-2] Another controller has connected to the node. Returns false if no migration

@@ -262,5 +262,6 @@ fn name_attribute_host(request: &mut Document, node: &str) {
     let is_update = matches!(root.attr("task"), Some("update" | "update-both" | "update-delay"));
     if root.attr("t") == Some("attrd") && is_update && root.attr("attr_host").is_none() {
         set_root(request, "attr_host", node);
+        set_root(request, "attr_is_remote", "1");
     }
 }

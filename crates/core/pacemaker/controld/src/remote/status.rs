@@ -36,13 +36,14 @@ impl RemoteStatus<'_> {
     /// own, so its history is erased and it is probed. An earlier fencing no longer counts.
     pub(super) fn node_up(&mut self, name: &str, greeting: &Greeting) {
         self.rt.log(Level::Info, format!("Announcing Pacemaker Remote node {name}"));
-        // Deleting an attribute that does not exist tells the attribute manager the node's kind.
-        self.attrd.set_on(self.rt, name, true, "probe_complete", None);
         if !self.has_outlived_host(name, greeting) {
             self.delete_attributes(name);
         }
+        // Deleting an attribute that does not exist tells the attribute manager the node's kind.
+        // This must follow the purge, which makes it forget the node.
+        self.attrd.set_on(self.rt, name, true, "probe_complete", None);
         if !mutant::active("REM-4/remove") {
-            self.delete_history(name, self.options.shutdown_lock);
+            self.force_probes(name);
         }
         if let Some(wanted) = &greeting.start_state {
             self.apply_start_state(name, wanted);
@@ -63,7 +64,7 @@ impl RemoteStatus<'_> {
     pub(super) fn node_down(&mut self, name: &str) {
         self.delete_attributes(name);
         if mutant::active("REM-6/remove") {
-            self.delete_history(name, false);
+            self.delete_history(name, "/lrm");
         }
         let mut state = self.announce(name, Presence::Lost);
         if mutant::active("REM-6/weaken") {
@@ -75,7 +76,7 @@ impl RemoteStatus<'_> {
     /// The resource that contains a guest node has stopped, and with it all that ran there.
     pub(crate) fn guest_fenced(&mut self, name: &str) {
         if is_valid_name(self.nodes, name) {
-            self.delete_history(name, false);
+            self.delete_history(name, "/lrm");
             self.node_down(name);
         }
     }
@@ -121,15 +122,14 @@ impl RemoteStatus<'_> {
         self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
     }
 
-    fn delete_history(&mut self, name: &str, keeps_locks: bool) {
-        let node = format!("//node_state[@id='{name}']");
-        let xpath = if keeps_locks {
-            format!(
-                "{node}//lrm_rsc_op|{node}//lrm_resource[not(@shutdown-lock) or @shutdown-lock=0]"
-            )
-        } else {
-            format!("{node}/lrm")
-        };
+    /// Deletes the history entries. The empty `<lrm_resource>` elements that remain keep their
+    /// shutdown locks, and show that the resources are not probed yet (REM-8).
+    pub(super) fn force_probes(&mut self, name: &str) {
+        self.delete_history(name, "//lrm_rsc_op");
+    }
+
+    fn delete_history(&mut self, name: &str, path: &str) {
+        let xpath = format!("//node_state[@id='{name}']{path}");
         let description = format!("Deletion of resource history of {name}");
         self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
     }
@@ -210,6 +210,8 @@ pub(crate) fn remote_nodes_in(cib: NodeRef<'_>) -> Vec<RemoteNode> {
     let members: Vec<&str> = members.filter_map(|node| node.attr("uname")).collect();
     let all = with_state.chain(configured.map(|name| (name, None)));
     all.filter(|(name, _)| !members.iter().any(|member| member.eq_ignore_ascii_case(name)))
+        // A numeric name would be mistaken for the ID of a cluster node.
+        .filter(|(name, _)| name.parse::<u32>().is_err())
         .map(|(name, state)| RemoteNode { name: name.to_owned(), state })
         .collect()
 }

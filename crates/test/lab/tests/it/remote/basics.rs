@@ -75,7 +75,8 @@ pub(super) fn graceful_stop(pair: Pair) {
 
     lab.order(&["boot", "3"]);
     lab.order(&["start", "3"]);
-    lab.ok(1, "crm_resource --cleanup --resource n3");
+    // A clean shutdown leaves no failure for `--cleanup`, which would then do nothing.
+    lab.ok(1, "crm_resource --refresh --resource n3");
     lab.wait_until_on(1, "service", "n3");
     let mut history = lab.history().split_off(3);
     // Failed attempts to reconnect get a node fenced again, unless it shut down cleanly.

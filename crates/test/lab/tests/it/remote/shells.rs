@@ -29,6 +29,8 @@ pub(super) fn pcs(pair: Pair) {
     if pair.remoted == Stack::Reference {
         lab.ok(1, "pcs resource disable n3 --wait=60");
     }
+    // pcs would delete this constraint after it has stopped the daemon, and so cause a reconnect.
+    lab.ok(1, "pcs constraint delete service-home");
     lab.ok(1, "pcs cluster node remove-remote n3");
     assert_eq!([unit("is-active"), unit("is-enabled")], ["inactive", "disabled"]);
     lab.ok(REMOTE, "test ! -e /etc/pacemaker/authkey");

@@ -10,7 +10,8 @@ use super::rules::notice;
 
 /// The tests that find the mutants.
 #[cfg(debug_assertions)]
-pub(super) const RULES: [fn(); 8] = [
+pub(super) const RULES: [fn(); 9] = [
+    crate::dc::sched_input::holds::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
     an_action_for_an_unconnected_node_fails_and_does_not_run_here,
     an_unexpected_client_ends_the_connection,
     after_a_takeover_nothing_runs_on_the_node_from_here,
@@ -22,6 +23,7 @@ pub(super) const RULES: [fn(); 8] = [
 ];
 
 const HISTORY: &str = "//node_state[@id='far']/lrm";
+const ENTRIES: &str = "//node_state[@id='far']//lrm_rsc_op";
 const ATTRIBUTES: &str = "//node_state[@id='far']/transient_attributes";
 const MONITOR_FAILED: [&str; 2] = ["id=\"far_last_failure_0\"", "far_monitor_10000"];
 
@@ -110,7 +112,7 @@ fn a_start_erases_the_history_and_a_stop_keeps_it() {
     let position = |kit: &Kit, word: &str| {
         kit.asked.iter().rposition(|(to, text)| to == "cib_shm" && text.contains(word)).expect(word)
     };
-    for earlier in [HISTORY, ATTRIBUTES, "node_fenced=\"0\"", "nodes-far-standby"] {
+    for earlier in [ENTRIES, ATTRIBUTES, "node_fenced=\"0\"", "nodes-far-standby"] {
         assert!(position(&kit, earlier) < position(&kit, "far_start_0"), "{earlier}");
     }
     assert_eq!(results(&kit, "far_start_0", 0, 0), 1);
@@ -262,6 +264,28 @@ fn after_a_takeover_nothing_runs_on_the_node_from_here() {
         assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.conn("remote")), (1, None));
         assert_eq!(kit.count("peer", &["remote_state"]) + kit.count("attrd", &["far"]), 0);
     }
+}
+
+#[test]
+fn a_takeover_that_the_node_has_not_reported_forces_probes() {
+    for is_reported in [true, false] {
+        let mut kit = monitored();
+        on_connection(&mut kit, "migrate_to", "");
+        if is_reported {
+            notify(&mut kit, "lrmd_rsc_new_client", "");
+        }
+        announce(&mut kit, true);
+        assert_eq!(kit.count("cib_shm", &[ENTRIES]), usize::from(!is_reported));
+    }
+}
+
+#[test]
+fn nothing_starts_while_a_connection_is_probed() {
+    let mut kit = Kit::decides();
+    let probe = super::kit::action(1, "monitor", "id=\"far\"", 2, "");
+    let probe = probe.replace("heartbeat", "pacemaker").replace("Dummy", "remote");
+    kit.plan(&super::kit::plan(50, &(probe + &super::kit::start(2, 2, ""))));
+    assert!(kit.is_under_way(1) && !kit.is_under_way(2));
 }
 
 #[test]

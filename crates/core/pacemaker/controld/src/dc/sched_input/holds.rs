@@ -1,13 +1,14 @@
-//! Actions that must wait while a member has no controller that has joined the DC.
+//! Actions that must wait while a member has no controller that has joined the DC, or while a
+//! remote node is not probed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::NodeRef;
 use sansio::mutant;
 
 use super::status::{
-    cluster_node_states, entry, has_controller, is_failed_probe, is_member, resources_of,
-    runs_on_a_member, states,
+    cluster_node_states, entry, has_controller, is_failed_probe, is_member, is_remote,
+    resources_of, runs_on, runs_on_a_member, states,
 };
 
 /// [CTRL-37] [CTRL-54] The promotions and starts that a transition must not initiate.
@@ -22,11 +23,13 @@ pub(crate) struct Holds {
     nodes: Vec<String>,
     /// Resources that seem active only because a probe failed, while a member is unknown.
     doubtful: BTreeSet<String>,
+    /// Resources and clones that may run on a disconnected remote node, with its name.
+    unprobed: BTreeMap<String, String>,
 }
 
 impl Holds {
     pub(super) fn read(cib: NodeRef<'_>) -> Self {
-        let mut found = Self::default();
+        let mut found = Self { unprobed: unprobed_on_remotes(cib), ..Self::default() };
         for state in cluster_node_states(cib).filter(|state| is_unattended(*state)) {
             let expected = state.attr("expected");
             // An expected node that lost its controller is fenced, and the graph waits for that.
@@ -52,12 +55,23 @@ impl Holds {
         self.doubtful.contains(resource)
     }
 
+    /// Whether this resource or clone must wait for a probe on a remote node.
+    pub(crate) fn awaits_remote_probe(&self, name: &str) -> bool {
+        self.unprobed.contains_key(name)
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
-        !self.has_unknown_member && self.promoted.is_empty()
+        !self.has_unknown_member && self.promoted.is_empty() && self.unprobed.is_empty()
     }
 
     /// The warning for a transition that could not complete because of these holds.
     pub(crate) fn advice(&self) -> Option<String> {
+        if let Some((resource, node)) = self.unprobed.first_key_value() {
+            return Some(format!(
+                "Resources such as {resource} wait for a probe on the remote node {node}, where \
+                 they may be running. Start its connection, or fence the node"
+            ));
+        }
         let nodes = self.nodes.join(", ");
         let held = if self.doubtful.is_empty() { "Promotions" } else { "Starts and promotions" };
         let text = format!(
@@ -88,6 +102,25 @@ fn only_failed_probes(cib: NodeRef<'_>) -> BTreeSet<String> {
     names.map(str::to_owned).collect()
 }
 
+/// [REM-8] The resources without history entries on a remote node that has lost its host. The
+/// scheduler takes such a node for offline and empty, and neither probes nor fences it.
+fn unprobed_on_remotes(cib: NodeRef<'_>) -> BTreeMap<String, String> {
+    let is_host = |state: &NodeRef<'_>| {
+        is_member(*state) && (has_controller(*state) || mutant::active("REM-8/weaken"))
+    };
+    let mut found = BTreeMap::new();
+    for state in states(cib).filter(|state| is_remote(*state) && is_member(*state)) {
+        let node = state.xml_id().unwrap_or_default();
+        let mut empty = resources_of(state).filter(|r| r.elements().next().is_none()).peekable();
+        let is_hosted = || runs_on(cluster_node_states(cib).filter(is_host), node);
+        if empty.peek().is_some() && !is_hosted() && !mutant::active("REM-8/remove") {
+            let names = empty.filter_map(|resource| resource.xml_id()?.split(':').next());
+            found.extend(names.map(|name| (name.to_owned(), node.to_owned())));
+        }
+    }
+    found
+}
+
 /// Whether a member has no controller, or one that has not joined.
 fn is_unattended(state: NodeRef<'_>) -> bool {
     is_member(state) && (!has_controller(state) || state.attr("join") == Some("down"))
@@ -101,4 +134,35 @@ fn is_promoted(resource: NodeRef<'_>) -> bool {
         (Some("demote"), rc) => rc != Some("0"),
         _ => false,
     })
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    #[test]
+    pub(crate) fn an_unprobed_resource_waits_while_its_remote_node_has_no_host() {
+        let entry = "<lrm_rsc_op operation='start' interval='0' rc-code='0' call-id='3'/>";
+        let history = |id: &str, entries: &str| {
+            format!(
+                "<lrm><lrm_resources><lrm_resource id='{id}'>{entries}</lrm_resource></lrm_resources></lrm>"
+            )
+        };
+        for (host, remote, entries, waits) in [
+            ("in_ccm='5' crmd='5'", "5", "", false),
+            ("in_ccm='0' crmd='0'", "5", "", true),
+            ("in_ccm='5' crmd='0'", "5", "", true),
+            ("in_ccm='0' crmd='0'", "5", entry, false),
+            ("in_ccm='0' crmd='0'", "0", "", false),
+        ] {
+            let cib = format!(
+                "<cib><status><node_state id='2' {host}>{}</node_state><node_state id='far' \
+                 remote_node='true' in_ccm='{remote}'>{}</node_state></status></cib>",
+                history("far", entry),
+                history("db:1", entries),
+            );
+            let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
+            assert_eq!(Holds::read(cib.root()).awaits_remote_probe("db"), waits, "{host} {remote}");
+        }
+    }
 }

@@ -14,7 +14,7 @@ pub(super) fn cluster_node_states(cib: NodeRef<'_>) -> impl Iterator<Item = Node
     states(cib).filter(|state| state.is("node_state") && !is_remote(*state))
 }
 
-fn is_remote(state: NodeRef<'_>) -> bool {
+pub(super) fn is_remote(state: NodeRef<'_>) -> bool {
     state.attr("remote_node").is_some_and(is_true)
 }
 
@@ -70,7 +70,12 @@ pub(super) fn is_failed_probe(entry: NodeRef<'_>) -> bool {
 
 /// Whether a resource's latest action on some member has left it running.
 pub(super) fn runs_on_a_member(cib: NodeRef<'_>, name: &str) -> bool {
-    let known = states(cib).filter(|state| is_member(*state)).flat_map(resources_of);
+    runs_on(states(cib).filter(|state| is_member(*state)), name)
+}
+
+/// Whether a resource's latest action on one of these nodes has left it running.
+pub(super) fn runs_on<'a>(states: impl Iterator<Item = NodeRef<'a>>, name: &str) -> bool {
+    let known = states.flat_map(resources_of);
     // An entry without a call ID is pending or lost, and counts as the latest.
     let call = |entry: &NodeRef<'_>| {
         entry.attr("call-id").and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)

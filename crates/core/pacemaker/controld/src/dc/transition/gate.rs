@@ -43,6 +43,8 @@ pub(super) struct Gate<'a> {
     probed_resources: BTreeSet<String>,
     /// The nodes with a probe that is pending or ready, in lower case.
     probed_nodes: BTreeSet<String>,
+    /// A probe of a remote connection is pending or ready.
+    probes_connection: bool,
     orders: Vec<Order>,
 }
 
@@ -63,7 +65,16 @@ impl<'a> Gate<'a> {
             outstanding.filter_map(|(probe, _)| probe.resource.as_ref()).map(clone_name).collect();
         let ready = walk.probes().filter(|(_, waits)| !waits);
         let probed_nodes = ready.map(|(probe, _)| router(probe).to_lowercase()).collect();
-        Self { limits, holds, jobs, probed_resources, probed_nodes, orders: Vec::new() }
+        let probes_connection = walk.probes().any(|(probe, waits)| !waits && is_connection(probe));
+        Self {
+            limits,
+            holds,
+            jobs,
+            probed_resources,
+            probed_nodes,
+            probes_connection,
+            orders: Vec::new(),
+        }
     }
 
     pub(super) fn into_orders(self) -> Vec<Order> {
@@ -84,6 +95,14 @@ impl<'a> Gate<'a> {
     fn may_start(&self, action: &Action) -> bool {
         let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "start");
         resource.is_none_or(|resource| !self.holds.holds_start_of(&resource.id))
+    }
+
+    /// [REM-8] The graph does not wait for a remote node that seems offline and empty.
+    fn awaits_remote_node(&self, action: &Action) -> bool {
+        let activates = matches!(&*action.header.operation, "start" | "promote");
+        action.resource.as_ref().filter(|_| activates).is_some_and(|resource| {
+            self.probes_connection || self.holds.awaits_remote_probe(&clone_name(resource))
+        })
     }
 
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
@@ -107,6 +126,7 @@ impl Executor for Gate<'_> {
         may_promote
             && may_shut_down
             && self.may_start(action)
+            && !self.awaits_remote_node(action)
             && self.jobs.allow(action, limit, graph.settings.migration_limit())
     }
 
@@ -166,4 +186,12 @@ pub(crate) fn router(action: &Action) -> &str {
 
 pub(crate) fn is_no_wait(action: &Action) -> bool {
     action.meta("op_no_wait").is_some_and(is_true)
+}
+
+/// Whether an action concerns the connection to a remote node.
+pub(crate) fn is_connection(action: &Action) -> bool {
+    action.resource.as_ref().is_some_and(|resource| {
+        resource.agent.as_deref() == Some("remote")
+            && resource.provider.as_deref() == Some("pacemaker")
+    })
 }
