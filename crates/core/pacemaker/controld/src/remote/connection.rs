@@ -160,7 +160,7 @@ impl Connection {
     /// The stream could not be opened, or has become unusable.
     pub(super) fn on_lost(&mut self, now: Mono, loss: Loss, why: &str) {
         if self.is_connected {
-            self.lose(now, loss, why);
+            self.lose(loss, why);
         } else if loss != Loss::Fenced
             && let Some(running) = self.take_waiting(Wait::Registration)
         {
@@ -219,8 +219,7 @@ impl Connection {
                 Wait::Poke if mutant::active("REM-3/weaken") => self.succeed(call),
                 Wait::Poke => {
                     self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Timeout, Some(SILENT));
-                    self.lose(now, Loss::Dropped, SILENT);
-                    self.repeat_failed(now, running.queued.action);
+                    self.lose(Loss::Dropped, SILENT);
                 }
             }
         }
@@ -260,7 +259,6 @@ impl Connection {
             "monitor" => {
                 let why = Some("Remote connection inactive");
                 self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, why);
-                self.repeat_failed(now, queued.action);
             }
             "stop" if self.takeover == Takeover::Expected => {
                 let deadline = now + timeout / 2;
@@ -309,7 +307,7 @@ impl Connection {
 
     /// [REM-3] The monitors fail at once. The node's resources are not monitored any more, and
     /// only a failure makes the scheduler reconnect or fence.
-    fn lose(&mut self, now: Mono, loss: Loss, why: &str) {
+    fn lose(&mut self, loss: Loss, why: &str) {
         let is_stop = loss == Loss::Unmanaged && self.takeover == Takeover::None;
         // The DC erases the history of a fenced node, and a later entry would have it fenced again.
         let is_fenced = loss == Loss::Fenced;
@@ -317,27 +315,17 @@ impl Connection {
         let poking = self.take_waiting(Wait::Poke).map(|running| running.queued);
         let recurring = self.queue.extract_if(.., |queued| !queued.action.interval.is_zero());
         let monitors: Vec<Queued> = poking.into_iter().chain(recurring).collect();
-        for Queued { action, .. } in monitors {
-            let ConnectionAction { call, interval, .. } = action;
+        for ConnectionAction { call, interval, .. } in monitors.into_iter().map(|m| m.action) {
             if is_stop && interval.is_zero() {
                 self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, None);
             } else if is_stop {
                 self.report(call, ocf::OK, ExecStatus::Cancelled, None);
             } else if !mutant::active("REM-3/remove") {
                 self.report(call, ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
-                self.repeat_failed(now, action);
             }
         }
         if is_stop {
             self.effects.extend([Effect::NodeDown, Effect::ReportStop]);
-        }
-    }
-
-    /// A recurring monitor fails again at each interval until it is cancelled. A single failure
-    /// could expire while fencing is delayed, and the lost node would count as online again.
-    fn repeat_failed(&mut self, now: Mono, action: ConnectionAction) {
-        if !action.interval.is_zero() && self.takeover == Takeover::None {
-            self.queue.push(Queued { due: now + action.interval, action, has_succeeded: false });
         }
     }
 

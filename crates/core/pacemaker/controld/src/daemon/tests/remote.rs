@@ -192,20 +192,6 @@ fn a_lost_or_frozen_node_fails_the_monitor() {
 }
 
 #[test]
-fn the_monitor_of_a_lost_connection_fails_again_until_the_stop() {
-    let faults: [fn(&mut Kit); 2] = [|kit| kit.loses("remote"), |kit| kit.pass(31)];
-    for fault in faults {
-        let mut kit = monitored();
-        fault(&mut kit);
-        kit.pass(21);
-        assert_eq!(kit.count("cib_shm", &MONITOR_FAILED), 3);
-        on_connection(&mut kit, "stop", "");
-        kit.pass(21);
-        assert_eq!(kit.count("cib_shm", &MONITOR_FAILED), 3);
-    }
-}
-
-#[test]
 fn a_healthy_monitor_reports_once_and_survives_a_migration_attempt() {
     let mut kit = monitored();
     on_connection(&mut kit, "migrate_to", "");

@@ -64,7 +64,13 @@ fn is_failed_action(entry: NodeRef<'_>) -> bool {
 fn leaves_doubt(entry: NodeRef<'_>) -> bool {
     let is = |name: &str, value: &str| entry.attr(name) == Some(value);
     let cannot_run = entry.attr("rc-code").is_some_and(|rc| matches!(rc.parse(), Ok(2..=7)));
+    // [REM-3] The monitor of a lost connection fails only once. If that failure expired before the
+    // stop, the remote node would count as online for ever.
+    let is_connection = entry.parent().is_some_and(|resource| {
+        resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
+    });
     match entry.attr("operation") {
+        Some("monitor") if is_connection && !is("interval", "0") => true,
         Some("monitor") => is("interval", "0") && !cannot_run,
         _ => true,
     }
@@ -143,6 +149,23 @@ pub(crate) mod tests {
             assert_eq!(postponed(&[probe.clone(), migration(1)]), [id.as_str()]);
             assert_eq!(postponed(&[probe, migration(0)]), [""; 0]);
             assert_eq!(postponed(&[entry("last_0", "stop", 6, 0, 2), migration(1)]), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn the_loss_of_a_remote_connection_does_not_expire_before_its_stop() {
+        let failure =
+            entry("last_failure_0", "monitor", 5, 1, 1).replace("interval='0'", "interval='9'");
+        for (agent, later, count) in [
+            ("remote", entry("last_0", "start", 4, 0, 1), 1),
+            ("remote", entry("last_0", "stop", 6, 0, 2), 0),
+            ("Dummy", entry("last_0", "start", 4, 0, 1), 0),
+        ] {
+            let text = format!(
+                "<lrm_resource provider='pacemaker' type='{agent}'>{failure}{later}</lrm_resource>"
+            );
+            let resource = Document::parse(text.as_bytes()).expect("XML");
+            assert_eq!(open_failures(resource.root()).len(), count, "{agent} {later}");
         }
     }
 
