@@ -153,10 +153,12 @@ impl RemoteLab {
         self.wait(observer, &format!("crm_mon --output-as=xml | grep '{pattern}'"));
     }
 
-    /// Waits until a resource is active on exactly this node.
+    /// Waits until a resource has started on exactly this node. A pending start does not count.
     #[track_caller]
     pub(super) fn wait_until_on(&self, observer: u32, resource: &str, name: &str) {
-        self.wait(observer, &format!("test \"$(crm_resource -QW -r {resource})\" = {name}"));
+        let started = format!("@id='{resource}' and @role='Started' and @nodes_running_on=1");
+        let xpath = format!("//resources//resource[{started}]/node[@name='{name}']");
+        self.wait(observer, &format!("crm_mon --output-as=xml | xmllint --xpath \"{xpath}\" -"));
     }
 
     /// Waits until the cluster has no action left to execute.

@@ -20,6 +20,28 @@ pub(super) fn postpone(input: &mut Document, now_s: i64) {
     for entry in entries.collect::<Vec<_>>() {
         set(input, entry, "last-rc-change", &now_s.to_string());
     }
+    for pair in resources(input).flat_map(connection_failure_times).collect::<Vec<_>>() {
+        set(input, pair, "value", &now_s.to_string());
+    }
+}
+
+/// [REM-3] The `last-failure` attributes of a connection that is lost and not yet stopped. When
+/// they expire, the scheduler clears the fail count and with it the only entry of the failure.
+fn connection_failure_times(resource: NodeRef<'_>) -> Vec<NodeId> {
+    if !is_connection(resource) || open_failures(resource).is_empty() {
+        return Vec::new();
+    }
+    let prefix = format!("last-failure-{}#monitor_", resource.xml_id().unwrap_or_default());
+    let state = resource.ancestors().find(|node| node.is("node_state"));
+    let attributes = state.and_then(|state| state.child("transient_attributes"));
+    let pairs = attributes.into_iter().flat_map(NodeRef::descendants);
+    let times =
+        pairs.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with(&prefix)));
+    times.map(NodeRef::id).collect()
+}
+
+fn is_connection(resource: NodeRef<'_>) -> bool {
+    resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
 }
 
 /// [CTRL-52] A pending action has not failed, but the scheduler expires it like a failure. It is
@@ -66,9 +88,7 @@ fn leaves_doubt(entry: NodeRef<'_>) -> bool {
     let cannot_run = entry.attr("rc-code").is_some_and(|rc| matches!(rc.parse(), Ok(2..=7)));
     // [REM-3] The monitor of a lost connection fails only once. If that failure expired before the
     // stop, the remote node would count as online for ever.
-    let is_connection = entry.parent().is_some_and(|resource| {
-        resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
-    });
+    let is_connection = entry.parent().is_some_and(is_connection);
     match entry.attr("operation") {
         Some("monitor") if is_connection && !is("interval", "0") => true,
         Some("monitor") => is("interval", "0") && !cannot_run,
