@@ -65,7 +65,7 @@ impl Remotes {
 
     /// The connections, the containers, and one resource for each node.
     pub(crate) fn resources(&self) -> String {
-        let connections = self.connections.iter().map(Connection::to_xml);
+        let connections = self.connections.iter().copied().map(Connection::to_xml);
         let containers = self.guests.iter().filter_map(|guest| container_xml(*guest));
         let services = self.nodes().into_iter().map(service);
         let services = services.map(|id| primitive(&id, "Dummy", "", &monitor(&id, 10, "")));
@@ -108,7 +108,7 @@ fn container_xml(guest: Node) -> Option<String> {
 }
 
 impl Connection {
-    fn to_xml(&self) -> String {
+    fn to_xml(self) -> String {
         let Self { node, monitor_interval, monitor_timeout, reconnect_interval } = self;
         let reconnect = reconnect_interval.map_or(String::new(), |seconds| {
             format!(

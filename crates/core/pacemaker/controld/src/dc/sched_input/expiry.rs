@@ -8,8 +8,8 @@ use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::{key_of_magic, parse_transition_key};
 use sansio::mutant;
 
-use super::status::resources;
-use crate::xml::set;
+use super::status::{self, resources};
+use crate::xml::{number, set};
 
 /// Gives the current time to the entries of the scheduler's input that must not expire yet.
 pub(super) fn postpone(input: &mut Document, now_s: i64) {
@@ -20,24 +20,37 @@ pub(super) fn postpone(input: &mut Document, now_s: i64) {
     for entry in entries.collect::<Vec<_>>() {
         set(input, entry, "last-rc-change", &now_s.to_string());
     }
-    for pair in resources(input).flat_map(connection_failure_times).collect::<Vec<_>>() {
-        set(input, pair, "value", &now_s.to_string());
+    let losses = resources(input).filter_map(|resource| connection_loss(resource, now_s));
+    for (failure, pairs, time_s) in losses.collect::<Vec<_>>() {
+        set(input, failure, "last-rc-change", &time_s.to_string());
+        for pair in pairs {
+            set(input, pair, "value", &time_s.to_string());
+        }
     }
 }
 
-/// [REM-3] The `last-failure` attributes of a connection that is lost and not yet stopped. When
-/// they expire, the scheduler clears the fail count and with it the only entry of the failure.
-fn connection_failure_times(resource: NodeRef<'_>) -> Vec<NodeId> {
-    if !is_connection(resource) || open_failures(resource).is_empty() {
-        return Vec::new();
+/// [REM-3] The failed monitor of a connection that is not stopped yet, its `last-failure`
+/// attributes, and the time to give them. The monitor fails only once. If the entry or the fail
+/// count expired, the lost node would count as online for ever.
+fn connection_loss(resource: NodeRef<'_>, now_s: i64) -> Option<(NodeId, Vec<NodeId>, i64)> {
+    if !is_connection(resource) {
+        return None;
     }
-    let prefix = format!("last-failure-{}#monitor_", resource.xml_id().unwrap_or_default());
-    let state = resource.ancestors().find(|node| node.is("node_state"));
-    let attributes = state.and_then(|state| state.child("transient_attributes"));
-    let pairs = attributes.into_iter().flat_map(NodeRef::descendants);
+    let failure = status::entry(resource, "_last_failure_0")?;
+    let others = || resource.elements().filter(|entry| entry.id() != failure.id());
+    let is_followed = others().any(|entry| is_later(entry, failure));
+    if failure.attr("interval") == Some("0") || is_followed {
+        return None;
+    }
+    // The monitor's success has the same call ID, so only a later time makes the failure count.
+    let latest = others().filter_map(|entry| number::<i64>(entry, "last-rc-change")).max();
+    let time_s = latest.map_or(now_s, |latest| now_s.max(latest.saturating_add(1)));
+    let prefix = format!("last-failure-{}#monitor_", resource.xml_id()?);
+    let state = resource.ancestors().find(|node| node.is("node_state"))?;
+    let pairs = state.child("transient_attributes").into_iter().flat_map(NodeRef::descendants);
     let times =
         pairs.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with(&prefix)));
-    times.map(NodeRef::id).collect()
+    Some((failure.id(), times.map(NodeRef::id).collect(), time_s))
 }
 
 fn is_connection(resource: NodeRef<'_>) -> bool {
@@ -86,11 +99,7 @@ fn is_failed_action(entry: NodeRef<'_>) -> bool {
 fn leaves_doubt(entry: NodeRef<'_>) -> bool {
     let is = |name: &str, value: &str| entry.attr(name) == Some(value);
     let cannot_run = entry.attr("rc-code").is_some_and(|rc| matches!(rc.parse(), Ok(2..=7)));
-    // [REM-3] The monitor of a lost connection fails only once. If that failure expired before the
-    // stop, the remote node would count as online for ever.
-    let is_connection = entry.parent().is_some_and(is_connection);
     match entry.attr("operation") {
-        Some("monitor") if is_connection && !is("interval", "0") => true,
         Some("monitor") => is("interval", "0") && !cannot_run,
         _ => true,
     }
@@ -176,17 +185,22 @@ pub(crate) mod tests {
     fn the_loss_of_a_remote_connection_does_not_expire_before_its_stop() {
         let failure =
             entry("last_failure_0", "monitor", 5, 1, 1).replace("interval='0'", "interval='9'");
-        for (agent, later, count) in [
-            ("remote", entry("last_0", "start", 4, 0, 1), 1),
-            ("remote", entry("last_0", "stop", 6, 0, 2), 0),
-            ("Dummy", entry("last_0", "start", 4, 0, 1), 0),
-        ] {
+        let success = entry("monitor_9", "monitor", 5, 0, 1);
+        let loss = |agent: &str, last: String, now_s| {
             let text = format!(
-                "<lrm_resource provider='pacemaker' type='{agent}'>{failure}{later}</lrm_resource>"
+                "<node_state><transient_attributes><nvpair name='last-failure-web#monitor_9'/>\
+                 </transient_attributes><lrm_resource id='web' provider='pacemaker' \
+                 type='{agent}'>{last}{success}{failure}</lrm_resource></node_state>"
             );
-            let resource = Document::parse(text.as_bytes()).expect("XML");
-            assert_eq!(open_failures(resource.root()).len(), count, "{agent} {later}");
-        }
+            let state = Document::parse(text.as_bytes()).expect("XML");
+            let resource = state.root().child("lrm_resource").expect("a resource");
+            connection_loss(resource, now_s).map(|(_, pairs, time_s)| (pairs.len(), time_s))
+        };
+        let start = || entry("last_0", "start", 4, 0, 1);
+        assert_eq!(loss("remote", start(), 99), Some((1, 99)));
+        assert_eq!(loss("remote", start(), 70), Some((1, 78)), "the host's clock is ahead");
+        assert_eq!(loss("remote", entry("last_0", "stop", 6, 0, 2), 99), None);
+        assert_eq!(loss("Dummy", start(), 99), None);
     }
 
     #[test]
