@@ -133,6 +133,23 @@ impl Executors {
         self.remote_or_new(rt, name).attach(remote_node(name));
     }
 
+    /// [REM-14] Writes the results on connected remote nodes again. A join may have replaced the
+    /// CIB with one that lacks them, and a join confirmation has only the local node's history.
+    pub(crate) fn rewrite_remote_histories(&mut self, rt: &mut Runtime, cib: &mut CibLink) {
+        for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
+            let history = resources.history().0;
+            let Some(name) = history.root().xml_id() else { continue };
+            let mut state = crate::xml::element(
+                "node_state",
+                &[("id", name), ("uname", name), ("remote_node", "true")],
+            );
+            let root = state.root().id();
+            let _ = state.insert_copy(root, None, history.root());
+            let description = format!("Update of the resource history of {name}");
+            cib.update(rt, CibRequest::modify("status", &state), description);
+        }
+    }
+
     /// Cancels all recurring actions and returns what is left, if the local executor is connected.
     pub(crate) fn wind_down(&mut self, rt: &Runtime) -> Option<Rest> {
         let local = self.local.as_mut().filter(|executor| executor.ipc.is_ready())?;

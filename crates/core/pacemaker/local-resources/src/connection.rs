@@ -87,7 +87,10 @@ impl LocalResources {
         let Some(active) = self.active.get(&(rsc.to_owned(), call)) else { return };
         let mut op = active.op.clone();
         (op.exit, op.status, op.reason) = (result.exit, Some(result.status), result.reason);
-        op.changed_s = seconds(now);
+        // A monitor's failure has the call ID of its success, so the scheduler orders them by time.
+        let recurring = self.history.get(rsc).into_iter().flat_map(|record| &record.recurring);
+        let earlier = recurring.filter(|known| known.call == call).map(|known| known.changed_s + 1);
+        op.changed_s = earlier.fold(seconds(now), i64::max);
         self.ended(now, op, None, None);
     }
 

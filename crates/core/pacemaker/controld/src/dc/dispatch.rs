@@ -26,7 +26,7 @@ impl Dispatcher<'_> {
     pub(crate) fn send_to_executor(&mut self, index: ActionIx) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let (task, key, id) = (&action.header.operation, &action.header.key, action.header.id);
-        let (router, node) = (router(&action), target(&action));
+        let (router, node) = (&self.transition.router_of(&action).to_owned(), target(&action));
         let is_local = self.nodes.is_local(router);
         let locally = if is_local { " locally" } else { "" };
         let no_wait = if is_no_wait(&action) { " without waiting" } else { "" };

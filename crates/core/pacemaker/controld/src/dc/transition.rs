@@ -13,7 +13,7 @@ use sansio::Mono;
 use sansio::edge::Level;
 use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
 
-use self::gate::Gate;
+use self::gate::{Gate, taken_over};
 pub(crate) use self::gate::{Limits, Order, is_connection, is_no_wait, router, target};
 use super::sched_input::Holds;
 use crate::fsm::Fsm;
@@ -297,6 +297,17 @@ impl Transition {
             .find(|index| walk.is_under_way(*index) || walk.is_confirmed(*index))?;
         let is_fencing = walk.action(index).header.operation.eq_ignore_ascii_case("stonith");
         Some(if is_fencing { PlannedDown::Fencing } else { PlannedDown::Shutdown(index) })
+    }
+
+    /// [REM-15] The cluster node that gets an action. The graph names the old host for the stop
+    /// of a migrating resource, even if the connection has moved by then.
+    pub(crate) fn router_of<'a>(&'a self, action: &'a Action) -> &'a str {
+        let new_host = self.walk().filter(|_| action.header.router.is_some()).and_then(|walk| {
+            let takeover = actions(walk).find(|other| taken_over(other) == Some(target(action)))?;
+            let index = walk.find(takeover.header.id)?;
+            (walk.is_confirmed(index) && !walk.is_failed(index)).then(|| target(takeover))
+        });
+        new_host.unwrap_or(router(action))
     }
 
     /// The action that cancels a recurring operation, on the node with this ID.

@@ -45,6 +45,9 @@ pub(super) struct Gate<'a> {
     probed_nodes: BTreeSet<String>,
     /// A probe of a remote connection is pending or ready.
     probes_connection: bool,
+    /// The remote nodes with a pending action, and those whose connection is being taken over.
+    busy_remotes: BTreeSet<String>,
+    moving_remotes: BTreeSet<String>,
     orders: Vec<Order>,
 }
 
@@ -66,15 +69,26 @@ impl<'a> Gate<'a> {
         let ready = walk.probes().filter(|(_, waits)| !waits);
         let probed_nodes = ready.map(|(probe, _)| router(probe).to_lowercase()).collect();
         let probes_connection = walk.probes().any(|(probe, waits)| !waits && is_connection(probe));
-        Self {
+        let mut gate = Self {
             limits,
             holds,
             jobs,
             probed_resources,
             probed_nodes,
             probes_connection,
+            busy_remotes: BTreeSet::new(),
+            moving_remotes: BTreeSet::new(),
             orders: Vec::new(),
+        };
+        let actions = walk.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        let remote =
+            actions.filter(|action| action.header.router.is_some() || taken_over(action).is_some());
+        for action in remote
+            .filter(|action| walk.find(action.header.id).is_some_and(|at| walk.is_under_way(at)))
+        {
+            gate.note_pending(action);
         }
+        gate
     }
 
     pub(super) fn into_orders(self) -> Vec<Order> {
@@ -95,6 +109,20 @@ impl<'a> Gate<'a> {
     fn may_start(&self, action: &Action) -> bool {
         let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "start");
         resource.is_none_or(|resource| !self.holds.holds_start_of(&resource.id))
+    }
+
+    fn note_pending(&mut self, action: &Action) {
+        self.moving_remotes.extend(taken_over(action).map(str::to_owned));
+        if action.header.router.is_some() {
+            self.busy_remotes.insert(target(action).to_owned());
+        }
+    }
+
+    /// [REM-15] The old host gets no more results after a takeover, so no action may span it.
+    fn spans_takeover(&self, action: &Action) -> bool {
+        let is_for_moving =
+            action.header.router.is_some() && self.moving_remotes.contains(target(action));
+        is_for_moving || taken_over(action).is_some_and(|node| self.busy_remotes.contains(node))
     }
 
     /// [REM-8] The graph does not wait for a remote node that seems offline and empty.
@@ -127,6 +155,7 @@ impl Executor for Gate<'_> {
             && may_shut_down
             && self.may_start(action)
             && !self.awaits_remote_node(action)
+            && !self.spans_takeover(action)
             && self.jobs.allow(action, limit, graph.settings.migration_limit())
     }
 
@@ -147,6 +176,7 @@ impl Executor for Gate<'_> {
                 self.orders.push(Order::Resource(at));
                 if waits == Initiated::Sent {
                     self.jobs.begun(action);
+                    self.note_pending(action);
                 }
                 waits
             }
@@ -194,4 +224,10 @@ pub(crate) fn is_connection(action: &Action) -> bool {
         resource.agent.as_deref() == Some("remote")
             && resource.provider.as_deref() == Some("pacemaker")
     })
+}
+
+/// The remote node whose connection an action takes over from another host.
+pub(super) fn taken_over(action: &Action) -> Option<&str> {
+    let is_takeover = is_connection(action) && &*action.header.operation == "migrate_from";
+    action.resource.as_ref().filter(|_| is_takeover).map(|resource| &*resource.id)
 }
