@@ -4,8 +4,8 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::ocf;
 
 use super::status::{
-    entry, has_controller, is_failed_probe, is_member, resources, resources_of, runs_on_a_member,
-    states,
+    entry, has_controller, is_failed_probe, is_member, is_remote, resources, resources_of,
+    runs_on_a_member, states,
 };
 use crate::xml::set;
 
@@ -14,7 +14,10 @@ use crate::xml::set;
 /// CIB that has not been synchronized yet has it in a `node_state` without a name.
 pub(super) fn drop_unfinished_shutdowns(input: &mut Document) {
     let lost = states(input.root()).filter(|state| {
-        state.attr("expected") == Some("member") && !(is_member(*state) && has_controller(*state))
+        // [REM-25] On a remote node that is down, the attribute would prevent every reconnect.
+        let is_remote_down = is_remote(*state) && !is_member(*state);
+        let is_running = is_member(*state) && has_controller(*state);
+        is_remote_down || (state.attr("expected") == Some("member") && !is_running)
     });
     let attributes = lost.filter_map(|state| state.child("transient_attributes"));
     let pairs = attributes.flat_map(NodeRef::descendants);
@@ -137,6 +140,7 @@ pub(crate) mod tests {
             ("in_ccm='5' crmd='5' expected='member'", "99"),
             ("in_ccm='0' crmd='0' expected='down'", "99"),
             ("in_ccm='true' remote_node='true'", "99"),
+            ("in_ccm='0' remote_node='true'", "0"),
         ] {
             let cib = format!(
                 "<cib><status><node_state {state}><transient_attributes><instance_attributes>\
