@@ -108,3 +108,13 @@ fn a_lost_remote_node_stays_lost_after_its_failure_timeout() {
 fn a_remote_node_that_reboots_before_a_migration_is_probed() {
     assert_eq!(campaign(&RemoteCluster, 78, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// 80: a join replaced the CIB, which lost a stop on a remote node. 112: a late `shutdown` attribute
+/// prevented the reconnect. 131: a stop went to the old host after a takeover. 144: a guest's
+/// fencing and a remote node's connection waited for each other.
+#[test]
+fn remote_nodes_recover_from_joins_shutdowns_and_takeovers() {
+    for seed in [80, 112, 131, 144] {
+        assert_eq!(campaign(&RemoteCluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
+    }
+}

@@ -61,6 +61,9 @@ impl Plan {
         if inside || resource.is(RscFlags::REMOVED) || resource.known_on.contains(node) {
             return false;
         }
+        if self.probe_would_block_guest_fencing(rsc, node) {
+            return false;
+        }
         let mut top = self.uber_parent(rsc);
         let allowed = self[rsc].allowed.get(node).copied();
         let exclusive = self[rsc].exclusive_discovery || self[top].exclusive_discovery;
@@ -84,6 +87,17 @@ impl Plan {
         let reload = End { rsc: Some(top), ..self.end(rsc, "reload-agent") };
         self.add_order(End::of(probe), reload, Relation::ORDERED);
         true
+    }
+
+    /// Whether `rsc` holds a failed guest and `node` is a remote node that is not connected. The
+    /// guest's fencing waits for the probes of `rsc`, and connecting waits for that fencing, so
+    /// upstream's graph has a loop. The probe is left to the next transition.
+    fn probe_would_block_guest_fencing(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let is_down =
+            |own: RscIdx| self[own].running_on.is_empty() || self[own].is(RscFlags::FAILED);
+        self[node].connection.is_some_and(is_down)
+            && self[rsc].is(RscFlags::FAILED)
+            && self.guest_in(rsc).is_some()
     }
 
     /// Whether a guest node is not there, or soon will not be: nothing is looked for then.

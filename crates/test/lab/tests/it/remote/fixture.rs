@@ -156,9 +156,9 @@ impl RemoteLab {
     /// Waits until a resource has started on exactly this node. A pending start does not count.
     #[track_caller]
     pub(super) fn wait_until_on(&self, observer: u32, resource: &str, name: &str) {
-        let started = format!("@id='{resource}' and @role='Started' and @nodes_running_on=1");
-        let xpath = format!("//resources//resource[{started}]/node[@name='{name}']");
-        self.wait(observer, &format!("crm_mon --output-as=xml | xmllint --xpath \"{xpath}\" -"));
+        let started = format!("<resource id=\"{resource}\" .*role=\"Started\".*running_on=\"1\"");
+        let filter = format!("grep -A1 '{started}' | grep '<node name=\"{name}\"'");
+        self.wait(observer, &format!("crm_mon --output-as=xml | {filter}"));
     }
 
     /// Waits until the cluster has no action left to execute.
