@@ -147,9 +147,10 @@ impl Controller {
                 }
             }
             Input::Blocked(conn) => match rt.link_of(conn) {
-                Some(LinkId::Remote(node)) => self.remotes.on_blocked(rt, &node, None),
+                // The proxy's own flow control bounds what waits for a remote node.
+                Some(LinkId::Remote(_)) => {}
                 Some(LinkId::Proxy { node, session }) => {
-                    self.remotes.on_blocked(rt, &node, Some(&session));
+                    self.remotes.on_blocked(rt, &node, &session);
                 }
                 _ => self.clients.on_blocked(rt, conn),
             },

@@ -122,4 +122,6 @@ pub const MUTANTS: &[&str] = &[
     "REM-7/weaken",
     "REM-8/remove",
     "REM-8/weaken",
+    "REM-9/remove",
+    "REM-9/weaken",
 ];

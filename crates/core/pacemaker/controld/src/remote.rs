@@ -7,6 +7,7 @@
 //!   the node's resources ◀─▶ stream ◀─▶ proxy ◀─▶ local daemons
 //! ```
 
+mod backlog;
 mod connection;
 mod proxy;
 pub(crate) mod status;
@@ -14,6 +15,7 @@ mod stream;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib::Operation;
 use crm_ipc::Codec;
 use ha_xml::{Document, NodeRef};
 use local_resources::{ConnectionRequest, ConnectionResult};
@@ -27,14 +29,16 @@ use self::proxy::{Proxy, Sessions};
 use self::status::RemoteStatus;
 use self::stream::{Greeting, Received, Stream};
 use crate::executors::Executors;
+use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::links::ipc::LinkInput;
 use crate::message::data;
 use crate::runtime::Runtime;
 use crate::watchdog::WatchdogCheck;
-use crate::xml::parse;
+use crate::xml::{element, parse};
 
 /// The proxied sessions of all nodes together. Each has a connection to a local daemon.
 const SESSIONS_MAX: usize = 2048;
+const EPROTO: i32 = -71;
 
 #[derive(Debug, Default)]
 struct RemoteNode {
@@ -59,12 +63,19 @@ pub(crate) struct RemoteNodes {
     by_key: BTreeMap<String, RemoteNode>,
     /// The nodes in maintenance mode, wherever they are connected, because connections move.
     in_maintenance: BTreeSet<String>,
+    /// Whether the CIB manager serves schemas, or `None` until the first connection needs to know.
+    serves_schemas: Option<bool>,
     codec: Codec,
 }
 
 impl RemoteNodes {
     pub(crate) fn new(codec: Codec) -> Self {
-        Self { by_key: BTreeMap::new(), in_maintenance: BTreeSet::new(), codec }
+        Self {
+            by_key: BTreeMap::new(),
+            in_maintenance: BTreeSet::new(),
+            serves_schemas: None,
+            codec,
+        }
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
@@ -109,13 +120,17 @@ impl RemoteNodes {
         }
     }
 
-    /// The queue to the daemon of a session is full or, without a session, that to the node.
-    pub(crate) fn on_blocked(&mut self, rt: &mut Runtime, key: &str, session: Option<&str>) {
-        let Some(mut proxy) = self.proxy(rt, key) else { return };
-        match session {
-            Some(id) => proxy.refuse(id, "the daemon is not reading its requests"),
-            None => proxy.shed(),
+    /// The queue to the daemon of a session is full.
+    pub(crate) fn on_blocked(&mut self, rt: &mut Runtime, key: &str, session: &str) {
+        if let Some(mut proxy) = self.proxy(rt, key) {
+            proxy.refuse(session, "the daemon is not reading its requests");
         }
+    }
+
+    /// Handles the CIB manager's reply to a request for schemas.
+    pub(crate) fn on_schema_reply(&mut self, reply: &CibReply) {
+        // A CIB manager that knows the operation may still not know the version.
+        self.serves_schemas = Some(reply.is_ok() || reply.rc == EPROTO);
     }
 
     fn proxy<'a>(&'a mut self, rt: &'a mut Runtime, key: &str) -> Option<Proxy<'a>> {
@@ -137,6 +152,9 @@ impl Remote<'_> {
         if !status::is_valid_name(self.status.nodes, name) {
             return self.refuse(name, &request);
         }
+        if self.state.serves_schemas.is_none() {
+            self.query_schema_support();
+        }
         let key = name.to_ascii_lowercase();
         let node = self.state.by_key.entry(key.clone()).or_default();
         name.clone_into(&mut node.name);
@@ -148,8 +166,7 @@ impl Remote<'_> {
         match input {
             LinkInput::Connected => {
                 let node = self.state.by_key.get_mut(key)?;
-                // A CIB manager that still has these notifications is too old to serve schemas.
-                let serves_schemas = !self.status.cib.has_refresh_notifications();
+                let serves_schemas = self.state.serves_schemas.unwrap_or(true);
                 node.stream.as_mut()?.register(self.status.rt, &node.name, serves_schemas);
             }
             LinkInput::Frame(frame) => return self.on_frame(key, frame),
@@ -181,12 +198,16 @@ impl Remote<'_> {
         }
     }
 
-    /// A fenced node does not close its stream, and the monitor could take long to notice.
+    /// A fenced node does not close its stream, and the monitor could take long to notice. Without
+    /// a monitor, the scheduler would keep sending it actions, and fence it again when they fail.
     pub(crate) fn on_fenced(&mut self, name: &str) {
         let why = "Remote node was fenced";
         self.drive(&name.to_ascii_lowercase(), |connection, now| {
             connection.on_lost(now, Loss::Fenced, why);
         });
+        if let Some(local) = self.executors.local() {
+            local.connection_failed(self.status.rt.now(), name, why);
+        }
     }
 
     /// Handles `remote_state`. It also completes a migration whose source cannot reach the node.
@@ -226,10 +247,19 @@ impl Remote<'_> {
         }
     }
 
+    /// The connection's probe usually comes first, so the reply arrives before any registration.
+    fn query_schema_support(&mut self) {
+        self.state.serves_schemas = Some(true);
+        let version = element("schema", &[("version", "pacemaker-3.10")]);
+        let data = Some(version.root());
+        let request = CibRequest { data, ..CibRequest::local(Operation::Schemas) };
+        self.status.cib.send(self.status.rt, request, Purpose::SchemaSupport);
+    }
+
     fn on_frame(&mut self, key: &str, frame: &Frame) -> Option<Document> {
         let now = self.status.rt.now();
         let node = self.state.by_key.get_mut(key)?;
-        match node.stream.as_mut()?.receive(now.mono, frame) {
+        match node.stream.as_mut()?.receive(self.status.rt, frame) {
             Ok(Received::Registered(greeting)) => {
                 node.greeting = greeting;
                 self.drive(key, Connection::on_registered);
@@ -273,7 +303,7 @@ impl Remote<'_> {
             attrd.set_on(rt, name, true, "shutdown", Some(&time));
             "shutdown_ack"
         };
-        stream.forward(rt, &[("lrmd_ipc_op", answer)], None);
+        stream.answer_shutdown(rt, answer);
     }
 
     /// Gives up a stream, or an attempt to open one.

@@ -94,7 +94,37 @@ impl LocalResources {
         self.ended(now, op, None, None);
     }
 
-    /// Records a stop that nobody has requested: an unmanaged connection has ended.
+    /// Records a failure of a connection that the history shows as healthy. It has no recurring
+    /// monitor that could report the failure, or the monitor has not been started yet.
+    pub fn connection_failed(&mut self, now: Now, name: &str, why: &str) {
+        let known = self.history.iter().find(|(rsc, _)| rsc.eq_ignore_ascii_case(name));
+        let Some((rsc, record)) = known.filter(|(_, record)| record.agent.is_connection()) else {
+            return;
+        };
+        let call = |op: &Option<Op>| op.as_ref().map(|op| op.call);
+        let is_healthy = record.is_active()
+            && (call(&record.failed) < call(&record.last)
+                || record.failed.as_ref().is_some_and(|op| op.exit == ocf::OK));
+        let is_busy =
+            self.active.iter().any(|((of, _), busy)| of == rsc && busy.op.interval_ms == 0);
+        if !is_healthy || is_busy {
+            return;
+        }
+        let (rsc, agent) = (rsc.clone(), record.agent.clone());
+        let mut op = Op {
+            action: "asyncmon".to_owned(),
+            parameters: record.started_with.clone().unwrap_or_default(),
+            call: self.next_connection_call(&rsc),
+            rsc,
+            begun_s: seconds(now),
+            changed_s: seconds(now),
+            ..Op::default()
+        };
+        op.set(ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
+        self.ended(now, op, Some(agent), None);
+    }
+
+    /// Records a stop that no transition has requested: an unmanaged connection has ended.
     pub fn connection_stopped(&mut self, now: Now, rsc: &str) {
         let record = self.history.get(rsc);
         let agent = record.map(|record| record.agent.clone());

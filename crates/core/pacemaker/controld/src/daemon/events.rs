@@ -158,6 +158,7 @@ impl Controller {
             Purpose::NameConflicts => {
                 reply.output().into_iter().for_each(|list| delete_conflicts(rt, cib, nodes, list));
             }
+            Purpose::SchemaSupport => self.remotes.on_schema_reply(reply),
             Purpose::Essential(_) | Purpose::Update(_) if reply.is_ok() => {}
             Purpose::Essential(what) => {
                 rt.fail(Level::Error, format!("{what} failed: {}", reply.error()));

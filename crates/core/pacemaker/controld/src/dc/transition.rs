@@ -1,6 +1,7 @@
 //! The current transition: which actions are pending, which have completed, and aborts.
 
 mod gate;
+mod reconnects;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,6 +16,7 @@ use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, Read
 
 use self::gate::{Gate, taken_over};
 pub(crate) use self::gate::{Limits, Order, is_connection, is_no_wait, router, target};
+use self::reconnects::Reconnects;
 use super::sched_input::Holds;
 use crate::fsm::Fsm;
 use crate::message::data;
@@ -108,6 +110,7 @@ struct Execution {
     elements: BTreeMap<u32, NodeId>,
     /// The name of the saved scheduler input.
     source: String,
+    reconnects: Reconnects,
     jobs: Jobs,
     deadlines: BTreeMap<ActionIx, Mono>,
     /// Actions were pending after the last pass.
@@ -116,7 +119,7 @@ struct Execution {
 
 impl Execution {
     /// The transition gets a number of at least `first_unused`.
-    fn new(reply: NodeRef<'_>, first_unused: u32) -> Result<Self, GraphError> {
+    fn new(reply: NodeRef<'_>, first_unused: u32, holds: &Holds) -> Result<Self, GraphError> {
         let element = data(reply).ok_or(GraphError::Missing)?;
         let mut graph = Graph::read(element).map_err(GraphError::Invalid)?;
         graph.settings.id = graph.settings.id.max(first_unused);
@@ -130,6 +133,7 @@ impl Execution {
             }
         }
         Ok(Self {
+            reconnects: Reconnects::new(&graph, holds),
             walk: Walk::new(graph),
             xml,
             elements,
@@ -209,7 +213,7 @@ impl Transition {
 
     /// Starts the graph in the scheduler's reply.
     pub(crate) fn start(&mut self, rt: &mut Runtime, reply: NodeRef<'_>) {
-        let execution = match Execution::new(reply, self.next_number) {
+        let execution = match Execution::new(reply, self.next_number, &self.holds) {
             Ok(execution) => execution,
             Err(error) => {
                 let text = format!("Ignoring invalid scheduler reply (will retry): {error}");
@@ -346,7 +350,8 @@ impl Transition {
         let walk = &mut execution.walk;
         let configured = walk.graph().settings.batch_limit();
         walk.limit_batch(limits.throttle.batch_limit(configured, limits.active_nodes));
-        let mut gate = Gate::new(limits, &self.holds, &mut execution.jobs, walk);
+        let mut gate =
+            Gate::new(limits, &self.holds, &execution.reconnects, &mut execution.jobs, walk);
         let (state, progress) = walk.pass(&mut gate);
         let orders = gate.into_orders();
         execution.is_busy = progress.pending > 0 || progress.fired > 0;

@@ -39,7 +39,7 @@ pub(super) enum Effect {
     /// What runs on the node is no longer known.
     Reprobe,
     Report(i32, ConnectionResult),
-    /// Record a stop that nobody has requested.
+    /// Record a stop that no transition has requested.
     ReportStop,
 }
 

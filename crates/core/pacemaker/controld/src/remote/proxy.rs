@@ -16,7 +16,7 @@ use crate::xml::{number, set, set_root};
 
 const SERVICES: [&str; 5] = ["cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng"];
 const CONTROLLER: &str = "crmd";
-const SESSIONS_MAX: usize = 128;
+const SESSIONS_MAX: usize = 1024;
 const SESSION_ID_MAX: usize = 128;
 /// The requests that may wait for a session's connection. Clients await a response to the first.
 const QUEUE_MAX: usize = 16;
@@ -133,13 +133,6 @@ impl Proxy<'_> {
         self.end(id);
     }
 
-    /// Ends all sessions, so that their events do not displace the node's actions.
-    pub(super) fn shed(&mut self) {
-        for id in self.sessions.0.keys().cloned().collect::<Vec<_>>() {
-            self.refuse(&id, "the node is not reading its messages");
-        }
-    }
-
     /// [REM-5] Any other service would take the node for the cluster user. The executor would
     /// then run any agent as root.
     fn open(&mut self, id: &str, service: &str, has_room: bool) {
@@ -226,14 +219,23 @@ impl Proxy<'_> {
         let operation = if request.is_some() { "response" } else { "event" };
         let mut attributes = vec![("lrmd_ipc_op", operation), ("lrmd_ipc_session", id)];
         attributes.extend(request.as_deref().map(|number| ("lrmd_ipc_msg_id", number)));
-        self.stream.forward(self.rt, &attributes, Some(text));
+        self.forward(&attributes, Some(text));
     }
 
     fn end(&mut self, id: &str) {
         if let Some(session) = self.sessions.0.remove(id) {
             session.close(self.rt);
         }
-        self.stream.forward(self.rt, &[("lrmd_ipc_op", "destroy"), ("lrmd_ipc_session", id)], None);
+        self.forward(&[("lrmd_ipc_op", "destroy"), ("lrmd_ipc_session", id)], None);
+    }
+
+    fn forward(&mut self, attributes: &[(&str, &str)], body: Option<&[u8]>) {
+        self.stream.forward(self.rt, attributes, body);
+        if self.stream.discard_full_backlog() {
+            for id in self.sessions.0.keys().cloned().collect::<Vec<_>>() {
+                self.refuse(&id, "the node does not read its messages fast enough");
+            }
+        }
     }
 }
 

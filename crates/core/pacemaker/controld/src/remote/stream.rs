@@ -9,6 +9,7 @@ use pcmk_types::codes::LegacyCode;
 use sansio::Mono;
 use sansio::edge::{Conn, Frame, Output};
 
+use super::backlog::{Backlog, Forward, is_after};
 use crate::runtime::{LinkId, Runtime};
 use crate::xml::{add, element, number, parse, set_root};
 
@@ -69,6 +70,7 @@ pub(super) struct Stream {
     /// For each awaited reply, the number that the node's resources gave the request.
     awaited: BTreeMap<i32, i32>,
     deadline: Option<Mono>,
+    backlog: Backlog,
 }
 
 impl Stream {
@@ -81,7 +83,8 @@ impl Stream {
         timeout: Duration,
     ) -> Self {
         let conn = rt.dial(LinkId::Remote(key.to_owned()), host, port, timeout);
-        Self { conn, last_id: 0, registration: None, awaited: BTreeMap::new(), deadline: None }
+        let (awaited, backlog) = (BTreeMap::new(), Backlog::default());
+        Self { conn, last_id: 0, registration: None, awaited, deadline: None, backlog }
     }
 
     pub(super) fn close(self, rt: &mut Runtime) {
@@ -126,23 +129,42 @@ impl Stream {
         self.send(rt, check, None);
     }
 
-    /// Sends a message to the node's side of the IPC proxy. `body` must be an XML element.
+    /// Answers a shutdown request, ahead of the proxy's backlog.
+    pub(super) fn answer_shutdown(&mut self, rt: &mut Runtime, answer: &str) {
+        self.send(rt, proxy_message(&[("lrmd_ipc_op", answer)]), None);
+    }
+
+    /// Queues a message for the node's side of the IPC proxy. `body` must be an XML element.
     pub(super) fn forward(
         &mut self,
         rt: &mut Runtime,
         attributes: &[(&str, &str)],
         body: Option<&[u8]>,
     ) {
-        let mut message = element("lrmd_ipc_proxy", attributes);
-        set_root(&mut message, "lrmd_op", "ipc_fwd");
-        self.send(rt, message, body);
+        let (head, body) = (proxy_message(attributes), body.map(<[u8]>::to_vec));
+        self.backlog.push(Forward { head, body });
+        self.send_backlog(rt);
     }
 
-    pub(super) fn receive(&mut self, now: Mono, frame: &Frame) -> Result<Received, ProtocolError> {
+    /// If the proxy's backlog has outgrown its limit, discards it and returns true. The caller
+    /// must then end all sessions, because they have lost messages.
+    pub(super) fn discard_full_backlog(&mut self) -> bool {
+        let is_full = self.backlog.is_full();
+        if is_full {
+            self.backlog.discard_bodies();
+        }
+        is_full
+    }
+
+    pub(super) fn receive(
+        &mut self,
+        rt: &mut Runtime,
+        frame: &Frame,
+    ) -> Result<Received, ProtocolError> {
         let message = parse(&frame.body).map_err(ProtocolError::Xml)?;
         let root = message.root();
         if root.attr("lrmd_remote_msg_type") == Some("reply") {
-            return self.on_reply(now, root);
+            return self.on_reply(rt, root);
         }
         Ok(match root.attr("lrmd_op") {
             _ if root.attr("lrmd_ipc_session").is_some() => Received::Proxy(message),
@@ -153,14 +175,31 @@ impl Stream {
         })
     }
 
-    fn on_reply(&mut self, now: Mono, reply: NodeRef<'_>) -> Result<Received, ProtocolError> {
+    fn on_reply(
+        &mut self,
+        rt: &mut Runtime,
+        reply: NodeRef<'_>,
+    ) -> Result<Received, ProtocolError> {
         let Some(id) = number(reply, "lrmd_remote_msg_id") else { return Ok(Received::Ignored) };
         if self.registration.take_if(|registration| *registration == id).is_some() {
             return read_greeting(reply).map(Received::Registered);
         }
-        let Some(request) = self.awaited.remove(&id) else { return Ok(Received::Ignored) };
-        self.deadline = (!self.awaited.is_empty()).then(|| now + REPLY_TIMEOUT);
-        Ok(Received::Reply(request))
+        self.backlog.on_reply(id);
+        self.send_backlog(rt);
+        let request = self.awaited.remove(&id);
+        // A reply to an earlier message shows that the node is working its way to the awaited ones.
+        if request.is_some() || self.awaited.keys().all(|awaited| is_after(*awaited, id)) {
+            self.deadline = (!self.awaited.is_empty()).then(|| rt.now().mono + REPLY_TIMEOUT);
+        }
+        Ok(request.map_or(Received::Ignored, Received::Reply))
+    }
+
+    fn send_backlog(&mut self, rt: &mut Runtime) {
+        while let Some(message) = self.backlog.pop() {
+            let size = message.size();
+            let id = self.send(rt, message.head, message.body.as_deref());
+            self.backlog.on_sent(id, size);
+        }
     }
 
     /// Returns the message's ID. A message with a `body` must have no children.
@@ -183,6 +222,12 @@ impl Stream {
 
 fn command(operation: &str) -> Document {
     element("lrmd_command", &[("t", "lrmd"), ("lrmd_op", operation)])
+}
+
+fn proxy_message(attributes: &[(&str, &str)]) -> Document {
+    let mut message = element("lrmd_ipc_proxy", attributes);
+    set_root(&mut message, "lrmd_op", "ipc_fwd");
+    message
 }
 
 fn with_data(mut command: Document, name: &str, attributes: &[(&str, &str)]) -> Document {

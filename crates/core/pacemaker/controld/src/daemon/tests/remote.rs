@@ -1,6 +1,7 @@
 //! The rules of `docs/spec/remote-nodes.md`, with a scripted remote executor on the node `far`.
 
 mod proxy;
+mod reconnects;
 
 use ha_xml::Document;
 use sansio::edge::{DialError, Frame, Input};
@@ -10,7 +11,7 @@ use super::rules::notice;
 
 /// The tests that find the mutants.
 #[cfg(debug_assertions)]
-pub(super) const RULES: [fn(); 9] = [
+pub(super) const RULES: [fn(); 10] = [
     crate::dc::sched_input::holds::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
     an_action_for_an_unconnected_node_fails_and_does_not_run_here,
     an_unexpected_client_ends_the_connection,
@@ -18,6 +19,7 @@ pub(super) const RULES: [fn(); 9] = [
     a_lost_or_frozen_node_fails_the_monitor,
     a_start_erases_the_history_and_a_stop_keeps_it,
     the_watchdog_is_checked_at_the_connection,
+    reconnects::a_start_waits_for_the_reconnect_of_a_node_that_can_run_it,
     proxy::only_the_five_services_are_proxied,
     proxy::requests_are_made_in_the_name_of_the_node,
 ];
@@ -188,6 +190,34 @@ fn a_lost_or_frozen_node_fails_the_monitor() {
         assert_eq!((kit.count("cib_shm", &MONITOR_FAILED), kit.conn("remote")), (1, None));
         on_connection(&mut kit, "stop", "");
         assert_eq!((results(&kit, "far_stop_0", 0, 0), kit.exit), (1, None));
+    }
+}
+
+#[test]
+fn fencing_fails_a_connection_once_with_or_without_a_monitor() {
+    let mut unmonitored = Kit::follows();
+    connect(&mut unmonitored, "start", "");
+    unmonitored.loses("remote");
+    for (mut kit, key) in [(unmonitored, "far_asyncmon_0"), (monitored(), "far_monitor_10000")] {
+        (0..2).for_each(|_| kit.event("stonith-ng", &notice("Far", 0)));
+        assert_eq!(kit.count("cib_shm", &["far_last_failure_0"]), 1);
+        assert_eq!(kit.count("cib_shm", &["far_last_failure_0", key]), 1);
+    }
+}
+
+#[test]
+fn the_node_is_told_whether_the_cib_manager_serves_schemas() {
+    for (rc, version) in [(0, "1.2"), (-71, "1.2"), (-22, "1.1")] {
+        let mut kit = Kit::follows();
+        kit.cib_hangs = true;
+        on_connection(&mut kit, "monitor", "");
+        let (_, text) =
+            kit.asked.iter().find(|(_, text)| text.contains("cib_schemas")).expect("one");
+        let request = Document::parse(text.as_bytes()).expect("XML");
+        let call = request.root().attr("cib_callid").expect("an ID");
+        kit.event("cib_shm", &format!("<cib-reply t='cib' cib_callid='{call}' cib_rc='{rc}'/>"));
+        connect(&mut kit, "start", "");
+        assert_eq!(kit.count("remote", &[&format!("lrmd_protocol_version=\"{version}\"")]), 1);
     }
 }
 

@@ -1,5 +1,5 @@
 //! Actions that must wait while a member has no controller that has joined the DC, or while a
-//! remote node is not probed.
+//! remote node has no host.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use sansio::mutant;
 
 use super::status::{
     cluster_node_states, entry, has_controller, is_failed_probe, is_member, is_remote,
-    resources_of, runs_on, runs_on_a_member, states,
+    resources_of, running_on, runs_on_a_member, states,
 };
 
 /// [CTRL-37] [CTRL-54] The promotions and starts that a transition must not initiate.
@@ -25,11 +25,16 @@ pub(crate) struct Holds {
     doubtful: BTreeSet<String>,
     /// Resources and clones that may run on a disconnected remote node, with its name.
     unprobed: BTreeMap<String, String>,
+    /// The remote nodes that have lost their hosts, each with the resources that it can run.
+    hostless: BTreeMap<String, BTreeSet<String>>,
+    /// The resources and clones that run on nodes with a working controller, if any is hostless.
+    supervised: BTreeSet<String>,
 }
 
 impl Holds {
     pub(super) fn read(cib: NodeRef<'_>) -> Self {
-        let mut found = Self { unprobed: unprobed_on_remotes(cib), ..Self::default() };
+        let mut found = Self::default();
+        found.read_remotes(cib);
         for state in cluster_node_states(cib).filter(|state| is_unattended(*state)) {
             let expected = state.attr("expected");
             // An expected node that lost its controller is fenced, and the graph waits for that.
@@ -50,6 +55,39 @@ impl Holds {
         found
     }
 
+    /// [REM-8] Finds the remote nodes that have lost their hosts. The scheduler takes one without
+    /// history entries for offline and empty, and neither probes nor fences it.
+    fn read_remotes(&mut self, cib: NodeRef<'_>) {
+        let mut remotes =
+            states(cib).filter(|state| is_remote(*state) && is_member(*state)).peekable();
+        if remotes.peek().is_none() {
+            return;
+        }
+        let is_host = |state: &NodeRef<'_>| {
+            is_member(*state) && (has_controller(*state) || mutant::active("REM-8/weaken"))
+        };
+        let mut running: BTreeSet<&str> =
+            running_on(cluster_node_states(cib).filter(is_host)).collect();
+        let (hosted, hostless): (Vec<_>, Vec<_>) =
+            remotes.partition(|state| state.xml_id().is_some_and(|node| running.contains(node)));
+        if hostless.is_empty() {
+            return;
+        }
+        running.extend(running_on(hosted.into_iter()));
+        self.supervised = running.into_iter().map(clone_of).collect();
+        for state in hostless {
+            let node = state.xml_id().unwrap_or_default();
+            let names = |wanted: fn(&NodeRef<'_>) -> bool| {
+                resources_of(state).filter(wanted).filter_map(NodeRef::xml_id).map(clone_of)
+            };
+            if !mutant::active("REM-8/remove") {
+                let empty = names(|resource| resource.elements().next().is_none());
+                self.unprobed.extend(empty.map(|name| (name, node.to_owned())));
+            }
+            self.hostless.insert(node.to_owned(), names(|known| is_installed(*known)).collect());
+        }
+    }
+
     /// Whether this resource must not start, because it may be running on an unknown member.
     pub(crate) fn holds_start_of(&self, resource: &str) -> bool {
         self.doubtful.contains(resource)
@@ -58,6 +96,18 @@ impl Holds {
     /// Whether this resource or clone must wait for a probe on a remote node.
     pub(crate) fn awaits_remote_probe(&self, name: &str) -> bool {
         self.unprobed.contains_key(name)
+    }
+
+    /// Whether this remote node seems connected, but no working controller hosts its connection.
+    pub(crate) fn has_no_host(&self, node: &str) -> bool {
+        self.hostless.contains_key(node)
+    }
+
+    /// Whether the lost host of a remote node may have started or promoted this resource there.
+    /// It cannot have started one that still runs elsewhere.
+    pub(crate) fn may_be_on(&self, node: &str, name: &str, as_promoted: bool) -> bool {
+        self.hostless.get(node).is_some_and(|known| known.contains(name))
+            && (as_promoted || !self.supervised.contains(name))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -102,23 +152,14 @@ fn only_failed_probes(cib: NodeRef<'_>) -> BTreeSet<String> {
     names.map(str::to_owned).collect()
 }
 
-/// [REM-8] The resources without history entries on a remote node that has lost its host. The
-/// scheduler takes such a node for offline and empty, and neither probes nor fences it.
-fn unprobed_on_remotes(cib: NodeRef<'_>) -> BTreeMap<String, String> {
-    let is_host = |state: &NodeRef<'_>| {
-        is_member(*state) && (has_controller(*state) || mutant::active("REM-8/weaken"))
-    };
-    let mut found = BTreeMap::new();
-    for state in states(cib).filter(|state| is_remote(*state) && is_member(*state)) {
-        let node = state.xml_id().unwrap_or_default();
-        let mut empty = resources_of(state).filter(|r| r.elements().next().is_none()).peekable();
-        let is_hosted = || runs_on(cluster_node_states(cib).filter(is_host), node);
-        if empty.peek().is_some() && !is_hosted() && !mutant::active("REM-8/remove") {
-            let names = empty.filter_map(|resource| resource.xml_id()?.split(':').next());
-            found.extend(names.map(|name| (name.to_owned(), node.to_owned())));
-        }
-    }
-    found
+/// The name that all instances of a clone share.
+fn clone_of(id: &str) -> String {
+    id.split(':').next().unwrap_or_default().to_owned()
+}
+
+/// Whether no probe has shown that the resource's agent is missing on the node.
+fn is_installed(resource: NodeRef<'_>) -> bool {
+    entry(resource, "_last_0").is_none_or(|entry| entry.attr("rc-code") != Some("5"))
 }
 
 /// Whether a member has no controller, or one that has not joined.

@@ -70,21 +70,25 @@ pub(super) fn is_failed_probe(entry: NodeRef<'_>) -> bool {
 
 /// Whether a resource's latest action on some member has left it running.
 pub(super) fn runs_on_a_member(cib: NodeRef<'_>, name: &str) -> bool {
-    runs_on(states(cib).filter(|state| is_member(*state)), name)
+    let known = states(cib).filter(|state| is_member(*state)).flat_map(resources_of);
+    known.filter(|resource| resource.xml_id() == Some(name)).any(is_running)
 }
 
-/// Whether a resource's latest action on one of these nodes has left it running.
-pub(super) fn runs_on<'a>(states: impl Iterator<Item = NodeRef<'a>>, name: &str) -> bool {
-    let known = states.flat_map(resources_of);
+/// The resources whose latest action on one of these nodes has left them running.
+pub(super) fn running_on<'a>(
+    states: impl Iterator<Item = NodeRef<'a>>,
+) -> impl Iterator<Item = &'a str> {
+    states.flat_map(resources_of).filter(|known| is_running(*known)).filter_map(NodeRef::xml_id)
+}
+
+fn is_running(resource: NodeRef<'_>) -> bool {
     // An entry without a call ID is pending or lost, and counts as the latest.
     let call = |entry: &NodeRef<'_>| {
         entry.attr("call-id").and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)
     };
-    let mut last =
-        known.filter(|resource| resource.xml_id() == Some(name)).filter_map(|resource| {
-            resource.elements().filter(|entry| entry.attr("interval") == Some("0")).max_by_key(call)
-        });
-    last.any(|entry| {
+    let last =
+        resource.elements().filter(|entry| entry.attr("interval") == Some("0")).max_by_key(call);
+    last.is_some_and(|entry| {
         !matches!(entry.attr("operation"), Some("stop" | "migrate_to"))
             && matches!(entry.attr("rc-code"), Some("0" | "8"))
     })

@@ -6,6 +6,7 @@ use pcmk_types::boolean::is_true;
 use sansio::mutant;
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Jobs, Kind, Resource, Walk};
 
+use super::reconnects::Reconnects;
 use crate::dc::sched_input::Holds;
 use crate::dc::throttle::Throttle;
 
@@ -38,7 +39,10 @@ pub(crate) struct Limits<'a> {
 pub(super) struct Gate<'a> {
     limits: Limits<'a>,
     holds: &'a Holds,
+    reconnects: &'a Reconnects,
     jobs: &'a mut Jobs,
+    /// The remote nodes without a host that the graph has yet to reconnect or fence.
+    awaited_remotes: Vec<String>,
     /// The resources and clones with an outstanding probe.
     probed_resources: BTreeSet<String>,
     /// The nodes with a probe that is pending or ready, in lower case.
@@ -55,6 +59,7 @@ impl<'a> Gate<'a> {
     pub(super) fn new(
         limits: Limits<'a>,
         holds: &'a Holds,
+        reconnects: &'a Reconnects,
         jobs: &'a mut Jobs,
         walk: &Walk,
     ) -> Self {
@@ -69,10 +74,14 @@ impl<'a> Gate<'a> {
         let ready = walk.probes().filter(|(_, waits)| !waits);
         let probed_nodes = ready.map(|(probe, _)| router(probe).to_lowercase()).collect();
         let probes_connection = walk.probes().any(|(probe, waits)| !waits && is_connection(probe));
+        let awaited =
+            reconnects.outstanding(walk).filter(|node| !(limits.has_fencing_failed)(node));
         let mut gate = Self {
             limits,
             holds,
+            reconnects,
             jobs,
+            awaited_remotes: awaited.map(str::to_owned).collect(),
             probed_resources,
             probed_nodes,
             probes_connection,
@@ -125,11 +134,17 @@ impl<'a> Gate<'a> {
         is_for_moving || taken_over(action).is_some_and(|node| self.busy_remotes.contains(node))
     }
 
-    /// [REM-8] The graph does not wait for a remote node that seems offline and empty.
+    /// [REM-8] [REM-9] The graph does not wait for a remote node whose history may be incomplete.
     fn awaits_remote_node(&self, action: &Action) -> bool {
-        let activates = matches!(&*action.header.operation, "start" | "promote");
+        let operation = &*action.header.operation;
+        let activates = matches!(operation, "start" | "promote");
         action.resource.as_ref().filter(|_| activates).is_some_and(|resource| {
-            self.probes_connection || self.holds.awaits_remote_probe(&clone_name(resource))
+            let name = clone_name(resource);
+            let may_be_on =
+                |node: &String| self.holds.may_be_on(node, &name, operation == "promote");
+            let is_doubtful =
+                self.holds.awaits_remote_probe(&name) || self.awaited_remotes.iter().any(may_be_on);
+            self.probes_connection || (is_doubtful && !self.reconnects.is_prerequisite(action))
         })
     }
 

@@ -31,6 +31,8 @@ pub(crate) enum Purpose {
     },
     /// Query the nodes, to find entries whose name belongs to another node ID.
     NameConflicts,
+    /// Find out whether the CIB manager serves schemas to remote nodes.
+    SchemaSupport,
     /// An update whose failure makes the controller exit.
     Essential(&'static str),
     /// An update whose failure is only logged.
@@ -48,6 +50,7 @@ impl Purpose {
             | Self::SchedulerInput
             | Self::CrashInput
             | Self::NodesForRaise
+            | Self::SchemaSupport
             | Self::NameConflicts => false,
             // The reply to this query decides which nodes are fenced.
             Self::ExpectedStates
@@ -77,6 +80,7 @@ impl fmt::Display for Purpose {
             Self::History(node) => write!(f, "Update of the resource history of {node}"),
             Self::Resource { id, .. } => write!(f, "Resource history request {id}"),
             Self::NameConflicts => f.write_str("Query for conflicting node names"),
+            Self::SchemaSupport => f.write_str("Query of the schemas for remote nodes"),
             Self::Essential(what) => f.write_str(what),
             Self::Update(what) => f.write_str(what),
         }

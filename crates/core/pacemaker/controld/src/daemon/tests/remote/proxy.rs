@@ -3,7 +3,7 @@
 use crm_ipc::{Codec, Flags};
 use sansio::edge::Input;
 
-use super::{Kit, invoke, message, monitored, reply, say};
+use super::{Kit, invoke, message, monitored, on_far, reply, say};
 
 fn open(kit: &mut Kit, session: &str, service: &str) {
     let head = format!("lrmd_ipc_session='{session}' lrmd_ipc_server='{service}'");
@@ -80,10 +80,39 @@ fn the_controller_serves_only_the_requests_of_tools() {
 }
 
 #[test]
-fn sessions_are_limited_and_shed_when_the_node_does_not_read() {
+fn sessions_are_limited() {
     let mut kit = monitored();
-    (0..130).for_each(|session| open(&mut kit, &session.to_string(), "cib_ro"));
+    (0..1026).for_each(|session| open(&mut kit, &session.to_string(), "cib_ro"));
     assert_eq!(kit.count("remote", &["\"destroy\""]), 2);
+}
+
+/// An event of more than one window.
+fn large_event(kit: &mut Kit) {
+    let text = format!("<cib a='{}'/>", "x".repeat(4 << 20));
+    let frame = Codec { buffer: 8 << 20 }.event(1, Flags::NONE, text.as_bytes()).expect("it fits");
+    kit.input(Input::Frame { conn: kit.conn("cib_ro").expect("a session"), frame });
+}
+
+#[test]
+fn large_messages_wait_for_the_node_and_delay_no_action() {
+    let mut kit = monitored();
+    open(&mut kit, "a", "cib_ro");
+    (0..3).for_each(|_| large_event(&mut kit));
     kit.input(Input::Blocked(kit.conn("remote").expect("a stream")));
+    assert_eq!(kit.count("remote", &["\"event\""]), 1);
+    reply(&mut kit, "");
+    assert_eq!(kit.count("remote", &["\"event\""]), 2);
+    on_far(&mut kit, "start", "");
+    assert_eq!((kit.count("remote", &["web"]), kit.count("remote", &["\"event\""])), (1, 2));
+    assert!(kit.conn("cib_ro").is_some());
+}
+
+#[test]
+fn sessions_end_when_the_backlog_is_full() {
+    let mut kit = monitored();
+    open(&mut kit, "a", "cib_ro");
+    (0..33).for_each(|_| large_event(&mut kit));
     assert!(kit.conn("cib_ro").is_none() && kit.conn("remote").is_some());
+    reply(&mut kit, "");
+    assert_eq!((kit.count("remote", &["\"event\""]), kit.count("remote", &["destroy"])), (1, 1));
 }

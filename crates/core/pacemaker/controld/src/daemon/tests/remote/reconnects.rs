@@ -1,0 +1,76 @@
+//! [REM-9] What waits for a remote node that has lost its host.
+
+use super::super::kit::{Kit, action, plan, start};
+
+const CONNECT: u32 = 1;
+
+fn history(resources: &[(&str, &str, u32)]) -> String {
+    let resource = |(id, operation, rc): &(&str, &str, u32)| {
+        format!(
+            "<lrm_resource id='{id}'><lrm_rsc_op id='{id}_last_0' operation='{operation}' \
+             interval='0' rc-code='{rc}' call-id='3'/></lrm_resource>"
+        )
+    };
+    let resources: String = resources.iter().map(resource).collect();
+    format!("<lrm><lrm_resources>{resources}</lrm_resources></lrm>")
+}
+
+/// A DC whose CIB has these histories for a member and for the remote node.
+fn dc_with(member: &[(&str, &str, u32)], far: &[(&str, &str, u32)]) -> Kit {
+    let mut kit = Kit::decides();
+    kit.states = format!(
+        "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' \
+         expected='member'>{}</node_state><node_state id='far' uname='far' remote_node='true' \
+         in_ccm='true'>{}</node_state>",
+        history(member),
+        history(far)
+    );
+    kit
+}
+
+fn connect(after: &str) -> String {
+    let start = action(CONNECT, "start", "id=\"far\"", 2, after);
+    start.replace("heartbeat", "pacemaker").replace("Dummy", "remote")
+}
+
+#[test]
+pub(super) fn a_start_waits_for_the_reconnect_of_a_node_that_can_run_it() {
+    let mut kit = dc_with(&[], &[("web2", "monitor", 7)]);
+    kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
+    kit.core.transition.request_pass();
+    kit.run();
+    assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+}
+
+#[test]
+fn a_resource_that_cannot_be_on_the_node_does_not_wait() {
+    let not_installed = dc_with(&[], &[("web2", "monitor", 5)]);
+    let never_probed = dc_with(&[], &[("other", "monitor", 7)]);
+    let runs_elsewhere = dc_with(&[("web2", "start", 0)], &[("web2", "monitor", 7)]);
+    let has_a_host = dc_with(&[("far", "start", 0)], &[("web2", "monitor", 7)]);
+    for mut kit in [not_installed, never_probed, runs_elsewhere, has_a_host] {
+        kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
+        assert!(kit.is_under_way(2), "{}", kit.states);
+    }
+}
+
+#[test]
+fn a_promotion_waits_although_other_instances_run() {
+    let mut kit = dc_with(&[("db", "start", 0)], &[("db", "start", 0)]);
+    kit.plan(&plan(50, &(connect("") + &action(2, "promote", "id=\"db\"", 2, ""))));
+    assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+}
+
+#[test]
+fn a_resource_that_the_connection_needs_does_not_wait() {
+    let mut kit = dc_with(&[], &[("web2", "monitor", 7), ("web3", "monitor", 7)]);
+    kit.plan(&plan(50, &(connect("3") + &start(3, 2, "2") + &start(2, 3, ""))));
+    assert!(kit.is_under_way(2));
+}
+
+#[test]
+fn nothing_waits_for_a_reconnect_that_is_not_scheduled() {
+    let mut kit = dc_with(&[], &[("web2", "monitor", 7)]);
+    kit.plan(&plan(50, &start(2, 3, "")));
+    assert!(kit.is_under_way(2));
+}

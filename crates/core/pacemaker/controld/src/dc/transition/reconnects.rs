@@ -1,0 +1,76 @@
+//! Holds back starts and promotions until a remote node that has lost its host is reconnected.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sansio::mutant;
+use transition::{Action, Graph, Input, Synapse, Walk};
+
+use super::gate::{is_connection, target};
+use crate::dc::sched_input::Holds;
+
+/// What one graph does about the remote nodes without a host.
+#[derive(Debug, Default)]
+pub(super) struct Reconnects {
+    /// For each such node, the IDs of the actions that start its connection or fence it.
+    recoveries: BTreeMap<String, Vec<u32>>,
+    /// The actions that these wait for, directly or not. Holding one back would be a deadlock.
+    prerequisites: BTreeSet<u32>,
+}
+
+impl Reconnects {
+    pub(super) fn new(graph: &Graph, holds: &Holds) -> Self {
+        let mut recoveries: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+        for action in graph.synapses.iter().flat_map(|synapse| &synapse.actions) {
+            if let Some(node) = recovered_node(action).filter(|node| holds.has_no_host(node)) {
+                recoveries.entry(node.to_owned()).or_default().push(action.header.id);
+            }
+        }
+        let prerequisites = prerequisites(graph, recoveries.values().flatten().copied().collect());
+        Self { recoveries, prerequisites }
+    }
+
+    pub(super) fn is_prerequisite(&self, action: &Action) -> bool {
+        self.prerequisites.contains(&action.header.id)
+    }
+
+    /// [REM-9] The nodes that the graph has yet to reconnect or fence. The lost host may have
+    /// started resources there whose results reached no surviving node.
+    pub(super) fn outstanding<'a>(&'a self, walk: &'a Walk) -> impl Iterator<Item = &'a str> {
+        let is_done = |id: &u32| {
+            walk.find(*id).is_some_and(|at| {
+                let is_early = mutant::active("REM-9/weaken") && walk.is_under_way(at);
+                is_early || (walk.is_confirmed(at) && !walk.is_failed(at))
+            })
+        };
+        let open = self.recoveries.iter().filter(move |(_, ids)| !ids.iter().any(is_done));
+        open.filter(|_| !mutant::active("REM-9/remove")).map(|(node, _)| node.as_str())
+    }
+}
+
+/// The node that an action connects to or fences.
+fn recovered_node(action: &Action) -> Option<&str> {
+    match &*action.header.operation {
+        "start" if is_connection(action) => action.resource.as_ref().map(|resource| &*resource.id),
+        "stonith" if !action.downed.is_empty() => Some(target(action)),
+        _ => None,
+    }
+}
+
+/// The given actions, and all that they wait for.
+fn prerequisites(graph: &Graph, mut open: Vec<u32>) -> BTreeSet<u32> {
+    let mut found = BTreeSet::new();
+    if open.is_empty() {
+        return found;
+    }
+    let by_action: BTreeMap<u32, &Synapse> = graph
+        .synapses
+        .iter()
+        .flat_map(|synapse| synapse.actions.iter().map(move |action| (action.header.id, synapse)))
+        .collect();
+    while let Some(id) = open.pop() {
+        if let Some(synapse) = by_action.get(&id).filter(|_| found.insert(id)) {
+            open.extend(synapse.inputs.iter().map(Input::id));
+        }
+    }
+    found
+}
