@@ -11,13 +11,22 @@ use tokio::time::{Instant, timeout};
 use super::setup::{Established, Setup};
 use super::{Reporter, StreamEvent, Target};
 
+const HANDSHAKE: &str = " during the TLS handshake";
+
 pub(super) async fn run(setup: Setup, target: Target, limit: Duration, reporter: Reporter<Conn>) {
     let mut step = "";
     let outcome = timeout(limit, establish(&setup, &target, limit, &mut step)).await;
     let event = match outcome.unwrap_or(Err(Error::TimedOut)) {
         Ok(stream) => StreamEvent::Dialed(stream),
         Err(error) => {
-            let step = if matches!(error, Error::TimedOut) { step } else { "" };
+            let step = match error {
+                Error::TimedOut => step,
+                // A peer without a usable key closes the connection before it has read anything.
+                Error::Io(_) if step == HANDSHAKE => {
+                    " during the TLS handshake; see that node's log, and check that it has the key"
+                }
+                _ => "",
+            };
             let why = format!("cannot connect to {target}: {error}{step}");
             StreamEvent::DialFailed(error.dial_error(), why)
         }
@@ -25,7 +34,7 @@ pub(super) async fn run(setup: Setup, target: Target, limit: Duration, reporter:
     reporter.report(event).await;
 }
 
-/// `step` is kept up to date for the message about a timeout.
+/// `step` is kept up to date for the error message.
 async fn establish(
     setup: &Setup,
     target: &Target,
@@ -41,7 +50,7 @@ async fn establish(
     let addresses = setup.resolver.resolve(host, target.port).await?;
     *step = "";
     let socket = connect_any(&addresses, limit.saturating_sub(started.elapsed())).await?;
-    *step = " during the TLS handshake";
+    *step = HANDSHAKE;
     let handshake = timeout(HANDSHAKE_TIMEOUT, setup.handshake(socket, connection));
     handshake.await.unwrap_or(Err(Error::TimedOut))
 }

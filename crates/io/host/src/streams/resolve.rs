@@ -1,22 +1,33 @@
 //! Name resolution. The system's resolver blocks and cannot be cancelled, so each name gets its
-//! own thread, and retries share the lookup that is still running.
+//! own thread. A retry shares the lookup that is still running, or that has just outlasted the
+//! previous attempt.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
+
+/// How long a result that came too late is kept for the next attempt.
+const LATE_RESULT_LIFETIME: Duration = Duration::from_secs(5);
 
 /// None while the lookup runs.
 type Outcome = Option<io::Result<Vec<SocketAddr>>>;
 
 type Lookup = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
 
+struct Entry {
+    outcome: watch::Sender<Outcome>,
+    /// When the lookup succeeded, if no attempt was waiting for it any more.
+    unclaimed_since: Option<Instant>,
+}
+
 #[derive(Clone)]
 pub(super) struct Resolver {
     lookup: Arc<Lookup>,
-    running: Arc<Mutex<BTreeMap<String, watch::Receiver<Outcome>>>>,
+    running: Arc<Mutex<BTreeMap<String, Entry>>>,
 }
 
 impl Default for Resolver {
@@ -44,18 +55,36 @@ impl Resolver {
 
     fn join_or_start(&self, host: &str) -> io::Result<watch::Receiver<Outcome>> {
         let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(receiver) = running.get(host) {
-            return Ok(receiver.clone());
+        let is_fresh = |since: Instant| since.elapsed() < LATE_RESULT_LIFETIME;
+        running.retain(|_, entry| entry.unclaimed_since.is_none_or(is_fresh));
+        if let Some(entry) = running.get(host) {
+            let receiver = entry.outcome.subscribe();
+            if entry.unclaimed_since.is_some() {
+                running.remove(host);
+            }
+            return Ok(receiver);
         }
-        let (sender, receiver) = watch::channel(None);
+        let (outcome, receiver) = watch::channel(None);
         let (resolver, name) = (self.clone(), host.to_owned());
-        std::thread::Builder::new().name("resolve".into()).spawn(move || {
-            let outcome = (resolver.lookup)(&name);
-            resolver.running.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
-            sender.send_replace(Some(outcome));
-        })?;
-        running.insert(host.to_owned(), receiver.clone());
+        std::thread::Builder::new()
+            .name("resolve".into())
+            .spawn(move || resolver.finish(&name, (resolver.lookup)(&name)))?;
+        running.insert(host.to_owned(), Entry { outcome, unclaimed_since: None });
         Ok(receiver)
+    }
+
+    /// A dead name server makes a lookup take a multiple of 5 s, which can be just over the limit
+    /// of an attempt. If the result were dropped, every retry would time out in the same way.
+    fn finish(&self, name: &str, result: io::Result<Vec<SocketAddr>>) {
+        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(entry) = running.get_mut(name) else { return };
+        let is_unclaimed = result.is_ok() && entry.outcome.is_closed();
+        entry.outcome.send_replace(Some(result));
+        if is_unclaimed {
+            entry.unclaimed_since = Some(Instant::now());
+        } else {
+            running.remove(name);
+        }
     }
 }
 
@@ -82,5 +111,16 @@ mod tests {
         release.wait();
         first.wait_for(Option::is_some).await.unwrap();
         assert!(resolver.running.lock().unwrap().is_empty());
+    }
+
+    #[test]
+    fn a_late_result_serves_the_next_attempt_only() {
+        let lookup = |_: &str| Err(io::Error::other("no answer"));
+        let resolver = Resolver { lookup: Arc::new(lookup), running: Arc::default() };
+        let abandoned = Entry { outcome: watch::channel(None).0, unclaimed_since: None };
+        resolver.running.lock().unwrap().insert("slow".into(), abandoned);
+        resolver.finish("slow", Ok(vec![SocketAddr::from(([127, 0, 0, 1], 0))]));
+        assert!(matches!(*resolver.join_or_start("slow").unwrap().borrow(), Some(Ok(_))));
+        assert!(!matches!(*resolver.join_or_start("slow").unwrap().borrow(), Some(Ok(_))));
     }
 }
