@@ -138,14 +138,8 @@ fn action_limit(environment: &Environment) -> Option<u32> {
 }
 
 fn remote_port(environment: &Environment) -> u16 {
-    let Some(text) = environment.option("remote_port").filter(|text| !text.is_empty()) else {
-        return controld::REMOTE_PORT;
-    };
-    text.trim().parse().ok().filter(|port| *port > 0).unwrap_or_else(|| {
-        let warning = format!("Ignoring PCMK_remote_port={text}: expected a port from 1 to 65535");
-        host::log::say("main", Level::Warning, &warning);
-        controld::REMOTE_PORT
-    })
+    let warn = |why| host::log::say("main", Level::Warning, &format!("{why}"));
+    environment.remote_port().map_err(warn).ok().flatten().unwrap_or(controld::REMOTE_PORT)
 }
 
 /// A UUID that nobody else has, from the kernel.

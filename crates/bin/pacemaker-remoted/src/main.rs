@@ -56,7 +56,7 @@ fn serve(given: &Arguments, environment: Environment) -> ExitCode {
     if let Err(why) = services::add(&mut process) {
         return execd_host::cannot_serve(&process, &why);
     }
-    let port = match settings::port(given, &environment) {
+    let port = match settings::port(given, &environment, &mut warnings) {
         Ok(port) => port,
         Err(why) => {
             host::say_once(&process, "main", &[(Level::Error, &why.to_string())]);

@@ -13,22 +13,26 @@ pub(crate) fn value<'a>(environment: &'a Environment, name: &str) -> Option<&'a 
     environment.option(name).filter(|value| !value.is_empty())
 }
 
-/// A value of `--port` or `PCMK_remote_port` that is not a port.
+/// A value of `--port` that is not a port.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct InvalidPort(String);
 
 impl fmt::Display for InvalidPort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let remedy = "set --port or PCMK_remote_port to a number from 1 to 65535";
+        let remedy = "set --port to a number from 1 to 65535";
         write!(f, "Cannot listen on port '{}': {remedy}", self.0)
     }
 }
 
 /// The port to listen on. The command line overrides the environment.
-pub(crate) fn port(given: &Arguments, environment: &Environment) -> Result<u16, InvalidPort> {
-    let option = given.value("port").map(|text| text.to_string_lossy());
-    let Some(text) = option.as_deref().or(value(environment, "remote_port")) else {
-        return Ok(remoted::DEFAULT_PORT);
+pub(crate) fn port(
+    given: &Arguments,
+    environment: &Environment,
+    warnings: &mut Vec<String>,
+) -> Result<u16, InvalidPort> {
+    let Some(text) = given.value("port").map(|text| text.to_string_lossy()) else {
+        let configured = environment.remote_port().map_err(|why| warnings.push(why.to_string()));
+        return Ok(configured.ok().flatten().unwrap_or(remoted::DEFAULT_PORT));
     };
     text.parse().ok().filter(|port| *port > 0).ok_or_else(|| InvalidPort(text.into()))
 }
@@ -100,20 +104,25 @@ mod tests {
 
     use super::*;
 
-    fn port_of(line: &str, variable: &str) -> Result<u16, InvalidPort> {
+    fn port_of(line: &str, variable: &str) -> Result<(u16, usize), InvalidPort> {
         let Ok(Request::Serve(given)) = crate::PROGRAM.parse(line.split(' ')) else {
             panic!("the daemon does not run")
         };
-        port(&given, &Environment::of(&[("PCMK_remote_port", variable)]))
+        let mut warnings = Vec::new();
+        let port = port(&given, &Environment::of(&[("PCMK_remote_port", variable)]), &mut warnings);
+        port.map(|port| (port, warnings.len()))
     }
 
     #[test]
     fn the_command_line_overrides_the_environment() {
-        assert_eq!(port_of("remoted", ""), Ok(3121));
-        assert_eq!(port_of("remoted", "4000"), Ok(4000));
-        assert_eq!(port_of("remoted -p 5000", "4000"), Ok(5000));
+        assert_eq!(port_of("remoted", ""), Ok((3121, 0)));
+        assert_eq!(port_of("remoted", "4000"), Ok((4000, 0)));
+        assert_eq!(port_of("remoted", "4000 # not the default"), Ok((4000, 0)));
+        assert_eq!(port_of("remoted -p 5000", "4000"), Ok((5000, 0)));
         for invalid in ["0", "65536", "http"] {
-            assert_eq!(port_of("remoted", invalid), Err(InvalidPort(invalid.into())));
+            assert_eq!(port_of("remoted", invalid), Ok((3121, 1)));
+            let line = format!("remoted -p {invalid}");
+            assert_eq!(port_of(&line, ""), Err(InvalidPort(invalid.into())));
         }
     }
 

@@ -2,11 +2,22 @@
 //! the environment and pacemakerd hands on.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use pcmk_types::boolean::is_true;
 
 /// Prefixes of a setting's name, the one that counts first.
 const PREFIXES: [&str; 2] = ["PCMK_", "HA_"];
+
+/// A value of `PCMK_remote_port` that is not a port. Its text is the warning for the log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InvalidPort(String);
+
+impl fmt::Display for InvalidPort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Ignoring PCMK_remote_port={}: expected a port from 1 to 65535", self.0)
+    }
+}
 
 /// The settings that a process was started with.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,6 +46,20 @@ impl Environment {
     pub fn option(&self, name: &str) -> Option<&str> {
         let value = |prefix: &&str| self.variables.get(&format!("{prefix}{name}"));
         PREFIXES.iter().find_map(value).map(|value| value.trim())
+    }
+
+    /// `PCMK_remote_port`, if it is set. Like upstream, this ignores what follows the number,
+    /// such as a comment that systemd has left in the value.
+    ///
+    /// # Errors
+    /// The value does not begin with a port.
+    pub fn remote_port(&self) -> Result<Option<u16>, InvalidPort> {
+        let Some(text) = self.option("remote_port").filter(|text| !text.is_empty()) else {
+            return Ok(None);
+        };
+        let digits = text.split(|letter: char| !letter.is_ascii_digit()).next();
+        let port = digits.and_then(|digits| digits.parse().ok()).filter(|port| *port > 0);
+        port.map(Some).ok_or_else(|| InvalidPort(text.to_owned()))
     }
 
     /// Whether a setting is on for a daemon: it is true, or it names the daemon

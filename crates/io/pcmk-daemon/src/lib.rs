@@ -29,7 +29,7 @@ use nix::sys::stat::{Mode, umask};
 use nix::unistd::Uid;
 use sansio::Now;
 
-pub use environment::Environment;
+pub use environment::{Environment, InvalidPort};
 pub use machine::Machine;
 pub use program::{
     Arguments, COMMON_OPTIONS, LOGFILE_OPTION, OUTPUT_OPTIONS, Program, Request, Word,
