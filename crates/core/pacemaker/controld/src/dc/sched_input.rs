@@ -44,7 +44,8 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     for state in absent.iter().chain(&rejoined) {
         merge_node_state(&mut input, state.root());
     }
-    corrections::drop_unfinished_shutdowns(&mut input);
+    let holds = Holds::read(cib);
+    corrections::drop_unfinished_shutdowns(&mut input, &holds);
     if options.freezes && !view.nodes.is_quorate() {
         corrections::discount_failed_probes(&mut input);
     }
@@ -52,7 +53,7 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     // This includes the pending starts that the previous step adds.
     expiry::postpone(&mut input, view.now.wall.0.div_euclid(1_000_000_000));
     corrections::share_restart_digests(&mut input);
-    SchedulerInput { cib: input, absent, rejoined, holds: Holds::read(cib) }
+    SchedulerInput { cib: input, absent, rejoined, holds }
 }
 
 /// The options as the scheduler will read them. The controller's copy may be slightly older.

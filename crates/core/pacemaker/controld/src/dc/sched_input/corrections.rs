@@ -3,6 +3,7 @@
 use ha_xml::{Document, NodeRef};
 use pcmk_types::ocf;
 
+use super::Holds;
 use super::status::{
     entry, has_controller, is_failed_probe, is_member, is_remote, resources, resources_of,
     runs_on_a_member, states,
@@ -12,10 +13,12 @@ use crate::xml::set;
 /// [CTRL-34] The scheduler does not fence a node that has the attribute `shutdown`. The attribute is
 /// deleted when the controller is lost, but that can miss it: a late write brings it back, and a
 /// CIB that has not been synchronized yet has it in a `node_state` without a name.
-pub(super) fn drop_unfinished_shutdowns(input: &mut Document) {
+pub(super) fn drop_unfinished_shutdowns(input: &mut Document, holds: &Holds) {
     let lost = states(input.root()).filter(|state| {
-        // [REM-25] On a remote node that is down, the attribute would prevent every reconnect.
-        let is_remote_down = is_remote(*state) && !is_member(*state);
+        // [REM-25] On a remote node that is down or has lost its host, nothing else would clear
+        // the attribute, and it would prevent every reconnect.
+        let has_no_host = state.xml_id().is_some_and(|node| holds.has_no_host(node));
+        let is_remote_down = is_remote(*state) && (!is_member(*state) || has_no_host);
         let is_running = is_member(*state) && has_controller(*state);
         is_remote_down || (state.attr("expected") == Some("member") && !is_running)
     });
@@ -139,16 +142,20 @@ pub(crate) mod tests {
             ("in_ccm='5' crmd='0' expected='member'", "0"),
             ("in_ccm='5' crmd='5' expected='member'", "99"),
             ("in_ccm='0' crmd='0' expected='down'", "99"),
-            ("in_ccm='true' remote_node='true'", "99"),
+            ("id='far' in_ccm='true' remote_node='true'", "99"),
+            ("id='hostless' in_ccm='true' remote_node='true'", "0"),
             ("in_ccm='0' remote_node='true'", "0"),
         ] {
             let cib = format!(
                 "<cib><status><node_state {state}><transient_attributes><instance_attributes>\
                  <nvpair name='shutdown' value='99'/></instance_attributes></transient_attributes>\
-                 </node_state></status></cib>"
+                 </node_state><node_state in_ccm='5' crmd='5'><lrm><lrm_resources>\
+                 <lrm_resource id='far'><lrm_rsc_op operation='start' interval='0' rc-code='0'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
             );
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-            drop_unfinished_shutdowns(&mut cib);
+            let holds = Holds::read(cib.root());
+            drop_unfinished_shutdowns(&mut cib, &holds);
             let found = cib.root().descendants().find_map(|pair| pair.attr("value"));
             assert_eq!(found, Some(value), "{state}");
         }
