@@ -8,6 +8,7 @@
 //! | `maintenance on`, `maintenance off` | the cluster leaves all resources alone |
 //! | `ticket true`, `ticket false` | the ticket is granted, or revoked |
 //! | `move ID` | the resource may not run on his node |
+//! | `ban ID NODE` | the resource may not run on that node |
 //! | `edit N` | a parameter of the one resource has another value |
 //! | `refresh ID` | what is known of the resource on his node is forgotten, as by `crm_resource` |
 //! | `level` | the feature set that all nodes speak |
@@ -112,10 +113,9 @@ impl Administrator {
         self.modify(now, "status", &data);
     }
 
-    fn ban(&mut self, now: Now, rsc: &str) {
-        let node = self.node.0;
+    fn ban(&mut self, now: Now, rsc: &str, node: &str) {
         let data = format!(
-            "<constraints><rsc_location id=\"cli-ban-{rsc}\" rsc=\"{rsc}\" node=\"n{node}\" \
+            "<constraints><rsc_location id=\"cli-ban-{rsc}\" rsc=\"{rsc}\" node=\"{node}\" \
              score=\"-INFINITY\"/></constraints>"
         );
         self.modify(now, "constraints", &data);
@@ -152,7 +152,11 @@ impl Administrator {
             ("standby", value) => self.standby(now, value),
             ("maintenance", value) => self.maintenance(now, value == "on"),
             ("ticket", value) => self.ticket(now, value),
-            ("move", rsc) => self.ban(now, rsc),
+            ("move", rsc) => self.ban(now, rsc, &self.node.to_string()),
+            ("ban", both) => {
+                let (rsc, node) = both.split_once(' ').expect("a ban names a resource and a node");
+                self.ban(now, rsc, node);
+            }
             ("edit", value) => self.edit(now, value),
             ("refresh", rsc) => {
                 let connect = self.tools.refresh(rsc);

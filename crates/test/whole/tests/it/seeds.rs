@@ -118,3 +118,16 @@ fn remote_nodes_recover_from_joins_shutdowns_and_takeovers() {
         assert_eq!(campaign(&RemoteCluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
     }
 }
+
+/// Two connections were lost before their monitors had started. Each node stayed online after its
+/// fencing, so its probes failed and it was fenced again.
+#[test]
+fn a_remote_node_without_a_monitor_is_not_fenced_in_a_loop() {
+    assert_eq!(campaign(&RemoteCluster, 1118, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
+/// The host was lost during a remote node's shutdown, and the attribute kept the node offline.
+#[test]
+fn a_remote_node_returns_after_an_interrupted_shutdown() {
+    assert_eq!(campaign(&RemoteCluster, 1395, Extent::Seeds(1), None, |_| {}).failed, []);
+}

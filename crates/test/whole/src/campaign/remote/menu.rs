@@ -10,7 +10,7 @@ use crate::remotes::{container, service};
 use crate::{CONTROLLER, REMOTED, Shape};
 
 /// Draws one fault, with its end, for a remote or guest node and a time.
-type RemoteDraw = fn(&mut Maker, Node, u64);
+pub(super) type RemoteDraw = fn(&mut Maker, Node, u64);
 
 /// What administrators do to a healthy cluster.
 const ROUTINE: &[RemoteDraw] = &[attribute, leave, move_connection, host_in_standby, standby];
@@ -122,12 +122,12 @@ fn for_a_while(maker: &mut Maker, remote: Node, at: u64, faults: Vec<Fault>, end
     ends.into_iter().for_each(|fault| maker.add(end, fault));
 }
 
-fn kill(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn kill(maker: &mut Maker, remote: Node, at: u64) {
     for_a_while(maker, remote, at, vec![Fault::Kill(remote)], vec![Fault::Boot(remote)]);
 }
 
 /// The node is back before the monitor of its connection can time out.
-fn reboot(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn reboot(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(at, Fault::Kill(remote));
     let back = maker.later(at, 10, 1_000);
     maker.add(back, Fault::Boot(remote));
@@ -163,7 +163,7 @@ fn cut_from_host(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// The node is lost while its power switch does not work.
-fn switch_fails(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn switch_fails(maker: &mut Maker, remote: Node, at: u64) {
     let mode = if maker.rng.chance(500) { PowerMode::Fail } else { PowerMode::Hang };
     maker.add(at, Fault::Switch(remote, mode));
     if maker.rng.chance(500) {
@@ -221,7 +221,7 @@ fn host_pauses_daemon(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// `pacemaker-remoted` is stopped cleanly, and started again.
-fn leave(maker: &mut Maker, remote: Node, at: u64) {
+pub(super) fn leave(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(at, Fault::Stop(remote));
     let end = end_of(maker, at);
     maker.add(end, Fault::Start(remote));

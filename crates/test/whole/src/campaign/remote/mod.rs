@@ -1,7 +1,9 @@
 //! Random faults on clusters with remote and guest nodes. The cluster nodes, their configuration
 //! and their faults are those of [`Cluster`].
 
+mod hunts;
 mod menu;
+mod moments;
 
 use checkers::Settings;
 use observe::{Node, Observation};
@@ -35,7 +37,15 @@ impl Subject for RemoteCluster {
 
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         let remotes = remotes(seed).nodes();
-        let plan = super::plan(seed, nodes, |maker, shape| menu::draw(maker, shape, &remotes));
+        let plan = super::plan(seed, nodes, |maker, shape| {
+            if !moments::is_drawn(seed) {
+                return menu::draw(maker, shape, &remotes);
+            }
+            let draw = maker.rng.pick(moments::ALL).copied().expect("there are some");
+            let remote = maker.rng.pick(&remotes).copied().expect("there is a remote node");
+            maker.length = 60 * SECOND;
+            draw(maker, remote, CONNECTED_NS);
+        });
         Plan { of: Of::Other(&RemoteCluster), ..plan }
     }
 
@@ -100,7 +110,13 @@ impl Subject for RemoteCluster {
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        Vec::new()
+        hunts::mutants()
+    }
+
+    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+        let remote = remotes(seed).nodes()[0];
+        let plan = super::plan(seed, None, |maker, _| hunts::draw(maker, mutant, remote));
+        Plan { of: Of::Other(&RemoteCluster), ..plan }
     }
 }
 

@@ -1,0 +1,35 @@
+//! The mutants of the rules for remote nodes, each with the faults that reveal it.
+//!
+//! Another rule makes up for the other mutants in a whole cluster, or they concern ACLs, sbd and
+//! schemas, which are not simulated. The tests of the cores detect all of them.
+
+use observe::Node;
+use world::campaign::Maker;
+
+use super::menu::{self, RemoteDraw};
+use super::{CONNECTED_NS, moments};
+use crate::campaign::menu::SECOND;
+
+const HUNTS: &[(&str, RemoteDraw)] = &[
+    ("REM-3/remove", menu::reboot),
+    ("REM-3/weaken", menu::kill),
+    ("REM-4/remove", moments::reboots_with_its_host),
+    ("REM-4/weaken", moments::cut_off_twice),
+    ("REM-6/remove", menu::switch_fails),
+    ("REM-6/weaken", menu::switch_fails),
+    ("REM-8/remove", moments::host_lost_before_probes),
+    ("REM-9/remove", moments::start_goes_unrecorded),
+    ("REM-9/weaken", moments::start_goes_unrecorded),
+    ("RMD-1/remove", menu::leave),
+];
+
+pub(super) fn mutants() -> Vec<&'static str> {
+    HUNTS.iter().map(|(mutant, _)| *mutant).collect()
+}
+
+/// The faults for one mutant, on a cluster that has connected to `remote`.
+pub(super) fn draw(maker: &mut Maker, mutant: &str, remote: Node) {
+    let (_, draw) = HUNTS.iter().find(|(name, _)| *name == mutant).expect("the mutant is hunted");
+    maker.length = 60 * SECOND;
+    draw(maker, remote, CONNECTED_NS);
+}
