@@ -5,6 +5,7 @@
 //! probes' views. Ratios are printed, never judged by a test.
 
 pub(crate) mod attributes;
+pub(crate) mod remote;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -166,7 +167,7 @@ fn walk(program: &Path, options: &Options, mix: &Mix, values: &mut Values) -> Re
         "run n1 crm_attribute --type rsc_defaults --name resource-stickiness --update 100\n\
          run n1 crm_resource --wait\n",
     )?;
-    let (cpu, pss) = cost(&site, options.idle)?;
+    let (cpu, pss) = cost(&site.cluster.lab, options.idle)?;
     note(CPU, cpu);
     note(PSS, pss);
 
@@ -269,13 +270,13 @@ fn lose(site: &mut Site, is_dc: bool) -> Result<(f64, f64), String> {
 }
 
 /// Processor time at rest and memory, of all daemons of a node: the mean.
-fn cost(site: &Site, idle: Duration) -> Result<(f64, f64), String> {
+fn cost(lab: &Lab, idle: Duration) -> Result<(f64, f64), String> {
     let names: Vec<&str> = DAEMONS.iter().map(|daemon| daemon.name).collect();
     let pids = format!("$(pidof {})", names.join(" "));
     let sum = |script: &str, scale: f64| -> Result<f64, String> {
         let mut total = 0.0;
         for node in 1..=NODES {
-            let said = site.ask(node, script)?;
+            let said = lab.run_in(node, &["sh", "-c", script])?;
             total += said.lines().filter_map(|line| line.trim().parse::<f64>().ok()).sum::<f64>();
         }
         Ok(total / f64::from(NODES) / scale)

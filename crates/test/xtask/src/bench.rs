@@ -12,13 +12,15 @@ const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|a
        cargo xtask bench sched [--quick] [--ours-only] [--keep DIR] [--reference PROGRAM]
        cargo xtask bench cluster [--rounds N] [--idle SECONDS]
        cargo xtask bench attributes [--rounds N]
+       cargo xtask bench remote [--rounds N] [--quick] [--only connect,memory,frozen,scale]
+                                [--stack reference|ours] [--logs DIR]
        cargo xtask bench corosync [--quick] [--markdown] [OPTIONS]; --help lists them";
 
 /// Packages whose speed ours is compared with.
 const REFERENCES: &[&str] = &["libqb100", "libqb-dev", "corosync", "pacemaker", "libxml2"];
 
 /// `cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|all] [--markdown]`, and `cluster`, `attributes`,
-/// `corosync` and `sched` with options of their own.
+/// `remote`, `corosync` and `sched` with options of their own.
 ///
 /// # Errors
 /// When a benchmark cannot be built or fails.
@@ -31,7 +33,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         println!("{}", machine());
         return cluster_bench(workspace, options);
     }
-    if args.first().is_some_and(|name| name == "attributes") {
+    if args.first().is_some_and(|name| name == "attributes" || name == "remote") {
         println!("{}", machine());
         return cluster_bench(workspace, args);
     }
@@ -104,8 +106,8 @@ fn ring_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> 
 fn cluster_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure> {
     let dist = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
     let mut lab = workspace.cargo();
-    lab.args(["run", "--locked", "--package", "lab", "--bin", "lab", "--", "bench", "--dist"]);
-    run_program(lab.arg(dist).args(options))
+    lab.args(["run", "--locked", "--package", "lab", "--bin", "lab", "--", "bench"]);
+    run_program(lab.args(options).arg("--dist").arg(dist))
 }
 
 /// The scheduler beside Pacemaker's, on generated clusters.
