@@ -13,7 +13,7 @@ const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|a
        cargo xtask bench cluster [--rounds N] [--idle SECONDS]
        cargo xtask bench attributes [--rounds N]
        cargo xtask bench remote [--rounds N] [--quick] [--only connect,memory,frozen,scale]
-                                [--stack reference|ours] [--logs DIR]
+                                [--stack reference|ours] [--limit SECONDS] [--logs DIR]
        cargo xtask bench corosync [--quick] [--markdown] [OPTIONS]; --help lists them";
 
 /// Packages whose speed ours is compared with.

@@ -71,7 +71,7 @@ impl RemoteCluster {
         lab.run_in(1, &["sync", "--file-system", NODE_SHARE])?;
         let name = format!("{}-{stack}", setup.part.name());
         let log_prefix = options.logs.as_ref().map(|directory| directory.join(name));
-        Ok(Self { lab, start_limit: options.sizes.start_limit, log_prefix })
+        Ok(Self { lab, start_limit: options.start_limit, log_prefix })
     }
 
     /// Starts all daemons, and waits until the cluster is idle. It has no remote nodes yet.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::mix::Stack;
 
 const USAGE: &str = "usage: lab bench remote --dist DIR [--rounds N] [--quick] \
-    [--only connect,memory,frozen,scale] [--stack reference|ours] [--logs DIR]";
+    [--only connect,memory,frozen,scale] [--stack reference|ours] [--limit SECONDS] [--logs DIR]";
 
 /// A measurement that has a lab of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,8 +42,6 @@ pub(super) struct Sizes {
     pub(super) frozen_part_nodes: u32,
     pub(super) frozen_window: Duration,
     pub(super) scale_nodes: u32,
-    /// How long a stack may take to start all resources and become idle.
-    pub(super) start_limit: Duration,
     pub(super) idle: Duration,
 }
 
@@ -53,7 +51,6 @@ impl Sizes {
         frozen_part_nodes: 100,
         frozen_window: Duration::from_secs(40),
         scale_nodes: 200,
-        start_limit: Duration::from_secs(150),
         idle: Duration::from_secs(30),
     };
 
@@ -62,7 +59,6 @@ impl Sizes {
         frozen_part_nodes: 6,
         frozen_window: Duration::from_secs(25),
         scale_nodes: 10,
-        start_limit: Duration::from_secs(60),
         idle: Duration::from_secs(3),
     };
 }
@@ -74,6 +70,8 @@ pub(super) struct Options {
     pub(super) parts: Vec<Part>,
     pub(super) stacks: Vec<Stack>,
     pub(super) sizes: Sizes,
+    /// How long a stack may take to start all resources and become idle.
+    pub(super) start_limit: Duration,
     /// The directory that receives the logs of the cluster nodes.
     pub(super) logs: Option<PathBuf>,
 }
@@ -86,6 +84,7 @@ impl Options {
             parts: Part::ALL.to_vec(),
             stacks: vec![Stack::Reference, Stack::Ours],
             sizes: Sizes::FULL,
+            start_limit: Duration::from_secs(150),
             logs: None,
         };
         let mut args = args.iter();
@@ -109,9 +108,12 @@ impl Options {
         match (name, value) {
             ("--dist", _) => self.dist = std::path::absolute(value).ok()?,
             ("--logs", _) => self.logs = Some(std::path::absolute(value).ok()?),
+            ("--limit", _) => {
+                self.start_limit = Duration::from_secs(value.parse::<u32>().ok()?.into());
+            }
             ("--rounds", _) => self.rounds = value.parse().ok().filter(|rounds| *rounds > 0)?,
             ("--only", _) => {
-                self.parts = value.split(',').map(Part::parse).collect::<Option<_>>()?
+                self.parts = value.split(',').map(Part::parse).collect::<Option<_>>()?;
             }
             ("--stack", "reference") => self.stacks = vec![Stack::Reference],
             ("--stack", "ours") => self.stacks = vec![Stack::Ours],

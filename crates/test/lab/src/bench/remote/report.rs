@@ -157,7 +157,7 @@ impl Report {
             None if !target.is_empty() && !systole.missing.is_empty() => ", missed",
             None => "",
         };
-        let ratio = ratio.map(|ratio| format!("{ratio:.2}")).unwrap_or_default();
+        let ratio = ratio.map(|ratio| format!("{ratio:.3}")).unwrap_or_default();
         format!("{} | {} | {ratio} | {target}{verdict}", upstream.cell(), systole.cell())
     }
 }
@@ -173,7 +173,7 @@ mod tests {
         for value in [40.0, 10.0, 30.0] {
             report.of(Stack::Ours).add(Metric::ConnectMs, value);
         }
-        let row = "| 100.00 | 30.00 (10.00–40.00) | 0.30 | ≤ 0.25, missed |";
+        let row = "| 100.00 | 30.00 (10.00–40.00) | 0.300 | ≤ 0.25, missed |";
         assert!(report.render(&Sizes::FULL).contains(row));
     }
 
