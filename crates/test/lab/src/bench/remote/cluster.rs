@@ -20,8 +20,6 @@ pub(super) const LOG: &str = "/var/log/pacemaker/pacemaker.log";
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// Polling competes with the cluster for the CPU. No reported time depends on this interval.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The hub polls for each node that it is starting, so large batches are slower than small ones.
-const START_BATCH: usize = 8;
 
 /// One part of the benchmark on one stack.
 pub(super) struct Setup<'a> {
@@ -77,12 +75,25 @@ impl RemoteCluster {
     /// Starts all daemons, and waits until the cluster is idle. It has no remote nodes yet.
     pub(super) fn start_daemons(&self) -> Result<(), String> {
         self.lab.start_stack(&self.lab.spec().members)?;
-        for batch in self.remotes().chunks(START_BATCH) {
-            self.lab.start_stack(batch)?;
-        }
+        self.start_remotes()?;
         self.lab.audit().map_err(|(why, _)| why)?;
         let is_online = || self.shell(1, "crm_mon -1").is_ok_and(|s| s.contains("[ n1 n2 n3 ]"));
         self.wait_for("the cluster nodes", || is_online() && self.is_idle())
+    }
+
+    /// Starts one daemon per core at a time. Upstream's generates Diffie-Hellman parameters
+    /// before it listens, and would exceed the lab's timeout if it had to share a core with many.
+    fn start_remotes(&self) -> Result<(), String> {
+        let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+        let start =
+            |nodes: &[u32]| nodes.iter().try_for_each(|node| self.lab.start_stack(&[*node]));
+        std::thread::scope(|scope| {
+            let shares = self.remotes().chunks(self.remotes().len().div_ceil(cores));
+            let threads: Vec<_> = shares.map(|nodes| scope.spawn(move || start(nodes))).collect();
+            threads
+                .into_iter()
+                .try_for_each(|thread| thread.join().map_err(|_| "a start panicked")?)
+        })
     }
 
     /// Configures all connections and resources in one update, and waits until they run. Each
