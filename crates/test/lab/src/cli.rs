@@ -25,6 +25,7 @@ lab: clusters of real nodes in namespaces on this machine
   lab sbd [--mix MIX]         Debian's sbd on a watchdog: a node, emulated, that ends itself
   lab bench --dist DIR        what users wait for and what it costs, on Debian's stack and ours
   lab bench attributes --dist DIR   how fast attributes are set and seen on all nodes
+  lab bench remote --dist DIR   remote nodes: connecting, memory, frozen peers and scale
   lab clean                   remove what killed labs left
   lab image                   make the system of full nodes (done on demand, too)
 
@@ -75,6 +76,7 @@ fn mode(command: &str, args: &[String]) -> Option<Result<bool, String>> {
         "__probe" => probe::main(),
         "__intruder" => intruder::main(args),
         "__attributes" => bench::attributes::main(args),
+        "__ping" => bench::remote::ping_client(args),
         "__stack" => node::stack_command(args.first().map_or("", String::as_str)),
         _ => return None,
     };
@@ -202,6 +204,9 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
             let options = options(args, &["--mix", "--dist"], 0)?;
             let mix = single("--mix", &options.mixes)?.unwrap_or_default();
             demo::run(&client::own_program()?, mix, options.dist)
+        }
+        "bench" if args.first().is_some_and(|word| word == "remote") => {
+            bench::remote::run(&client::own_program()?, &args[1..])
         }
         "bench" => {
             let options = options(args, &["--dist", "--rounds", "--idle", "--mix"], 1)?;

@@ -5,6 +5,7 @@ mod administration;
 mod basics;
 mod failures;
 mod fixture;
+mod frozen_peers;
 mod guests;
 mod keys;
 mod shells;
@@ -35,6 +36,7 @@ macro_rules! pair {
                 a_killed_node_is_fenced: failures::fenced_after(PAIR, &["kill", "3"]);
                 a_frozen_node_is_fenced: failures::fenced_after(PAIR, &["freeze", "3"]);
                 a_cut_off_node_is_fenced: failures::fenced_after(PAIR, &["cut", "1,2", "3"]);
+                frozen_nodes_do_not_stop_the_dc: frozen_peers::other_nodes_are_still_managed(PAIR);
                 the_node_survives_its_connection_host: failures::host_killed(PAIR);
                 reconnect_interval_delays_the_return: failures::reconnect_interval(PAIR);
                 a_wrong_key_fails_the_start: keys::wrong(PAIR);
