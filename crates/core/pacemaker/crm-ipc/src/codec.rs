@@ -227,7 +227,10 @@ pub(crate) fn header_offset(channel: Channel) -> usize {
 }
 
 /// A message that may exceed the buffer.
-pub(crate) fn uncompressed(
+///
+/// # Errors
+/// [`IpcError::AboveLimit`].
+pub fn uncompressed(
     channel: Channel,
     id: i32,
     flags: Flags,

@@ -27,8 +27,8 @@ mod parts;
 
 pub use ack::acknowledgement;
 pub use clients::{Client, Clients, Users};
-pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, Text};
-pub use parts::Parts;
+pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, Text, uncompressed};
+pub use parts::{Parts, is_marked};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &["IPC-1/remove", "IPC-1/weaken"];

@@ -43,7 +43,7 @@ struct Incomplete {
 }
 
 /// Whether the sender of this message accepts parts.
-pub(crate) fn is_marked(frame: &Frame) -> bool {
+pub fn is_marked(frame: &Frame) -> bool {
     frame.body.get(header_offset(frame.channel) + MARK_AT) == Some(&MARK)
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crm_ipc::{Codec, Flags, IpcError};
 use ha_xml::{Document, ParseError};
-use sansio::edge::{Conn, Frame, Level, Output};
+use sansio::edge::{Channel, Conn, Frame, Level, Output};
 
 use crate::runtime::{LinkId, Runtime};
 
@@ -60,6 +60,8 @@ pub(crate) struct IpcLink {
     text_max: usize,
     conn: Conn,
     last_request: i32,
+    /// Whether the daemon has shown on this connection that it reads multipart messages.
+    accepts_parts: bool,
 }
 
 impl IpcLink {
@@ -79,6 +81,7 @@ impl IpcLink {
             text_max: messages::TEXT_MAX,
             conn: Conn(0),
             last_request: 0,
+            accepts_parts: false,
         }
     }
 
@@ -106,6 +109,7 @@ impl IpcLink {
         if self.stage == Stage::Closed {
             self.conn = rt.connect(self.id.clone(), self.service);
             (self.stage, self.last_request) = (Stage::Connecting, 0);
+            self.accepts_parts = false;
             self.attempts += 1;
         }
     }
@@ -132,6 +136,12 @@ impl IpcLink {
         }
     }
 
+    /// [IPC-4] Learns from a received frame whether large requests can be sent uncompressed.
+    /// Compressing a large CIB blocks the event loop for hundreds of milliseconds.
+    pub(crate) fn detect_multipart(&mut self, frame: &Frame) {
+        self.accepts_parts = crm_ipc::is_marked(frame);
+    }
+
     /// Sends a request and returns its number.
     pub(crate) fn try_send(
         &mut self,
@@ -144,7 +154,11 @@ impl IpcLink {
             return Err(IpcError::AboveLimit);
         }
         self.last_request = self.last_request.checked_add(1).unwrap_or(1);
-        let frame = self.codec.request(self.last_request, flags, text.as_bytes())?;
+        let frame = if self.accepts_parts {
+            crm_ipc::uncompressed(Channel::Request, self.last_request, flags, text.as_bytes())?
+        } else {
+            self.codec.request(self.last_request, flags, text.as_bytes())?
+        };
         rt.push(Output::Frame { conn: self.conn, frame });
         Ok(self.last_request)
     }

@@ -59,7 +59,10 @@ impl SchedulerLink {
                 Some(SchedulerEvent::Ready)
             }
             // A response only acknowledges the request. The graph arrives as an event.
-            LinkInput::Frame(frame) if frame.channel == Channel::Response => None,
+            LinkInput::Frame(frame) if frame.channel == Channel::Response => {
+                self.ipc.detect_multipart(frame);
+                None
+            }
             LinkInput::Frame(frame) => self.ipc.receive(rt, frame).map(SchedulerEvent::Reply),
             LinkInput::Closed(reason) => self.on_closed(rt, reason),
         }

@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
+use crm_ipc::{BUFFER_DEFAULT, Codec, Flags, Parts};
+use sansio::edge::Output;
+
 use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};
 use super::rules::{START, fenced, last_call};
 use crate::fsm::State;
 use crate::links::cib::{CibRequest, Purpose};
+use crate::links::ipc::LinkInput;
+use crate::message::{CrmMessage, Header};
 use crate::nodes::JoinPhase;
 use crate::xml::element;
 
@@ -85,6 +90,27 @@ fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     kit.run();
     assert_eq!((kit.exit, kit.count("cib_shm", &["cib_modify", noise.as_str()])), (None, 1));
     assert!(!kit.core.cib.has_pending_updates());
+}
+
+#[test]
+fn a_large_input_is_compressed_only_for_a_scheduler_that_may_not_read_parts() {
+    let is_compressed = |kit: &mut Kit| {
+        let (core, cib) = (&mut kit.core, element("cib", &[("x", &"x".repeat(BUFFER_DEFAULT))]));
+        let request =
+            CrmMessage::request(&mut core.rt, &core.fsm, Header::to_controllers("pe_calc"));
+        core.scheduler.send(&mut core.rt, &request.with_data(cib.root())).unwrap();
+        let Some(Output::Frame { frame, .. }) = core.rt.pop() else { panic!("nothing was sent") };
+        Codec::default().read(&frame).unwrap().flags.has(Flags::COMPRESSED)
+    };
+    let mut kit = Kit::decides();
+    assert!(is_compressed(&mut kit));
+    let ack = Codec::default().response(1, Flags::NONE, b"<ack/>").unwrap();
+    let marked = Parts::default().split(ack, BUFFER_DEFAULT).unwrap().remove(0);
+    kit.core.scheduler.handle(&mut kit.core.rt, LinkInput::Frame(&marked));
+    assert!(!is_compressed(&mut kit));
+    kit.loses("pengine");
+    kit.pass(2);
+    assert!(is_compressed(&mut kit), "the next scheduler may be upstream's");
 }
 
 #[test]
