@@ -13,11 +13,20 @@ pub(crate) const OLD_NAME: &str = "usr/sbin/pacemaker_remoted";
 
 /// The directory into which `cargo xtask setup` unpacks Debian's pacemaker-remote.
 pub(crate) fn package() -> Result<PathBuf, String> {
-    let package = image::cache()?.join("pacemaker-remote");
-    if package.is_dir() {
-        return Ok(package);
+    unpacked("pacemaker-remote", "cargo xtask setup")
+}
+
+/// The directory into which `cargo xtask setup --long` unpacks qemu, libvirt and a guest's kernel.
+pub fn hypervisor_packages() -> Result<PathBuf, String> {
+    unpacked("hypervisor", "cargo xtask setup --long")
+}
+
+fn unpacked(name: &str, setup_command: &str) -> Result<PathBuf, String> {
+    let directory = image::cache()?.join(name);
+    if directory.is_dir() {
+        return Ok(directory);
     }
-    Err(format!("{} is missing: run \"cargo xtask setup\"", package.display()))
+    Err(format!("{} is missing: run \"{setup_command}\"", directory.display()))
 }
 
 /// Copies the daemon and its unit from a tree into a node's layer.

@@ -99,7 +99,10 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 /// Installs everything that the default or the long tests need.
 pub(crate) fn for_tests(workspace: &Workspace, is_long: bool) -> Result<(), Failure> {
     packages(if is_long { LongTests } else { Tests })?;
-    unpack_pacemaker_remote()?;
+    unpack("pacemaker-remote", "pacemaker")?;
+    if is_long {
+        unpack("hypervisor", "libvirt0")?;
+    }
     CARGO_TOOLS.iter().try_for_each(|(name, version)| cargo_tool(workspace, name, version))
 }
 
@@ -173,18 +176,19 @@ fn install(missing: &BTreeSet<&'static str>) -> Result<(), Failure> {
     )))
 }
 
-/// Provides Debian's pacemaker-remoted for the lab's remote nodes without installing it.
-fn unpack_pacemaker_remote() -> Result<(), Failure> {
+/// Unpacks a set of packages for the lab's nodes without installing it. The set's programs use the
+/// libraries of the installed package `base`.
+fn unpack(name: &str, base: &str) -> Result<(), Failure> {
     let mut shell = Command::new("sh");
-    shell.args(["-c", include_str!("unpack.sh"), "unpack.sh"]).stdin(Stdio::null());
+    shell.args(["-c", include_str!("unpack.sh"), "unpack.sh", name, base]).stdin(Stdio::null());
     if shell.status()?.success() {
-        println!("setup: pacemaker-remote is unpacked");
+        println!("setup: {name} is unpacked");
         return Ok(());
     }
-    Err(Failure::new(
-        "could not unpack pacemaker-remote; see the output above. This step needs root, and the \
-         mirror must have the installed version of pacemaker",
-    ))
+    Err(Failure::new(format!(
+        "could not unpack {name}; see the output above. This step needs root, and the mirror must \
+         have packages that fit the installed version of {base}"
+    )))
 }
 
 /// Builds a cargo subcommand from crates.io if it is missing.

@@ -1,18 +1,33 @@
 #!/bin/sh
-# Unpacks Debian's pacemaker-remote into the lab's cache. The package conflicts
-# with pacemaker, so it cannot be installed. Its daemon uses the installed
-# Pacemaker libraries, so it is unpacked again whenever their version changes.
+# Unpacks Debian packages into the lab's cache, because installing them could
+# remove other packages. Their programs use the libraries of an installed
+# package, so they are unpacked again whenever its version changes.
+# usage: unpack.sh pacemaker-remote|hypervisor INSTALLED_PACKAGE
 set -eu
+name=$1
 cache=${SYSTOLE_LAB_CACHE:-/var/cache/systole}
-target=$cache/pacemaker-remote
-version=$(dpkg-query -W -f='${Version}' pacemaker)
+target=$cache/$name
+version=$(dpkg-query -W -f='${Version}' "$2")
 
 is_current() {
     [ "$(cat "$target/version" 2>/dev/null)" = "$version" ]
 }
 
+# qemu and libvirt with the dependencies that this machine lacks, and the
+# kernel and basic tools of a guest.
+hypervisor_packages() {
+    set -- busybox-static libvirt-daemon qemu-system-x86
+    printf '%s\n' "$@"
+    apt-get --simulate --no-install-recommends install "$@" | awk '$1 == "Inst" { print $2 }'
+    apt-cache depends linux-image-cloud-amd64 | awk '$1 == "Depends:" { print $2 }'
+}
+
 download() {
-    apt-get -q -o Acquire::Retries=3 download "pacemaker-remote=$version"
+    if [ "$name" = hypervisor ]; then
+        hypervisor_packages | sort -u
+    else
+        echo "$name=$version"
+    fi | xargs apt-get -q -o Acquire::Retries=3 download
 }
 
 if is_current; then
@@ -32,10 +47,13 @@ cd "$work"
 # apt downloads as its own user.
 chown _apt .
 if ! download; then
+    rm -f ./*.deb
     apt-get -q update
     download
 fi
-dpkg-deb -x ./*.deb root
+for package in ./*.deb; do
+    dpkg-deb -x "$package" root
+done
 echo "$version" >root/version
 rm -rf "$target"
 mv root "$target"
