@@ -1,6 +1,8 @@
 <bundle id="db">
   <podman image="localhost/lab" replicas="2" promoted-max="1" options="--pull=never"/>
-  <network ip-range-start="10.77.0.101" host-interface="eth0" host-netmask="24"/>
+  <network ip-range-start="10.77.0.101" host-interface="eth0" host-netmask="24">
+    <port-mapping id="db-port" port="80" internal-port="8080"/>
+  </network>
   <storage>
     <storage-mapping id="db-data" source-dir-root="/var/local/db" target-dir="/data" options="rw"/>
   </storage>

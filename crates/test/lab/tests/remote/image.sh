@@ -12,7 +12,7 @@ ln -s ../run var/run
 # Systole loads GnuTLS at run time, so ldd does not list it.
 gnutls=$(ldconfig -p | sed -n 's,.*libgnutls\.so\.30 .* => ,,p' | head -n 1)
 programs=$(which pacemaker-remoted crm_attribute crm_node sh bash awk basename cat cut date dirname \
-    env expr grep id mkdir printenv rm sed sleep touch tr true uname)
+    env expr grep id mkdir printenv rm sed sleep socat touch tr true uname)
 for file in $gnutls $programs; do
     echo "$file"
     ldd "$file" | grep -o '/[^ ]*'

@@ -3,7 +3,7 @@
 use lab::Stack;
 
 use super::Pair;
-use super::fixture::{REMOTE, RemoteLab};
+use super::fixture::{CONNECTION_OPS, REMOTE, RemoteLab};
 
 pub(super) fn connection_moves(pair: Pair) {
     let lab = RemoteLab::with_service(pair.spec());
@@ -82,5 +82,35 @@ pub(super) fn graceful_stop(pair: Pair) {
     // Failed attempts to reconnect get a node fenced again, unless it shut down cleanly.
     history.retain(|event| event != "fence n3" || pair.remoted == Stack::Ours);
     assert_eq!(history, ["stop n2", "start n3"]);
+    lab.assert_no_respawn();
+}
+
+/// A clean shutdown leaves the connection stopped until the next transition, whatever causes it.
+/// The cluster then reconnects, and fences the node if it does not answer.
+pub(super) fn reconnect_after_shutdown(pair: Pair) {
+    let mut spec = pair.spec();
+    spec.cib.properties.push(("stonith-action".into(), "off".into()));
+    let lab = RemoteLab::start(spec);
+    let start = "<op id='n3-start' name='start' interval='0s' timeout='10s'/>";
+    lab.add_connection("", &format!("{CONNECTION_OPS}{start}"));
+    lab.add_service();
+    lab.ok(1, "crm_resource --ban --resource service --node n1");
+    let shut_down = || {
+        lab.settle(1);
+        lab.order(&["stop", "3"]);
+        lab.wait_until_on(1, "service", "n2");
+        lab.wait(1, "crmadmin --status $(crmadmin --dc_lookup --quiet) | grep S_IDLE");
+    };
+
+    shut_down();
+    lab.order(&["start", "3"]);
+    lab.ok(1, "crm_attribute --name unrelated --update 1");
+    lab.wait_until_on(1, "service", "n3");
+    assert_eq!(lab.history(), ["start n3", "stop n3", "start n2", "stop n2", "start n3"]);
+
+    shut_down();
+    lab.ok(1, "crm_attribute --name unrelated --update 2");
+    lab.wait(1, "stonith_admin --history n3 --output-as=xml | grep 'status=\"success\"'");
+    assert_eq!(lab.history()[5..8], ["stop n3", "start n2", "fence n3"]);
     lab.assert_no_respawn();
 }

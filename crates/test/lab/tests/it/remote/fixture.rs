@@ -21,6 +21,8 @@ pub(super) const CONNECTION_OPS: &str = "<op id='n3-monitor' name='monitor' inte
 /// A running lab. If a test fails, it prints the status and the logs of all nodes.
 pub(super) struct RemoteLab {
     lab: Lab,
+    /// The limit of every command and wait.
+    timeout: Duration,
     _machine: MachineLock,
 }
 
@@ -45,7 +47,13 @@ impl RemoteLab {
     pub(super) fn boot(spec: Spec) -> Self {
         require(spec.kind);
         let machine = MachineLock::acquire().unwrap();
-        RemoteLab { lab: Lab::start(program(), None, spec).unwrap(), _machine: machine }
+        let lab = Lab::start(program(), None, spec).unwrap();
+        RemoteLab { lab, timeout: TIMEOUT, _machine: machine }
+    }
+
+    pub(super) fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
     }
 
     /// Starts all daemons. The cluster does not know the remote node yet.
@@ -113,6 +121,13 @@ impl RemoteLab {
         format!("{}/{name}", lab::NODE_SHARE)
     }
 
+    /// Packs the remote node's daemon, tools and agents, and returns the archive's path in a node.
+    pub(super) fn pack_image(&self) -> String {
+        let archive = format!("{}/image.tar", lab::NODE_SHARE);
+        self.ok(REMOTE, &format!("{} {archive}", self.share("remote/image.sh")));
+        archive
+    }
+
     #[track_caller]
     pub(super) fn order(&self, words: &[&str]) {
         self.lab.order(words).unwrap();
@@ -120,7 +135,8 @@ impl RemoteLab {
 
     /// Runs a shell command. The error has its exit status and its stderr.
     pub(super) fn run(&self, node: u32, command: &str) -> Result<String, String> {
-        self.lab.run_in(node, &["timeout", "120", "sh", "-c", command])
+        let seconds = self.timeout.as_secs().to_string();
+        self.lab.run_in(node, &["timeout", &seconds, "sh", "-c", command])
     }
 
     /// Runs a shell command that must succeed, and returns its trimmed output.
@@ -132,7 +148,7 @@ impl RemoteLab {
     /// Repeats a shell command until it succeeds.
     #[track_caller]
     pub(super) fn wait(&self, node: u32, command: &str) {
-        wait_for(&format!("n{node}: {command}"), TIMEOUT, || self.run(node, command).is_ok());
+        wait_for(&format!("n{node}: {command}"), self.timeout, || self.run(node, command).is_ok());
     }
 
     /// Waits until the CIB has a match for an XPath expression.
@@ -171,7 +187,7 @@ impl RemoteLab {
     #[track_caller]
     pub(super) fn observed(&self, what: &str, is: impl Fn(&Observation) -> bool) -> Observation {
         let mut found = None;
-        wait_for(what, TIMEOUT, || {
+        wait_for(what, self.timeout, || {
             found = self.lab.observations().unwrap().into_iter().find(&is);
             found.is_some()
         });
@@ -188,6 +204,32 @@ impl RemoteLab {
             _ => None,
         };
         self.lab.observations().unwrap().into_iter().filter_map(describe).collect()
+    }
+
+    /// Every start that an agent began, every stop that it completed and every fencing, in order,
+    /// such as `["stop vm n1", "start service n2"]`. Neighbors in this list never overlap in time
+    /// if the first is a stop or a fencing.
+    pub(super) fn actions(&self) -> Vec<String> {
+        let describe = |seen: Observation| match (seen.event, seen.node) {
+            (Event::Start { rsc, step: Step::Begin }, Node(node)) => {
+                Some(format!("start {rsc} n{node}"))
+            }
+            (Event::Stop { rsc, step: Step::Ok }, Node(node)) => {
+                Some(format!("stop {rsc} n{node}"))
+            }
+            (Event::Fenced { target: Node(node), .. }, _) => Some(format!("fence n{node}")),
+            _ => None,
+        };
+        self.lab.observations().unwrap().into_iter().filter_map(describe).collect()
+    }
+
+    /// Waits for the [actions](Self::actions) that follow the first `skip`, and compares them.
+    #[track_caller]
+    pub(super) fn expect_actions(&self, skip: usize, expected: &[&str]) {
+        for (index, action) in expected.iter().enumerate() {
+            wait_for(action, self.timeout, || self.actions().len() > skip + index);
+        }
+        assert_eq!(self.actions()[skip..], *expected);
     }
 
     /// Checks that the cluster recorded no failure, and that no daemon was respawned.
@@ -208,7 +250,10 @@ impl Drop for RemoteLab {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let status = self.run(2, "timeout 10 crm_mon -1rfA").unwrap_or_else(|why| why);
-            eprintln!("{status}\n{}", lab::diagnosis::of(&self.lab));
+            eprintln!("{status}\n{:?}\n{}", self.actions(), lab::diagnosis::of(&self.lab));
+            if let Ok(console) = std::fs::read(self.lab.dir().share().join("guest.log")) {
+                eprintln!("--- the guest's console\n{}", String::from_utf8_lossy(&console));
+            }
         }
     }
 }

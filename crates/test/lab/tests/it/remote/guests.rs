@@ -1,4 +1,4 @@
-//! Guest nodes and bundles.
+//! A guest node that is one of the lab's nodes.
 
 use observe::Event;
 
@@ -14,17 +14,7 @@ pub(super) fn guest(pair: Pair) {
     spec.cib.properties.push(("stonith-action".into(), "off".into()));
     let lab = RemoteLab::start(spec);
     lab.order(&["kill", "3"]);
-    let agent = lab.share("agents/lab_guest");
-    for node in [1, 2] {
-        lab.ok(node, &format!("cp {agent} /usr/lib/ocf/resource.d/heartbeat/"));
-    }
-    lab.configure(
-        "<primitive id='vm' class='ocf' provider='heartbeat' type='lab_guest'>\
-         <meta_attributes id='vm-meta'><nvpair id='vm-node' name='remote-node' value='n3'/>\
-         </meta_attributes><operations><op id='vm-monitor' name='monitor' interval='1s'/>\
-         </operations></primitive>",
-        "<rsc_location id='vm-host' rsc='vm' node='n1' score='100'/>",
-    );
+    add_vm(&lab, "<nvpair id='vm-node' name='remote-node' value='n3'/>");
     lab.add_service();
     for node in ["n1", "n2"] {
         lab.ok(1, &format!("crm_resource --ban --resource service --node {node}"));
@@ -45,30 +35,18 @@ pub(super) fn guest(pair: Pair) {
     assert_eq!(lab.history()[3..], ["fence n1", "start n3"]);
 }
 
-/// The image has the pair's pacemaker-remoted and tools. Node n3 only builds it.
-pub(super) fn bundle(pair: Pair) {
-    let mut spec = pair.spec();
-    spec.cib.properties.push(("stonith-action".into(), "off".into()));
-    let lab = RemoteLab::boot(spec);
-    let archive = format!("{}/image.tar", lab::NODE_SHARE);
-    lab.ok(REMOTE, &format!("{} {archive}", lab.share("remote/image.sh")));
+/// Creates the resource `vm`, which prefers n1 and controls the power of n3.
+pub(super) fn add_vm(lab: &RemoteLab, meta_attributes: &str) {
+    let agent = lab.share("agents/lab_guest");
     for node in [1, 2] {
-        lab.ok(node, &format!("{} {archive}", lab.share("remote/podman.sh")));
+        lab.ok(node, &format!("cp {agent} /usr/lib/ocf/resource.d/heartbeat/"));
     }
-    lab.start_nodes("1,2");
-    lab.ok(1, &format!("cibadmin --create -o resources -x {}", lab.share("remote/bundle.xml")));
-
-    // The agent writes its role into the mapped directory.
-    let is_promoted = "grep -qx Promoted /var/local/db/*/role";
-    lab.wait(1, "crm_mon --output-as=xml | grep 'id=\"state\".* role=\"Promoted\"'");
-    lab.settle(1);
-    let promoted = [1, 2].map(|node| lab.run(node, is_promoted).is_ok());
-    assert_ne!(promoted[0], promoted[1], "exactly one replica is promoted");
-    let (victim, survivor) = if promoted[0] { (1, 2) } else { (2, 1) };
-    lab.assert_healthy();
-
-    lab.order(&["kill", &victim.to_string()]);
-    lab.wait(survivor, is_promoted);
-    assert_eq!(lab.history(), [format!("fence n{victim}")]);
-    lab.assert_no_respawn();
+    lab.configure(
+        &format!(
+            "<primitive id='vm' class='ocf' provider='heartbeat' type='lab_guest'>\
+             <meta_attributes id='vm-meta'>{meta_attributes}</meta_attributes><operations>\
+             <op id='vm-monitor' name='monitor' interval='1s'/></operations></primitive>"
+        ),
+        "<rsc_location id='vm-host' rsc='vm' node='n1' score='100'/>",
+    );
 }

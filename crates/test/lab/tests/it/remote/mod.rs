@@ -1,12 +1,16 @@
 //! Pacemaker Remote with real daemons. Every test runs for each pair of a cluster stack and a
-//! pacemaker-remoted, and is named `remote::CLUSTER::REMOTED::TEST`.
+//! pacemaker-remoted, and is named `remote::CLUSTER::REMOTED::TEST`. The tests in `pid_1` need no
+//! cluster.
 
 mod administration;
 mod basics;
+mod bundles;
 mod failures;
 mod fixture;
 mod guests;
+mod init;
 mod keys;
+mod qemu;
 mod shells;
 
 use lab::Stack;
@@ -21,7 +25,7 @@ struct Pair {
 }
 
 macro_rules! pair {
-    ($module:ident: $cluster:ident, $remoted:ident) => {
+    ($module:ident: $cluster:ident, $remoted:ident $(, $name:ident: $test:path)*) => {
         mod $module {
             use crate::remote::*;
 
@@ -41,23 +45,49 @@ macro_rules! pair {
                 a_missing_key_fails_the_start: keys::missing_in_cluster(PAIR);
                 a_missing_key_on_the_node_fails_the_start: keys::missing_on_remote(PAIR);
                 full_nodes_are_added_and_removed_by_pcs: shells::pcs(PAIR);
+                full_guests_are_added_and_removed_by_pcs: shells::pcs_guest(PAIR);
                 crmsh_manages_the_node: shells::crmsh(PAIR);
                 acls_apply_by_node_name: administration::acls(PAIR);
                 maintenance_leaves_resources_running: administration::maintenance(PAIR);
                 crm_node_removes_the_node: administration::removal(PAIR);
                 a_failed_guest_is_recovered: guests::guest(PAIR);
-                a_podman_bundle_fails_over: guests::bundle(PAIR);
+                a_podman_bundle_fails_over: bundles::promotable(PAIR);
+                a_podman_bundle_without_addresses_moves: bundles::mobile(PAIR);
+                a_qemu_guest_is_recovered_and_fails_over: qemu::lifecycle(PAIR);
+                a_cut_off_qemu_guest_is_destroyed: qemu::cut_off(PAIR);
+                $($name: $test(PAIR);)*
             }
         }
     };
 }
 
-mod upstream_cluster {
-    pair!(upstream_remoted: Reference, Reference);
-    pair!(our_remoted: Reference, Ours);
+macro_rules! cluster {
+    ($module:ident: $cluster:ident) => {
+        mod $module {
+            pair!(upstream_remoted: $cluster, Reference);
+            // The additional tests need a clean shutdown, which pacemaker-remoted 2.1.5 lacks.
+            pair!(
+                our_remoted: $cluster, Ours,
+                full_nodes_are_removed_while_connected: shells::pcs_while_connected,
+                any_transition_reconnects_after_a_shutdown: basics::reconnect_after_shutdown
+            );
+        }
+    };
 }
 
-mod our_cluster {
-    pair!(upstream_remoted: Ours, Reference);
-    pair!(our_remoted: Ours, Ours);
+cluster!(upstream_cluster: Reference);
+cluster!(our_cluster: Ours);
+
+mod pid_1 {
+    use super::*;
+
+    tests! {
+        upstream_remoted_loads_the_environment_file: init::environment_file(Stack::Reference);
+        upstream_remoted_reaps_orphans: init::orphans(Stack::Reference);
+        upstream_remoted_passes_on_the_exit_status: init::exit_status(Stack::Reference);
+        our_remoted_loads_the_environment_file: init::environment_file(Stack::Ours);
+        our_remoted_reaps_orphans: init::orphans(Stack::Ours);
+        our_remoted_passes_on_the_exit_status: init::exit_status(Stack::Ours);
+        our_remoted_exits_promptly_on_sigterm: init::sigterm();
+    }
 }
