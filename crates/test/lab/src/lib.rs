@@ -43,7 +43,7 @@ mod node;
 mod plants;
 mod probe;
 pub mod procs;
-mod remote;
+pub mod remote;
 pub mod requirements;
 mod runner;
 mod sbd;
