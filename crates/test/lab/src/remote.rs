@@ -21,6 +21,11 @@ pub fn hypervisor_packages() -> Result<PathBuf, String> {
     unpacked("hypervisor", "cargo xtask setup --long")
 }
 
+/// The directory into which `cargo xtask setup --long` unpacks sbd and its library.
+pub fn sbd_package() -> Result<PathBuf, String> {
+    unpacked("sbd-daemon", "cargo xtask setup --long")
+}
+
 fn unpacked(name: &str, setup_command: &str) -> Result<PathBuf, String> {
     let directory = image::cache()?.join(name);
     if directory.is_dir() {

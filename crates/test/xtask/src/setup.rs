@@ -102,6 +102,7 @@ pub(crate) fn for_tests(workspace: &Workspace, is_long: bool) -> Result<(), Fail
     unpack("pacemaker-remote", "pacemaker")?;
     if is_long {
         unpack("hypervisor", "libvirt0")?;
+        unpack("sbd-daemon", "pacemaker")?;
     }
     CARGO_TOOLS.iter().try_for_each(|(name, version)| cargo_tool(workspace, name, version))
 }

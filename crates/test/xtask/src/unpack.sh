@@ -2,7 +2,7 @@
 # Unpacks Debian packages into the lab's cache, because installing them could
 # remove other packages. Their programs use the libraries of an installed
 # package, so they are unpacked again whenever its version changes.
-# usage: unpack.sh pacemaker-remote|hypervisor INSTALLED_PACKAGE
+# usage: unpack.sh pacemaker-remote|hypervisor|sbd-daemon INSTALLED_PACKAGE
 set -eu
 name=$1
 cache=${SYSTOLE_LAB_CACHE:-/var/cache/systole}
@@ -23,11 +23,11 @@ hypervisor_packages() {
 }
 
 download() {
-    if [ "$name" = hypervisor ]; then
-        hypervisor_packages | sort -u
-    else
-        echo "$name=$version"
-    fi | xargs apt-get -q -o Acquire::Retries=3 download
+    case $name in
+    hypervisor) hypervisor_packages | sort -u ;;
+    sbd-daemon) echo sbd libaio1 ;;
+    *) echo "$name=$version" ;;
+    esac | xargs apt-get -q -o Acquire::Retries=3 download
 }
 
 if is_current; then

@@ -11,8 +11,10 @@ mod frozen_peers;
 mod guests;
 mod init;
 mod keys;
+mod proxy;
 mod qemu;
 mod shells;
+mod watchdog;
 
 use lab::Stack;
 
@@ -43,6 +45,9 @@ macro_rules! pair {
                 frozen_nodes_do_not_stop_the_dc: frozen_peers::other_nodes_are_still_managed(PAIR);
                 the_node_survives_its_connection_host: failures::host_killed(PAIR);
                 reconnect_interval_delays_the_return: failures::reconnect_interval(PAIR);
+                a_cut_off_node_resets_itself_with_sbd: watchdog::cut_off(PAIR);
+                a_node_without_sbd_refuses_watchdog_fencing: watchdog::without_sbd(PAIR);
+                a_burst_of_large_queries_is_answered: proxy::burst_of_queries(PAIR);
                 a_wrong_key_fails_the_start: keys::wrong(PAIR);
                 a_missing_key_fails_the_start: keys::missing_in_cluster(PAIR);
                 a_missing_key_on_the_node_fails_the_start: keys::missing_on_remote(PAIR);
@@ -79,6 +84,12 @@ macro_rules! cluster {
 
 cluster!(upstream_cluster: Reference);
 cluster!(our_cluster: Ours);
+
+/// Pacemaker 2.1.5 neither serves nor fetches schemas.
+#[test]
+fn newer_schemas_are_fetched_from_the_cluster() {
+    proxy::schemas_are_fetched(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
+}
 
 mod pid_1 {
     use super::*;
