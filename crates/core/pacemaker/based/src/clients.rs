@@ -109,6 +109,10 @@ impl Based {
         request.set("cib_clientid", &id);
         request.set("cib_clientname", &name);
         set_user(&mut request, &user, privileged);
+        // A request at the XML limits has no room for the user, and would then be free of ACLs.
+        if request.attr("cib_user").is_none() {
+            return self.refuse(conn, &request, rc::EMSGSIZE);
+        }
         // Parts of a transaction come in it, never alone.
         if options.has(CallOptions::TRANSACTION) {
             return;

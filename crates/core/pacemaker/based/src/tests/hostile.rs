@@ -244,3 +244,14 @@ fn who_may_not_write_finds_no_way() {
     assert_eq!(code(&scene.kit.ask(conn, &text)), Some(-13));
     assert_eq!(scene.kit.cib(), scene.before);
 }
+
+#[test]
+fn a_request_without_room_for_its_user_is_refused() {
+    let cib = ha_xml::Document::parse(RESTRICTED.as_bytes()).expect("XML");
+    let mut kit = Kit::on(&cib, |_| {});
+    let conn = kit.connect("cib_rw", MEMBER);
+    let padding: String = (0..1020).map(|number| format!(" a{number}=''")).collect();
+    let got = kit.ask(conn, &request("cib_query", SYNC, &padding, ""));
+    assert!(!format!("{got:?}").contains("swordfish"), "the ACLs were not applied");
+    assert_eq!(code(&got), Some(crate::rc::EMSGSIZE));
+}
