@@ -6,6 +6,7 @@
 
 mod arguments;
 mod folder;
+mod login;
 mod schemas;
 mod settle;
 mod start;
@@ -29,7 +30,13 @@ mod exit {
 
 /// The program: the status that it ends with.
 pub fn main() -> ExitCode {
-    arguments::PROGRAM.run(std::env::args_os(), |given| match Command::new(given) {
+    let args: Vec<_> = std::env::args_os().collect();
+    if let [_, first, service] = &args[..]
+        && first == based::login_check::ARGUMENT
+    {
+        return login::check(&service.to_string_lossy());
+    }
+    arguments::PROGRAM.run(args, |given| match Command::new(given) {
         Command::Settle(folder) => settle::settle(&folder),
         Command::Run(run) => serve(run),
     })
@@ -56,6 +63,9 @@ fn serve(run: Run) -> ExitCode {
         eprintln!("ERROR: Bad permissions on {root} (see logs for details)");
         let text = format!("Terminating due to bad permissions on {root}: {why}");
         return fail(&process, exit::FATAL, &text);
+    }
+    if let Some(privileges) = &mut process.privileges {
+        privileges.no_new_privs &= !login::may_be_needed(&run.root);
     }
     for name in based::SERVICES {
         match pcmk_ipc::service(name) {

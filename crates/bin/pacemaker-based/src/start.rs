@@ -43,7 +43,11 @@ pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Mad
         files,
     };
     let setup = config.encode();
-    Ok(Made { core: Based::new(now, config, Arc::new(Machine::default())), setup })
+    let mut core = Based::new(now, config, Arc::new(Machine::default()));
+    if let Some(service) = std::env::var("CIB_pam_service").ok().filter(|name| !name.is_empty()) {
+        core = core.with_pam_service(service);
+    }
+    Ok(Made { core, setup })
 }
 
 /// By which journals are told from each other.

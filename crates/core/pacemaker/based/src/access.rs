@@ -105,6 +105,10 @@ impl Based {
             }
             let told = known.iter().find(|(name, _)| *name == user);
             let Some((_, Some(told))) = told else { continue };
+            if self.remote.has_session(conn) {
+                self.notify_remote(conn, told);
+                continue;
+            }
             match self.clients.event(crm_ipc::Flags::NONE, told.as_bytes()) {
                 Ok(frame) => self.out.push(Output::Frame { conn, frame }),
                 Err(why) => {

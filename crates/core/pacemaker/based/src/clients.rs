@@ -35,6 +35,7 @@ impl Based {
             self.release_parked(now, conn);
         }
         self.sessions.remove(&conn);
+        self.remote.remove(conn);
         self.disk.forget(conn);
         if let Some(client) = self.clients.closed(conn) {
             let text = format!("Client {} disconnected: {why}", client.label());
@@ -49,14 +50,18 @@ impl Based {
         if session.daemon || mutant::active("BASED-5/remove") {
             return;
         }
+        self.evict(conn, "it is not reading its messages");
+    }
+
+    pub(crate) fn evict(&mut self, conn: Conn, why: &str) {
         let label = self.clients.get(conn).map_or("?", |client| client.label()).to_string();
-        let why = "it is not reading its messages".to_owned();
         self.log(Level::Warning, format!("Evicting client {label}: {why}"));
-        self.drop_client(conn, why);
+        self.drop_client(conn, why.into());
     }
 
     pub(crate) fn drop_client(&mut self, conn: Conn, why: String) {
         self.sessions.remove(&conn);
+        self.remote.remove(conn);
         self.disk.forget(conn);
         self.clients.closed(conn);
         self.out.push(Output::Close { conn, why });
@@ -68,6 +73,7 @@ impl Based {
         self.congested = many;
         let level = if many { HELD } else { 0 };
         let writers = self.clients.iter().filter(|client| client.service != READ_ONLY);
+        let writers = writers.filter(|client| !self.remote.has_session(client.conn));
         let conns: Vec<Conn> = writers.map(|client| client.conn).collect();
         for conn in conns {
             self.out.push(Output::FlowControl { conn, level });
@@ -156,17 +162,21 @@ impl Based {
     }
 
     fn set_notice(&mut self, conn: Conn, text: &Text, request: &Request) {
+        let status = self.subscribe(conn, request);
+        self.acknowledge(conn, text, "ack", status);
+    }
+
+    pub(crate) fn subscribe(&mut self, conn: Conn, request: &Request) -> ExitCode {
         let notice = request.attr("cib_notify_type").and_then(Notice::named);
         let on = request.attr("cib_notify_activate").and_then(|text| text.trim().parse().ok());
         let on = on.is_some_and(|number: i64| number != 0);
-        let status = match (notice, self.sessions.get_mut(&conn)) {
+        match (notice, self.sessions.get_mut(&conn)) {
             (Some(notice), Some(session)) => {
                 session.set(notice, on);
                 ExitCode::OK
             }
             _ => ExitCode::INVALID_PARAM,
-        };
-        self.acknowledge(conn, text, "ack", status);
+        }
     }
 
     fn acknowledge(&mut self, conn: Conn, text: &Text, tag: &str, status: ExitCode) {
@@ -188,7 +198,7 @@ impl Based {
     }
 
     /// A request for the CIB.
-    fn ask(&mut self, now: Now, conn: Conn, mut request: Request) {
+    pub(crate) fn ask(&mut self, now: Now, conn: Conn, mut request: Request) {
         self.release_parked(now, conn);
         let Some(operation) = request.operation() else {
             self.log(Level::Error, format!("Operation '{}' is not valid", request.name()));
@@ -292,6 +302,9 @@ impl Based {
     /// Sends a text to a client.
     pub(crate) fn tell(&mut self, asker: Asker, text: &str) -> Result<(), IpcError> {
         let Asker { conn, request } = asker;
+        if self.remote.has_session(conn) {
+            return self.send_remote(conn, text);
+        }
         let frame = match request {
             Some(id) => self.clients.response(conn, id, Flags::NONE, text.as_bytes()),
             None => self.clients.event(Flags::NONE, text.as_bytes()),
@@ -315,15 +328,19 @@ impl Based {
 
     /// Sends a notice to all who want it.
     pub(crate) fn notify(&mut self, notice: Notice, text: &str) {
+        let wanting = self.sessions.iter().filter(|(_, session)| session.wants(notice));
+        let (remote, local): (Vec<Conn>, Vec<Conn>) =
+            wanting.map(|(conn, _)| *conn).partition(|conn| self.remote.has_session(*conn));
+        for conn in remote {
+            self.notify_remote(conn, text);
+        }
         let frame = match self.clients.event(Flags::NONE, text.as_bytes()) {
             Ok(frame) => frame,
             Err(why) => {
                 return self.log(Level::Warning, format!("Could not notify clients: {why}"));
             }
         };
-        let wanting = self.sessions.iter().filter(|(_, session)| session.wants(notice));
-        let conns: Vec<Conn> = wanting.map(|(conn, _)| *conn).collect();
-        for conn in conns {
+        for conn in local {
             self.out.push(Output::Frame { conn, frame: frame.clone() });
         }
     }

@@ -17,6 +17,7 @@ use crate::config::Config;
 use crate::disk::{Disk, of_disk};
 use crate::leave::Leaving;
 use crate::ping::Ping;
+use crate::remote::Remote;
 use crate::session::Session;
 use crate::{level, rc};
 
@@ -63,6 +64,7 @@ pub struct Based {
     pub(crate) clients: Clients,
     pub(crate) users: Arc<dyn Users>,
     pub(crate) sessions: BTreeMap<Conn, Session>,
+    pub(crate) remote: Remote,
     /// This node's name; empty until it is known.
     pub(crate) own: String,
     pub(crate) primary: bool,
@@ -105,6 +107,7 @@ impl Based {
             clients: Clients::new(config.codec, config.cluster_uid, config.seed),
             users,
             sessions: BTreeMap::new(),
+            remote: Remote::new(),
             own: String::new(),
             primary: false,
             ping: Ping::default(),
@@ -139,6 +142,7 @@ impl Based {
             );
             self.log(edge::Level::Error, text);
         }
+        self.read_remote_ports();
         self.warn_about_unserved_settings();
         match &mut self.cluster {
             Some(cluster) => cluster.start(),
@@ -154,6 +158,7 @@ impl Based {
         let text = "Pacemaker CIB manager successfully started and accepting connections";
         self.log(edge::Level::Notice, text.into());
         self.out.push(Output::Ready);
+        self.start_remote_access();
     }
 
     /// The CIB.
@@ -232,7 +237,7 @@ impl Core for Based {
                 None => Some(input),
             },
         };
-        match input {
+        match input.and_then(|input| self.take_remote(now, input)) {
             Some(Input::Accepted { conn, service, peer }) => self.accepted(conn, &service, peer),
             Some(Input::Frame { conn, frame }) => self.frame(now, conn, &frame),
             Some(Input::Closed { conn, why }) => self.closed(now, conn, &why),
@@ -250,7 +255,7 @@ impl Core for Based {
         match due {
             Some(Timer::Digest) => self.compare_digests(now),
             Some(Timer::Exit) => self.patience_ends(now),
-            None if self.disk_timeout(now) => {}
+            None if self.disk_timeout(now) || self.remote_timeout(now) => {}
             None => {
                 if let Some(cluster) = &mut self.cluster {
                     cluster.handle_timeout(now);
@@ -267,7 +272,8 @@ impl Core for Based {
 
     fn poll_timeout(&self) -> Option<Mono> {
         let cluster = self.cluster.as_ref().and_then(Cluster::poll_timeout);
-        self.timers.next().into_iter().chain(cluster).chain(self.disk.poll_timeout()).min()
+        let deadlines = [cluster, self.disk.poll_timeout(), self.remote.poll_timeout()];
+        deadlines.into_iter().flatten().chain(self.timers.next()).min()
     }
 }
 

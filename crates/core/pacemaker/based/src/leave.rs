@@ -37,6 +37,7 @@ impl Based {
             // Nobody knows of us yet.
             return self.end(now, 0, Level::Info, "Exiting before startup completed".into());
         }
+        self.stop_remote_access();
         let conns: Vec<Conn> = self.sessions.keys().copied().collect();
         self.log(Level::Info, format!("Disconnecting {} clients", conns.len()));
         for conn in conns {

@@ -31,10 +31,12 @@ mod disk;
 mod inspect;
 mod leave;
 pub mod level;
+pub mod login_check;
 mod peers;
 mod perform;
 mod ping;
 mod record;
+mod remote;
 mod request;
 pub mod route;
 mod session;
@@ -47,6 +49,7 @@ mod words;
 pub use config::Config;
 pub use daemon::{Based, SERVICES};
 pub use disk::Files;
+pub use remote::PORT_ATTRIBUTES;
 pub use request::Request;
 pub use unserved::DAEMON_BACKLOG;
 
@@ -71,6 +74,10 @@ pub const MUTANTS: &[&str] = &[
     "BASED-19/remove",
     "BASED-19/weaken",
 ];
+
+/// The mutations of remote access. They are listed apart, because no simulation has remote clients.
+pub const REMOTE_MUTANTS: &[&str] =
+    &["BASED-25/remove", "BASED-25/weaken", "BASED-27/remove", "BASED-27/weaken"];
 
 /// `cib_rc` of what this crate refuses itself.
 mod rc {

@@ -1,13 +1,29 @@
 //! How the flight recorder stores the CIB manager's inputs.
 
 use cib_store::BaseText;
-use sansio::edge::{self, Input, Output};
+use sansio::edge::{self, Channel, Frame, Input, Output};
 use sansio::{Elided, Record, RecordError, Recorded, Secrets};
 
 use crate::Based;
+use crate::remote::Message;
+
+/// The driver numbers accepted connections from here.
+const FIRST_ACCEPTED: u64 = 1 << 32;
 
 impl Recorded for Based {
-    fn redact(input: &Input<BaseText>, _: &mut Secrets) -> Record {
+    fn redact(input: &Input<BaseText>, secrets: &mut Secrets) -> Record {
+        // Local clients send on the request channel, so an accepted connection's event is remote.
+        if let Input::Frame { conn, frame } = input
+            && conn.0 >= FIRST_ACCEPTED
+            && frame.channel == Channel::Event
+            && let Some(text) = Message::parse(&frame.body).substitute()
+        {
+            // This marks the record as redacted. Numbering each password would keep it in memory
+            // and show which attempts were equal.
+            secrets.number(b"remote login");
+            let frame = Frame::stream(frame.id, text);
+            return edge::record(&Input::Frame { conn: *conn, frame }, BaseText::encode);
+        }
         edge::record(input, BaseText::encode)
     }
 
@@ -23,8 +39,12 @@ impl Recorded for Based {
     }
 
     /// A job's CIB is too large to format on the event loop. Replies and notifications show it.
+    /// A login check has the password, and even a digest of that could be guessed.
     fn summarize(&self, output: &Self::Output) -> Option<String> {
-        let Output::Job { id, .. } = output else { return None };
-        Some(format!("{id:?}"))
+        match output {
+            Output::Job { id, .. } => Some(format!("{id:?}")),
+            Output::Spawn(spawn) => Some(format!("{:?}", spawn.child)),
+            _ => None,
+        }
     }
 }

@@ -1,7 +1,8 @@
 //! A message as it came from a client or a peer.
 
-use ha_xml::{Document, Form, NodeRef, ParseError, ParseOptions};
+use ha_xml::{Document, EditError, Form, NodeRef, ParseError, ParseOptions};
 use pcmk_types::boolean::is_true;
+use sansio::mutant;
 
 use cib::{CallOptions, Operation};
 
@@ -17,6 +18,16 @@ const OF_PEERS: [&str; 9] = [
     "cib_ping_id",
     "cib_rc",
     "original_cib_op",
+];
+
+/// The attributes that a remote client may set in a request.
+const OF_REMOTE_CLIENTS: [&str; 6] = [
+    "cib_op",
+    "cib_callid",
+    "cib_callopt",
+    "cib_section",
+    "cib_notify_type",
+    "cib_notify_activate",
 ];
 
 /// Elements of messages are nested as deep as the CIB in them, and a little more.
@@ -62,6 +73,38 @@ impl Request {
         for name in OF_PEERS {
             self.doc.remove_attr(root, name);
         }
+    }
+
+    /// [BASED-27] Replaces all that a remote client claims about its user, node and identity.
+    /// Upstream's peers honour these fields in the parts of a transaction, so those are bound too.
+    pub(crate) fn bind_to_remote_client(
+        &mut self,
+        user: &str,
+        id: &str,
+        name: &str,
+    ) -> Result<(), EditError> {
+        let parts = self.data().into_iter().flat_map(NodeRef::elements);
+        let parts =
+            parts.filter(|part| part.is("cib_command") && !mutant::active("BASED-27/weaken"));
+        let commands: Vec<_> = parts.chain([self.root()]).map(NodeRef::id).collect();
+        let identity = [
+            ("cib_user", user),
+            ("acl_target", user),
+            ("cib_clientid", id),
+            ("cib_clientname", name),
+        ];
+        for command in commands.into_iter().filter(|_| !mutant::active("BASED-27/remove")) {
+            let names = self.doc.node(command).attrs().map(|attr| attr.name);
+            let unknown: Vec<String> =
+                names.filter(|name| !OF_REMOTE_CLIENTS.contains(name)).map(str::to_owned).collect();
+            for name in unknown {
+                self.doc.remove_attr(command, &name);
+            }
+            for (name, value) in identity.into_iter().chain([("t", "cib")]) {
+                self.doc.set_attr(command, name, value)?;
+            }
+        }
+        Ok(())
     }
 
     /// The same as nobody's in particular.

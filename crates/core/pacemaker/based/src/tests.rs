@@ -7,13 +7,15 @@ mod hostile;
 mod kit;
 mod logs;
 mod peers;
+mod remote;
 
 /// Every planted mistake makes one of the rules' tests fail.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules = [clients::RULES, disk::RULES, peers::RULES, crate::route::RULES].concat();
-    for mutant in crate::MUTANTS {
+    let rules =
+        [clients::RULES, disk::RULES, peers::RULES, remote::RULES, crate::route::RULES].concat();
+    for mutant in crate::MUTANTS.iter().chain(crate::REMOTE_MUTANTS) {
         sansio::mutant::set(Some(mutant));
         let found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
         sansio::mutant::set(None);

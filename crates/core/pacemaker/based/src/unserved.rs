@@ -16,7 +16,9 @@ const ACL_WARNINGS_MAX: usize = 100;
 impl Based {
     /// Logs each warning that did not apply to the previous CIB.
     pub(crate) fn warn_about_unserved_settings(&mut self) {
-        let mut warnings = warnings(self.cib.document().root());
+        let root = self.cib.document().root();
+        let mut warnings = self.remote.ports().warnings(root);
+        warnings.extend(limit_warnings(root));
         warnings.extend(acl_warnings(self.cib.document()));
         let previous = std::mem::replace(&mut self.unserved, warnings.clone());
         for text in warnings.into_iter().filter(|text| !previous.contains(text)) {
@@ -25,17 +27,8 @@ impl Based {
     }
 }
 
-fn warnings(cib: NodeRef<'_>) -> Vec<String> {
+fn limit_warnings(cib: NodeRef<'_>) -> Vec<String> {
     let mut warnings = Vec::new();
-    for name in ["remote-tls-port", "remote-clear-port"] {
-        // Upstream takes 0 to mean that the listener is off.
-        if let Some(port) = cib.attr(name).filter(|port| !["", "0"].contains(&port.trim())) {
-            warnings.push(format!(
-                "Not listening on {name}={port}: remote CIB administration is not supported. \
-                 Run the tools on a cluster node, for example over SSH"
-            ));
-        }
-    }
     let options = cib.child("configuration").and_then(|section| section.child("crm_config"));
     let pairs = options.into_iter().flat_map(NodeRef::elements).flat_map(NodeRef::elements);
     let limits = pairs.filter(|pair| pair.attr("name") == Some(CLUSTER_IPC_LIMIT.name()));

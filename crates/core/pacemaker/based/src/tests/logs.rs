@@ -32,7 +32,8 @@ fn settings_that_are_not_served_get_one_warning() {
     kit.ask(conn, &request("cib_modify", SYNC, "cib_section=\"crm_config\"", &limit));
     assert!(kit.logged("instead of cluster-ipc-limit=many") && !kit.logged("Not listening"));
     let restarted = Kit::on(kit.based.cib().document(), |_| {});
-    assert!(restarted.logged("Not listening on remote-clear-port=9998"));
+    assert!(restarted.logged("instead of cluster-ipc-limit=many"));
+    assert!(!restarted.logged("Not listening"));
 }
 
 #[test]

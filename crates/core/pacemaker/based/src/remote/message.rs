@@ -1,0 +1,62 @@
+//! The messages of remote clients, and what a recording may keep of them.
+
+use crate::request::Request;
+use crate::words::Element;
+
+/// The longest name of a user or a client, in bytes.
+const NAME_MAX: usize = 256;
+
+/// A message on a remote connection. It has no `Debug`, because it may hold a password.
+pub(crate) enum Message {
+    Login(Login),
+    Request(Request),
+    /// Anything else. It may be a malformed login, so no part of it is logged or recorded.
+    Invalid,
+}
+
+pub(crate) struct Login {
+    pub(super) user: String,
+    pub(super) password: String,
+    /// The name of the client's program.
+    pub(super) name: Option<String>,
+}
+
+impl Message {
+    pub(crate) fn parse(text: &[u8]) -> Self {
+        let request = Request::parse(text).ok();
+        let Some(request) = request.filter(|request| request.root().is("cib_command")) else {
+            return Self::Invalid;
+        };
+        let is_login = request.attr("op").is_some_and(|op| op.eq_ignore_ascii_case("authenticate"));
+        match (is_login, request.attr("user"), request.attr("password")) {
+            (true, Some(user), Some(password)) if is_name(user) => Self::Login(Login {
+                user: user.into(),
+                password: password.into(),
+                name: request.attr("name").filter(|name| is_name(name)).map(str::to_owned),
+            }),
+            (false, _, None) if request.attr("cib_op").is_some() => Self::Request(request),
+            _ => Self::Invalid,
+        }
+    }
+
+    /// A text without a password that the daemon treats like this message. A request needs none.
+    pub(crate) fn substitute(&self) -> Option<String> {
+        match self {
+            Self::Login(login) => Some(
+                Element::new("cib_command")
+                    .with("op", "authenticate")
+                    .with("user", login.user.as_str())
+                    .with("password", "*****")
+                    .with("name", login.name.as_deref())
+                    .empty(),
+            ),
+            Self::Request(_) => None,
+            Self::Invalid => Some("<withheld/>".into()),
+        }
+    }
+}
+
+/// Names appear in the log, where a control character could forge a line.
+pub(super) fn is_name(text: &str) -> bool {
+    (1..=NAME_MAX).contains(&text.len()) && !text.contains(char::is_control)
+}

@@ -1,0 +1,79 @@
+//! The listeners that `remote-tls-port` and `remote-clear-port` configure [BASED-28].
+
+use ha_xml::NodeRef;
+use sansio::edge::{Level, ListenerId, Output, Security};
+
+/// The attributes of the `cib` element that enable remote access.
+pub const PORT_ATTRIBUTES: [&str; 2] = ["remote-tls-port", "remote-clear-port"];
+
+/// For each attribute, its protection and the warning about it.
+const PROTECTIONS: [(Security, &str); 2] = [
+    (
+        Security::Anonymous,
+        "Anonymous TLS does not authenticate this server, so a man in the middle can read passwords",
+    ),
+    (
+        Security::Clear,
+        "This port is not encrypted, so passwords and the CIB can be read in transit",
+    ),
+];
+
+/// The ports that the CIB had at startup. A listener's number is its attribute's index.
+#[derive(Default)]
+pub(crate) struct Ports([Option<u16>; 2]);
+
+impl Ports {
+    pub(crate) fn of(cib: NodeRef<'_>) -> Self {
+        Self(PORT_ATTRIBUTES.map(|name| value(cib, name)?.parse().ok().filter(|port| *port != 0)))
+    }
+
+    /// Warnings about values in `cib` that are invalid, or differ from those at startup.
+    pub(crate) fn warnings(&self, cib: NodeRef<'_>) -> Vec<String> {
+        let settings = PORT_ATTRIBUTES.into_iter().zip(self.0).zip(Self::of(cib).0);
+        let warnings = settings.filter_map(|((name, active), wanted)| match (active, wanted) {
+            (Some(port), None) => Some(format!(
+                "Remote CIB access on port {port} ({name}) stays enabled until Pacemaker is \
+                 restarted on this node"
+            )),
+            (_, Some(port)) => (active != wanted).then(|| {
+                format!("Not listening on {name}={port} until Pacemaker is restarted on this node")
+            }),
+            (None, None) => value(cib, name).filter(|text| text.parse() != Ok(0)).map(|text| {
+                format!("Not listening on {name}={text}: use a port number from 1 to 65535")
+            }),
+        });
+        warnings.collect()
+    }
+
+    pub(super) fn listeners(&self) -> impl Iterator<Item = (ListenerId, u16, Security)> {
+        let all = (0..).zip(self.0).zip(PROTECTIONS);
+        all.filter_map(|((id, port), (security, _))| Some((ListenerId(id), port?, security)))
+    }
+
+    /// The log line for a listener that has started, or has failed for the given reason.
+    pub(super) fn report<J>(&self, id: ListenerId, failure: Option<&str>) -> Option<Output<J>> {
+        let index = usize::try_from(id.0).ok()?;
+        let port = (*self.0.get(index)?)?;
+        let (name, (_, risk)) = (PORT_ATTRIBUTES[index], PROTECTIONS[index]);
+        let (level, text) = match failure {
+            None => (
+                Level::Warning,
+                format!(
+                    "Listening for remote CIB clients on {name}={port}, on all addresses. {risk}"
+                ),
+            ),
+            Some(why) => (
+                Level::Error,
+                format!(
+                    "Continuing without remote CIB access on {name}={port}: {why}. Correct this \
+                     and restart Pacemaker on this node"
+                ),
+            ),
+        };
+        Some(Output::Log { part: "cib", level, text })
+    }
+}
+
+fn value<'a>(cib: NodeRef<'a>, name: &str) -> Option<&'a str> {
+    cib.attr(name).map(str::trim).filter(|text| !text.is_empty())
+}
