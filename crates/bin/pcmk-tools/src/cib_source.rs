@@ -1,11 +1,12 @@
-//! The CIB that a tool works on, as the environment says: the cluster's, a
-//! file (`CIB_file`), or a shadow copy (`CIB_shadow`, `CIB_shadow_dir`); in
-//! whose name is said by `CIB_user`.
+//! The CIB that a tool works on, as the environment says: the local cluster's, a remote
+//! one (`CIB_port`), a file (`CIB_file`), or a shadow copy (`CIB_shadow`, `CIB_shadow_dir`).
+//! `CIB_user` names the user whose ACLs apply.
 //!
 //! Source: `cib_new()` of Pacemaker 2.1.5's libcib, as its tools show it.
 
 mod file;
 mod live;
+pub(crate) mod remote;
 mod shadow;
 
 use std::ffi::OsString;
@@ -37,25 +38,28 @@ pub(crate) fn acl_user() -> Option<String> {
 /// Which CIB it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Place {
-    /// The running cluster's.
+    /// The running cluster's, on this machine or another.
     Live,
     /// A file's.
     File(PathBuf),
 }
 
 impl Place {
-    /// Who means another machine's cluster must not get this one's.
+    /// Reads the settings of a remote CIB, and prompts for its password. A tool calls this before
+    /// it takes over the terminal or leaves it.
     ///
     /// # Errors
-    /// `CIB_port` is set; that has been said.
+    /// A setting is invalid or missing. The reason has been printed.
     pub(crate) fn check(&self, tool: &str) -> Result<(), LegacyCode> {
-        if matches!(self, Self::Live) && variable("CIB_port").is_some() {
-            let why = "CIB_port is set, but remote CIB access is not supported; run this command \
-                       on a cluster node without CIB_port";
-            print_error(&format!("{tool}: {why}\n"));
-            return Err(ENOTCONN);
+        if self.is_remote() {
+            remote::server().map_err(|why| report(tool, &why))?;
         }
         Ok(())
+    }
+
+    /// Whether this is the live CIB of another machine.
+    pub(crate) fn is_remote(&self) -> bool {
+        *self == Self::Live && remote::is_selected()
     }
 
     /// As the environment says. A shadow goes before a file.
@@ -110,8 +114,10 @@ impl CibSource {
     /// # Errors
     /// The code that the tool is to tell.
     pub(crate) fn at(place: &Place, tool: &'static str) -> Result<Self, LegacyCode> {
-        place.check(tool)?;
         let kind = match place {
+            Place::Live if remote::is_selected() => {
+                Kind::Live(remote::connect(tool).map_err(|why| report(tool, &why))?)
+            }
             Place::Live => {
                 Kind::Live(Client::connect(Channel::Command, tool).map_err(|why| why.code())?)
             }
@@ -212,6 +218,12 @@ pub(crate) fn whole_of(mut cib: CibSource) -> Result<Document, (ReturnCode, Stri
         (code, Some(_)) => Err(no_answer(code.modern())),
         (_, None) => Err(no_answer(ReturnCode::NO_INPUT)),
     }
+}
+
+/// Prints why there is no remote connection, because the code alone does not tell.
+fn report(tool: &str, failure: &remote::RemoteFailure) -> LegacyCode {
+    print_error(&format!("{tool}: {failure}\n"));
+    failure.code()
 }
 
 fn no_answer(code: ReturnCode) -> (ReturnCode, String) {

@@ -9,6 +9,8 @@ use ha_xml::{Document, EditError, ParseOptions};
 use pcmk_proto::cib::{self, Call, CallOptions, Incoming, Reply, registration, subscription};
 use pcmk_types::codes::LegacyCode;
 
+use crate::remote::{RemoteError, RemoteLink, RemoteServer};
+
 /// How long a call waits where nothing else is said, as in `cibadmin`.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Notifications that are kept while an answer is waited for. Beyond it the
@@ -58,6 +60,8 @@ pub enum Error {
     NoAnswer(String),
     /// What was to be sent cannot stand in a message.
     Call(EditError),
+    /// The connection to another machine failed.
+    Remote(RemoteError),
 }
 
 impl Error {
@@ -70,6 +74,7 @@ impl Error {
             Self::TimedOut => ETIME,
             Self::NoAnswer(_) => ENOMSG,
             Self::Call(_) => EINVAL,
+            Self::Remote(why) => why.errno(),
         })
     }
 }
@@ -83,15 +88,21 @@ impl fmt::Display for Error {
             Self::TimedOut => f.write_str("the request to the CIB manager timed out"),
             Self::NoAnswer(why) => write!(f, "invalid reply from the CIB manager: {why}"),
             Self::Call(why) => write!(f, "cannot encode the CIB request: {why}"),
+            Self::Remote(why) => why.fmt(f),
         }
     }
 }
 
 impl std::error::Error for Error {}
 
+enum Link {
+    Local(Box<pcmk_ipc::Client>),
+    Remote(Box<RemoteLink>),
+}
+
 /// A client that has registered.
 pub struct Client {
-    ipc: pcmk_ipc::Client,
+    link: Link,
     token: String,
     number: i32,
     timeout: Duration,
@@ -111,15 +122,25 @@ impl Client {
         let answer = parse(&answer.text).map_err(Error::Registration)?;
         let answer = Incoming(answer.root());
         match answer.token() {
-            Some(token) => {
-                let (token, notifications) = (token.to_string(), VecDeque::new());
-                Ok(Self { ipc, token, number: 0, timeout: TIMEOUT, notifications })
-            }
+            Some(token) => Ok(Self::new(Link::Local(Box::new(ipc)), token.to_string())),
             None => {
                 let operation = answer.operation().unwrap_or("unnamed");
                 Err(Error::Registration(format!("unexpected '{operation}' reply, or no client ID")))
             }
         }
+    }
+
+    /// Connects to the CIB manager of another machine and logs in.
+    ///
+    /// # Errors
+    /// [`Error::Remote`].
+    pub fn connect_remote(server: &RemoteServer, name: &str) -> Result<Self, Error> {
+        let (link, token) = RemoteLink::open(server, name).map_err(Error::Remote)?;
+        Ok(Self::new(Link::Remote(Box::new(link)), token))
+    }
+
+    fn new(link: Link, token: String) -> Self {
+        Self { link, token, number: 0, timeout: TIMEOUT, notifications: VecDeque::new() }
     }
 
     /// How long a call waits for its answer from now on.
@@ -136,16 +157,24 @@ impl Client {
     pub fn call(&mut self, call: Call<'_>) -> Result<Reply, Error> {
         self.number = self.number.checked_add(1).unwrap_or(1);
         let text = call.to_tool_xml(&self.token, self.number).map_err(Error::Call)?.into_bytes();
-        let reply = if call.options.has(CallOptions::SYNC_CALL) {
-            let answer = self.ipc.request(&text, Some(self.timeout));
-            let answer = parse(&answer.map_err(Error::Communication)?.text);
-            let answer = answer.map_err(Error::NoAnswer)?;
-            self.is_ours(&answer)?;
-            Reply::read(answer)
-        } else {
-            self.ipc.send(Flags::NONE, &text).map_err(Error::Communication)?;
-            Reply::read(self.answer()?)
+        let answer = match &mut self.link {
+            Link::Local(ipc) if call.options.has(CallOptions::SYNC_CALL) => {
+                let answer = ipc.request(&text, Some(self.timeout));
+                let answer = parse(&answer.map_err(Error::Communication)?.text);
+                let answer = answer.map_err(Error::NoAnswer)?;
+                self.is_ours(&answer)?;
+                answer
+            }
+            Link::Local(ipc) => {
+                ipc.send(Flags::NONE, &text).map_err(Error::Communication)?;
+                self.answer()?
+            }
+            Link::Remote(link) => {
+                link.send_call(&text, self.timeout).map_err(Error::Remote)?;
+                self.answer()?
+            }
         };
+        let reply = Reply::read(answer);
         reply.ok_or_else(|| Error::NoAnswer("it has no return code".into()))
     }
 
@@ -165,7 +194,7 @@ impl Client {
     fn answer(&mut self) -> Result<Document, Error> {
         let end = Instant::now() + self.timeout;
         loop {
-            let event = self.event(end)?;
+            let event = self.receive(end, RemoteLink::reply)?;
             if Incoming(event.root()).is_notification() {
                 self.keep(event);
             } else if self.is_ours(&event).is_ok() {
@@ -181,12 +210,23 @@ impl Client {
         self.notifications.push_back(notification);
     }
 
-    fn event(&mut self, end: Instant) -> Result<Document, Error> {
+    /// The next local event, or what `remote` reads from a remote link.
+    fn receive(
+        &mut self,
+        end: Instant,
+        remote: impl FnOnce(&mut RemoteLink, Duration) -> Result<Option<Vec<u8>>, RemoteError>,
+    ) -> Result<Document, Error> {
         let left = end.saturating_duration_since(Instant::now());
-        match self.ipc.event(Some(left)) {
-            Ok(event) => parse(&event.text).map_err(Error::NoAnswer),
-            Err(pcmk_ipc::Error::Connection(qb_ipc::Error::TimedOut)) => Err(Error::TimedOut),
-            Err(why) => Err(Error::Communication(why)),
+        match &mut self.link {
+            Link::Local(ipc) => match ipc.event(Some(left)) {
+                Ok(event) => parse(&event.text).map_err(Error::NoAnswer),
+                Err(pcmk_ipc::Error::Connection(qb_ipc::Error::TimedOut)) => Err(Error::TimedOut),
+                Err(why) => Err(Error::Communication(why)),
+            },
+            Link::Remote(link) => {
+                let text = remote(link, left).map_err(Error::Remote)?.ok_or(Error::TimedOut)?;
+                parse(&text).map_err(Error::NoAnswer)
+            }
         }
     }
 
@@ -196,14 +236,21 @@ impl Client {
     /// # Errors
     /// The daemon did not acknowledge it.
     pub fn notify(&mut self, kind: &str, wanted: bool) -> Result<(), Error> {
-        let text = subscription(kind, wanted);
-        let answer = self.ipc.request(text.as_bytes(), Some(self.timeout));
-        answer.map(drop).map_err(Error::Communication)
+        match &mut self.link {
+            Link::Local(ipc) => {
+                let answer = ipc.request(subscription(kind, wanted).as_bytes(), Some(self.timeout));
+                answer.map(drop).map_err(Error::Communication)
+            }
+            Link::Remote(link) => link.subscribe(kind, wanted, self.timeout).map_err(Error::Remote),
+        }
     }
 
     /// Becomes readable when a notification comes, or the end.
     pub fn fd(&self) -> std::os::fd::BorrowedFd<'_> {
-        self.ipc.fd()
+        match &self.link {
+            Link::Local(ipc) => ipc.fd(),
+            Link::Remote(link) => link.fd(),
+        }
     }
 
     /// The next notification: `subt` of its root is its kind.
@@ -216,7 +263,7 @@ impl Client {
             if let Some(kept) = self.notifications.pop_front() {
                 return Ok(kept);
             }
-            let event = self.event(end)?;
+            let event = self.receive(end, RemoteLink::event)?;
             if Incoming(event.root()).is_notification() {
                 return Ok(event);
             }

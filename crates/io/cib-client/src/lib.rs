@@ -6,5 +6,8 @@
 //! `lib/cib/cib_native.c`.
 
 mod client;
+mod remote;
 
 pub use client::{Channel, Client, Error};
+pub use remote::{RemoteError, RemoteServer};
+pub use tls::Settings as TlsSettings;

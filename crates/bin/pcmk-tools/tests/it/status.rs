@@ -217,5 +217,8 @@ fn this_cluster_is_not_shown_for_another_machines() {
     let mut place = Place::new(Side::Ours);
     place.set("CIB_port", "1234");
     let did = place.run("crm_mon", &words("-1"), "");
-    assert!(did.code == Some(102) && did.err.contains("CIB_port is set"), "{did:?}");
+    assert!(
+        did.code == Some(76) && did.err.contains("CIB_port is set, but there is no password"),
+        "{did:?}"
+    );
 }

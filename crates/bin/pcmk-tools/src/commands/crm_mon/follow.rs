@@ -94,9 +94,13 @@ impl Follower<'_> {
                     }
                     why = "Latest connection attempt failed";
                 }
-                Err(Unreachable::Broken(code)) => {
+                Err(Unreachable::Remote(failure)) if failure.is_temporary() => {
+                    self.tell(&format!("Not connected to CIB: {why} ({failure})"));
+                    why = "Latest connection attempt failed";
+                }
+                Err(broken @ (Unreachable::Broken(_) | Unreachable::Remote(_))) => {
                     self.console = None;
-                    let (code, why) = Unreachable::Broken(code).told();
+                    let (code, why) = broken.told();
                     return self.screen.fail(code, &[why]);
                 }
                 Err(Unreachable::Down(_, launcher)) => {

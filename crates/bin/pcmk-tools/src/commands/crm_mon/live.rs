@@ -10,6 +10,7 @@ use status::{Launcher, Sections};
 
 use super::options::Settings;
 use super::view::Seen;
+use crate::cib_source::remote::{self, RemoteFailure};
 use crate::daemons;
 use crate::fencing::Fencer;
 use crate::launcher;
@@ -23,20 +24,23 @@ const WAIT: Duration = Duration::from_secs(30);
 pub(super) struct Cluster {
     pub(super) cib: Client,
     pub(super) fencer: Option<Fencer>,
-    launcher: Launcher,
+    /// None for a remote CIB, where the local daemons say nothing about the cluster.
+    launcher: Option<Launcher>,
     here: Option<String>,
     /// The fencer is asked for its history.
     with_history: bool,
 }
 
 /// Why the cluster cannot be looked at.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Unreachable {
     /// No cluster runs here, or it is not there yet; the state of `pacemakerd`, where
     /// that answers.
     Down(ReturnCode, Option<Launcher>),
     /// Something that waiting does not mend.
     Broken(ReturnCode),
+    /// There is no connection to the remote CIB.
+    Remote(RemoteFailure),
 }
 
 impl Unreachable {
@@ -52,6 +56,7 @@ impl Unreachable {
             Self::Down(code, _) | Self::Broken(code) => {
                 (code, format!("Connection to cluster failed: {}", code.text()))
             }
+            Self::Remote(failure) => (failure.code().modern(), failure.to_string()),
         };
         (code.exit(), format!("{TOOL}: {why}"))
     }
@@ -60,6 +65,10 @@ impl Unreachable {
 impl Cluster {
     /// Connects to the daemons, first asking `pacemakerd` whether they run.
     pub(super) fn connect(settings: &Settings) -> Result<Self, Unreachable> {
+        if remote::is_selected() {
+            let cib = remote::connect(TOOL).map_err(Unreachable::Remote)?;
+            return Ok(Self { cib, fencer: None, launcher: None, here: None, with_history: false });
+        }
         let launcher = launcher::state(TOOL, WAIT).map_err(|code| Unreachable::Down(code, None))?;
         if !launcher.serves() {
             return Err(Unreachable::Down(ENOTCONN, Some(launcher)));
@@ -68,6 +77,7 @@ impl Cluster {
             .map_err(|why| Unreachable::Down(why.code().modern(), Some(launcher)))?;
         let here = settings.sections.any(Sections::TIMES).then(|| daemons::node_name(TOOL).ok());
         let here = here.flatten();
+        let launcher = Some(launcher);
         let mut cluster = Self { cib, fencer: None, launcher, here, with_history: false };
         cluster.ask_fencer(settings);
         Ok(cluster)
@@ -75,6 +85,9 @@ impl Cluster {
 
     /// Connects to the fencer where it is wanted; whether that has just been done.
     pub(super) fn ask_fencer(&mut self, settings: &Settings) -> bool {
+        if self.launcher.is_none() {
+            return false;
+        }
         self.with_history = settings.fencing;
         if self.fencer.is_some() || !(settings.fencing || settings.watches_fencing) {
             return false;
@@ -84,14 +97,16 @@ impl Cluster {
     }
 
     /// How `pacemakerd` was when it was asked last.
-    pub(super) fn launcher(&self) -> Launcher {
+    pub(super) fn launcher(&self) -> Option<Launcher> {
         self.launcher
     }
 
     /// Asks `pacemakerd` again how it is.
     pub(super) fn ask_launcher(&mut self) {
-        if let Ok(launcher) = launcher::state(TOOL, WAIT) {
-            self.launcher = launcher;
+        if self.launcher.is_some()
+            && let Ok(launcher) = launcher::state(TOOL, WAIT)
+        {
+            self.launcher = Some(launcher);
         }
     }
 
@@ -102,7 +117,7 @@ impl Cluster {
             Some(fencer) => fencer.history().map_err(ReturnCode::exit),
             None => Err(ENOTCONN.exit()),
         });
-        Ok(Seen { cib, launcher: Some(self.launcher), here: self.here.clone(), fencing })
+        Ok(Seen { cib, launcher: self.launcher, here: self.here.clone(), fencing })
     }
 
     fn query(&mut self) -> Result<Document, ReturnCode> {

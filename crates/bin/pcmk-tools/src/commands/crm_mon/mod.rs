@@ -158,7 +158,7 @@ fn live(settings: &Settings, screen: &Screen) -> Result<Seen, Failure> {
     let (failed, launcher, step) = match Cluster::connect(settings) {
         Ok(mut cluster) => match cluster.look() {
             Ok(seen) => return Ok(seen),
-            Err(code) => (Unreachable::Broken(code), Some(cluster.launcher()), "CIB query failed"),
+            Err(code) => (Unreachable::Broken(code), cluster.launcher(), "CIB query failed"),
         },
         Err(Unreachable::Down(code, launcher)) => {
             (Unreachable::Down(code, launcher), launcher, "Could not connect to the CIB")
@@ -166,7 +166,9 @@ fn live(settings: &Settings, screen: &Screen) -> Result<Seen, Failure> {
         Err(broken) => (broken, None, ""),
     };
     let (Some(launcher), false) = (launcher, is_line) else { return Err(told(failed)) };
-    let (Unreachable::Down(cause, _) | Unreachable::Broken(cause)) = failed;
+    let (Unreachable::Down(cause, _) | Unreachable::Broken(cause)) = failed else {
+        return Err(told(failed));
+    };
     let why = launcher.serves().then(|| format!("{step}: {}", cause.text()));
     let code = match launcher {
         Launcher::Running | Launcher::Remote => cause.exit(),

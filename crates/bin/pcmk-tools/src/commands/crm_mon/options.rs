@@ -360,7 +360,7 @@ fn sections(
     if given.has("quiet") {
         chosen.sections -= Sections::TIMES;
     }
-    if of_file || given.has("watch-fencing") {
+    if of_file || crate::cib_source::remote::is_selected() || given.has("watch-fencing") {
         fencing = 0;
         chosen.fence(0);
     }
