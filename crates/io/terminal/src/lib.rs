@@ -6,7 +6,7 @@
 
 mod sys;
 
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 /// Keys come as they are pressed, and are not shown, for as long as this lives.
@@ -32,6 +32,20 @@ impl Drop for Keys {
         // A terminal that is gone needs nothing back.
         let _ = sys::set_mode(&self.before);
     }
+}
+
+/// Prints a prompt to standard error and reads a line from the terminal without showing it.
+///
+/// # Errors
+/// Standard input is not a terminal, or it ended before a line was typed.
+pub fn read_password(prompt: &str) -> io::Result<String> {
+    let before = sys::mode()?;
+    sys::set_mode(&before.without_echo())?;
+    let _restore = Keys { before };
+    let _ = write!(io::stderr(), "{prompt}");
+    let line = io::stdin().lines().next();
+    let _ = writeln!(io::stderr());
+    line.unwrap_or_else(|| Err(io::ErrorKind::UnexpectedEof.into()))
 }
 
 /// Columns and rows of the terminal of standard output, where that is one.

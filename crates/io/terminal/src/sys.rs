@@ -23,6 +23,12 @@ impl Mode {
         self.0.c_cc[libc::VTIME] = 0;
         self
     }
+
+    /// The same, but typed lines are not shown.
+    pub(crate) fn without_echo(mut self) -> Self {
+        self.0.c_lflag &= !libc::ECHO;
+        self
+    }
 }
 
 /// The mode of standard input's terminal.

@@ -32,6 +32,7 @@ mod power;
 mod quorum_mixed;
 mod released;
 mod remote;
+mod remote_cib;
 mod replay;
 mod scenarios;
 mod schedulerd;
