@@ -87,8 +87,12 @@ impl Attrs {
         };
         match Message::read(&text.text) {
             Ok(mut message) => {
-                set_user(&mut message, &user, privileged);
-                self.authorize(now, conn, &text, message);
+                if set_user(&mut message, &user, privileged) {
+                    return self.authorize(now, conn, &text, message);
+                }
+                let why = "it has too many attributes or names";
+                self.log(Level::Warning, format!("Dropping message from client {label}: {why}"));
+                self.acknowledge(conn, &text, ExitCode::PROTOCOL);
             }
             Err(why) => {
                 self.log(
@@ -350,8 +354,9 @@ fn point(message: &Message) -> Option<Point> {
     message.attr("attr_sync_point").or_else(of_part).and_then(Point::named)
 }
 
-/// In whose name an attribute is written: only the privileged may name another.
-fn set_user(message: &mut Message, peer: &str, privileged: bool) {
+/// In whose name an attribute is written: only the privileged may name another. Returns false if
+/// the message is at the XML limits: without its user, it would be free of ACLs.
+fn set_user(message: &mut Message, peer: &str, privileged: bool) -> bool {
     let wanted = message.attr("acl_target").or_else(|| message.attr("attr_user"));
     let user = wanted.filter(|_| privileged).unwrap_or(peer).to_owned();
     message.set("acl_target", &user);
@@ -359,4 +364,5 @@ fn set_user(message: &mut Message, peer: &str, privileged: bool) {
     for part in message.parts().into_iter().filter(|_| !privileged) {
         message.set_of(part, "attr_user", &user);
     }
+    message.attr("attr_user") == Some(&user)
 }

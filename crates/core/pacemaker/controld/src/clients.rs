@@ -59,6 +59,12 @@ impl ClientServer {
         // The receiving controller sets the source node, so a client cannot forge it.
         let root = request.root().id();
         request.remove_attr(root, "src");
+        // A request at the XML limits has no room for its user, and would count as privileged.
+        if ["crm_user", "acl_target"].iter().any(|name| request.root().attr(name) != Some(&user)) {
+            let text = format!("Rejecting request from user {user}: it has too many attributes");
+            rt.log(Level::Warning, text);
+            return None;
+        }
         let task = request.root().attr("crm_task").unwrap_or_default();
         if task == "hello" {
             self.on_hello(rt, conn, request.root());

@@ -66,6 +66,15 @@ fn a_reader_changes_nothing() {
 }
 
 #[test]
+fn a_request_without_room_for_its_user_is_refused() {
+    let mut world = guarded(1);
+    let padding: String = (0..1021).map(|number| format!(" a{number}=''")).collect();
+    world.ask_as(1, READER, &update("first", "1").replace("/>", &format!("{padding}/>")));
+    world.deliver_all();
+    assert_eq!(in_cib(&world, "first", 1), None);
+}
+
+#[test]
 fn a_user_changes_what_the_acls_permit() {
     let mut world = guarded(2);
     world.ask_as(2, OWNER, &update("mine", "1"));

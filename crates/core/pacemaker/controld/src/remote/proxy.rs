@@ -12,7 +12,7 @@ use super::stream::Stream;
 use crate::clients::is_for_users;
 use crate::links::ipc::LinkInput;
 use crate::runtime::{LinkId, Runtime};
-use crate::xml::{number, set, set_root};
+use crate::xml::{number, set_root};
 
 const SERVICES: [&str; 5] = ["cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng"];
 const CONTROLLER: &str = "crmd";
@@ -159,7 +159,10 @@ impl Proxy<'_> {
 
     fn on_request(&mut self, id: &str, message: NodeRef<'_>) -> Option<Document> {
         let mut request = Document::from_node(message.child("lrmd_ipc_msg")?.elements().next()?);
-        set_user(&mut request, self.node);
+        if !set_user(&mut request, self.node) {
+            self.refuse(id, "a request has too many attributes or names");
+            return None;
+        }
         let client_request = number(message, "lrmd_ipc_msg_id").unwrap_or(0);
         let flags = number::<u32>(message, "lrmd_ipc_msg_flags").unwrap_or(0);
         let flags = Flags(flags & Flags::CLIENT_RESPONSE.0);
@@ -240,8 +243,9 @@ impl Proxy<'_> {
 }
 
 /// [REM-5] Makes the node's name the user of a request and of the requests within it. The daemons
-/// believe any user that the controller names.
-fn set_user(request: &mut Document, node: &str) {
+/// believe any user that the controller names, and take a request without one for the controller's
+/// own. So this returns false if a request at the XML limits has no room for the user.
+fn set_user(request: &mut Document, node: &str) -> bool {
     let is_reserved = ["root", "hacluster"].iter().any(|name| node.eq_ignore_ascii_case(name));
     let user = if is_reserved && !mutant::active("REM-5/weaken") { "#unprivileged" } else { node };
     let root = request.root();
@@ -249,13 +253,11 @@ fn set_user(request: &mut Document, node: &str) {
     let commands = root.descendants().filter(|part| part.is_element() && part.is("cib_command"));
     let commands = commands.map(|part| (part.id(), "cib_user"));
     let updates = root.elements().filter(|part| part.is("op")).map(|part| (part.id(), "attr_user"));
-    for (part, field) in commands.chain(updates).collect::<Vec<_>>() {
-        set(request, part, field, user);
-        set(request, part, "acl_target", user);
-    }
-    for name in ["acl_target", "lrmd_ipc_user", "crm_user"] {
-        set_root(request, name, user);
-    }
+    let parts =
+        commands.chain(updates).flat_map(|(part, field)| [(part, field), (part, "acl_target")]);
+    let own = ["acl_target", "lrmd_ipc_user", "crm_user"].map(|field| (root.id(), field));
+    let fields: Vec<_> = parts.chain(own).collect();
+    fields.into_iter().all(|(part, field)| request.set_attr(part, field, user).is_ok())
 }
 
 /// The attribute manager would apply an update without a host to its own node.

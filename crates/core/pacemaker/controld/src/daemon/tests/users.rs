@@ -37,6 +37,17 @@ fn peers_hear_who_really_asks() {
 }
 
 #[test]
+fn a_request_without_room_for_its_user_is_refused() {
+    let head = "crm_sys_to='crmd' crm_host_to='n2'";
+    let plain = ha_xml::Document::parse(message("lrm_fail", head, "").as_bytes()).expect("XML");
+    let room = 1024 - plain.root().attrs().count();
+    let padding: String = (0..room).map(|number| format!(" a{number}=''")).collect();
+    let mut kit = Kit::decides();
+    says(&mut kit, 1000, &message("lrm_fail", &format!("{head}{padding}"), ""));
+    assert_eq!((kit.count("peer", &["lrm_fail"]), kit.count("log", &["too many attr"])), (0, 1));
+}
+
+#[test]
 fn results_come_from_executors() {
     let result = format!("<lrm_rsc_op transition-key='1:50:0:{UUID}' rc-code='0' op-status='0'/>");
     for (from, next) in [("a-client", 0), ("lrmd", 1)] {

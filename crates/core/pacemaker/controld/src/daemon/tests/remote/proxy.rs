@@ -45,6 +45,15 @@ pub(super) fn requests_are_made_in_the_name_of_the_node() {
 }
 
 #[test]
+fn a_request_without_room_for_its_user_is_refused() {
+    let padding: String = (0..1024).map(|number| format!(" a{number}=''")).collect();
+    let mut kit = monitored();
+    open(&mut kit, "a", "cib_rw");
+    request(&mut kit, "a", &format!("<cib_command{padding}/>"));
+    assert_eq!((kit.count("cib_rw", &[]), kit.count("remote", &["\"destroy\""])), (0, 1));
+}
+
+#[test]
 fn responses_and_events_are_relayed_until_the_stream_ends() {
     let mut kit = monitored();
     open(&mut kit, "a", "cib_ro");
