@@ -131,3 +131,10 @@ fn a_remote_node_without_a_monitor_is_not_fenced_in_a_loop() {
 fn a_remote_node_returns_after_an_interrupted_shutdown() {
     assert_eq!(campaign(&RemoteCluster, 1395, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A resource was to migrate to a remote node whose connection had a stop left from its own
+/// migration. The graph had a `migrate_from` and no `migrate_to`.
+#[test]
+fn a_migration_to_a_remote_node_does_not_skip_its_first_half() {
+    assert_eq!(campaign(&RemoteCluster, 1576, Extent::Seeds(1), None, |_| {}).failed, []);
+}

@@ -41,7 +41,10 @@ impl Plan {
                 self.actions[to].flags.set(ActionFlags::MIGRATABLE);
                 self.actions[to].needs = needs;
                 self.order_own(rsc, "monitor", "migrate_to", Relation::ORDERED);
-                self.order_own(rsc, "migrate_to", "migrate_from", blocks);
+                // A stop of the target's connection can make only `migrate_to` unrunnable, and
+                // `migrate_from` alone would activate the resource on a second node.
+                let both = blocks | Relation::UNRUNNABLE_FIRST_BLOCKS;
+                self.order_own(rsc, "migrate_to", "migrate_from", both);
             }
             None => {
                 self.actions[from].needs = needs;

@@ -163,7 +163,7 @@ pub(crate) fn primitive(id: &str, meta: &[(&str, &str)], more: &str) -> String {
     )
 }
 
-fn entry(rsc: &str, task: &str, rc: i32) -> String {
+pub(crate) fn entry(rsc: &str, task: &str, rc: i32) -> String {
     let base = rsc.split(':').next().unwrap();
     let expected = if task == "monitor" { 7 } else { 0 };
     let call = match task {

@@ -1,6 +1,6 @@
 //! One resource: where it is, where it goes.
 
-use crate::cluster::{Small, done};
+use crate::cluster::{Small, done, entry};
 
 const EVERY_10S: &str =
     r#"<operations><op id="db-mon" name="monitor" interval="10s"/></operations>"#;
@@ -144,4 +144,29 @@ fn it_goes_where_there_is_room() {
     let plan = small.plan();
     assert!(done(&plan).contains(&"db_start_0 two".to_owned()), "{:?}", done(&plan));
     assert!(plan.told().iter().any(|line| line.to_string().contains("two capacity:")));
+}
+
+#[test]
+fn a_migration_does_not_span_a_restart_of_the_targets_connection() {
+    // The history has the digest of no parameters, so the connection must restart.
+    let connection = r#"<primitive id="far" class="ocf" provider="pacemaker" type="remote">
+        <instance_attributes id="far-params"><nvpair id="far-port" name="port" value="9"/>
+        </instance_attributes></primitive>"#;
+    let history = entry("far", "start", 0)
+        .replace(r#""systole" type="Nothing""#, r#""pacemaker" type="remote""#);
+    let small = Small::of(1)
+        .resource(connection)
+        .history(0, history)
+        .primitive("vm", &[("allow-migrate", "true")], "")
+        .ran(0, "vm", "start", 0)
+        .status(&format!(
+            r#"<node_state id="far" uname="far" remote_node="true" in_ccm="true"><lrm id="far">
+            <lrm_resources>{}</lrm_resources></lrm></node_state>"#,
+            entry("vm", "monitor", 7)
+        ))
+        .constraint(r#"<rsc_location id="l" rsc="vm" node="far" score="INFINITY"/>"#);
+    assert_eq!(
+        small.actions(),
+        ["far_start_0 one", "far_stop_0 one", "vm_start_0 far", "vm_stop_0 one"]
+    );
 }
