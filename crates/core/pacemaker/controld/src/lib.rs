@@ -124,4 +124,6 @@ pub const MUTANTS: &[&str] = &[
     "REM-8/weaken",
     "REM-9/remove",
     "REM-9/weaken",
+    "REM-16/remove",
+    "REM-16/weaken",
 ];

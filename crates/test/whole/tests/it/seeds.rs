@@ -138,3 +138,10 @@ fn a_remote_node_returns_after_an_interrupted_shutdown() {
 fn a_migration_to_a_remote_node_does_not_skip_its_first_half() {
     assert_eq!(campaign(&RemoteCluster, 1576, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A remote node lost its new host before its probes, and its connection could start nowhere else.
+/// It was not fenced, although another partition had started a resource on it.
+#[test]
+fn an_unprobed_remote_node_without_a_host_is_fenced() {
+    assert_eq!(campaign(&RemoteCluster, 1711, Extent::Seeds(1), None, |_| {}).failed, []);
+}

@@ -6,6 +6,7 @@ pub(crate) mod expiry;
 pub(crate) mod holds;
 pub(crate) mod migrations;
 mod status;
+pub(crate) mod unprobed;
 
 use ha_xml::{Document, NodeRef};
 use sansio::Now;
@@ -46,6 +47,7 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     }
     let holds = Holds::read(cib);
     corrections::drop_unfinished_shutdowns(&mut input, &holds);
+    unprobed::present_as_unseen(&mut input, &holds);
     if options.freezes && !view.nodes.is_quorate() {
         corrections::discount_failed_probes(&mut input);
     }

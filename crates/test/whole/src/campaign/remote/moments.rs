@@ -56,10 +56,14 @@ pub(super) fn host_lost_before_probes(maker: &mut Maker, remote: Node, at: u64) 
 /// The host executes a start on the node while its CIB manager is paused. It is then lost, and so
 /// is the DC's controller, which alone knew of that start. The resource is told to run elsewhere.
 pub(super) fn start_goes_unrecorded(maker: &mut Maker, remote: Node, at: u64) {
-    ban_from(maker, remote, at);
-    let returns = at + 5 * SECOND;
+    if maker.rng.chance(500) {
+        maker.add(at, Fault::OnHost(remote, HostFault::Order(format!("move {remote}"))));
+    }
+    ban_from(maker, remote, at + 2 * SECOND);
+    let returns = at + 7 * SECOND;
     maker.add(returns, Fault::Agents([0; 4], SECOND));
-    maker.add(returns, Fault::Order(remote, "well".into()));
+    // The new ban replaces the old one, so the resource returns to the remote node.
+    maker.add(returns, Fault::Order(Node(1), format!("move {}", service(remote))));
     let pause = maker.later(returns, 20, 200);
     maker.add(pause, Fault::OnHost(remote, HostFault::Pause("pacemaker-based")));
     let lost = returns + 3 * SECOND;

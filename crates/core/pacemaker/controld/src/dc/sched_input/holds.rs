@@ -7,7 +7,7 @@ use ha_xml::NodeRef;
 use sansio::mutant;
 
 use super::status::{
-    cluster_node_states, entry, has_controller, is_failed_probe, is_member, is_remote,
+    cluster_node_states, entry, has_controller, is_failed_probe, is_member, is_remote, is_unprobed,
     resources_of, running_on, runs_on_a_member, states,
 };
 
@@ -25,8 +25,9 @@ pub(crate) struct Holds {
     doubtful: BTreeSet<String>,
     /// Resources and clones that may run on a disconnected remote node, with its name.
     unprobed: BTreeMap<String, String>,
-    /// The remote nodes that have lost their hosts, each with the resources that it can run.
-    hostless: BTreeMap<String, BTreeSet<String>>,
+    /// The remote nodes that have lost their hosts, each with the resources that it can run, or
+    /// with `None` if it has no history.
+    hostless: BTreeMap<String, Option<BTreeSet<String>>>,
     /// The resources and clones that run on nodes with a working controller, if any is hostless.
     supervised: BTreeSet<String>,
 }
@@ -81,10 +82,11 @@ impl Holds {
                 resources_of(state).filter(wanted).filter_map(NodeRef::xml_id).map(clone_of)
             };
             if !mutant::active("REM-8/remove") {
-                let empty = names(|resource| resource.elements().next().is_none());
-                self.unprobed.extend(empty.map(|name| (name, node.to_owned())));
+                let unprobed = names(|resource| is_unprobed(*resource));
+                self.unprobed.extend(unprobed.map(|name| (name, node.to_owned())));
             }
-            self.hostless.insert(node.to_owned(), names(|known| is_installed(*known)).collect());
+            let can_run = resources_of(state).next().map(|_| names(|r| is_installed(*r)).collect());
+            self.hostless.insert(node.to_owned(), can_run);
         }
     }
 
@@ -106,7 +108,9 @@ impl Holds {
     /// Whether the lost host of a remote node may have started or promoted this resource there.
     /// It cannot have started one that still runs elsewhere.
     pub(crate) fn may_be_on(&self, node: &str, name: &str, as_promoted: bool) -> bool {
-        self.hostless.get(node).is_some_and(|known| known.contains(name))
+        self.hostless
+            .get(node)
+            .is_some_and(|known| known.as_ref().is_none_or(|all| all.contains(name)))
             && (as_promoted || !self.supervised.contains(name))
     }
 

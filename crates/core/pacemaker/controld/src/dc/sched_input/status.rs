@@ -56,6 +56,15 @@ pub(super) fn is_lost(state: NodeRef<'_>) -> bool {
     !is_present && state.attr("in_ccm").is_some() && state.attr("expected") != Some("down")
 }
 
+/// Whether a resource's entries were erased for a probe that has no result yet.
+pub(super) fn is_unprobed(resource: NodeRef<'_>) -> bool {
+    resource.elements().all(|entry| {
+        entry.attr("operation") == Some("monitor")
+            && entry.attr("interval") == Some("0")
+            && entry.attr("rc-code") == Some("193")
+    })
+}
+
 pub(super) fn is_failed_probe(entry: NodeRef<'_>) -> bool {
     let is_probe =
         entry.attr("operation") == Some("monitor") && entry.attr("interval") == Some("0");

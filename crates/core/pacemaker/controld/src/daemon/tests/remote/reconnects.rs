@@ -35,11 +35,12 @@ fn connect(after: &str) -> String {
 
 #[test]
 pub(super) fn a_start_waits_for_the_reconnect_of_a_node_that_can_run_it() {
-    let mut kit = dc_with(&[], &[("web2", "monitor", 7)]);
-    kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
-    kit.core.transition.request_pass();
-    kit.run();
-    assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+    for mut kit in [dc_with(&[], &[("web2", "monitor", 7)]), dc_with(&[], &[])] {
+        kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
+        kit.core.transition.request_pass();
+        kit.run();
+        assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+    }
 }
 
 #[test]
