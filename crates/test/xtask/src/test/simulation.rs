@@ -32,6 +32,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack whole --seeds 300", LONG),
     ("--stack remote --seeds 300", LONG),
     ("--stack whole --mutants", LONG),
+    ("--stack remote --mutants", LONG),
 ];
 
 /// The folder of scenario files.
