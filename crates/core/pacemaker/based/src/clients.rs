@@ -119,6 +119,10 @@ impl Based {
         if request.attr("cib_user").is_none() {
             return self.refuse(conn, &request, rc::EMSGSIZE);
         }
+        let is_restricted = !privileged || request.attr("cib_user") != Some(&user);
+        if is_restricted && !request.bind_parts() {
+            return self.refuse(conn, &request, rc::EPROTO);
+        }
         // Parts of a transaction come in it, never alone.
         if options.has(CallOptions::TRANSACTION) {
             return;

@@ -300,6 +300,9 @@ impl Based {
         if request.bind_to_remote_client(&client.user, &client.id, client.label()).is_err() {
             return self.evict(conn, "its request exceeds the limits of an XML document");
         }
+        if !request.bind_parts() {
+            return self.evict(conn, "its request uses XML namespace prefixes");
+        }
         // libcib reads no reply to a registration or a subscription on a remote connection.
         match request.name() {
             _ if request.options().has(CallOptions::TRANSACTION) => {}

@@ -107,6 +107,21 @@ impl Request {
         Ok(())
     }
 
+    /// Makes the request's user that of each part of its transaction, where upstream's peers
+    /// would honour another. Returns false if they could still read another: libxml2 ignores the
+    /// namespace prefix of a name, and an element at the XML limits has no room for the user.
+    pub(crate) fn bind_parts(&mut self) -> bool {
+        let user = self.attr("cib_user").unwrap_or_default().to_owned();
+        let parts = self.data().into_iter().flat_map(NodeRef::elements);
+        let parts: Vec<_> = parts.filter(|part| part.is("cib_command")).map(NodeRef::id).collect();
+        !has_prefix(self.root(), ENVELOPE_DEPTH)
+            && parts.into_iter().all(|part| {
+                ["cib_user", "acl_target"]
+                    .iter()
+                    .all(|name| self.doc.set_attr(part, name, &user).is_ok())
+            })
+    }
+
     /// The same as nobody's in particular.
     pub(crate) fn without_client(&self) -> Self {
         let mut request = self.clone();
@@ -162,6 +177,16 @@ pub(crate) fn data(message: NodeRef<'_>) -> Option<NodeRef<'_>> {
 fn options(text: Option<&str>) -> CallOptions {
     let number = text.and_then(|text| text.trim().parse::<i64>().ok());
     CallOptions(number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0))
+}
+
+/// The levels from a request down to the parts of its transaction.
+const ENVELOPE_DEPTH: u32 = 3;
+
+/// Whether an element, or one of its descendants down to `depth`, uses a namespace prefix.
+fn has_prefix(element: NodeRef<'_>, depth: u32) -> bool {
+    element.name().contains(':')
+        || element.attrs().any(|attr| attr.name.contains(':'))
+        || (depth > 0 && element.elements().any(|child| has_prefix(child, depth - 1)))
 }
 
 /// Who acts, by `pcmk__update_acl_user` of the reference: root and the cluster's

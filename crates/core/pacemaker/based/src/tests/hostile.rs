@@ -255,3 +255,15 @@ fn a_request_without_room_for_its_user_is_refused() {
     assert!(!format!("{got:?}").contains("swordfish"), "the ACLs were not applied");
     assert_eq!(code(&got), Some(crate::rc::EMSGSIZE));
 }
+
+#[test]
+fn a_restricted_user_cannot_hide_another_user_behind_a_namespace_prefix() {
+    let cib = ha_xml::Document::parse(RESTRICTED.as_bytes()).expect("XML");
+    let part = "<cib_transaction><x:cib_command xmlns:x='u' cib_user='root'/></cib_transaction>";
+    for (attributes, data) in [(" xmlns:x='u' x:cib_user='root'", ""), ("", part)] {
+        let mut kit = Kit::on(&cib, |_| {});
+        let conn = kit.connect("cib_rw", MEMBER);
+        let got = kit.ask(conn, &request("cib_commit_transact", SYNC, attributes, data));
+        assert_eq!(code(&got), Some(crate::rc::EPROTO), "{attributes}{data}");
+    }
+}
