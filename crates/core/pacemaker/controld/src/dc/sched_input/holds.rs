@@ -28,7 +28,7 @@ pub(crate) struct Holds {
     /// The remote nodes that have lost their hosts, each with the resources that it can run, or
     /// with `None` if it has no history.
     hostless: BTreeMap<String, Option<BTreeSet<String>>>,
-    /// The resources and clones that run on nodes with a working controller, if any is hostless.
+    /// The IDs of the resources that run on nodes with a working controller, if any is hostless.
     supervised: BTreeSet<String>,
 }
 
@@ -59,8 +59,8 @@ impl Holds {
     /// [REM-8] Finds the remote nodes that have lost their hosts. The scheduler takes one without
     /// history entries for offline and empty, and neither probes nor fences it.
     fn read_remotes(&mut self, cib: NodeRef<'_>) {
-        let mut remotes =
-            states(cib).filter(|state| is_remote(*state) && is_member(*state)).peekable();
+        let may_run = |state: &NodeRef<'_>| is_member(*state) || has_failed_reconnect(cib, *state);
+        let mut remotes = states(cib).filter(|state| is_remote(*state)).filter(may_run).peekable();
         if remotes.peek().is_none() {
             return;
         }
@@ -75,13 +75,16 @@ impl Holds {
             return;
         }
         running.extend(running_on(hosted.into_iter()));
-        self.supervised = running.into_iter().map(clone_of).collect();
+        self.supervised = running.into_iter().map(str::to_owned).collect();
+        let connections = connections(cib);
         for state in hostless {
             let node = state.xml_id().unwrap_or_default();
             let names = |wanted: fn(&NodeRef<'_>) -> bool| {
                 resources_of(state).filter(wanted).filter_map(NodeRef::xml_id).map(clone_of)
             };
-            if !mutant::active("REM-8/remove") {
+            // A guest ends with its container, so REM-9's wait for the reconnect is enough.
+            let may_outlive_host = is_member(state) && connections.contains(node);
+            if may_outlive_host && !mutant::active("REM-8/remove") {
                 let unprobed = names(|resource| is_unprobed(*resource));
                 self.unprobed.extend(unprobed.map(|name| (name, node.to_owned())));
             }
@@ -107,11 +110,12 @@ impl Holds {
 
     /// Whether the lost host of a remote node may have started or promoted this resource there.
     /// It cannot have started one that still runs elsewhere.
-    pub(crate) fn may_be_on(&self, node: &str, name: &str, as_promoted: bool) -> bool {
+    pub(crate) fn may_be_on(&self, node: &str, id: &str, as_promoted: bool) -> bool {
+        let name = &clone_of(id);
         self.hostless
             .get(node)
             .is_some_and(|known| known.as_ref().is_none_or(|all| all.contains(name)))
-            && (as_promoted || !self.supervised.contains(name))
+            && (as_promoted || !self.supervised.contains(id))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -154,6 +158,27 @@ fn only_failed_probes(cib: NodeRef<'_>) -> BTreeSet<String> {
         .filter(|resource| resource.elements().filter(is_last).any(is_doubtful));
     let names = failed.filter_map(NodeRef::xml_id).filter(|name| !runs_on_a_member(cib, name));
     names.map(str::to_owned).collect()
+}
+
+/// Whether a remote node is down only because a failed start of its connection was followed by a
+/// stop. The scheduler fences it when the start has failed on every cluster node.
+fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeRef<'_>) -> bool {
+    let known = cluster_node_states(cib).flat_map(resources_of);
+    let mut failures = known
+        .filter(|resource| resource.xml_id() == remote.xml_id())
+        .filter_map(|connection| entry(connection, "_last_failure_0"));
+    remote.attr("node_fenced") == Some("0")
+        && failures.any(|failure| failure.attr("operation") == Some("start"))
+}
+
+/// The IDs of the configured `ocf:pacemaker:remote` resources.
+fn connections(cib: NodeRef<'_>) -> BTreeSet<&str> {
+    let resources = cib.child("configuration").and_then(|all| all.child("resources"));
+    let is_connection = |node: &NodeRef<'_>| {
+        node.attr("type") == Some("remote") && node.attr("provider") == Some("pacemaker")
+    };
+    let all = resources.into_iter().flat_map(NodeRef::descendants);
+    all.filter(is_connection).filter_map(NodeRef::xml_id).collect()
 }
 
 /// The name that all instances of a clone share.
@@ -201,13 +226,19 @@ pub(crate) mod tests {
             ("in_ccm='0' crmd='0'", "0", "", false),
         ] {
             let cib = format!(
-                "<cib><status><node_state id='2' {host}>{}</node_state><node_state id='far' \
-                 remote_node='true' in_ccm='{remote}'>{}</node_state></status></cib>",
+                "<cib><configuration><resources><primitive id='far' provider='pacemaker' \
+                 type='remote'/></resources></configuration><status><node_state id='2' {host}>{}\
+                 </node_state><node_state id='far' remote_node='true' in_ccm='{remote}'>{}\
+                 </node_state></status></cib>",
                 history("far", entry),
                 history("db:1", entries),
             );
-            let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
-            assert_eq!(Holds::read(cib.root()).awaits_remote_probe("db"), waits, "{host} {remote}");
+            let awaits = |cib: &str| {
+                let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
+                Holds::read(cib.root()).awaits_remote_probe("db")
+            };
+            assert_eq!(awaits(&cib), waits, "{host} {remote}");
+            assert!(!awaits(&cib.replace("type='remote'", "type='VirtualDomain'")), "a guest");
         }
     }
 }

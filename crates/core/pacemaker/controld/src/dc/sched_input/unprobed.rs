@@ -5,14 +5,17 @@ use pcmk_types::boolean::is_true;
 use sansio::mutant;
 
 use super::Holds;
-use super::status::{is_remote, is_unprobed, resources_of, states};
+use super::status::{is_member, is_remote, is_unprobed, resources_of, states};
 
 /// [REM-16] Removes the states of such nodes. The scheduler takes a node without active resources
 /// for empty, but it fences one that it has never seen, unless it can start the connection.
 pub(super) fn present_as_unseen(input: &mut Document, holds: &Holds) {
     let hostless = states(input.root()).filter(|state| {
         let is_unmanaged = state.attr("node_in_maintenance").is_some_and(is_true);
-        is_remote(*state) && !is_unmanaged && state.xml_id().is_some_and(|id| holds.has_no_host(id))
+        is_remote(*state)
+            && is_member(*state)
+            && !is_unmanaged
+            && state.xml_id().is_some_and(|id| holds.has_no_host(id))
     });
     let unknown = hostless.filter(|state| is_incomplete(*state) && is_idle(*state));
     for state in unknown.map(NodeRef::id).collect::<Vec<_>>() {

@@ -141,11 +141,18 @@ impl<'a> Gate<'a> {
         action.resource.as_ref().filter(|_| activates).is_some_and(|resource| {
             let name = clone_name(resource);
             let may_be_on =
-                |node: &String| self.holds.may_be_on(node, &name, operation == "promote");
+                |node: &String| self.holds.may_be_on(node, &resource.id, operation == "promote");
             let is_doubtful =
                 self.holds.awaits_remote_probe(&name) || self.awaited_remotes.iter().any(may_be_on);
             self.probes_connection || (is_doubtful && !self.reconnects.is_prerequisite(action))
         })
+    }
+
+    /// [REM-16] After `crm_resource --refresh`, a healthy node has no host until its connection
+    /// is probed. A probe that finds the connection aborts the transition.
+    fn may_fence(&self, action: &Action) -> bool {
+        let is_fencing = &*action.header.operation == "stonith";
+        !(is_fencing && self.probes_connection && self.holds.has_no_host(target(action)))
     }
 
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
@@ -169,6 +176,7 @@ impl Executor for Gate<'_> {
         may_promote
             && may_shut_down
             && self.may_start(action)
+            && self.may_fence(action)
             && !self.awaits_remote_node(action)
             && !self.spans_takeover(action)
             && self.jobs.allow(action, limit, graph.settings.migration_limit())

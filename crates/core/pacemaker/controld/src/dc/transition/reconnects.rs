@@ -21,7 +21,8 @@ impl Reconnects {
     pub(super) fn new(graph: &Graph, holds: &Holds) -> Self {
         let mut recoveries: BTreeMap<String, Vec<u32>> = BTreeMap::new();
         for action in graph.synapses.iter().flat_map(|synapse| &synapse.actions) {
-            if let Some(node) = recovered_node(action).filter(|node| holds.has_no_host(node)) {
+            let node = recovered_node(action).filter(|node| holds.has_no_host(node));
+            if let Some(node) = node.filter(|_| !connects_to_new_guest(graph, action)) {
                 recoveries.entry(node.to_owned()).or_default().push(action.header.id);
             }
         }
@@ -54,6 +55,20 @@ fn recovered_node(action: &Action) -> Option<&str> {
         "stonith" if !action.downed.is_empty() => Some(target(action)),
         _ => None,
     }
+}
+
+/// Whether an action connects to a guest whose container the graph starts, and need not probe. Such
+/// a guest has nothing left from its lost host, and may take minutes to boot.
+fn connects_to_new_guest(graph: &Graph, action: &Action) -> bool {
+    action.meta("container").is_some_and(|container| {
+        let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+        let own =
+            actions.filter(|other| other.resource.as_ref().is_some_and(|r| *r.id == *container));
+        let has = |task: &str| {
+            own.clone().any(|other| *other.header.operation == *task && other.interval_ms() == 0)
+        };
+        has("start") && !has("monitor")
+    })
 }
 
 /// The given actions, and all that they wait for.

@@ -1,6 +1,6 @@
 //! [REM-9] What waits for a remote node that has lost its host.
 
-use super::super::kit::{Kit, action, plan, start};
+use super::super::kit::{Kit, action, fence, plan, start};
 
 const CONNECT: u32 = 1;
 
@@ -74,4 +74,46 @@ fn nothing_waits_for_a_reconnect_that_is_not_scheduled() {
     let mut kit = dc_with(&[], &[("web2", "monitor", 7)]);
     kit.plan(&plan(50, &start(2, 3, "")));
     assert!(kit.is_under_way(2));
+}
+
+#[test]
+fn an_instance_of_a_unique_clone_waits_although_another_runs() {
+    let mut kit = dc_with(&[("ip:0", "start", 0)], &[("ip:1", "monitor", 7)]);
+    kit.plan(&plan(50, &(connect("") + &action(2, "start", "id=\"ip:1\"", 2, ""))));
+    assert!(kit.is_under_way(CONNECT) && !kit.is_under_way(2));
+}
+
+#[test]
+fn a_start_still_waits_after_a_failed_reconnect_unless_the_node_was_fenced() {
+    for (fenced, waits) in [("0", true), ("17", false)] {
+        let mut kit = dc_with(&[("far", "start", 1)], &[("web2", "monitor", 7)]);
+        let down = format!("remote_node='true' in_ccm='false' node_fenced='{fenced}'");
+        kit.states = kit.states.replace("remote_node='true' in_ccm='true'", &down);
+        kit.states = kit.states.replace("far_last_0", "far_last_failure_0");
+        kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
+        assert_eq!(kit.is_under_way(2), !waits);
+    }
+}
+
+#[test]
+fn nothing_waits_for_a_guest_to_boot_unless_it_may_be_running() {
+    let probe = action(4, "monitor", "id=\"web3\"", 2, "");
+    for (probe, waits) in [("", false), (&*probe, true)] {
+        let mut kit = dc_with(&[], &[("web2", "monitor", 7)]);
+        let connect =
+            connect("3").replace("<attributes ", "<attributes CRM_meta_container='web3' ");
+        kit.plan(&plan(50, &(connect + &start(3, 2, "") + probe + &start(2, 3, ""))));
+        assert_eq!(kit.is_under_way(2), !waits);
+    }
+}
+
+#[test]
+fn a_node_is_not_fenced_while_its_connection_is_probed() {
+    let probe = action(2, "monitor", "id=\"far\"", 2, "");
+    let probe = probe.replace("heartbeat", "pacemaker").replace("Dummy", "remote");
+    for (probe, waits) in [("", false), (&*probe, true)] {
+        let mut kit = dc_with(&[], &[]);
+        kit.plan(&plan(50, &(fence("").replace("n3", "far") + probe)));
+        assert_eq!(kit.is_under_way(1), !waits);
+    }
 }
