@@ -9,7 +9,7 @@ use super::fixture::{LOG, REMOTE, RemoteLab};
 const OPERATIONS: &str = "<op id='n3-monitor' name='monitor' interval='1s' timeout='5s'/>";
 
 pub(super) fn cut_off(pair: Pair) {
-    let lab = start(pair, true);
+    let lab = start(pair, &[1, 2, REMOTE]);
     lab.add_connection("", OPERATIONS);
     lab.add_service();
     lab.ok(1, "crm_resource --ban --resource service --node n1");
@@ -28,32 +28,24 @@ pub(super) fn cut_off(pair: Pair) {
 
 /// The cluster would assume that the node resets itself, so the node refuses to take part.
 pub(super) fn without_sbd(pair: Pair) {
-    let lab = start(pair, false);
+    let lab = start(pair, &[1, 2]);
     lab.add_connection("", OPERATIONS);
     // Upstream's controller has the node check its sbd only when a client connects there.
     lab.wait(REMOTE, "crm_node --name; ! pidof pacemaker-remoted");
     lab.ok(REMOTE, &format!("grep stonith-watchdog-timeout {LOG} | grep -i sbd"));
 }
 
-/// Only the remote node uses watchdog fencing, so the cluster nodes need no sbd.
-fn start(pair: Pair, has_sbd: bool) -> RemoteLab {
+/// Starts a cluster whose only fencing is the watchdog, with sbd on these nodes.
+fn start(pair: Pair, with_sbd: &[u32]) -> RemoteLab {
     let mut spec = pair.spec();
     spec.cib.fencing = false;
     let lab = RemoteLab::boot(spec);
-    if has_sbd {
-        let package = lab::remote::sbd_package().unwrap();
-        lab.ok(REMOTE, &format!("{} {}", lab.share("remote/sbd.sh"), package.display()));
+    let package = lab::remote::sbd_package().unwrap();
+    let script = format!("{} {}", lab.share("remote/sbd.sh"), package.display());
+    for node in with_sbd {
+        lab.ok(*node, &format!("{script} {}", if *node == REMOTE { "remote" } else { "cluster" }));
     }
     lab.start_nodes("1,2,3");
-    lab.configure(
-        "<primitive id='watchdog' class='stonith' type='fence_watchdog'>\
-         <instance_attributes id='watchdog-params'>\
-         <nvpair id='watchdog-hosts' name='pcmk_host_list' value='n3'/>\
-         </instance_attributes></primitive>",
-        "",
-    );
-    lab.wait(1, "stonith_admin --list-registered | grep -x watchdog");
-    lab.wait(2, "stonith_admin --list-registered | grep -x watchdog");
     lab.ok(1, "crm_attribute --name stonith-watchdog-timeout --update 30s");
     lab.ok(1, "crm_attribute --name stonith-enabled --update true");
     lab
