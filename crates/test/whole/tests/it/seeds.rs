@@ -145,3 +145,10 @@ fn a_migration_to_a_remote_node_does_not_skip_its_first_half() {
 fn an_unprobed_remote_node_without_a_host_is_fenced() {
     assert_eq!(campaign(&RemoteCluster, 1711, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A connection's restart waited for a stop on its node, the stop for a probe there, and the probe
+/// for the restart.
+#[test]
+fn a_connection_restarts_although_its_node_has_stops_and_probes_left() {
+    assert_eq!(campaign(&RemoteCluster, 2472, Extent::Seeds(1), None, |_| {}).failed, []);
+}

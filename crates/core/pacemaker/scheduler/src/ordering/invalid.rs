@@ -1,6 +1,6 @@
 //! Relations that cannot be kept.
 
-use sched_model::{ActionIdx, NodeIdx, Relation, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, RscIdx};
 
 use crate::plan::Plan;
 
@@ -38,9 +38,29 @@ impl Plan {
             }
             return true;
         }
+        if self.is_probe_after_reconnect(input.action) && self.is_stop(action) {
+            return self.has_loop(action, action, at);
+        }
         input.how == Relation::IF_ON_SAME_NODE_OR_TARGET
             && rsc.is_some()
             && &*self.actions[action].task == "migrate_to"
             && self.has_loop(action, action, at)
+    }
+
+    /// Whether this is a probe on a remote node whose connection is about to be stopped. The probe
+    /// waits for the restart, which waits for the stops on that node, so no such stop may wait for
+    /// the probe. Upstream's graph has that loop, and the node is never recovered.
+    fn is_probe_after_reconnect(&self, action: ActionIdx) -> bool {
+        let probe = &self.actions[action];
+        let connection = probe.node.and_then(|node| self[node].connection);
+        let is_required_stop =
+            |own: &ActionIdx| self.is_stop(*own) && !self.actions[*own].is(ActionFlags::OPTIONAL);
+        &*probe.task == "monitor"
+            && !probe.is_recurring()
+            && connection.is_some_and(|rsc| self[rsc].actions.iter().any(is_required_stop))
+    }
+
+    fn is_stop(&self, action: ActionIdx) -> bool {
+        matches!(&*self.actions[action].task, "stop" | "stopped" | "demote" | "demoted")
     }
 }
