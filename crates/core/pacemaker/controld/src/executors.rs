@@ -3,7 +3,7 @@
 
 mod metadata;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alerts::Alert;
 use cib::{CallOptions, Operation};
@@ -22,9 +22,11 @@ use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest, Purpose};
 use crate::links::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS};
 use crate::message::system;
+use crate::nodes::status::{erase_entries, remote_state};
 use crate::nodes::{LocalNode, Nodes};
 use crate::options::Options;
 use crate::runtime::{LinkId, Runtime, Timer};
+use crate::xml::set_root;
 
 const ATTEMPTS: u32 = QUICK_ATTEMPTS + 30;
 /// Replaces the reply to a request that is too large to send: EMSGSIZE.
@@ -74,6 +76,9 @@ pub(crate) struct Executors {
     host: Node,
     /// By node name in lower case.
     remote: BTreeMap<String, LocalResources>,
+    /// The keys of the remote nodes whose history was erased when this controller connected.
+    /// After a migration, the earlier results are known only to the CIB.
+    started_here: BTreeSet<String>,
     standing: Standing,
     codec: Codec,
     /// The variables that agents inherit when they print their metadata.
@@ -88,6 +93,7 @@ impl Executors {
             local: None,
             host: Node::default(),
             remote: BTreeMap::new(),
+            started_here: BTreeSet::new(),
             standing: Standing::default(),
             codec,
             agent_environment: Vec::new(),
@@ -131,18 +137,32 @@ impl Executors {
     /// This controller has connected to a remote node.
     pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str) {
         self.remote_or_new(rt, name).attach(remote_node(name));
+        self.started_here.remove(&name.to_ascii_lowercase());
+    }
+
+    /// The connection was started and not migrated, so this controller has the whole history.
+    pub(crate) fn note_remote_start(&mut self, key: &str) {
+        self.started_here.insert(key.to_owned());
     }
 
     /// [REM-14] Writes the results on connected remote nodes again. A join may have replaced the
     /// CIB with one that lacks them, and a join confirmation has only the local node's history.
-    pub(crate) fn rewrite_remote_histories(&mut self, rt: &mut Runtime, cib: &mut CibLink) {
-        for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
+    pub(crate) fn rewrite_remote_histories(
+        &mut self,
+        rt: &mut Runtime,
+        fsm: &Fsm,
+        cib: &mut CibLink,
+    ) {
+        for (key, resources) in self.remote.iter_mut().filter(|(_, resources)| resources.is_ready())
+        {
             let history = resources.history().0;
             let Some(name) = history.root().xml_id() else { continue };
-            let mut state = crate::xml::element(
-                "node_state",
-                &[("id", name), ("uname", name), ("remote_node", "true")],
-            );
+            let mut state = remote_state(rt, fsm, name, Some(messages::State::Member));
+            set_root(&mut state, "node_fenced", "0");
+            if self.started_here.contains(key) {
+                // Entries from before the start can have higher call IDs, and would prevail.
+                erase_entries(rt, cib, name);
+            }
             let root = state.root().id();
             let _ = state.insert_copy(root, None, history.root());
             let description = format!("Update of the resource history of {name}");

@@ -164,7 +164,7 @@ impl MemberJoin<'_> {
             self.attrd.set(self.rt, name, "shutdown", None);
             self.apply_start_state();
         }
-        self.executors.rewrite_remote_histories(self.rt, self.cib);
+        self.executors.rewrite_remote_histories(self.rt, self.fsm, self.cib);
         if self.throttle.must_report_at_join() {
             self.throttle.report(self.rt, self.fsm, self.nodes);
         }

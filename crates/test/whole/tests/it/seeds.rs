@@ -152,3 +152,10 @@ fn an_unprobed_remote_node_without_a_host_is_fenced() {
 fn a_connection_restarts_although_its_node_has_stops_and_probes_left() {
     assert_eq!(campaign(&RemoteCluster, 2472, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A minority reconnected to a rebooted node. The CIB that won the next join still had the monitors
+/// from before the reboot, so the node's resources counted as running.
+#[test]
+fn a_join_does_not_bring_back_a_remote_nodes_old_history() {
+    assert_eq!(campaign(&RemoteCluster, 3020, Extent::Seeds(1), None, |_| {}).failed, []);
+}

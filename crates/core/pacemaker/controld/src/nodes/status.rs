@@ -123,6 +123,14 @@ pub(crate) fn remote_state(
     element
 }
 
+/// Deletes the history entries of a remote node. The empty `<lrm_resource>` elements that remain
+/// keep their shutdown locks, and show that the resources are not probed yet (REM-8).
+pub(crate) fn erase_entries(rt: &mut Runtime, cib: &mut CibLink, name: &str) {
+    let xpath = format!("//node_state[@id='{name}']//lrm_rsc_op");
+    let description = format!("Deletion of resource history of {name}");
+    cib.update(rt, CibRequest::delete_all(&xpath), description);
+}
+
 /// Adds all known nodes to the node list. The DC also writes `fields` of their states.
 pub(crate) fn write_nodes(
     rt: &mut Runtime,

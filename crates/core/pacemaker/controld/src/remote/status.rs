@@ -14,7 +14,7 @@ use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
 use crate::message::{CrmMessage, Header};
 use crate::nodes::Nodes;
-use crate::nodes::status::{is_cluster_node, remote_state};
+use crate::nodes::status::{erase_entries, is_cluster_node, remote_state};
 use crate::options::Options;
 use crate::runtime::Runtime;
 use crate::xml::{add, element, set, set_root};
@@ -64,7 +64,7 @@ impl RemoteStatus<'_> {
     pub(super) fn node_down(&mut self, name: &str) {
         self.delete_attributes(name);
         if mutant::active("REM-6/remove") {
-            self.delete_history(name, "/lrm");
+            self.delete_history(name);
         }
         let mut state = self.announce(name, Presence::Lost);
         if mutant::active("REM-6/weaken") {
@@ -76,7 +76,7 @@ impl RemoteStatus<'_> {
     /// The resource that contains a guest node has stopped, and with it all that ran there.
     pub(crate) fn guest_fenced(&mut self, name: &str) {
         if is_valid_name(self.nodes, name) {
-            self.delete_history(name, "/lrm");
+            self.delete_history(name);
             self.node_down(name);
         }
     }
@@ -122,14 +122,12 @@ impl RemoteStatus<'_> {
         self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
     }
 
-    /// Deletes the history entries. The empty `<lrm_resource>` elements that remain keep their
-    /// shutdown locks, and show that the resources are not probed yet (REM-8).
     pub(super) fn force_probes(&mut self, name: &str) {
-        self.delete_history(name, "//lrm_rsc_op");
+        erase_entries(self.rt, self.cib, name);
     }
 
-    fn delete_history(&mut self, name: &str, path: &str) {
-        let xpath = format!("//node_state[@id='{name}']{path}");
+    fn delete_history(&mut self, name: &str) {
+        let xpath = format!("//node_state[@id='{name}']/lrm");
         let description = format!("Deletion of resource history of {name}");
         self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
     }
