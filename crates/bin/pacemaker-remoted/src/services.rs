@@ -1,22 +1,28 @@
-//! The IPC services that stand in for the cluster's daemons.
+//! The IPC services that have the names of the cluster's daemons.
 
 use host::Service;
-use qb_ipc::{Refusal, Rule, UidGidTable};
-use remoted::{PROXIED_SERVICES, PROXY_GATE};
+use qb_ipc::{Peer, Refusal, Rule, UidGidTable};
+use remoted::{PROXIED_SERVICES, PROXY_GATE, SBD_SERVICE};
 use sansio::edge::{Level, Who};
 
-/// Adds the proxied services, and `pacemakerd`, whose refusal tells tools that they run on a
-/// remote node.
+/// Adds the proxied services, and the one for sbd.
 pub(crate) fn add(process: &mut host::Config) -> Result<(), String> {
     for (name, _) in PROXIED_SERVICES {
         let (config, rule) = pcmk_ipc::service(name)?;
         let rule = while_connected(name, rule, process.allowed.clone());
         process.services.push(Service { config, rule, waits_for_ready: false });
     }
-    let (config, _) = pcmk_ipc::service("pacemakerd")?;
-    let rule: Rule = Box::new(|_| Err(Refusal::REMOTE_NODE));
+    let (config, mut general) = pcmk_ipc::service(SBD_SERVICE)?;
+    let rule: Rule =
+        Box::new(move |peer| if is_sbd(peer) { general(peer) } else { Err(Refusal::REMOTE_NODE) });
     process.services.push(Service { config, rule, waits_for_ready: false });
     Ok(())
+}
+
+/// Whether a client is one of sbd's processes. They change their arguments, but not their name.
+fn is_sbd(peer: &Peer) -> bool {
+    let name = || std::fs::read(format!("/proc/{}/comm", peer.credentials.pid));
+    peer.credentials.uid == 0 && name().is_ok_and(|name| name == b"sbd\n")
 }
 
 /// Extends a rule to refuse all clients while no controller is connected.
@@ -37,8 +43,6 @@ fn while_connected(service: &'static str, mut rule: Rule, allowed: UidGidTable) 
 
 #[cfg(test)]
 mod tests {
-    use qb_ipc::Peer;
-
     use super::*;
 
     #[test]

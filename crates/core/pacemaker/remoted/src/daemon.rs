@@ -2,6 +2,7 @@
 
 mod peers;
 mod proxy;
+mod sbd;
 mod schemas;
 mod shutdown;
 #[cfg(test)]
@@ -15,9 +16,10 @@ use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Daemon, Frame, Input, Level, Output, ProcessEvent, Security};
 use sansio::{Core, Inspect, Mono, NoJob, Now, Outbox, TimerId, TimerTable};
 
-use crate::{Config, LISTENER};
+use crate::{Config, LISTENER, SBD_SERVICE};
 use peers::Peer;
 use proxy::Proxy;
+use sbd::SbdLink;
 use schemas::SchemaSync;
 use watchdog::WatchdogCheck;
 
@@ -28,6 +30,7 @@ sansio::timers! {
     enum Timer {
         ShutdownAck => "shutdown-ack",
         SchemaFetch => "schema-fetch",
+        SbdRelease => "sbd-release",
     }
 }
 
@@ -40,7 +43,7 @@ enum Phase {
     ShutdownRequested(Conn),
     /// This controller has agreed, and disconnects when the resources have stopped.
     ShutdownAcknowledged(Conn),
-    /// The executor is waiting for the last alerts.
+    /// The daemon is waiting for sbd, and then the executor for the last alerts.
     Exiting,
 }
 
@@ -56,6 +59,7 @@ pub struct Remoted {
     proxy: Proxy,
     schemas: SchemaSync,
     watchdog: WatchdogCheck,
+    sbd: SbdLink,
     timers: TimerTable<Timer>,
     last_timer: Option<Timer>,
     out: Outbox<Output<NoJob>>,
@@ -74,6 +78,7 @@ impl Remoted {
             proxy: Proxy::new(&executor),
             schemas: SchemaSync::new(newest_schema),
             watchdog: WatchdogCheck::new(sbd_configured_ms),
+            sbd: SbdLink::new(executor.seed),
             timers: TimerTable::new(),
             last_timer: None,
             out: Outbox::with_bound(OUTBOX),
@@ -148,6 +153,13 @@ impl Core for Remoted {
             Input::Listening(_) => self.listening(),
             Input::ListenFailed { why, .. } => self.listen_failed(&why),
             Input::Incoming { conn, address, .. } => self.peer_connected(now, conn, address),
+            Input::Accepted { conn, service, peer } if service == SBD_SERVICE => {
+                self.sbd.accept(conn, peer);
+            }
+            Input::Frame { conn, frame } if self.sbd.owns(conn) => {
+                self.sbd_request(now, conn, &frame)
+            }
+            Input::Closed { conn, .. } if self.sbd.owns(conn) => self.sbd_closed(now, conn),
             Input::Accepted { conn, service, peer } if service != pcmk_proto::executor::SERVICE => {
                 self.open_session(conn, &service, peer);
             }
@@ -186,6 +198,7 @@ impl Core for Remoted {
         self.last_timer = Some(timer);
         match timer {
             Timer::ShutdownAck => self.shutdown_unanswered(now),
+            Timer::SbdRelease => self.delegate(now, Input::Stop),
             Timer::SchemaFetch => self.schema_fetch_failed("the cluster did not answer in time"),
         }
     }

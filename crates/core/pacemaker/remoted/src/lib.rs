@@ -43,6 +43,9 @@ pub const PROXIED_SERVICES: [(&str, &str); 6] = [
 /// even root is not admitted, the driver refuses every client of the proxied services.
 pub const PROXY_GATE: Who = Who::User(0);
 
+/// The service that only sbd may connect to. Its refusal tells tools that they run on a remote node.
+pub const SBD_SERVICE: &str = "pacemakerd";
+
 /// The mutants of the specification.
 pub const MUTANTS: &[&str] = &[
     "RMD-1/remove",
@@ -55,4 +58,6 @@ pub const MUTANTS: &[&str] = &[
     "RMD-4/weaken",
     "RMD-5/remove",
     "RMD-5/weaken",
+    "RMD-12/remove",
+    "RMD-12/weaken",
 ];

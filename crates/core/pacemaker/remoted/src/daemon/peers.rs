@@ -99,6 +99,7 @@ impl Remoted {
                 self.forwarded(now, conn, root);
             }
             _ => {
+                self.sbd.note_request(root);
                 self.submit(now, conn, id, &frame.body);
                 self.drain_executor();
             }
@@ -151,6 +152,7 @@ impl Remoted {
             let text = format!("Dropping an unreadable message to {}", self.address(conn));
             return self.log(Level::Error, text);
         };
+        self.sbd.note_event(doc.root());
         match frame.channel {
             Channel::Response => self.send(conn, message::reply(doc, frame.id)),
             Channel::Request | Channel::Event => self.send(conn, message::notification(doc)),

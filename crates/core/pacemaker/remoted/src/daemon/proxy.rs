@@ -51,7 +51,7 @@ impl Proxy {
 }
 
 /// The controller replaces the user with the node's name, so a number is enough.
-struct NumericUsers;
+pub(super) struct NumericUsers;
 
 impl Users for NumericUsers {
     fn name(&self, uid: u32) -> Option<String> {

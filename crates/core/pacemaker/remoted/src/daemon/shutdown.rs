@@ -51,6 +51,7 @@ impl Remoted {
         }
         let text = "Exiting without stopping resources because this node is in maintenance mode";
         self.log(Level::Notice, text.into());
+        self.sbd.leave_unmanaged();
         self.exit(now);
     }
 
@@ -86,7 +87,9 @@ impl Remoted {
         if self.phase != Phase::Exiting {
             self.phase = Phase::Exiting;
             self.timers.clear();
-            self.delegate(now, Input::Stop);
+            if !self.await_sbd(now) {
+                self.delegate(now, Input::Stop);
+            }
         }
     }
 }

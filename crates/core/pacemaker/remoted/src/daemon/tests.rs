@@ -2,6 +2,7 @@
 
 mod peers;
 mod proxy;
+mod sbd;
 mod schemas;
 mod shutdown;
 
@@ -153,7 +154,7 @@ impl Bench {
 fn assert_safety(id: &str, holds: fn() -> bool) {
     assert!(holds(), "{id}");
     #[cfg(debug_assertions)]
-    for mutant in crate::MUTANTS.iter().filter(|mutant| mutant.starts_with(id)) {
+    for mutant in crate::MUTANTS.iter().filter(|mutant| mutant.starts_with(&format!("{id}/"))) {
         sansio::mutant::set(Some(mutant));
         let survived = holds();
         sansio::mutant::set(None);

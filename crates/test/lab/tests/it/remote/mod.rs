@@ -45,7 +45,6 @@ macro_rules! pair {
                 frozen_nodes_do_not_stop_the_dc: frozen_peers::other_nodes_are_still_managed(PAIR);
                 the_node_survives_its_connection_host: failures::host_killed(PAIR);
                 reconnect_interval_delays_the_return: failures::reconnect_interval(PAIR);
-                a_cut_off_node_resets_itself_with_sbd: watchdog::cut_off(PAIR);
                 a_node_without_sbd_refuses_watchdog_fencing: watchdog::without_sbd(PAIR);
                 a_burst_of_large_queries_is_answered: proxy::burst_of_queries(PAIR);
                 a_wrong_key_fails_the_start: keys::wrong(PAIR);
@@ -72,9 +71,12 @@ macro_rules! cluster {
     ($module:ident: $cluster:ident) => {
         mod $module {
             pair!(upstream_remoted: $cluster, Reference);
-            // The additional tests need a clean shutdown, which pacemaker-remoted 2.1.5 lacks.
+            // The additional tests need what pacemaker-remoted 2.1.5 lacks: a clean shutdown, and an
+            // answer to sbd.
             pair!(
                 our_remoted: $cluster, Ours,
+                a_cut_off_node_resets_itself_with_sbd: watchdog::cut_off,
+                an_idle_node_is_released_from_sbd: watchdog::released,
                 full_nodes_are_removed_while_connected: shells::pcs_while_connected,
                 any_transition_reconnects_after_a_shutdown: basics::reconnect_after_shutdown
             );

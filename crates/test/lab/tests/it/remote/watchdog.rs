@@ -8,14 +8,18 @@ use super::fixture::{LOG, REMOTE, RemoteLab};
 
 const OPERATIONS: &str = "<op id='n3-monitor' name='monitor' interval='1s' timeout='5s'/>";
 
-pub(super) fn cut_off(pair: Pair) {
+fn guarded(pair: Pair) -> RemoteLab {
     let lab = start(pair, &[1, 2, REMOTE]);
     lab.add_connection("", OPERATIONS);
     lab.add_service();
     lab.ok(1, "crm_resource --ban --resource service --node n1");
-    lab.wait(REMOTE, "grep 'Servant pcmk is healthy' /var/log/sbd.out");
+    lab.wait(REMOTE, "grep 'Servant pcmk is healthy' /var/log/sbd.log");
     lab.assert_healthy();
+    lab
+}
 
+pub(super) fn cut_off(pair: Pair) {
+    let lab = guarded(pair);
     lab.order(&["cut", "1,2", "3"]);
     let started = lab.observed("the start on n2", |seen| {
         seen.node == Node(2) && matches!(seen.event, Event::Start { step: Step::Begin, .. })
@@ -24,6 +28,23 @@ pub(super) fn cut_off(pair: Pair) {
         matches!(seen.event, Event::Power { target: Node(REMOTE), on: false, .. })
     });
     assert!(reset.at < started.at, "{reset:?} {started:?}");
+}
+
+/// Neither a disabled connection nor a clean shutdown gets the node reset.
+pub(super) fn released(pair: Pair) {
+    let lab = guarded(pair);
+    let wait_for_log = |text: &str| lab.wait(REMOTE, &format!("grep '{text}' /var/log/sbd.log"));
+    lab.ok(1, "crm_resource --resource n3 --meta --set-parameter target-role -v Stopped");
+    wait_for_log("exited gracefully");
+    lab.ok(REMOTE, ": >/var/log/sbd.log");
+    lab.ok(1, "crm_resource --resource n3 --meta --set-parameter target-role -v Started");
+    lab.wait_until_on(1, "service", "n3");
+    wait_for_log("Servant pcmk is healthy");
+
+    lab.order(&["stop", "3"]);
+    wait_for_log("exited gracefully");
+    lab.wait_until_on(1, "service", "n2");
+    assert!(!lab.history().contains(&"fence n3".to_owned()));
 }
 
 /// The cluster would assume that the node resets itself, so the node refuses to take part.
