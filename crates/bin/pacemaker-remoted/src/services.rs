@@ -36,7 +36,8 @@ fn while_connected(service: &'static str, mut rule: Rule, allowed: UidGidTable) 
             "Cannot proxy the connection of {peer} to {service}: this node is not connected to \
              the cluster"
         );
-        host::log::say("remoted", Level::Warning, &text);
+        // sbd tries every second until the cluster connects.
+        host::log::say("remoted", if is_sbd(peer) { Level::Debug } else { Level::Warning }, &text);
         Err(Refusal::REMOTE_NODE)
     })
 }

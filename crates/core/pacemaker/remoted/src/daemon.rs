@@ -154,7 +154,7 @@ impl Core for Remoted {
             Input::ListenFailed { why, .. } => self.listen_failed(&why),
             Input::Incoming { conn, address, .. } => self.peer_connected(now, conn, address),
             Input::Accepted { conn, service, peer } if service == SBD_SERVICE => {
-                self.sbd.accept(conn, peer);
+                self.sbd.accept(conn, peer, !self.controllers.is_empty());
             }
             Input::Frame { conn, frame } if self.sbd.owns(conn) => {
                 self.sbd_request(now, conn, &frame)

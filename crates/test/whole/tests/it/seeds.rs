@@ -159,3 +159,10 @@ fn a_connection_restarts_although_its_node_has_stops_and_probes_left() {
 fn a_join_does_not_bring_back_a_remote_nodes_old_history() {
     assert_eq!(campaign(&RemoteCluster, 3020, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A remote node began to shut down during the migration of its connection, refused the new host,
+/// and was fenced.
+#[test]
+fn a_connection_migrates_during_its_nodes_shutdown() {
+    assert_eq!(campaign(&RemoteCluster, 3433, Extent::Seeds(1), None, |_| {}).failed, []);
+}

@@ -121,6 +121,7 @@ impl Remoted {
             self.out.push(Output::Allow { who: PROXY_GATE, allowed: true });
         }
         self.controllers.push(conn);
+        self.sbd.on_controller();
         match self.phase {
             Phase::ShutdownRequested(_) | Phase::ShutdownAcknowledged(_) => {
                 self.request_shutdown(now, conn);

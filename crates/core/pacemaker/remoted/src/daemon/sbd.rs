@@ -23,7 +23,7 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct SbdLink {
     clients: Clients,
-    /// For each client, whether it has pinged while the cluster was connected.
+    /// For each client, whether the cluster has been connected in its time.
     has_seen_cluster: BTreeMap<Conn, bool>,
     /// The resources that may be running.
     active: BTreeSet<String>,
@@ -46,9 +46,14 @@ impl SbdLink {
     }
 
     /// The driver admits only sbd to this service.
-    pub(super) fn accept(&mut self, conn: Conn, peer: Credentials) {
+    pub(super) fn accept(&mut self, conn: Conn, peer: Credentials, is_connected: bool) {
         self.clients.accepted(conn, crate::SBD_SERVICE, peer, &NumericUsers);
-        self.has_seen_cluster.insert(conn, false);
+        self.has_seen_cluster.insert(conn, is_connected);
+    }
+
+    /// sbd may begin to guard the node before its next ping.
+    pub(super) fn on_controller(&mut self) {
+        self.has_seen_cluster.values_mut().for_each(|has_seen| *has_seen = true);
     }
 
     pub(super) fn leave_unmanaged(&mut self) {
@@ -114,9 +119,8 @@ impl Remoted {
     /// `shutdown_complete` makes it stop guarding the node until the cluster connects again.
     fn state_for_sbd(&mut self, conn: Conn) -> &'static str {
         let is_connected = self.controller().is_some() && self.phase != Phase::Exiting;
-        let has_seen_cluster = self.sbd.has_seen_cluster.entry(conn).or_default();
-        *has_seen_cluster |= is_connected;
-        if *has_seen_cluster && !is_connected && self.sbd.is_safe_to_release() {
+        let has_seen_cluster = self.sbd.has_seen_cluster.get(&conn) == Some(&true);
+        if has_seen_cluster && !is_connected && self.sbd.is_safe_to_release() {
             self.log(Level::Notice, "Telling sbd that this node needs no reset".into());
             return "shutdown_complete";
         }

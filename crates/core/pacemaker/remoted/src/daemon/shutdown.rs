@@ -16,8 +16,8 @@ impl Remoted {
     pub(super) fn stop(&mut self, now: Now) {
         match (self.phase, self.controller()) {
             (Phase::Starting | Phase::Serving, None) => self.exit(now),
+            // The port stays open, because the connection may be migrating or may lose its host.
             (Phase::Starting | Phase::Serving, Some(controller)) => {
-                self.out.push(Output::StopListening(LISTENER));
                 self.request_shutdown(now, controller);
             }
             (Phase::ShutdownRequested(_) | Phase::ShutdownAcknowledged(_) | Phase::Exiting, _) => {}
@@ -86,6 +86,7 @@ impl Remoted {
     pub(super) fn exit(&mut self, now: Now) {
         if self.phase != Phase::Exiting {
             self.phase = Phase::Exiting;
+            self.out.push(Output::StopListening(LISTENER));
             self.timers.clear();
             if !self.await_sbd(now) {
                 self.delegate(now, Input::Stop);

@@ -6,7 +6,8 @@ use observe::{Event, Node, Step};
 use super::Pair;
 use super::fixture::{LOG, REMOTE, RemoteLab};
 
-const OPERATIONS: &str = "<op id='n3-monitor' name='monitor' interval='1s' timeout='5s'/>";
+const OPERATIONS: &str = "<op id='n3-monitor' name='monitor' interval='1s' timeout='5s'/>\
+    <op id='n3-start' name='start' interval='0s' timeout='5s'/>";
 
 fn guarded(pair: Pair) -> RemoteLab {
     let lab = start(pair, &[1, 2, REMOTE]);
@@ -67,7 +68,7 @@ fn start(pair: Pair, with_sbd: &[u32]) -> RemoteLab {
         lab.ok(*node, &format!("{script} {}", if *node == REMOTE { "remote" } else { "cluster" }));
     }
     lab.start_nodes("1,2,3");
-    lab.ok(1, "crm_attribute --name stonith-watchdog-timeout --update 30s");
+    lab.ok(1, "crm_attribute --name stonith-watchdog-timeout --update 20s");
     lab.ok(1, "crm_attribute --name stonith-enabled --update true");
     lab
 }

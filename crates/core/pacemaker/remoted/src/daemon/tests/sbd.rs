@@ -55,6 +55,9 @@ fn an_sbd_that_has_not_seen_the_cluster_keeps_waiting_for_it() {
     let mut bench = Bench::listening();
     bench.accept(TOOL, "pacemakerd");
     assert!(!is_released(&mut bench));
+    bench.join(OLD, "1.1");
+    bench.leave(OLD);
+    assert!(is_released(&mut bench), "the connection lasted less than the time between pings");
 }
 
 #[test]

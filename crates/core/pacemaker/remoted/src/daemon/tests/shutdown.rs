@@ -9,7 +9,7 @@ fn stopping() -> Bench {
     let done = bench.input(Input::Stop);
     assert_eq!(done.attrs(OLD, "lrmd_ipc_op"), ["shutdown_req"]);
     assert_eq!(done.attrs(OLD, "lrmd_ipc_session"), ["0"]);
-    assert!(done.0.contains(&Output::StopListening(LISTENER)) && done.exit().is_none());
+    assert!(!done.0.contains(&Output::StopListening(LISTENER)) && done.exit().is_none());
     bench
 }
 
