@@ -126,4 +126,6 @@ pub const MUTANTS: &[&str] = &[
     "REM-9/weaken",
     "REM-16/remove",
     "REM-16/weaken",
+    "REM-17/remove",
+    "REM-17/weaken",
 ];

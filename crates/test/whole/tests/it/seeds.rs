@@ -166,3 +166,10 @@ fn a_join_does_not_bring_back_a_remote_nodes_old_history() {
 fn a_connection_migrates_during_its_nodes_shutdown() {
     assert_eq!(campaign(&RemoteCluster, 3433, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A former host's clock was behind, so it seemed to host the connection still. With
+/// `no-quorum-policy=freeze`, two partitions fenced the remote node and started its resources.
+#[test]
+fn only_one_frozen_partition_recovers_a_remote_nodes_resources() {
+    assert_eq!(campaign(&RemoteCluster, 4055, Extent::Seeds(1), None, |_| {}).failed, []);
+}

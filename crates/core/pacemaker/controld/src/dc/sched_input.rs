@@ -6,6 +6,7 @@ pub(crate) mod expiry;
 pub(crate) mod holds;
 pub(crate) mod migrations;
 mod status;
+pub(crate) mod takeovers;
 pub(crate) mod unprobed;
 
 use ha_xml::{Document, NodeRef};
@@ -45,13 +46,17 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     for state in absent.iter().chain(&rejoined) {
         merge_node_state(&mut input, state.root());
     }
-    let holds = Holds::read(cib);
+    let mut holds = Holds::read(cib);
     corrections::drop_unfinished_shutdowns(&mut input, &holds);
     unprobed::present_as_unseen(&mut input, &holds);
     if options.freezes && !view.nodes.is_quorate() {
         corrections::discount_failed_probes(&mut input);
     }
+    takeovers::drop_finished(&mut input);
     migrations::assume_started_on_target(&mut input);
+    if options.freezes && !view.nodes.is_quorate() {
+        holds.hold_fencing_of(takeovers::contested(input.root()));
+    }
     // This includes the pending starts that the previous step adds.
     expiry::postpone(&mut input, view.now.wall.0.div_euclid(1_000_000_000));
     corrections::share_restart_digests(&mut input);

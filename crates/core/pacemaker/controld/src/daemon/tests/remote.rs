@@ -11,7 +11,8 @@ use super::rules::notice;
 
 /// The tests that find the mutants.
 #[cfg(debug_assertions)]
-pub(super) const RULES: [fn(); 11] = [
+pub(super) const RULES: [fn(); 12] = [
+    crate::dc::sched_input::takeovers::tests::a_connection_that_may_run_on_a_lost_node_is_contested,
     crate::dc::sched_input::unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,
     crate::dc::sched_input::holds::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
     an_action_for_an_unconnected_node_fails_and_does_not_run_here,

@@ -7,8 +7,8 @@ use ha_xml::NodeRef;
 use sansio::mutant;
 
 use super::status::{
-    cluster_node_states, entry, has_controller, is_failed_probe, is_member, is_remote, is_unprobed,
-    resources_of, running_on, runs_on_a_member, states,
+    cluster_node_states, entry, has_controller, is_connection, is_failed_probe, is_member,
+    is_remote, is_unprobed, resources_of, running_on, runs_on_a_member, states,
 };
 
 /// [CTRL-37] [CTRL-54] The promotions and starts that a transition must not initiate.
@@ -30,6 +30,8 @@ pub(crate) struct Holds {
     hostless: BTreeMap<String, Option<BTreeSet<String>>>,
     /// The IDs of the resources that run on nodes with a working controller, if any is hostless.
     supervised: BTreeSet<String>,
+    /// The remote nodes that another partition without quorum may be managing.
+    contested: BTreeSet<String>,
 }
 
 impl Holds {
@@ -103,6 +105,15 @@ impl Holds {
         self.unprobed.contains_key(name)
     }
 
+    pub(super) fn hold_fencing_of(&mut self, remote_nodes: BTreeSet<String>) {
+        self.contested = remote_nodes;
+    }
+
+    /// [REM-17] Whether this partition must not fence the node and take over its resources.
+    pub(crate) fn is_contested(&self, node: &str) -> bool {
+        self.contested.contains(node)
+    }
+
     /// Whether this remote node seems connected, but no working controller hosts its connection.
     pub(crate) fn has_no_host(&self, node: &str) -> bool {
         self.hostless.contains_key(node)
@@ -174,11 +185,8 @@ fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeRef<'_>) -> bool {
 /// The IDs of the configured `ocf:pacemaker:remote` resources.
 fn connections(cib: NodeRef<'_>) -> BTreeSet<&str> {
     let resources = cib.child("configuration").and_then(|all| all.child("resources"));
-    let is_connection = |node: &NodeRef<'_>| {
-        node.attr("type") == Some("remote") && node.attr("provider") == Some("pacemaker")
-    };
     let all = resources.into_iter().flat_map(NodeRef::descendants);
-    all.filter(is_connection).filter_map(NodeRef::xml_id).collect()
+    all.filter(|node| is_connection(*node)).filter_map(NodeRef::xml_id).collect()
 }
 
 /// The name that all instances of a clone share.

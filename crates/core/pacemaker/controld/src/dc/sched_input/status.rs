@@ -18,6 +18,11 @@ pub(super) fn is_remote(state: NodeRef<'_>) -> bool {
     state.attr("remote_node").is_some_and(is_true)
 }
 
+/// Whether a `<primitive>` or an `<lrm_resource>` is the connection to a remote node.
+pub(super) fn is_connection(resource: NodeRef<'_>) -> bool {
+    resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
+}
+
 /// The node that the action of a history entry ran on. For a remote node, `on_node` names the
 /// host of its connection.
 pub(super) fn node_of(entry: NodeRef<'_>) -> Option<&str> {

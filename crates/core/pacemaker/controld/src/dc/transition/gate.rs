@@ -152,7 +152,8 @@ impl<'a> Gate<'a> {
     /// is probed. A probe that finds the connection aborts the transition.
     fn may_fence(&self, action: &Action) -> bool {
         let is_fencing = &*action.header.operation == "stonith";
-        !(is_fencing && self.probes_connection && self.holds.has_no_host(target(action)))
+        let awaits_probe = self.probes_connection && self.holds.has_no_host(target(action));
+        !(is_fencing && (awaits_probe || self.holds.is_contested(target(action))))
     }
 
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
