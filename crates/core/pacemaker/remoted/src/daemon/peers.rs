@@ -26,7 +26,7 @@ pub(super) struct Peer {
 
 impl Remoted {
     pub(super) fn peer_connected(&mut self, now: Now, conn: Conn, address: String) {
-        if self.phase != Phase::Serving {
+        if matches!(self.phase, Phase::Starting | Phase::Exiting) {
             let why = "the daemon is shutting down".into();
             return self.out.push(Output::Close { conn, why });
         }

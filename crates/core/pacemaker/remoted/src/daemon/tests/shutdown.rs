@@ -37,7 +37,16 @@ fn tools_work_while_resources_stop() {
     let mut bench = stopping();
     bench.forward(OLD, "shutdown_ack", "0", "");
     assert_eq!(bench.accept(TOOL, "attrd").attrs(OLD, "lrmd_ipc_op"), ["new"]);
-    assert!(bench.incoming(NEW).closes(NEW));
+}
+
+#[test]
+fn a_new_host_completes_the_shutdown() {
+    let mut bench = stopping();
+    bench.forward(OLD, "shutdown_ack", "0", "");
+    assert_eq!(bench.join(NEW, "1.1").attrs(NEW, "lrmd_ipc_op"), ["", "shutdown_req"]);
+    bench.forward(NEW, "shutdown_ack", "0", "");
+    assert_eq!(bench.leave(NEW).exit(), Some(0));
+    assert!(bench.incoming(TOOL).closes(TOOL));
 }
 
 #[test]
