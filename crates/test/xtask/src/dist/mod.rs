@@ -36,6 +36,9 @@ struct Inputs<'a> {
     generated: &'a Path,
 }
 
+/// The variant of the release profile that optimizes for size.
+pub(crate) const SMALL_PROFILE: &str = "small";
+
 /// A cargo profile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Profile {
@@ -49,6 +52,11 @@ impl Profile {
     /// Where cargo puts the programs.
     pub(crate) fn directory(self, workspace: &Workspace) -> PathBuf {
         workspace.target().join(self.choose("debug", "release"))
+    }
+
+    /// Whether the package or program with this name is built with [`SMALL_PROFILE`].
+    fn is_small(self, name: &str) -> bool {
+        self == Self::Release && name == "pacemaker-remoted"
     }
 
     fn choose(self, dev: &'static str, release: &'static str) -> &'static str {
@@ -106,7 +114,7 @@ pub(crate) fn build_and_lay_out(
     lay_out_built(workspace, profile)
 }
 
-/// Builds the packages of all programs, and the extra ones, in one cargo invocation.
+/// Builds the packages of all programs, and the extra ones.
 ///
 /// # Errors
 /// When something does not build.
@@ -115,16 +123,22 @@ pub(crate) fn build(
     profile: Profile,
     extra_packages: &[&str],
 ) -> Result<(), Failure> {
-    let mut cargo = workspace.cargo();
-    cargo.args(["build", "--locked", "--profile", profile.choose("dev", "release")]);
-    // mimalloc's C code embeds the time of compilation, unless this variable fixes it.
-    if profile == Profile::Release && std::env::var_os("SOURCE_DATE_EPOCH").is_none() {
-        cargo.env("SOURCE_DATE_EPOCH", "0");
+    let all = packages(&TABLE);
+    let all = all.iter().chain(&[GENERATORS]).chain(extra_packages).copied();
+    let (small, others): (Vec<_>, Vec<_>) = all.partition(|package| profile.is_small(package));
+    for (name, packages) in [(profile.choose("dev", "release"), others), (SMALL_PROFILE, small)] {
+        let mut cargo = workspace.cargo();
+        cargo.args(["build", "--locked", "--profile", name]);
+        // mimalloc's C code embeds the time of compilation, unless this variable fixes it.
+        if profile == Profile::Release && std::env::var_os("SOURCE_DATE_EPOCH").is_none() {
+            cargo.env("SOURCE_DATE_EPOCH", "0");
+        }
+        cargo.args(packages.iter().flat_map(|package| ["--package", package]));
+        if !packages.is_empty() {
+            run_program(&mut cargo)?;
+        }
     }
-    for package in packages(&TABLE).iter().chain(&[GENERATORS]).chain(extra_packages) {
-        cargo.args(["--package", package]);
-    }
-    run_program(&mut cargo)
+    Ok(())
 }
 
 /// Lays out the profile's shared tree in the target directory and returns its path.
@@ -161,7 +175,7 @@ fn shared_tree(workspace: &Workspace, profile: Profile) -> PathBuf {
 pub(crate) fn lay_out(workspace: &Workspace, profile: Profile, tree: &Path) -> Result<(), Failure> {
     let generated = write_schemas(workspace, profile)?;
     let built = profile.directory(workspace);
-    strip(&built, &generated)?;
+    strip(workspace, profile, &generated)?;
     fill(&TABLE, tree, &Inputs { root: &workspace.root, built: &built, generated: &generated })?;
     check(tree, &generated, profile)
 }
@@ -187,12 +201,17 @@ fn write_schemas(workspace: &Workspace, profile: Profile) -> Result<PathBuf, Fai
 
 /// Copies the programs without the lines of their source: four fifths of their size,
 /// which only a debugger reads. The names of functions stay.
-fn strip(built: &Path, stripped: &Path) -> Result<(), Failure> {
+fn strip(workspace: &Workspace, profile: Profile, stripped: &Path) -> Result<(), Failure> {
     let name = |entry: &Entry| match entry.source {
         Source::Program { binary, .. } => Some(binary),
         Source::Folder | Source::File(_) | Source::Schema(_) | Source::Manual(_) => None,
     };
     for binary in TABLE.iter().filter_map(name).collect::<BTreeSet<_>>() {
+        let built = if profile.is_small(binary) {
+            workspace.target().join(SMALL_PROFILE)
+        } else {
+            profile.directory(workspace)
+        };
         let mut strip = Command::new("strip");
         strip.args(["--strip-debug", "-o"]).arg(stripped.join(binary)).arg(built.join(binary));
         run_program(&mut strip)?;

@@ -44,6 +44,7 @@ fn release_is_reproducible(workspace: &Workspace) -> Result<(), Failure> {
     let first = dist::build_and_lay_out(workspace, Profile::Release, &[])?;
     let second = workspace.target().join("dist-again");
     run_program(workspace.cargo().args(["clean", "--release"]))?;
+    run_program(workspace.cargo().args(["clean", "--profile", dist::SMALL_PROFILE]))?;
     dist::build(workspace, Profile::Release, &[])?;
     dist::lay_out(workspace, Profile::Release, &second)?;
     let mut diff = workspace.program(Path::new("diff"));
