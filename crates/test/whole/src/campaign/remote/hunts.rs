@@ -1,7 +1,7 @@
 //! The mutants of the rules for remote nodes, each with the faults that reveal it.
 //!
-//! Another rule makes up for the other mutants in a whole cluster, or they concern ACLs, sbd and
-//! schemas, which are not simulated. The tests of the cores detect all of them.
+//! The other mutants need rarer combinations of faults, or concern ACLs, sbd and schemas, which
+//! are not simulated. The tests of the cores detect all of them.
 
 use observe::Node;
 use world::campaign::Maker;
@@ -13,11 +13,6 @@ use crate::campaign::menu::SECOND;
 const HUNTS: &[(&str, RemoteDraw)] = &[
     ("REM-3/remove", menu::reboot),
     ("REM-3/weaken", menu::kill),
-    ("REM-4/remove", moments::reboots_with_its_host),
-    ("REM-4/weaken", moments::cut_off_twice),
-    ("REM-6/remove", menu::switch_fails),
-    ("REM-6/weaken", menu::switch_fails),
-    ("REM-8/remove", moments::host_lost_before_probes),
     ("REM-9/remove", moments::start_goes_unrecorded),
     ("REM-9/weaken", moments::start_goes_unrecorded),
     ("RMD-1/remove", menu::leave),

@@ -163,7 +163,7 @@ fn cut_from_host(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// The node is lost while its power switch does not work.
-pub(super) fn switch_fails(maker: &mut Maker, remote: Node, at: u64) {
+fn switch_fails(maker: &mut Maker, remote: Node, at: u64) {
     let mode = if maker.rng.chance(500) { PowerMode::Fail } else { PowerMode::Hang };
     maker.add(at, Fault::Switch(remote, mode));
     if maker.rng.chance(500) {

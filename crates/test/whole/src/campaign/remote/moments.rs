@@ -25,7 +25,7 @@ fn on_cluster_nodes(maker: &mut Maker, at: u64, fault: impl Fn(Node) -> Fault) {
 }
 
 /// The node must be fenced a second time, after it has returned from the first.
-pub(super) fn cut_off_twice(maker: &mut Maker, remote: Node, at: u64) {
+fn cut_off_twice(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(at, Fault::Kill(remote));
     maker.add(at + SECOND, Fault::Boot(remote));
     let again = at + 60 * SECOND;
@@ -34,7 +34,7 @@ pub(super) fn cut_off_twice(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// No monitor notices the reboot, so only the probes after the reconnect show that nothing runs.
-pub(super) fn reboots_with_its_host(maker: &mut Maker, remote: Node, at: u64) {
+fn reboots_with_its_host(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(at, Fault::OnHost(remote, HostFault::Kill));
     maker.add(at + 1, Fault::Kill(remote));
     let back = maker.later(at, 10, 1_000);
@@ -42,8 +42,8 @@ pub(super) fn reboots_with_its_host(maker: &mut Maker, remote: Node, at: u64) {
 }
 
 /// The second host is lost after its start has erased the node's history, and before the probes
-/// have restored it. Meanwhile the node's resource is told to move.
-pub(super) fn host_lost_before_probes(maker: &mut Maker, remote: Node, at: u64) {
+/// have restored it. Meanwhile the node's resource is banned from it.
+fn host_lost_before_probes(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(at, Fault::Agents([0; 4], 5 * SECOND));
     maker.add(at, Fault::OnHost(remote, HostFault::Kill));
     let second = maker.later(at, 3_000, 12_000);
@@ -54,7 +54,8 @@ pub(super) fn host_lost_before_probes(maker: &mut Maker, remote: Node, at: u64) 
 }
 
 /// The host executes a start on the node while its CIB manager is paused. It is then lost, and so
-/// is the DC's controller, which alone knew of that start. The resource is told to run elsewhere.
+/// is the DC's controller, which alone knew of that start. The resource is then banned from the
+/// node, which is unreachable for a while.
 pub(super) fn start_goes_unrecorded(maker: &mut Maker, remote: Node, at: u64) {
     if maker.rng.chance(500) {
         maker.add(at, Fault::OnHost(remote, HostFault::Order(format!("move {remote}"))));
@@ -71,6 +72,8 @@ pub(super) fn start_goes_unrecorded(maker: &mut Maker, remote: Node, at: u64) {
     maker.add(lost, Fault::LoseIn(CONTROLLER, "S_TRANSITION_ENGINE", Loss::Process));
     maker.add(lost, Fault::OnHost(remote, HostFault::Kill));
     ban_from(maker, remote, lost + SECOND / 2);
+    on_cluster_nodes(maker, lost, |node| Fault::OneWay(node, remote));
+    maker.add(lost + 10 * SECOND, Fault::HealNetwork);
 }
 
 /// Each cluster node's administrator tries, because some of them may be down.
