@@ -173,3 +173,10 @@ fn a_connection_migrates_during_its_nodes_shutdown() {
 fn only_one_frozen_partition_recovers_a_remote_nodes_resources() {
     assert_eq!(campaign(&RemoteCluster, 4055, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A connection was stopped for lack of quorum between its start and the probes. The instance that
+/// was promoted on its node was then unknown, and another was promoted.
+#[test]
+fn a_connection_that_stops_before_its_probes_holds_promotions_back() {
+    assert_eq!(campaign(&RemoteCluster, 5337, Extent::Seeds(1), None, |_| {}).failed, []);
+}

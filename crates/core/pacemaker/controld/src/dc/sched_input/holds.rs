@@ -61,7 +61,11 @@ impl Holds {
     /// [REM-8] Finds the remote nodes that have lost their hosts. The scheduler takes one without
     /// history entries for offline and empty, and neither probes nor fences it.
     fn read_remotes(&mut self, cib: NodeRef<'_>) {
-        let may_run = |state: &NodeRef<'_>| is_member(*state) || has_failed_reconnect(cib, *state);
+        let may_run = |state: &NodeRef<'_>| {
+            is_member(*state)
+                || was_stopped_unprobed(cib, *state)
+                || has_failed_reconnect(cib, *state)
+        };
         let mut remotes = states(cib).filter(|state| is_remote(*state)).filter(may_run).peekable();
         if remotes.peek().is_none() {
             return;
@@ -85,8 +89,8 @@ impl Holds {
                 resources_of(state).filter(wanted).filter_map(NodeRef::xml_id).map(clone_of)
             };
             // A guest ends with its container, so REM-9's wait for the reconnect is enough.
-            let may_outlive_host = is_member(state) && connections.contains(node);
-            if may_outlive_host && !mutant::active("REM-8/remove") {
+            let is_unknown = is_member(state) || was_stopped_unprobed(cib, state);
+            if is_unknown && connections.contains(node) && !mutant::active("REM-8/remove") {
                 let unprobed = names(|resource| is_unprobed(*resource));
                 self.unprobed.extend(unprobed.map(|name| (name, node.to_owned())));
             }
@@ -182,6 +186,17 @@ fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeRef<'_>) -> bool {
         && failures.any(|failure| failure.attr("operation") == Some("start"))
 }
 
+/// Whether a connection was stopped between its start and the probes, as when quorum is lost. If
+/// the configuration limits probes, a resource may stay unprobed for good, and that shows nothing.
+fn was_stopped_unprobed(cib: NodeRef<'_>, remote: NodeRef<'_>) -> bool {
+    let limits_probes = |element: NodeRef<'_>| {
+        element.attr("resource-discovery").is_some_and(|value| value != "always")
+            || element.attr("name") == Some("enable-startup-probes")
+    };
+    let mut configuration = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
+    resources_of(remote).any(is_unprobed) && !configuration.any(limits_probes)
+}
+
 /// The IDs of the configured `ocf:pacemaker:remote` resources.
 fn connections(cib: NodeRef<'_>) -> BTreeSet<&str> {
     let resources = cib.child("configuration").and_then(|all| all.child("resources"));
@@ -231,7 +246,8 @@ pub(crate) mod tests {
             ("in_ccm='0' crmd='0'", "5", "", true),
             ("in_ccm='5' crmd='0'", "5", "", true),
             ("in_ccm='0' crmd='0'", "5", entry, false),
-            ("in_ccm='0' crmd='0'", "0", "", false),
+            ("in_ccm='0' crmd='0'", "0", "", true),
+            ("in_ccm='0' crmd='0'", "0", entry, false),
         ] {
             let cib = format!(
                 "<cib><configuration><resources><primitive id='far' provider='pacemaker' \
@@ -247,6 +263,9 @@ pub(crate) mod tests {
             };
             assert_eq!(awaits(&cib), waits, "{host} {remote}");
             assert!(!awaits(&cib.replace("type='remote'", "type='VirtualDomain'")), "a guest");
+            let limited =
+                cib.replace("</resources>", "</resources><x resource-discovery='never'/>");
+            assert_eq!(awaits(&limited), waits && remote != "0", "with limited probes");
         }
     }
 }
