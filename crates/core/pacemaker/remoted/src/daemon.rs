@@ -157,7 +157,7 @@ impl Core for Remoted {
                 self.sbd.accept(conn, peer, !self.controllers.is_empty());
             }
             Input::Frame { conn, frame } if self.sbd.owns(conn) => {
-                self.sbd_request(now, conn, &frame)
+                self.sbd_request(now, conn, &frame);
             }
             Input::Closed { conn, .. } if self.sbd.owns(conn) => self.sbd_closed(now, conn),
             Input::Accepted { conn, service, peer } if service != pcmk_proto::executor::SERVICE => {

@@ -13,7 +13,8 @@ fn only_the_known_services_are_proxied() {
         assert_eq!(done.attrs(OLD, "lrmd_ipc_op"), ["new"]);
         assert_eq!(done.attrs(OLD, "lrmd_ipc_server"), [server]);
     }
-    let done = bench.accept(TOOL, "pacemakerd");
+    assert_eq!(bench.accept(Conn(7), "pacemakerd").frames(OLD).count(), 0);
+    let done = bench.accept(TOOL, "pengine");
     assert!(done.closes(TOOL) && done.frames(OLD).count() == 0);
     assert!(Bench::listening().accept(TOOL, "attrd").closes(TOOL));
 }
