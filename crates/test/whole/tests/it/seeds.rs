@@ -147,10 +147,12 @@ fn an_unprobed_remote_node_without_a_host_is_fenced() {
 }
 
 /// A connection's restart waited for a stop on its node, the stop for a probe there, and the probe
-/// for the restart.
+/// for the restart. In the second seed, a guest's start was between the stop and the probe.
 #[test]
 fn a_connection_restarts_although_its_node_has_stops_and_probes_left() {
-    assert_eq!(campaign(&RemoteCluster, 2472, Extent::Seeds(1), None, |_| {}).failed, []);
+    for seed in [2472, 23_001_122] {
+        assert_eq!(campaign(&RemoteCluster, seed, Extent::Seeds(1), None, |_| {}).failed, []);
+    }
 }
 
 /// A minority reconnected to a rebooted node. The CIB that won the next join still had the monitors

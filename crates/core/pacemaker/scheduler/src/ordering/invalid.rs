@@ -6,9 +6,17 @@ use crate::plan::Plan;
 
 impl Plan {
     pub(super) fn disable_invalid_orderings(&mut self) {
+        let stops_connection = self.have_remote_nodes
+            && self
+                .node_order
+                .iter()
+                .filter_map(|node| self[*node].connection)
+                .any(|rsc| self.must_stop(rsc));
         for action in self.actions.latest_first() {
             for at in (0..self.actions[action].before.len()).rev() {
-                if self.is_invalid(action, at) {
+                if self.is_invalid(action, at)
+                    || (stops_connection && self.blocks_reconnect(action, at))
+                {
                     self.actions[action].before[at].how = Relation::NONE;
                 }
             }
@@ -38,26 +46,36 @@ impl Plan {
             }
             return true;
         }
-        if self.is_probe_after_reconnect(input.action) && self.is_stop(action) {
-            return self.has_loop(action, action, at);
-        }
         input.how == Relation::IF_ON_SAME_NODE_OR_TARGET
             && rsc.is_some()
             && &*self.actions[action].task == "migrate_to"
             && self.has_loop(action, action, at)
     }
 
-    /// Whether this is a probe on a remote node whose connection is about to be stopped. The probe
-    /// waits for the restart, which waits for the stops on that node, so no such stop may wait for
-    /// the probe. Upstream's graph has that loop, and the node is never recovered.
-    fn is_probe_after_reconnect(&self, action: ActionIdx) -> bool {
-        let probe = &self.actions[action];
-        let connection = probe.node.and_then(|node| self[node].connection);
-        let is_required_stop =
-            |own: &ActionIdx| self.is_stop(*own) && !self.actions[*own].is(ActionFlags::OPTIONAL);
-        &*probe.task == "monitor"
-            && !probe.is_recurring()
-            && connection.is_some_and(|rsc| self[rsc].actions.iter().any(is_required_stop))
+    /// A connection's restart waits for the stops on its node, and the probes there wait for the
+    /// restart. So such a stop cannot wait for one of these probes, nor for the connection to the
+    /// resource's next node if that waits for them. Upstream's graph has these loops.
+    fn blocks_reconnect(&mut self, action: ActionIdx, at: usize) -> bool {
+        let input = self.actions[action].before[at];
+        let first = &self.actions[input.action];
+        let is_late_probe = &*first.task == "monitor"
+            && !first.is_recurring()
+            && first
+                .node
+                .and_then(|node| self[node].connection)
+                .is_some_and(|rsc| self.must_stop(rsc));
+        let connects_target = &*first.task == "start"
+            && input.how == Relation::ORDERED
+            && first.rsc.is_some_and(|rsc| self[rsc].is_remote_node);
+        (is_late_probe || connects_target)
+            && self.is_stop(action)
+            && self.has_loop(action, action, at)
+    }
+
+    fn must_stop(&self, rsc: RscIdx) -> bool {
+        let mut required =
+            self[rsc].actions.iter().filter(|own| !self.actions[**own].is(ActionFlags::OPTIONAL));
+        required.any(|own| self.is_stop(*own))
     }
 
     fn is_stop(&self, action: ActionIdx) -> bool {
