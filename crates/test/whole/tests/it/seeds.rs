@@ -182,3 +182,10 @@ fn only_one_frozen_partition_recovers_a_remote_nodes_resources() {
 fn a_connection_that_stops_before_its_probes_holds_promotions_back() {
     assert_eq!(campaign(&RemoteCluster, 5337, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// The controller of a guest's host restarted. The guest counted as fenced before the probe had
+/// found its container running, and its resource was started elsewhere.
+#[test]
+fn a_guest_is_not_taken_for_fenced_before_its_container_is_probed() {
+    assert_eq!(campaign(&RemoteCluster, 24_001_529, Extent::Seeds(1), None, |_| {}).failed, []);
+}

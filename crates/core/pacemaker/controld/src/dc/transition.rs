@@ -1,6 +1,7 @@
 //! The current transition: which actions are pending, which have completed, and aborts.
 
 mod gate;
+mod guests;
 mod reconnects;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -123,6 +124,7 @@ impl Execution {
         let element = data(reply).ok_or(GraphError::Missing)?;
         let mut graph = Graph::read(element).map_err(GraphError::Invalid)?;
         graph.settings.id = graph.settings.id.max(first_unused);
+        guests::order_fencing_after_probes(&mut graph);
         let xml = Document::from_node(element);
         let synapses = xml.root().elements().filter(|synapse| synapse.is("synapse"));
         let sets = synapses.filter_map(|synapse| synapse.child("action_set"));
