@@ -21,6 +21,7 @@ use crate::config::{Config, Machine};
 use crate::dc::feature_set::FeatureSetRaise;
 use crate::dc::fencing::FencingState;
 use crate::dc::join::JoinRound;
+use crate::dc::sched_input::future::FutureFailures;
 use crate::dc::scheduling::{self, CrashReport};
 use crate::dc::throttle::Throttle;
 use crate::dc::transition::{Abort, Transition};
@@ -72,6 +73,7 @@ pub struct Controller {
     fencing: FencingState,
     throttle: Throttle,
     crash_report: CrashReport,
+    future_failures: FutureFailures,
     feature_set_raise: FeatureSetRaise,
 
     last_timer: Option<&'static str>,
@@ -115,6 +117,7 @@ impl Controller {
             transition: Transition::new(config.uuid),
             throttle: Throttle::new(config.action_limit),
             crash_report: CrashReport::default(),
+            future_failures: FutureFailures::default(),
             feature_set_raise: FeatureSetRaise::default(),
             last_timer: None,
         };

@@ -128,4 +128,6 @@ pub const MUTANTS: &[&str] = &[
     "REM-16/weaken",
     "REM-17/remove",
     "REM-17/weaken",
+    "REM-18/remove",
+    "REM-18/weaken",
 ];

@@ -10,6 +10,7 @@ use sansio::{Now, mutant};
 
 use crate::entry::pending;
 use crate::invoke::Held;
+use crate::link::State;
 use crate::op::{Agent, Op};
 use crate::output::Output;
 use crate::resources::{Active, LocalResources, seconds};
@@ -229,7 +230,7 @@ impl LocalResources {
         self.log(Level::Info, format!("Nothing known about operation {call} for {name}"));
         self.forget_entry(&held.rsc, &name, call);
         let mut op = Op::read(held.action.root(), &held.rsc, &task, None);
-        if self.node.is_remote {
+        if self.node.is_remote && self.link.state != State::Off {
             // The action may date from before the connection migrated here.
             self.link.cancel(&mut self.out, &op);
         }

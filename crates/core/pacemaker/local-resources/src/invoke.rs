@@ -212,6 +212,11 @@ impl LocalResources {
                 let status = ExecStatus::NotConnected;
                 self.pretend(now, held, ocf::UNKNOWN_ERROR, status, why);
             }
+            // [REM-12] A remote node's recurring actions have ended with its connection. In
+            // maintenance mode, a failed cancel would be scheduled again at once, without end.
+            Wanted::Cancel if self.node.is_remote && self.link.state == State::Off => {
+                self.cancel(now, held);
+            }
             Wanted::Cancel | Wanted::Delete | Wanted::Fail => {
                 let task = if held.wanted == Wanted::Delete { "delete" } else { held.task() };
                 let mut op = Op::read(held.action.root(), &held.rsc, task, None);

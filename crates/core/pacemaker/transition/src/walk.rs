@@ -18,6 +18,11 @@ pub trait Executor {
     /// Whether an action may begin now; asked again in a later pass.
     fn allows(&mut self, graph: &Graph, action: &Action) -> bool;
 
+    /// Whether an action that is ready is initiated even after an abort.
+    fn survives_abort(&self, action: &Action) -> bool {
+        action.header.kind == Kind::Pseudo
+    }
+
     /// Begins an action.
     fn initiate(&mut self, graph: &Graph, at: ActionIx, action: &Action) -> Initiated;
 }
@@ -328,8 +333,8 @@ impl Walk {
         progress: &mut Progress,
     ) -> bool {
         let Some(of) = self.graph.synapses.get(synapse) else { return false };
-        for action in of.actions.iter().filter(|action| action.header.kind != Kind::Pseudo) {
-            if of.priority < self.abort.priority {
+        for action in &of.actions {
+            if of.priority < self.abort.priority && !executor.survives_abort(action) {
                 progress.skipped += 1;
                 return false;
             }

@@ -189,3 +189,36 @@ fn a_connection_that_stops_before_its_probes_holds_promotions_back() {
 fn a_guest_is_not_taken_for_fenced_before_its_container_is_probed() {
     assert_eq!(campaign(&RemoteCluster, 24_001_529, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// With `no-quorum-policy=freeze`, three partitions took a guest without a container for fenced,
+/// and each started its resource.
+#[test]
+fn no_frozen_partition_recovers_the_resources_of_a_guest_without_a_host() {
+    assert_eq!(campaign(&RemoteCluster, 24_002_145, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
+/// A join request arrived after the integration timeout, and its node stayed pending.
+#[test]
+fn a_node_joins_although_its_request_was_late() {
+    assert_eq!(campaign(&RemoteCluster, 24_001_638, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
+/// A transition was aborted between a connection's `migrate_to` and `migrate_from`. The next one
+/// chose another host, and fenced the healthy node.
+#[test]
+fn an_abort_during_a_connections_migration_does_not_fence_its_node() {
+    assert_eq!(campaign(&RemoteCluster, 25_000_366, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
+/// A host's clock was six minutes ahead of the DC's when its connection failed.
+#[test]
+fn unequal_clocks_do_not_delay_a_reconnect() {
+    assert_eq!(campaign(&RemoteCluster, 25_001_100, Extent::Seeds(1), None, |_| {}).failed, []);
+}
+
+/// In maintenance mode, the cancels on a disconnected guest failed, and each failure caused another
+/// transition with the same cancels.
+#[test]
+fn maintenance_mode_with_a_lost_guest_causes_no_loop_of_transitions() {
+    assert_eq!(campaign(&RemoteCluster, 26_001_410, Extent::Seeds(1), None, |_| {}).failed, []);
+}

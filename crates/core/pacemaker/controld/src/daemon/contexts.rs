@@ -30,8 +30,18 @@ impl Controller {
     }
 
     pub(super) fn scheduler(&mut self) -> Scheduler<'_> {
-        let Self { rt, fsm, nodes, cib, scheduler: link, transition, crash_report, .. } = self;
-        Scheduler { rt, fsm, nodes, cib, link, transition, crash_report }
+        let Self {
+            rt,
+            fsm,
+            nodes,
+            cib,
+            scheduler: link,
+            transition,
+            crash_report,
+            future_failures,
+            ..
+        } = self;
+        Scheduler { rt, fsm, nodes, cib, link, transition, crash_report, future_failures }
     }
 
     pub(super) fn dispatcher(&mut self) -> Dispatcher<'_> {

@@ -59,6 +59,7 @@ impl Controller {
             Signal::Calculated(reply) if matches!(state, State::Scheduling(_)) => {
                 self.enter(State::Transition, cause);
                 self.transition.start(&mut self.rt, reply.root());
+                self.transition.delete_obsolete_placeholders(&mut self.rt, &mut self.cib);
             }
             Signal::TransitionComplete if *state == State::Transition => {
                 self.enter(State::Idle, cause);

@@ -192,6 +192,10 @@ impl DcJoin<'_> {
             self.rt.log(Level::Debug, text);
             return self.check();
         }
+        // [CTRL-10] The round has gone on without this node, which now waits for a result.
+        if self.nodes.roster().get(node).join == JoinPhase::None && self.nodes.is_active(node) {
+            return self.offer_new(Some(name));
+        }
         let theirs = request.attr("crm_feature_set");
         let max = request.attr(FEATURE_LIMIT).or(theirs).map(FeatureSet::parse);
         self.nodes.roster_mut().set_max_feature_set(node, max);

@@ -3,10 +3,13 @@
 mod absent;
 pub(crate) mod corrections;
 pub(crate) mod expiry;
+pub(crate) mod future;
+mod guests;
 pub(crate) mod holds;
 pub(crate) mod migrations;
+mod placeholders;
 mod status;
-pub(crate) mod takeovers;
+mod takeovers;
 pub(crate) mod unprobed;
 
 use ha_xml::{Document, NodeRef};
@@ -55,7 +58,7 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     takeovers::drop_finished(&mut input);
     migrations::assume_started_on_target(&mut input);
     if options.freezes && !view.nodes.is_quorate() {
-        holds.hold_fencing_of(takeovers::contested(input.root()));
+        holds.hold_fencing_of(takeovers::contested(input.root(), &holds));
     }
     // This includes the pending starts that the previous step adds.
     expiry::postpone(&mut input, view.now.wall.0.div_euclid(1_000_000_000));

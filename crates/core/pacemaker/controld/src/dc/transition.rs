@@ -2,6 +2,7 @@
 
 mod gate;
 mod guests;
+mod placeholders;
 mod reconnects;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +21,7 @@ pub(crate) use self::gate::{Limits, Order, is_connection, is_no_wait, router, ta
 use self::reconnects::Reconnects;
 use super::sched_input::Holds;
 use crate::fsm::Fsm;
+use crate::links::cib::{CibLink, CibRequest};
 use crate::message::data;
 use crate::nodes::Nodes;
 use crate::runtime::{Runtime, Timer};
@@ -124,7 +126,7 @@ impl Execution {
         let element = data(reply).ok_or(GraphError::Missing)?;
         let mut graph = Graph::read(element).map_err(GraphError::Invalid)?;
         graph.settings.id = graph.settings.id.max(first_unused);
-        guests::order_fencing_after_probes(&mut graph);
+        guests::order_fencing_after_probes(&mut graph, holds);
         let xml = Document::from_node(element);
         let synapses = xml.root().elements().filter(|synapse| synapse.is("synapse"));
         let sets = synapses.filter_map(|synapse| synapse.child("action_set"));
@@ -232,6 +234,14 @@ impl Transition {
         self.next_number = (number + 1) % i32::MAX.unsigned_abs();
         self.discard();
         (self.current, self.needs_pass) = (Some(execution), true);
+    }
+
+    /// Deletes the placeholders for the remote probes that the current graph has left out.
+    pub(crate) fn delete_obsolete_placeholders(&self, rt: &mut Runtime, cib: &mut CibLink) {
+        let graph = self.walk().filter(|walk| !walk.is_complete()).map(Walk::graph);
+        if let Some(xpath) = graph.and_then(|graph| placeholders::obsolete(graph, &self.holds)) {
+            cib.update(rt, CibRequest::delete_all(&xpath), "Deletion of empty resource histories");
+        }
     }
 
     /// Drops the graph. Results of its actions are then late.

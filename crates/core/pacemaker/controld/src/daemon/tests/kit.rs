@@ -57,8 +57,7 @@ impl Machine for Idle {
 
 pub(super) const UUID: &str = "11111111-0000-4000-8000-000000000001";
 const CIB: &str = "<cib admin_epoch=\"0\" epoch=\"5\" num_updates=\"3\" crm_feature_set=\"3.19.6\" \
-     validate-with=\"pacemaker-3.9\"><configuration><crm_config/><nodes/><resources/>\
-     <constraints/></configuration><status/></cib>";
+     validate-with=\"pacemaker-3.9\"><configuration><nodes/><constraints/></configuration><status/></cib>";
 
 const NODES: &str = "<nodes><node id='1' uname='n1'><instance_attributes id='own'>\
      <nvpair id='rest' name='standby' value='off'/></instance_attributes></node>\
@@ -94,6 +93,8 @@ pub(super) struct Kit {
     pub(super) exit: Option<u8>,
     /// States of nodes in the CIB.
     pub(super) states: String,
+    /// The options and resources in the scheduler's input.
+    pub(super) configuration: &'static str,
     plans: u32,
     calls: i32,
 }
@@ -157,6 +158,7 @@ impl Kit {
             reference: String::new(),
             exit: None,
             states: String::new(),
+            configuration: "<crm_config/><resources/>",
             plans: 0,
             calls: 0,
         };
@@ -470,6 +472,7 @@ impl Kit {
     fn answer_cib(&mut self, conn: Conn, text: &str) {
         let call = attr(text, "cib_callid").expect("a request has one");
         let whole = CIB.replace("<status/>", &format!("<status>{}</status>", self.states));
+        let whole = whole.replace("<nodes/>", &format!("<nodes/>{}", self.configuration));
         let data = match attr(text, "cib_op").as_deref() {
             Some("cib_query") if text.contains("crm_config") => "<crm_config/>",
             Some("cib_query") if text.contains("cib_section=\"nodes\"") => NODES,

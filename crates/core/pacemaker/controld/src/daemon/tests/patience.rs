@@ -34,6 +34,21 @@ fn the_first_plan_after_a_join_is_delayed_too() {
 }
 
 #[test]
+fn a_request_after_the_integration_timeout_gets_a_new_offer() {
+    let mut kit = Kit::new();
+    kit.silent.extend([2, 3]);
+    kit.is_elected();
+    kit.pass(181);
+    let request = join_request(&kit.core.round.id().to_string(), "0");
+    // The first late request reopens the round, and the second arrives while it is open.
+    kit.hears(2, &request);
+    kit.silent.clear();
+    kit.hears(3, &request);
+    kit.hears(2, &request);
+    assert_eq!([2, 3].map(|node| kit.join_of(node)), [JoinPhase::Confirmed; 2]);
+}
+
+#[test]
 fn a_node_joins_with_every_schema_that_upstream_accepts() {
     for (schema, refusals) in [
         ("", 0),

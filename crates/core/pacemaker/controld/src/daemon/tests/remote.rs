@@ -1,5 +1,6 @@
 //! The rules of `docs/spec/remote-nodes.md`, with a scripted remote executor on the node `far`.
 
+mod fencing;
 mod proxy;
 mod reconnects;
 
@@ -11,8 +12,7 @@ use super::rules::notice;
 
 /// The tests that find the mutants.
 #[cfg(debug_assertions)]
-pub(super) const RULES: [fn(); 12] = [
-    crate::dc::sched_input::takeovers::tests::a_connection_that_may_run_on_a_lost_node_is_contested,
+pub(super) const RULES: [fn(); 13] = [
     crate::dc::sched_input::unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,
     crate::dc::sched_input::holds::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
     an_action_for_an_unconnected_node_fails_and_does_not_run_here,
@@ -22,6 +22,8 @@ pub(super) const RULES: [fn(); 12] = [
     a_start_erases_the_history_and_a_stop_keeps_it,
     the_watchdog_is_checked_at_the_connection,
     reconnects::a_start_waits_for_the_reconnect_of_a_node_that_can_run_it,
+    fencing::a_guest_is_fenced_after_all_probes_of_its_container,
+    fencing::a_frozen_partition_fences_only_the_nodes_that_it_alone_hosts,
     proxy::only_the_five_services_are_proxied,
     proxy::requests_are_made_in_the_name_of_the_node,
 ];
@@ -176,6 +178,14 @@ fn an_action_for_an_unconnected_node_fails_and_does_not_run_here() {
     let mut kit = Kit::follows();
     on_far(&mut kit, "stop", "");
     assert_eq!((results(&kit, "web_stop_0", 1, 8), kit.count("lrmd", &["web"])), (1, 0));
+}
+
+#[test]
+fn a_cancel_on_an_unconnected_node_succeeds_and_deletes_the_entry() {
+    let mut kit = Kit::follows();
+    on_far(&mut kit, "cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
+    assert_eq!(kit.count("cib_shm", &["cib_delete", "web_monitor_10000"]), 1);
+    assert_eq!(kit.count("peer", &["web_monitor_10000", "rc-code=\"0\""]), 1);
 }
 
 #[test]

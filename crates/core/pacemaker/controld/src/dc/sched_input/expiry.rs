@@ -8,7 +8,7 @@ use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::{key_of_magic, parse_transition_key};
 use sansio::mutant;
 
-use super::status::{self, resources};
+use super::status::{self, is_connection, resources};
 use crate::xml::{number, set};
 
 /// Gives the current time to the entries of the scheduler's input that must not expire yet.
@@ -51,10 +51,6 @@ fn connection_loss(resource: NodeRef<'_>, now_s: i64) -> Option<(NodeId, Vec<Nod
     let times =
         pairs.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with(&prefix)));
     Some((failure.id(), times.map(NodeRef::id).collect(), time_s))
-}
-
-fn is_connection(resource: NodeRef<'_>) -> bool {
-    resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
 }
 
 /// [CTRL-52] A pending action has not failed, but the scheduler expires it like a failure. It is

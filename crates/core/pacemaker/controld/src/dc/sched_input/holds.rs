@@ -10,6 +10,7 @@ use super::status::{
     cluster_node_states, entry, has_controller, is_connection, is_failed_probe, is_member,
     is_remote, is_unprobed, resources_of, running_on, runs_on_a_member, states,
 };
+use super::{guests, placeholders};
 
 /// [CTRL-37] [CTRL-54] The promotions and starts that a transition must not initiate.
 #[derive(Debug, Default)]
@@ -32,11 +33,15 @@ pub(crate) struct Holds {
     supervised: BTreeSet<String>,
     /// The remote nodes that another partition without quorum may be managing.
     contested: BTreeSet<String>,
+    /// For each guest node, the resource that contains it.
+    containers: BTreeMap<String, String>,
+    /// For connected remote nodes, the unprobed resources that may be exempt from probes.
+    placeholders: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Holds {
     pub(super) fn read(cib: NodeRef<'_>) -> Self {
-        let mut found = Self::default();
+        let mut found = Self { containers: guests::containers(cib), ..Self::default() };
         found.read_remotes(cib);
         for state in cluster_node_states(cib).filter(|state| is_unattended(*state)) {
             let expected = state.attr("expected");
@@ -44,8 +49,7 @@ impl Holds {
             let stays = expected.is_none() || (has_controller(state) && expected != Some("down"));
             let is_unknown = stays && state.child("lrm").is_none();
             let promoted = resources_of(state).filter(|resource| is_promoted(*resource));
-            let ids = promoted.filter_map(|resource| resource.xml_id()?.split(':').next());
-            let ids: Vec<String> = ids.map(str::to_owned).collect();
+            let ids: Vec<String> = promoted.filter_map(NodeRef::xml_id).map(clone_of).collect();
             if is_unknown || !ids.is_empty() {
                 found.nodes.extend(state.attr("uname").map(str::to_owned));
             }
@@ -62,9 +66,7 @@ impl Holds {
     /// history entries for offline and empty, and neither probes nor fences it.
     fn read_remotes(&mut self, cib: NodeRef<'_>) {
         let may_run = |state: &NodeRef<'_>| {
-            is_member(*state)
-                || was_stopped_unprobed(cib, *state)
-                || has_failed_reconnect(cib, *state)
+            is_member(*state) || was_stopped_unprobed(*state) || has_failed_reconnect(cib, *state)
         };
         let mut remotes = states(cib).filter(|state| is_remote(*state)).filter(may_run).peekable();
         if remotes.peek().is_none() {
@@ -77,6 +79,7 @@ impl Holds {
             running_on(cluster_node_states(cib).filter(is_host)).collect();
         let (hosted, hostless): (Vec<_>, Vec<_>) =
             remotes.partition(|state| state.xml_id().is_some_and(|node| running.contains(node)));
+        self.placeholders = placeholders::find(cib, &hosted);
         if hostless.is_empty() {
             return;
         }
@@ -89,7 +92,7 @@ impl Holds {
                 resources_of(state).filter(wanted).filter_map(NodeRef::xml_id).map(clone_of)
             };
             // A guest ends with its container, so REM-9's wait for the reconnect is enough.
-            let is_unknown = is_member(state) || was_stopped_unprobed(cib, state);
+            let is_unknown = is_member(state) || was_stopped_unprobed(state);
             if is_unknown && connections.contains(node) && !mutant::active("REM-8/remove") {
                 let unprobed = names(|resource| is_unprobed(*resource));
                 self.unprobed.extend(unprobed.map(|name| (name, node.to_owned())));
@@ -116,6 +119,14 @@ impl Holds {
     /// [REM-17] Whether this partition must not fence the node and take over its resources.
     pub(crate) fn is_contested(&self, node: &str) -> bool {
         self.contested.contains(node)
+    }
+
+    pub(crate) fn placeholders(&self) -> &BTreeMap<String, BTreeSet<String>> {
+        &self.placeholders
+    }
+
+    pub(crate) fn container_of(&self, guest: &str) -> Option<&str> {
+        self.containers.get(guest).map(String::as_str)
     }
 
     /// Whether this remote node seems connected, but no working controller hosts its connection.
@@ -186,15 +197,9 @@ fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeRef<'_>) -> bool {
         && failures.any(|failure| failure.attr("operation") == Some("start"))
 }
 
-/// Whether a connection was stopped between its start and the probes, as when quorum is lost. If
-/// the configuration limits probes, a resource may stay unprobed for good, and that shows nothing.
-fn was_stopped_unprobed(cib: NodeRef<'_>, remote: NodeRef<'_>) -> bool {
-    let limits_probes = |element: NodeRef<'_>| {
-        element.attr("resource-discovery").is_some_and(|value| value != "always")
-            || element.attr("name") == Some("enable-startup-probes")
-    };
-    let mut configuration = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
-    resources_of(remote).any(is_unprobed) && !configuration.any(limits_probes)
+/// Whether a connection was stopped between its start and the probes, as when quorum is lost.
+fn was_stopped_unprobed(remote: NodeRef<'_>) -> bool {
+    resources_of(remote).any(is_unprobed)
 }
 
 /// The IDs of the configured `ocf:pacemaker:remote` resources.
@@ -205,7 +210,7 @@ fn connections(cib: NodeRef<'_>) -> BTreeSet<&str> {
 }
 
 /// The name that all instances of a clone share.
-fn clone_of(id: &str) -> String {
+pub(crate) fn clone_of(id: &str) -> String {
     id.split(':').next().unwrap_or_default().to_owned()
 }
 
@@ -263,9 +268,6 @@ pub(crate) mod tests {
             };
             assert_eq!(awaits(&cib), waits, "{host} {remote}");
             assert!(!awaits(&cib.replace("type='remote'", "type='VirtualDomain'")), "a guest");
-            let limited =
-                cib.replace("</resources>", "</resources><x resource-discovery='never'/>");
-            assert_eq!(awaits(&limited), waits && remote != "0", "with limited probes");
         }
     }
 }

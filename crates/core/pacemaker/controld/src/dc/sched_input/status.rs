@@ -4,6 +4,8 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use sansio::mutant;
 
+use crate::xml::number;
+
 /// The children of `<status>`.
 pub(super) fn states(cib: NodeRef<'_>) -> impl Iterator<Item = NodeRef<'_>> {
     cib.child("status").into_iter().flat_map(NodeRef::elements)
@@ -95,14 +97,15 @@ pub(super) fn running_on<'a>(
     states.flat_map(resources_of).filter(|known| is_running(*known)).filter_map(NodeRef::xml_id)
 }
 
+/// The latest entry that is not recurring. One without a call ID is pending or lost, and counts as
+/// the latest.
+pub(super) fn last_action(resource: NodeRef<'_>) -> Option<NodeRef<'_>> {
+    let actions = resource.elements().filter(|entry| entry.attr("interval") == Some("0"));
+    actions.max_by_key(|entry| number(*entry, "call-id").unwrap_or(u32::MAX))
+}
+
 fn is_running(resource: NodeRef<'_>) -> bool {
-    // An entry without a call ID is pending or lost, and counts as the latest.
-    let call = |entry: &NodeRef<'_>| {
-        entry.attr("call-id").and_then(|id| id.parse().ok()).unwrap_or(u32::MAX)
-    };
-    let last =
-        resource.elements().filter(|entry| entry.attr("interval") == Some("0")).max_by_key(call);
-    last.is_some_and(|entry| {
+    last_action(resource).is_some_and(|entry| {
         !matches!(entry.attr("operation"), Some("stop" | "migrate_to"))
             && matches!(entry.attr("rc-code"), Some("0" | "8"))
     })

@@ -1,12 +1,15 @@
-//! Migrations of remote connections, where the history leaves open which node is the host.
+//! Remote and guest nodes whose history leaves open which cluster node is their host.
 
 use std::collections::BTreeSet;
 
 use ha_xml::{Document, NodeRef};
 use sansio::mutant;
 
-use super::status::{cluster_node_states, is_connection, is_lost, resources_of};
-use crate::xml::number;
+use super::Holds;
+use super::status::{
+    cluster_node_states, is_connection, is_lost, is_member, is_remote, is_unprobed, last_action,
+    resources_of, states,
+};
 
 /// Removes each `migrate_to` of a connection that has been stopped on that node since. It has no
 /// effect on its target, but the scheduler would take the connection for active there if the
@@ -23,28 +26,44 @@ pub(super) fn drop_finished(input: &mut Document) {
     }
 }
 
-/// [REM-17] The remote nodes whose connection may be active on a lost node. The input already shows
-/// a migration towards such a node as a start there (CTRL-44).
-pub(super) fn contested(input: NodeRef<'_>) -> BTreeSet<String> {
-    let may_be_active = |connection: &NodeRef<'_>| {
-        last_action(*connection).is_some_and(|last| {
-            let is_pending = last.attr("rc-code") == Some("193");
-            let is_inactive = is_success(last, "stop")
-                || is_success(last, "migrate_to")
-                || last.attr("rc-code") == Some("7");
-            !(is_inactive || (is_pending && mutant::active("REM-17/weaken")))
-        })
-    };
-    let lost = cluster_node_states(input).filter(|state| is_lost(*state));
-    let connections = lost.flat_map(resources_of).filter(|known| is_connection(*known));
-    let names = connections.filter(may_be_active).filter_map(NodeRef::xml_id);
-    names.filter(|_| !mutant::active("REM-17/remove")).map(str::to_owned).collect()
+/// [REM-17] The remote and guest nodes that do not belong to this partition alone: their connection
+/// or container may be active on a lost node, or is active on no member. The input already shows a
+/// migration towards a lost node as a start there (CTRL-44).
+pub(super) fn contested(input: NodeRef<'_>, holds: &Holds) -> BTreeSet<String> {
+    let nodes = || cluster_node_states(input);
+    let mut here: BTreeSet<&str> =
+        nodes().filter(|node| is_member(*node)).flat_map(active).collect();
+    let mut elsewhere: BTreeSet<&str> =
+        nodes().filter(|node| is_lost(*node)).flat_map(active).collect();
+    // Remote nodes come first, because the containers of bundles can run on them.
+    let mut remotes: Vec<_> = states(input).filter(|state| is_remote(*state)).collect();
+    remotes.sort_by_key(|state| state.xml_id().and_then(|node| holds.container_of(node)).is_some());
+    let mut found = BTreeSet::new();
+    for (state, node) in remotes.into_iter().filter_map(|state| Some((state, state.xml_id()?))) {
+        let anchor = holds.container_of(node).unwrap_or(node);
+        let is_hosted = here.contains(anchor) || mutant::active("REM-17/weaken");
+        if (is_hosted && !elsewhere.contains(anchor)) || mutant::active("REM-17/remove") {
+            here.extend(active(state));
+        } else {
+            elsewhere.extend(active(state));
+            found.insert(node.to_owned());
+        }
+    }
+    found
 }
 
-/// An entry without a call ID is pending, and counts as the latest.
-fn last_action(resource: NodeRef<'_>) -> Option<NodeRef<'_>> {
-    let actions = resource.elements().filter(|entry| entry.attr("interval") == Some("0"));
-    actions.max_by_key(|entry| number(*entry, "call-id").unwrap_or(u32::MAX))
+/// The resources that may be active on a node.
+fn active(state: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    resources_of(state).filter(|resource| may_be_active(*resource)).filter_map(NodeRef::xml_id)
+}
+
+fn may_be_active(resource: NodeRef<'_>) -> bool {
+    !is_unprobed(resource)
+        && last_action(resource).is_some_and(|last| {
+            !is_success(last, "stop")
+                && !is_success(last, "migrate_to")
+                && !matches!(last.attr("rc-code"), Some("5" | "7"))
+        })
 }
 
 fn is_success(entry: NodeRef<'_>, operation: &str) -> bool {
@@ -52,7 +71,7 @@ fn is_success(entry: NodeRef<'_>, operation: &str) -> bool {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
 
     fn cib(state: &str, agent: &str, entries: &[(&str, i32, u32)]) -> Document {
@@ -65,7 +84,7 @@ pub(crate) mod tests {
         let cib = format!(
             "<cib><status><node_state {state} expected='member'><lrm><lrm_resources><lrm_resource \
              id='far' provider='pacemaker' type='{agent}'>{entries}</lrm_resource></lrm_resources>\
-             </lrm></node_state></status></cib>"
+             </lrm></node_state><node_state id='far' remote_node='true'/></status></cib>"
         );
         Document::parse(cib.as_bytes()).expect("XML")
     }
@@ -83,16 +102,39 @@ pub(crate) mod tests {
     }
 
     #[test]
-    pub(crate) fn a_connection_that_may_run_on_a_lost_node_is_contested() {
+    fn a_node_is_contested_unless_its_connection_is_active_on_a_member() {
         for (state, last, is_contested) in [
             ("in_ccm='0'", ("start", -1, 193), true),
             ("in_ccm='0'", ("migrate_from", 5, 0), true),
-            ("in_ccm='0'", ("migrate_to", 5, 0), false),
-            ("in_ccm='0'", ("monitor", 5, 7), false),
+            ("in_ccm='5'", ("migrate_to", 5, 0), true),
+            ("in_ccm='5'", ("monitor", 5, 7), true),
+            ("in_ccm='5'", ("monitor", -1, 193), true),
+            ("in_ccm='5'", ("start", 5, 1), false),
             ("in_ccm='5'", ("start", 5, 0), false),
         ] {
             let cib = cib(state, "remote", &[last]);
-            assert_eq!(contested(cib.root()).contains("far"), is_contested, "{state} {last:?}");
+            let found = contested(cib.root(), &Holds::default());
+            assert_eq!(found.contains("far"), is_contested, "{state} {last:?}");
+        }
+    }
+
+    #[test]
+    fn a_bundle_replica_belongs_to_the_partition_of_its_remote_node() {
+        for (host, expected) in [("in_ccm='5'", &[][..]), ("in_ccm='0'", &["far", "web-0"])] {
+            let text = cib(host, "remote", &[("start", 5, 0)]).to_text(ha_xml::Form::default());
+            let text = text.replace(
+                "<status>",
+                "<configuration><resources><bundle id='web'><podman/></bundle></resources>\
+                 </configuration><status><node_state id='web-0' remote_node='true'/>",
+            );
+            let text = text.replace(
+                "/></status>",
+                "><lrm><lrm_resources><lrm_resource id='web-podman-0'><lrm_rsc_op interval='0' \
+                 operation='start'/></lrm_resource></lrm_resources></lrm></node_state></status>",
+            );
+            let cib = Document::parse(text.as_bytes()).expect("XML");
+            let found = contested(cib.root(), &Holds::read(cib.root()));
+            assert_eq!(Vec::from_iter(found), expected);
         }
     }
 }

@@ -7,7 +7,7 @@ use sansio::mutant;
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Jobs, Kind, Resource, Walk};
 
 use super::reconnects::Reconnects;
-use crate::dc::sched_input::Holds;
+use crate::dc::sched_input::holds::{Holds, clone_of};
 use crate::dc::throttle::Throttle;
 
 /// An action that a pass has initiated. The caller sends it after the pass.
@@ -171,6 +171,9 @@ impl<'a> Gate<'a> {
 
 impl Executor for Gate<'_> {
     fn allows(&mut self, graph: &Graph, action: &Action) -> bool {
+        if action.header.kind == Kind::Pseudo {
+            return self.may_fence(action);
+        }
         let limit = |node: &str| self.limits.throttle.job_limit(node);
         let may_promote = self.may_promote(action) || mutant::active("CTRL-37/remove");
         let may_shut_down = self.may_shut_down(action) || mutant::active("CTRL-39/remove");
@@ -181,6 +184,12 @@ impl Executor for Gate<'_> {
             && !self.awaits_remote_node(action)
             && !self.spans_takeover(action)
             && self.jobs.allow(action, limit, graph.settings.migration_limit())
+    }
+
+    /// [REM-15] The scheduler takes a migration that it cannot continue to the same target for a
+    /// failure of the connection, and fences the healthy node.
+    fn survives_abort(&self, action: &Action) -> bool {
+        action.header.kind == Kind::Pseudo || taken_over(action).is_some()
     }
 
     /// [CTRL-28] The result of fencing is always awaited, even with `op_no_wait`.
@@ -225,7 +234,7 @@ fn clone_name(resource: &Resource) -> String {
     if mutant::active("CTRL-37/weaken") {
         return resource.long_id.as_ref().unwrap_or(&resource.id).to_string();
     }
-    resource.id.split(':').next().unwrap_or_default().to_owned()
+    clone_of(&resource.id)
 }
 
 /// The node that an action concerns, or an empty string.

@@ -72,7 +72,7 @@ fn connects_to_new_guest(graph: &Graph, action: &Action) -> bool {
 }
 
 /// The given actions, and all that they wait for.
-fn prerequisites(graph: &Graph, mut open: Vec<u32>) -> BTreeSet<u32> {
+pub(super) fn prerequisites(graph: &Graph, mut open: Vec<u32>) -> BTreeSet<u32> {
     let mut found = BTreeSet::new();
     if open.is_empty() {
         return found;

@@ -4,7 +4,7 @@ use super::super::kit::{Kit, action, fence, plan, start};
 
 const CONNECT: u32 = 1;
 
-fn history(resources: &[(&str, &str, u32)]) -> String {
+pub(super) fn history(resources: &[(&str, &str, u32)]) -> String {
     let resource = |(id, operation, rc): &(&str, &str, u32)| {
         format!(
             "<lrm_resource id='{id}'><lrm_rsc_op id='{id}_last_0' operation='{operation}' \
@@ -115,5 +115,26 @@ fn a_node_is_not_fenced_while_its_connection_is_probed() {
         let mut kit = dc_with(&[], &[]);
         kit.plan(&plan(50, &(fence("").replace("n3", "far") + probe)));
         assert_eq!(kit.is_under_way(1), !waits);
+    }
+}
+
+#[test]
+fn the_placeholder_of_a_probe_that_will_not_run_is_deleted() {
+    const LIMITED: &str = "<constraints><rsc_location resource-discovery='never'/></constraints>";
+    let probe = action(2, "monitor", "id=\"web\"", 2, "").replace("\"n2\"", "\"far\"");
+    for (configuration, graph, is_deleted) in [
+        (LIMITED, String::new(), true),
+        (LIMITED, probe, false),
+        (LIMITED, connect(""), false),
+        (LIMITED, fence("").replace("n3", "far"), false),
+        ("", String::new(), false),
+    ] {
+        let mut kit = dc_with(&[("far", "start", 0)], &[("db", "start", 0)]);
+        kit.states = kit.states.replace("id='db'>", "id='web'/><lrm_resource id='db'>");
+        kit.configuration = configuration;
+        kit.plan(&plan(50, &graph));
+        let path = "node_state[@id='far']//lrm_resource[@id='web'][not(*)]";
+        assert_eq!(kit.count("cib_shm", &["cib_delete", path]), usize::from(is_deleted), "{graph}");
+        assert_eq!(kit.count("cib_shm", &["[@id='db']"]), 0);
     }
 }

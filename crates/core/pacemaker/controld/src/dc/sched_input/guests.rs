@@ -1,0 +1,58 @@
+//! Finds the resources that contain guest nodes.
+
+use std::collections::BTreeMap;
+
+use ha_xml::NodeRef;
+
+use super::status::{is_remote, states};
+
+/// For each guest node, the ID of its virtual machine or container.
+pub(super) fn containers(cib: NodeRef<'_>) -> BTreeMap<String, String> {
+    let remotes = states(cib).filter(|state| is_remote(*state));
+    let mut remotes = remotes.filter_map(NodeRef::xml_id).peekable();
+    let resources = cib.child("configuration").and_then(|all| all.child("resources"));
+    let Some(resources) = resources.filter(|_| remotes.peek().is_some()) else {
+        return BTreeMap::new();
+    };
+    let replicas = remotes.filter_map(|node| Some((node, replica_container(resources, node)?)));
+    let machines = resources
+        .descendants()
+        .filter_map(|primitive| Some((guest_name(primitive)?, primitive.xml_id()?.to_owned())));
+    replicas.chain(machines).map(|(guest, container)| (guest.to_owned(), container)).collect()
+}
+
+/// The `remote-node` of a primitive. The scheduler applies no rules or templates to it either.
+fn guest_name(primitive: NodeRef<'_>) -> Option<&str> {
+    let sets = primitive.elements().filter(|set| set.is("meta_attributes"));
+    let pairs = sets.flat_map(NodeRef::elements);
+    pairs.filter(|pair| pair.attr("name") == Some("remote-node")).last()?.attr("value")
+}
+
+/// The node `web-2` of the bundle `web` is in the container `web-podman-2`.
+fn replica_container(resources: NodeRef<'_>, node: &str) -> Option<String> {
+    let (bundle, number) = node.rsplit_once('-')?;
+    let element = resources.child_with_id("bundle", bundle)?;
+    let agent =
+        ["docker", "rkt", "podman"].into_iter().find(|name| element.child(name).is_some())?;
+    Some(format!("{bundle}-{agent}-{number}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn virtual_machines_and_bundle_replicas_have_containers() {
+        let state = |id| format!("<node_state id='{id}' remote_node='true'/>");
+        let cib = format!(
+            "<cib><configuration><resources><group id='g'><primitive id='vm'><meta_attributes>\
+             <nvpair name='remote-node' value='g1'/></meta_attributes></primitive></group>\
+             <bundle id='my-web'><podman/></bundle></resources></configuration><status>{}</status>\
+             </cib>",
+            ["g1", "my-web-2", "far-1"].map(state).concat()
+        );
+        let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
+        let expected = [("g1", "vm"), ("my-web-2", "my-web-podman-2")];
+        assert_eq!(containers(cib.root()), expected.map(|(a, b)| (a.into(), b.into())).into());
+    }
+}
