@@ -180,6 +180,16 @@ impl LocalResources {
         agent.is_connection() && !self.node.is_remote
     }
 
+    /// [REM-3] Whether a connection's monitor has failed since its last start. It fails only once,
+    /// so a request that was meant for an earlier failure must not clear this one.
+    pub(crate) fn is_lost_connection(&self, rsc: &str) -> bool {
+        let record = self.history.get(rsc).filter(|record| self.is_own_connection(&record.agent));
+        record.is_some_and(|record| {
+            let both = record.failed.as_ref().zip(record.last.as_ref());
+            both.is_some_and(|(failed, last)| failed.interval_ms > 0 && failed.call > last.call)
+        })
+    }
+
     pub(crate) fn order_connection(&mut self, now: Now, active: Active) {
         let rsc = active.op.rsc.clone();
         let call = self.next_connection_call(&rsc);

@@ -156,6 +156,10 @@ impl LocalResources {
                 "Ignoring request to clear failures: it lacks a resource or node".into(),
             );
         };
+        if node.eq_ignore_ascii_case(&self.node.name) && self.is_lost_connection(rsc) {
+            let text = format!("Not clearing the failure of {rsc}, which has yet to be recovered");
+            return self.log(Level::Info, text);
+        }
         let parameters = action.child("attributes").map(Data::of);
         let of = |name: &str| parameters.and_then(|all| all.text(name));
         let task = of("CRM_meta_clear_failure_op");

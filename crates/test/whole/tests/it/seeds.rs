@@ -222,3 +222,10 @@ fn unequal_clocks_do_not_delay_a_reconnect() {
 fn maintenance_mode_with_a_lost_guest_causes_no_loop_of_transitions() {
     assert_eq!(campaign(&RemoteCluster, 26_001_410, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// The request to clear an expired failure arrived just after a new one, and deleted that. The lost
+/// remote node then counted as online for good.
+#[test]
+fn clearing_an_old_failure_does_not_hide_a_lost_connection() {
+    assert_eq!(campaign(&RemoteCluster, 27_001_787, Extent::Seeds(1), None, |_| {}).failed, []);
+}

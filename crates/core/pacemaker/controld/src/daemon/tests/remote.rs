@@ -206,6 +206,19 @@ fn a_lost_or_frozen_node_fails_the_monitor() {
 }
 
 #[test]
+fn the_failure_of_a_lost_connection_is_cleared_only_after_its_stop() {
+    let clear = "<crm_event on_node='n1'><primitive id='far'/></crm_event>";
+    let clear = message("clear_failcount", "crm_sys_to='crmd' crm_sys_from='tengine'", clear);
+    let mut kit = monitored();
+    kit.loses("remote");
+    for deletions in [0, 1] {
+        kit.hears(2, &clear);
+        assert_eq!(kit.count("cib_shm", &["cib_delete", "far_last_failure_0"]), deletions);
+        on_connection(&mut kit, "stop", "");
+    }
+}
+
+#[test]
 fn fencing_fails_a_connection_once_with_or_without_a_monitor() {
     let mut unmonitored = Kit::follows();
     connect(&mut unmonitored, "start", "");
