@@ -229,3 +229,10 @@ fn maintenance_mode_with_a_lost_guest_causes_no_loop_of_transitions() {
 fn clearing_an_old_failure_does_not_hide_a_lost_connection() {
     assert_eq!(campaign(&RemoteCluster, 27_001_787, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A connection had migrated away and back. With unequal clocks its first migration seemed
+/// unfinished, and completing it hid a reboot of the remote node.
+#[test]
+fn a_connection_that_has_returned_does_not_repeat_its_old_migration() {
+    assert_eq!(campaign(&RemoteCluster, 28_000_652, Extent::Seeds(1), None, |_| {}).failed, []);
+}

@@ -11,13 +11,15 @@ use super::status::{
     resources_of, states,
 };
 
-/// Removes each `migrate_to` of a connection that has been stopped on that node since. It has no
-/// effect on its target, but the scheduler would take the connection for active there if the
-/// target's clock is behind.
+/// Removes each `migrate_to` of a connection that has been stopped on that node since, and perhaps
+/// returned there. It has no effect on its target, but the scheduler would take the connection for
+/// active there if the target's clock is behind.
 pub(super) fn drop_finished(input: &mut Document) {
     let known = cluster_node_states(input.root()).flat_map(resources_of);
     let finished = known.filter(|known| is_connection(*known)).flat_map(|connection| {
-        let is_stopped = last_action(connection).is_some_and(|last| is_success(last, "stop"));
+        let is_stopped = last_action(connection).is_some_and(|last| {
+            ["stop", "start", "migrate_from"].iter().any(|operation| is_success(last, operation))
+        });
         connection.elements().filter(move |entry| is_stopped && is_success(*entry, "migrate_to"))
     });
     for entry in finished.map(NodeRef::id).collect::<Vec<_>>() {
@@ -91,13 +93,16 @@ mod tests {
 
     #[test]
     fn only_a_connections_finished_migration_is_dropped() {
-        for (agent, stop_call, stays) in
-            [("remote", 6, false), ("remote", 4, true), ("Dummy", 6, true)]
-        {
-            let mut cib = cib("in_ccm='5'", agent, &[("migrate_to", 5, 0), ("stop", stop_call, 0)]);
+        for (agent, other, stays) in [
+            ("remote", ("stop", 6, 0), false),
+            ("remote", ("migrate_from", 7, 0), false),
+            ("remote", ("stop", 4, 0), true),
+            ("Dummy", ("stop", 6, 0), true),
+        ] {
+            let mut cib = cib("in_ccm='5'", agent, &[("migrate_to", 5, 0), other]);
             drop_finished(&mut cib);
             let is_there = cib.root().descendants().any(|entry| is_success(entry, "migrate_to"));
-            assert_eq!(is_there, stays, "{agent} {stop_call}");
+            assert_eq!(is_there, stays, "{agent} {other:?}");
         }
     }
 
