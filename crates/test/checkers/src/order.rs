@@ -6,10 +6,13 @@
 //! may come late (see [`crate::Settings::late_observers`]) can start anywhere in
 //! it; otherwise a node starts at the beginning and delivers only in the ring
 //! that it installed last.
+//!
+//! Such an observer is a CPG client, which is not told of the transitional configuration. In that,
+//! a node may skip the messages of the nodes that it is parting from [TOTEM-6].
 
 mod watched;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use observe::{Event, Node, Observation, RingId};
 
@@ -51,6 +54,22 @@ struct Life {
     ring: Option<(RingId, usize)>,
     /// Last number of each sender's stream: number, ring, observation.
     streams: BTreeMap<(String, Node, u64), (u64, RingId, usize)>,
+    skip: Option<Skip>,
+}
+
+/// A late observer has skipped a message. Its next view decides whether that was allowed.
+struct Skip {
+    finding: Finding,
+    /// The sender of the skipped message.
+    skipped: Node,
+    /// The senders of what it has delivered since.
+    senders: Vec<Node>,
+}
+
+impl Skip {
+    fn is_transitional(&self, members: &BTreeSet<Node>) -> bool {
+        !members.contains(&self.skipped) && self.senders.iter().all(|node| members.contains(node))
+    }
 }
 
 impl Order {
@@ -69,10 +88,13 @@ impl Checker for Order {
         let node = seen.node;
         match &seen.event {
             Event::RingUp => {
-                self.nodes.remove(&node);
+                let skip = self.nodes.remove(&node).and_then(|life| life.skip);
+                skip.into_iter().for_each(|skip| report.add(skip.finding));
             }
-            Event::View { ring, .. } => {
+            Event::View { ring, members } => {
                 let life = self.nodes.entry(node).or_default();
+                let skip = life.skip.take().filter(|skip| !skip.is_transitional(members));
+                skip.into_iter().for_each(|skip| report.add(skip.finding));
                 if let Some((before, _)) = life.ring.filter(|(before, _)| before != ring) {
                     self.moves.entry((before, *ring)).or_default().push((node, index));
                 }
@@ -80,10 +102,11 @@ impl Checker for Order {
             }
             Event::Deliver { ring, group, sender, number, epoch } => {
                 let key = (group.clone(), *sender, *epoch, *number);
+                let has_skipped = self.late && self.note_skip(index, seen, *ring, &key);
                 let problems = [
                     self.wrong_ring(node, *ring),
                     self.wrong_number(node, *ring, &key, index),
-                    self.wrong_place(node, *ring, key, index),
+                    if has_skipped { None } else { self.wrong_place(node, *ring, key, index) },
                 ];
                 for (what, earlier) in problems.into_iter().flatten() {
                     let evidence = [earlier, Some(index)].into_iter().flatten().collect();
@@ -96,6 +119,8 @@ impl Checker for Order {
     }
 
     fn finish(&mut self, at: u64, report: &mut Report<'_>) {
+        let skips = self.nodes.values_mut().filter_map(|life| life.skip.take());
+        skips.for_each(|skip| report.add(skip.finding));
         for ((from, to), movers) in &self.moves {
             let Some(ring) = self.rings.get(from) else { continue };
             if let Some(finding) = ring.parted(movers, self.late) {
@@ -131,6 +156,29 @@ impl Order {
         };
         let what = format!("{node} delivers message {number} of {sender} {problem}, after {last}");
         Some((what, Some(last_index)))
+    }
+
+    /// Returns whether the node has skipped a message, with this delivery or since its last view.
+    fn note_skip(&mut self, index: usize, seen: &Observation, ring: RingId, key: &Key) -> bool {
+        let (node, (_, sender, _, number)) = (seen.node, key);
+        let life = self.nodes.entry(node).or_default();
+        if let Some(skip) = &mut life.skip {
+            skip.senders.push(*sender);
+            return true;
+        }
+        life.skip = self.rings.get(&ring).and_then(|ring| {
+            let next = ring.followers.get(&node)?.next;
+            let ((_, skipped, _, wanted), first) = ring.order.get(next)?;
+            let what = format!(
+                "{node} delivers message {number} of {sender} where others delivered message \
+                 {wanted} of {skipped}"
+            );
+            let (nodes, evidence) = (vec![node], vec![*first, index]);
+            let finding = Finding { at: seen.at, what, nodes, rsc: None, evidence };
+            let is_later = ring.place.get(key).is_none_or(|place| *place > next);
+            is_later.then(|| Skip { finding, skipped: *skipped, senders: vec![*sender] })
+        });
+        life.skip.is_some()
     }
 
     fn wrong_place(&mut self, node: Node, ring: RingId, key: Key, index: usize) -> Problem {
@@ -236,6 +284,22 @@ mod tests {
         assert_eq!(caught(&late, &format!("{RING}{missed}")), [""; 0]);
         let moved = "5 n1 view 1.2 1,2\n5 n2 view 1.2 1,2\n";
         assert_eq!(caught(&late, &format!("{RING}{missed}{moved}")), [""; 0]);
+    }
+
+    #[test]
+    fn a_late_observer_may_skip_only_the_messages_of_nodes_that_it_parts_from() {
+        let skipped = "2 n1 deliver 1.1 n1 7 1 g\n2 n2 deliver 1.1 n1 7 1 g\n\
+                       3 n1 deliver 1.1 n1 7 2 g\n3 n1 deliver 1.1 n2 9 1 g\n\
+                       4 n2 deliver 1.1 n2 9 1 g\n";
+        let mut late = settings(3);
+        late.late_observers = true;
+        let late_verdict = |end: &str| caught(&late, &format!("{RING}{skipped}{end}"));
+        assert_eq!(late_verdict("5 n2 view 2.2 2\n"), [""; 0]);
+        assert_eq!(verdict(&format!("{skipped}5 n2 view 2.2 2\n")), ["order"]);
+        let from_the_lost = "4 n2 deliver 1.1 n1 8 1 g\n5 n2 view 2.2 2\n";
+        for end in ["", "5 n2 view 1.2 1,2\n", "5 n2 ring-up\n", from_the_lost] {
+            assert_eq!(late_verdict(end), ["order"], "{end}");
+        }
     }
 
     #[test]
