@@ -10,6 +10,7 @@ use crate::host::{Host, IpVersion, ServiceManager};
 use crate::legacy::Legacy;
 use crate::link::{self, Link, Reading};
 use crate::logging::Logging;
+use crate::nozzle::Nozzle;
 use crate::quorum::{self, Quorum};
 use crate::schema::Document;
 use crate::system::System;
@@ -63,6 +64,8 @@ pub struct Config {
     pub logging: Logging,
     /// The system section.
     pub system: System,
+    /// The nozzle device, which only knet has.
+    pub nozzle: Option<Nozzle>,
     /// What a file of 1.x means.
     pub legacy: Legacy,
     /// How many nodes the token's time is computed for.
@@ -116,7 +119,10 @@ pub fn configure(document: Document, host: &Host) -> Result<Config, Refused> {
     };
     let system = System::of(&document)?;
     let (nodes, keys) = (maker.entries(), maker.keys);
-    let warnings = warnings(&document, &legacy, &totem, &links, &local);
+    let mut warnings = warnings(&document, &legacy, &totem, &links, &local);
+    let nozzle =
+        if transport == Transport::Knet { Nozzle::of(&document, local.node) } else { Ok(None) };
+    let nozzle = nozzle.map_err(|warning| warnings.push(warning)).ok().flatten();
     let notices = notices(&document, &legacy, quorum.as_ref(), &totem);
     Ok(Config {
         document,
@@ -128,6 +134,7 @@ pub fn configure(document: Document, host: &Host) -> Result<Config, Refused> {
         quorum,
         logging,
         system,
+        nozzle,
         legacy,
         token_members,
         service_manager: host.service_manager.clone(),

@@ -25,6 +25,7 @@ mod known;
 pub mod legacy;
 pub mod link;
 pub mod logging;
+pub mod nozzle;
 mod number;
 pub mod quorum;
 mod refused;

@@ -65,6 +65,11 @@ pub struct Link {
 }
 
 impl Link {
+    /// A node's address on this link.
+    pub fn address_of(&self, node: Node) -> Option<IpAddr> {
+        self.members.iter().find(|member| member.node == node).map(|member| member.address)
+    }
+
     /// Zeros that make no sense become the defaults, where there is a nodelist.
     fn fill_zeros(&mut self) {
         if self.port == 0 {

@@ -1,9 +1,6 @@
 //! A new configuration for a daemon that runs.
 
-use std::net::IpAddr;
-
 use cmap::Value;
-use ha_types::Node;
 
 use crate::link::{Link, Member};
 use crate::secrets::KeySource;
@@ -30,6 +27,8 @@ pub struct Plan {
     pub joined: Vec<(u8, Member)>,
     /// Members that are gone, by link.
     pub left: Vec<(u8, Member)>,
+    /// Whether the key, the cipher or the hash is another.
+    pub changes_protection: bool,
 }
 
 /// Why a reload changes nothing.
@@ -79,7 +78,8 @@ const SOCKET_OPTIONS: [&str; 4] = [
 ];
 
 /// Sections whose keys go when the file no longer has them.
-const REPLACED: [&str; 5] = ["logging.", "totem.", "nodelist.", "quorum.", "uidgid.config."];
+const REPLACED: [&str; 6] =
+    ["logging.", "totem.", "nodelist.", "nozzle.", "quorum.", "uidgid.config."];
 
 /// Keys of these sections that the daemon keeps whatever the file says.
 const KEPT: [&str; 2] = ["nodelist.local_node_pos", "quorum.cancel_wait_for_all"];
@@ -94,10 +94,10 @@ pub fn plan(
     new: &Config,
     keys_differ: bool,
 ) -> Result<Plan, RefusedReload> {
-    check_protection(old, new, keys_differ)?;
+    let changes_protection = check_protection(old, new, keys_differ)?;
     check_local(old, new)?;
     check_links(old, new)?;
-    let (wanted, ignored) = without_fixed(running, new, &fixed_keys(old));
+    let (wanted, ignored) = without_fixed(running, new, &fixed_keys(old, new));
     let mut changes: Vec<Change> = deleted(running, &wanted).map(Change::Delete).collect();
     let set = wanted.iter().filter(|(key, value)| running.value(key) != Some(value));
     changes.extend(set.map(|(key, value)| Change::Set(key.to_owned(), value.clone())));
@@ -106,17 +106,23 @@ pub fn plan(
         ignored,
         joined: only_in(&new.links, &old.links),
         left: only_in(&old.links, &new.links),
+        changes_protection,
     })
 }
 
 /// Gives `new` the addresses and the port that the daemon is bound to. The sockets of udp and udpu
-/// are made once, so a node that sent to a new port or multicast group would lose its peers.
+/// are made once, so a node that sent to a new port or multicast group would lose its peers. A knet
+/// link keeps its port as long as it exists.
 pub fn keep_sockets(old: &Config, new: &mut Config) {
+    new.totem.net_mtu = old.totem.net_mtu;
     if old.totem.transport == Transport::Knet {
+        for link in &mut new.links {
+            let bound = old.links.iter().find(|bound| bound.number == link.number);
+            link.port = bound.map_or(link.port, |bound| bound.port);
+        }
         return;
     }
     new.local.address = old.local.address;
-    new.totem.net_mtu = old.totem.net_mtu;
     if let (Some(bound), Some(link)) = (old.links.first(), new.links.first_mut()) {
         let members = std::mem::take(&mut link.members);
         *link = Link { members, ..bound.clone() };
@@ -125,7 +131,7 @@ pub fn keep_sockets(old: &Config, new: &mut Config) {
 
 /// Knet changes its keys in two phases; udp and udpu cannot: each node would
 /// drop the others' datagrams until it has read its own file.
-fn check_protection(old: &Config, new: &Config, keys_differ: bool) -> Result<(), RefusedReload> {
+fn check_protection(old: &Config, new: &Config, keys_differ: bool) -> Result<bool, RefusedReload> {
     let (before, after) = (&old.totem.protection, &new.totem.protection);
     let is_inline_change = match (&before.key, &after.key) {
         (Some(KeySource::Inline(a)), Some(KeySource::Inline(b))) => a != b,
@@ -139,7 +145,7 @@ fn check_protection(old: &Config, new: &Config, keys_differ: bool) -> Result<(),
         let reason = "crypto keys cannot be changed while running on udp and udpu: restart needed";
         return Err(RefusedReload::RestartNeeded { reason: reason.to_owned() });
     }
-    Ok(())
+    Ok(differs)
 }
 
 fn check_local(old: &Config, new: &Config) -> Result<(), RefusedReload> {
@@ -165,7 +171,7 @@ fn check_links(old: &Config, new: &Config) -> Result<(), RefusedReload> {
             ));
         }
         for member in &link.members {
-            let before = address_of(was, member.node);
+            let before = was.address_of(member.node);
             if let Some(before) = before.filter(|before| *before != member.address) {
                 details.push(format!(
                     "new config has different address for link {number} (addr changed from {before} \
@@ -183,27 +189,28 @@ fn check_links(old: &Config, new: &Config) -> Result<(), RefusedReload> {
     Err(RefusedReload::LinkChanged { details, reason: reason.to_owned() })
 }
 
-fn address_of(link: &Link, node: Node) -> Option<IpAddr> {
-    link.members.iter().find(|m| m.node == node).map(|m| m.address)
-}
-
 /// The keys that a reload cannot change in a daemon that runs on `old`.
-fn fixed_keys(old: &Config) -> Vec<&'static str> {
-    let mut keys: Vec<&str> = FIXED.into_iter().chain(ALSO_FIXED).collect();
-    if old.totem.transport != Transport::Knet {
-        keys.extend(SOCKET_OPTIONS);
+fn fixed_keys(old: &Config, new: &Config) -> Vec<String> {
+    let mut keys: Vec<String> = FIXED.into_iter().chain(ALSO_FIXED).map(str::to_owned).collect();
+    if old.totem.transport == Transport::Knet {
+        let kept = old.links.iter().filter(|link| {
+            new.links.iter().any(|new| new.number == link.number && new.port != link.port)
+        });
+        keys.extend(kept.map(|link| format!("totem.interface.{}.mcastport", link.number)));
+    } else {
+        keys.extend(SOCKET_OPTIONS.map(str::to_owned));
         // With a nodelist this key is derived from ring0_addr.
-        keys.extend((!old.document.has_nodelist).then_some("totem.interface.0.bindnetaddr"));
+        keys.extend((!old.document.has_nodelist).then(|| "totem.interface.0.bindnetaddr".into()));
     }
     keys
 }
 
 /// The new keys with the fixed ones at their running values, and a log line for each fixed key
 /// that the file tries to change.
-fn without_fixed(running: &Keys, new: &Config, fixed: &[&str]) -> (Keys, Vec<String>) {
+fn without_fixed(running: &Keys, new: &Config, fixed: &[String]) -> (Keys, Vec<String>) {
     let mut wanted = new.keys.clone();
     let mut ignored = Vec::new();
-    for &key in fixed {
+    for key in fixed.iter().map(String::as_str) {
         let before = running.value(key);
         if before == new.keys.value(key) {
             continue;

@@ -4,23 +4,37 @@ use crate::totem::Transport;
 use crate::{Config, Kind, Refused, quorum};
 
 /// Refuses what passes as a configuration but would not start: a quorum section
-/// that contradicts itself, and what is not built yet [CONF-11].
+/// that contradicts itself, and knet over SCTP or without a nodelist [CONF-11].
 pub fn startable(config: &Config) -> Result<(), Refused> {
     let document = &config.document;
     if config.totem.transport == Transport::Knet {
-        let said = if config.totem.transport_is_implied {
-            "transport knet (the default if no transport is set)"
-        } else {
-            "transport knet"
-        };
-        let key = ["totem.transport", "totem.version"].into_iter();
-        let mut blamed = key.filter(|key| document.keys.line(key).is_some());
-        let reason = format!(
-            "{said} is not supported; set 'transport: udpu' or 'transport: udp' on all nodes"
-        );
-        return Err(document.refuse(Kind::NotBuilt, blamed.next().unwrap_or_default(), reason));
+        check_knet(config)?;
     }
     quorum::check_provider(document)?;
     let is_legacy = config.legacy.votequorum_by_itself;
     config.quorum.as_ref().map_or(Ok(()), |quorum| quorum.check(document, is_legacy))
+}
+
+fn check_knet(config: &Config) -> Result<(), Refused> {
+    let document = &config.document;
+    if let Some(link) = config.links.iter().find(|link| link.knet.over_sctp) {
+        let key = format!("totem.interface.{}.knet_transport", link.number);
+        let reason = "knet_transport sctp is not supported, and Corosync has deprecated it; add a \
+                      udp link on all nodes, then remove this link";
+        return Err(document.refuse(Kind::NotBuilt, &key, reason));
+    }
+    if config.local.position.is_none() {
+        let reason = "transport knet needs a nodelist; add one, or set 'transport: udp'";
+        return Err(document.refuse(Kind::Totem, "totem.transport", reason));
+    }
+    let has_address = |link: &&crate::link::Link| link.address_of(config.local.node).is_some();
+    match config.links.iter().find(|link| !has_address(link)) {
+        None => Ok(()),
+        Some(link) => {
+            let number = link.number;
+            let reason =
+                format!("link {number} has no address for this node; set ring{number}_addr");
+            Err(document.refuse(Kind::Totem, "", reason))
+        }
+    }
 }

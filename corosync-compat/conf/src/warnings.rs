@@ -51,11 +51,34 @@ pub(crate) fn warnings(
     }
     warnings.extend(redundancy_warning(document, local));
     warnings.extend(secauth_warning(document, totem));
+    warnings.extend(knet_warnings(totem));
     warnings.extend(document.warnings.iter().cloned());
     warnings.extend(ineffective_options(document, totem));
     warnings.extend(renamed_options(document));
     warnings.extend(document.unknown_warning());
     warnings
+}
+
+/// Watchdogs commonly wait 60 s, and the cluster manager needs a part of that time too.
+const RECOVERY_MAX_MS: u32 = 45_000;
+
+fn knet_warnings(totem: &Totem) -> impl Iterator<Item = String> {
+    let timing = &totem.timing;
+    let recovery_ms = timing.token_ms.saturating_add(timing.consensus_ms);
+    let slow = (recovery_ms > RECOVERY_MAX_MS).then(|| {
+        format!(
+            "token and consensus add up to {} s, so a new membership can take longer than a \
+             watchdog waits. Lower totem.token_coefficient, for example to 125",
+            recovery_ms / 1000
+        )
+    });
+    let zstd = (timing.knet_compression_model == "zstd").then(|| {
+        "knet_compression_model zstd: this node decompresses zstd but sends uncompressed, because \
+         zstd packets can crash upstream's nodes. Use lz4 or zlib for compression"
+            .to_owned()
+    });
+    let is_knet = totem.transport == Transport::Knet;
+    slow.into_iter().chain(zstd).filter(move |_| is_knet)
 }
 
 /// Redundant rings went with 2.x; one line says what is used instead.

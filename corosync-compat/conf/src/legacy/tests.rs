@@ -124,21 +124,14 @@ fn a_network_that_is_not_here_and_an_id_that_cannot_be_made_are_refused() {
 }
 
 #[test]
-fn knet_is_read_and_refused_at_the_start() {
+fn knet_is_the_default_and_starts_unless_it_uses_sctp() {
     let nodes =
         "nodelist {\n node {\n  nodeid: 1\n  name: old\n  ring0_addr: 192.168.5.11\n }\n}\n";
-    let implied = config(&format!("totem {{\n version: 2\n}}\n{nodes}")).unwrap();
-    let refused = startable(&implied).unwrap_err();
-    let problem = "is not supported; set 'transport: udpu' or 'transport: udp' on all nodes";
-    assert_eq!(
-        refused.to_string(),
-        format!("transport knet (the default if no transport is set) {problem} (c:2)")
-    );
-    let said = config(&format!("totem {{\n version: 2\n transport: knet\n}}\n{nodes}")).unwrap();
-    assert_eq!(
-        startable(&said).unwrap_err().to_string(),
-        format!("transport knet {problem} (c:3)")
-    );
+    let with = |lines: &str| config(&format!("totem {{\n version: 2\n{lines}}}\n{nodes}")).unwrap();
+    assert_eq!(with("").totem.transport, Transport::Knet);
+    assert_eq!(startable(&with("")), Ok(()));
+    let refused = startable(&with(" interface {\n  knet_transport: sctp\n }\n")).unwrap_err();
+    assert!(refused.to_string().ends_with("then remove this link (c:4)"), "{refused}");
 }
 
 #[test]

@@ -101,8 +101,8 @@ fn a_corosync_2_file_with_two_rings_runs_on_ring_0() {
 #[test]
 fn two_rings_with_names_and_no_transport_still_mean_knet() {
     let text = TWO_RINGS.replace(" transport: udpu\n", "").replace("unknown-", "198.51.100.");
-    let refused = load(text.replace("nodeid:", "name: n\n  nodeid:")).unwrap_err();
-    assert!(refused.reason.contains("knet"), "{refused}");
+    let config = load(text.replace("nodeid:", "name: n\n  nodeid:")).unwrap();
+    assert_eq!(config.totem.transport, crate::totem::Transport::Knet);
 }
 
 /// Corosync 3 starts with this file, so its meaning must stay the same.

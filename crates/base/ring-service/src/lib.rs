@@ -210,8 +210,13 @@ pub enum Output {
         /// The client.
         asker: Conn,
     },
-    /// A phase of a change of keys, for the transport.
-    CryptoPhase(u32),
+    /// A node has reached a phase in a change of the key.
+    CryptoPhase {
+        /// The node, which may be the local one.
+        node: Node,
+        /// 1: it has loaded the new key. 2: it sends with that key.
+        phase: u32,
+    },
     /// The daemon is asked to end in good order.
     Shutdown,
     /// The daemon must end at once.

@@ -5,6 +5,7 @@
 //! and administrators depend on them.
 
 mod arguments;
+mod knet_keys;
 mod logs;
 mod machine;
 mod protection;
@@ -21,14 +22,14 @@ use std::time::Duration;
 use arguments::Command;
 use corosync_conf::Config;
 use corosync_conf::system::{IpcType, Nice, RootCgroup, System};
-use corosync_conf::totem::Totem;
+use corosync_conf::totem::{Totem, Transport};
 use crypto::Authkey;
 use crypto::authkey::Loaded;
 use host::privileges::{Capabilities, Privileges, Role};
 use host::{Made, Service};
+use knet_keys::{KeyStore, KnetProtection};
 use membership::{Membership, Reading, Setup};
 use nix::sys::resource::{RLIM_INFINITY, Resource, setrlimit};
-use protection::Protected;
 use sansio::edge::Level;
 
 /// `COROSYNC_DONE_*` of the reference, as far as something can end like that.
@@ -146,27 +147,24 @@ fn run(
         let why = format!("Cannot chdir to state directory {}. {why}", state.display());
         return fail(&process, exit::NO_STATE_FOLDER, &why);
     }
-    let protected = key.as_ref().map(|key| protection::begin(config, key, &state)).transpose();
-    let protected = match protected {
-        Ok(protected) => protected,
-        Err(why) => return fail(&process, exit::NOT_STORED, &why),
+    if key.is_some() {
+        // A core dump would hold the key.
+        process.privileges = Some(undumpable());
+    }
+    let keys = KeyStore::new(config, key.clone());
+    let datagram_overhead = match set_up_network(&mut process, config, key, (&keys, &state)) {
+        Ok(overhead) => overhead,
+        Err((code, why)) => return fail(&process, code, &why),
     };
-    let datagram_overhead = protected.as_ref().map_or(0, Protected::overhead);
     // Keeps the working folder, gives standard input and output away.
     if !foreground && let Err(why) = nix::unistd::daemon(true, false) {
         return fail(&process, exit::FORK, &format!("cannot fork into the background: {why}"));
     }
     process.pid_file = Some(pid_file);
-    process.network = Some(sockets::network(config));
     process.recorder = recording();
     process.request_filter = Some(Box::new(zero_copy::ZeroCopy::new()));
     process.state_folder = Some(state.clone());
-    if protected.is_some() {
-        // A core dump would hold the key.
-        process.privileges = Some(undumpable());
-    }
-    process.protection = protected.map(|protected| Box::new(protected) as Box<_>);
-    process.read_config = Some(reload(file, key, config.totem.clone()));
+    process.read_config = Some(reload(file, keys, config.totem.clone()));
     process.set_logs = Some(Arc::new(move |running, bytes| logs::set(running, bytes, foreground)));
     let (mut warnings, notices) = (config.warnings.clone(), config.notices.clone());
     warnings.extend((!process.realtime.lock_memory).then(|| MEMORY_NOT_LOCKED.to_owned()));
@@ -184,6 +182,28 @@ fn run(
         let core = Membership::new(now, setup)?;
         Ok(Made { core, setup: recorded })
     })
+}
+
+/// Gives the process its sockets and their protection. Returns what totem must leave free in each
+/// datagram, or the exit status and the reason.
+fn set_up_network(
+    process: &mut host::Config,
+    config: &Config,
+    key: Option<Authkey>,
+    (keys, state): (&KeyStore, &Path),
+) -> Result<u32, (u8, String)> {
+    process.network = Some(sockets::network(config));
+    if config.totem.transport == Transport::Knet {
+        process.bind_link = Some(sockets::bind_knet_link);
+        process.protection = Some(Box::new(KnetProtection::new(keys.clone())));
+        return Ok(0);
+    }
+    let Some(key) = key else { return Ok(0) };
+    let protected =
+        protection::begin(config, &key, state).map_err(|why| (exit::NOT_STORED, why))?;
+    let overhead = protected.overhead();
+    process.protection = Some(Box::new(protected));
+    Ok(overhead)
 }
 
 /// Where to keep a flight recording, which `systole-replay` and
@@ -282,16 +302,15 @@ fn service(name: &str, ipc_type: IpcType, allowed: &qb_ipc::UidGidTable) -> Serv
 }
 
 /// Reads the files again.
-fn reload(file: &Path, key: Option<Authkey>, totem: Totem) -> host::ReadConfig {
+fn reload(file: &Path, keys: KeyStore, totem: Totem) -> host::ReadConfig {
     let file = file.to_path_buf();
     Arc::new(move |logs| {
         let (mut reading, skipped_files) = reading::read(&file)?;
         skipped_files.iter().for_each(|text| logs.say("CFG", Level::Warning, text));
         // Why it is refused the core says, which judges it again.
         let Ok((config, _)) = reading.config_beside(&totem) else { return Ok(reading.encode()) };
-        let new = protection::key(&config)?;
-        let (old, new) = (key.as_ref(), new.as_ref().map(|loaded| &loaded.key));
-        reading.keys_differ = old.zip(new).is_some_and(|(old, new)| !old.is_same(new));
+        let key = protection::key(&config)?.map(|loaded| loaded.key);
+        reading.keys_differ = keys.offer(&config, key);
         Ok(reading.encode())
     })
 }

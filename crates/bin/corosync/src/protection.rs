@@ -77,6 +77,11 @@ pub(crate) fn begin(config: &Config, key: &Authkey, state: &Path) -> Result<Prot
 }
 
 fn envelope(config: &Config, key: &Authkey) -> Option<Envelope> {
+    algorithms(config).map(|(hash, cipher)| Envelope::new(key, hash, cipher))
+}
+
+/// `None` for clear text.
+pub(crate) fn algorithms(config: &Config) -> Option<(suite::Hash, suite::Cipher)> {
     let hash = match config.totem.protection.hash {
         Hash::None => return None,
         Hash::Md5 => suite::Hash::Md5,
@@ -91,7 +96,7 @@ fn envelope(config: &Config, key: &Authkey) -> Option<Envelope> {
         Cipher::Aes192 => suite::Cipher::Aes192,
         Cipher::Aes256 => suite::Cipher::Aes256,
     };
-    Some(Envelope::new(key, hash, cipher))
+    Some((hash, cipher))
 }
 
 impl Protected {

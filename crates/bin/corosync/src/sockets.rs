@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, SocketAddrV6, UdpSocket};
+use std::os::fd::AsFd;
 use std::sync::Arc;
 
 use corosync_conf::Config;
@@ -14,15 +15,20 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 /// What the kernel keeps for a daemon that is not looking.
 const BUFFER_BYTES: usize = 8 * 65_536;
+/// Room for a whole window of the largest messages, as with libknet.
+const KNET_BUFFER_BYTES: usize = 8 << 20;
+/// `IPTOS_LOWDELAY`, which libknet sets too.
+const LOW_DELAY: u32 = 0x10;
 /// `TC_PRIO_INTERACTIVE`: the token passes bulk traffic in the interface's queue, as upstream's does.
 const TRAFFIC_PRIORITY: i32 = 6;
 
 /// The network of this configuration: there when its address is that of an
-/// interface which is up.
+/// interface which is up. Knet's links do not depend on that.
 pub(crate) fn network(config: &Config) -> host::Network {
     let (address, config) = (config.local.address, config.clone());
+    let is_knet = config.totem.transport == Transport::Knet;
     host::Network {
-        is_there: Arc::new(move || is_there(address)),
+        is_there: Arc::new(move || if is_knet { Ok(()) } else { is_there(address) }),
         bind: Arc::new(move || bind(&config)),
     }
 }
@@ -69,13 +75,13 @@ fn address_of(found: &InterfaceAddress) -> Option<IpAddr> {
 }
 
 /// Binds what the transport needs: for udpu one socket; for udp those for the
-/// token, for sending to all, and for receiving that.
+/// token, for sending to all, and for receiving that. The core binds knet's links itself.
 fn bind(config: &Config) -> Result<Vec<UdpSocket>, String> {
     let link = config.links.first().ok_or("No interfaces defined")?;
     let address = config.local.address;
     let token = scoped(address, link.port, address);
     match config.totem.transport {
-        Transport::Knet => Err("transport knet is not supported: use udpu or udp".into()),
+        Transport::Knet => check_knet_links(config).map(|()| Vec::new()),
         Transport::Udpu => Ok(vec![bound(token, |_| Ok(()))?]),
         Transport::Udp => {
             let all = link.multicast.ok_or("transport udp needs a multicast address")?;
@@ -87,6 +93,38 @@ fn bind(config: &Config) -> Result<Vec<UdpSocket>, String> {
             ])
         }
     }
+}
+
+/// Fails if another program has the port of a knet link, so that the daemon does not start.
+fn check_knet_links(config: &Config) -> Result<(), String> {
+    let own = |link: &Link| Some(SocketAddr::new(link.address_of(config.local.node)?, link.port));
+    let taken = |address: &SocketAddr| {
+        UdpSocket::bind(address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
+    };
+    match config.links.iter().filter_map(own).find(taken) {
+        Some(address) => Err(format!("Cannot bind {address}: Address already in use")),
+        None => Ok(()),
+    }
+}
+
+/// The socket of a knet link. It can be bound while its interface is down, and it never fragments
+/// a packet, because knet finds the MTU itself.
+pub(crate) fn bind_knet_link(address: SocketAddr) -> Result<UdpSocket, String> {
+    bound(scoped(address.ip(), address.port(), address.ip()), |socket| {
+        // Without CAP_NET_ADMIN, the system's limits apply.
+        setsockopt(socket, sockopt::RcvBufForce, &KNET_BUFFER_BYTES)
+            .or_else(|_| setsockopt(socket, sockopt::RcvBuf, &KNET_BUFFER_BYTES))?;
+        setsockopt(socket, sockopt::SndBufForce, &KNET_BUFFER_BYTES)
+            .or_else(|_| setsockopt(socket, sockopt::SndBuf, &KNET_BUFFER_BYTES))?;
+        if address.is_ipv6() {
+            socket.set_freebind_v6(true)?;
+            socket.set_tclass_v6(LOW_DELAY)?;
+        } else {
+            socket.set_freebind_v4(true)?;
+            socket.set_tos_v4(LOW_DELAY)?;
+        }
+        host::forbid_fragmentation(socket.as_fd(), address.is_ipv6())
+    })
 }
 
 fn bound(

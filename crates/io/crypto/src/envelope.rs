@@ -35,7 +35,7 @@ pub struct Envelope {
 
 /// Unpredictable vectors of the operating system, asked for in bulk: one call for
 /// each datagram would cost more than its encryption.
-struct Vectors {
+pub(crate) struct Vectors {
     system: SystemRandom,
     ready: Vec<u8>,
 }
@@ -44,12 +44,12 @@ struct Vectors {
 const VECTORS: usize = 64;
 
 impl Vectors {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { system: SystemRandom::new(), ready: Vec::new() }
     }
 
     /// One that was never used; None when the system has none.
-    fn next(&mut self) -> Option<[u8; BLOCK]> {
+    pub(crate) fn next(&mut self) -> Option<[u8; BLOCK]> {
         if self.ready.is_empty() {
             let mut fresh = vec![0; VECTORS * BLOCK];
             self.system.fill(&mut fresh).ok()?;

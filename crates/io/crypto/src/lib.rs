@@ -1,7 +1,7 @@
 //! Keys, ciphers and MACs of datagrams.
 //!
 //! [`suite`] has the primitives under the names of corosync.conf (`crypto_hash`,
-//! `crypto_cipher`), in a form that knet's own datagrams can use as well;
+//! `crypto_cipher`), and [`knet_envelope`] is libknet's construction with them;
 //! [`envelope`] is the construction for udp and udpu, encrypt-then-MAC with the
 //! sender's stamp under the MAC; [`authkey`] loads and judges the key file.
 //! Construction, key derivation and limits: docs/spec/crypto.md.
@@ -11,11 +11,13 @@
 
 pub mod authkey;
 pub mod envelope;
+pub mod knet_envelope;
 pub mod shield;
 pub mod suite;
 
 pub use authkey::{Authkey, KeyError};
 pub use envelope::Envelope;
+pub use knet_envelope::KnetEnvelope;
 pub use suite::{Cipher, Hash};
 
 /// The mistakes that can be planted.

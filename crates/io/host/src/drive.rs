@@ -335,6 +335,7 @@ impl<D: Daemon> Drive<D> {
                     let _ = self.inbox.send(Input::Links { up, why });
                 }
             }
+            Output::Network(order) => self.sources.links.obey(order),
             Output::ReopenLogs => self.logs.reopen(),
             Output::SetLogs(settings) => self.set_logs(&settings),
             Output::DumpRecording => self.dump_recording(),

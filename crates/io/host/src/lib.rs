@@ -42,6 +42,7 @@ pub mod secret;
 mod starters;
 mod streams;
 mod sys;
+mod tap;
 pub mod tape;
 #[cfg(test)]
 mod testing;
@@ -76,6 +77,7 @@ pub use protection::Protection;
 use realtime::Realtime;
 use recorder::{Recorder, format::Header};
 pub use streams::StreamSettings;
+pub use sys::forbid_fragmentation;
 pub use units::Units;
 use wakeups::{Signals, Timer};
 
@@ -139,6 +141,8 @@ pub struct Config {
     pub protection: Option<Box<dyn Protection>>,
     /// How to bind them, for a daemon that outlives its network; in place of `links`.
     pub network: Option<Network>,
+    /// Makes the socket of a link that the core binds with [`sansio::edge::NetworkOrder::Bind`].
+    pub bind_link: Option<BindLink>,
     /// Local services to offer.
     pub services: Vec<Service>,
     /// Sees the requests to those services before the core does.
@@ -157,6 +161,9 @@ pub struct Network {
     /// Binds the sockets, link by link.
     pub bind: Arc<dyn Fn() -> Result<Vec<UdpSocket>, String> + Send + Sync>,
 }
+
+/// Makes a UDP socket with this address. It is called on the loop.
+pub type BindLink = fn(std::net::SocketAddr) -> Result<UdpSocket, String>;
 
 /// What SIGHUP does to the logs.
 pub type OnReload = Arc<dyn Fn(&Logs) + Send + Sync>;
@@ -222,6 +229,7 @@ impl Config {
             links: Vec::new(),
             protection: None,
             network: None,
+            bind_link: None,
             services: Vec::new(),
             request_filter: None,
             connect: qb_ipc::ConnectOptions::new(MESSAGE_MAX),
@@ -363,6 +371,7 @@ fn raise_descriptor_limit() {
 fn open_links(config: &mut Config) -> Result<net::Links, net::NotOpen> {
     let links = std::mem::take(&mut config.links);
     net::Links::open(links, config.network.take(), config.protection.take())
+        .map(|links| links.with_binder(config.bind_link))
 }
 
 impl Process {

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use sansio::Mono;
+use sansio::edge::KeyStep;
 
 /// Seals and opens the datagrams of all links of a daemon. What it refuses it
 /// counts, and reports by itself, rarely enough for a flood.
@@ -17,6 +18,9 @@ pub trait Protection {
 
     /// How many datagrams were refused, by the names that the core knows.
     fn counters(&self) -> Vec<(String, u64)>;
+
+    /// Takes a step in a change of the key. Only a core whose transport can do that asks for one.
+    fn change_key(&mut self, _: KeyStep) {}
 }
 
 /// How often the core is told of counters that have changed.
@@ -58,10 +62,17 @@ impl Seam {
     }
 
     /// What the core is handed for a datagram; None: nothing.
-    pub(crate) fn open(&mut self, from: SocketAddr, datagram: Vec<u8>) -> Option<Vec<u8>> {
+    pub(crate) fn open(&mut self, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
         match &mut self.protection {
-            None => Some(datagram),
-            Some(protection) => protection.open(crate::clock::mono(), from, &datagram),
+            None => Some(datagram.to_vec()),
+            Some(protection) => protection.open(crate::clock::mono(), from, datagram),
+        }
+    }
+
+    pub(crate) fn change_key(&mut self, step: KeyStep) {
+        self.last = None;
+        if let Some(protection) = &mut self.protection {
+            protection.change_key(step);
         }
     }
 
@@ -117,7 +128,7 @@ mod tests {
     fn without_protection_bytes_pass_as_they_are() {
         let mut seam = Seam::new(None);
         assert_eq!(seam.seal(to(1), vec![1, 2]), Some(vec![1, 2]));
-        assert_eq!(seam.open(to(1), vec![1, 2]), Some(vec![1, 2]));
+        assert_eq!(seam.open(to(1), &[1, 2]), Some(vec![1, 2]));
         assert_eq!(seam.news(Mono(1)), None);
     }
 
@@ -135,10 +146,10 @@ mod tests {
         let mut seam = Seam::new(Some(Box::<Numbers>::default()));
         let at = |ms: u64| Mono(ms * 1_000_000);
         assert_eq!(seam.news(at(1)), Some(vec![("refused".into(), 0)]));
-        assert_eq!(seam.open(to(1), b"Xab".to_vec()), None);
+        assert_eq!(seam.open(to(1), b"Xab"), None);
         assert_eq!(seam.news(at(900)), None);
         assert_eq!(seam.news(at(1001)), Some(vec![("refused".into(), 1)]));
-        assert_eq!(seam.open(to(1), b"ab".to_vec()), Some(b"b".to_vec()));
+        assert_eq!(seam.open(to(1), b"ab"), Some(b"b".to_vec()));
         assert_eq!(seam.news(at(3000)), None);
     }
 

@@ -306,14 +306,28 @@ fn row_length(header: &libc::msghdr) -> Option<usize> {
 
 /// Lets the kernel hand on what came in one row in one piece; false: it cannot.
 pub(crate) fn receive_in_rows(socket: BorrowedFd<'_>) -> bool {
-    let on: libc::c_int = 1;
-    let len = libc::socklen_t::try_from(size_of_val(&on)).unwrap_or(0);
-    // SAFETY: `on` is valid for the call and has the stated length.
+    set_option(socket, (libc::SOL_UDP, libc::UDP_GRO), 1).is_ok()
+}
+
+/// Sets "don't fragment" on all packets of a socket, and ignores the kernel's estimate of the path MTU.
+///
+/// # Errors
+/// The socket is of the other address family.
+pub fn forbid_fragmentation(socket: BorrowedFd<'_>, is_ipv6: bool) -> io::Result<()> {
+    if !is_ipv6 {
+        return set_option(socket, (libc::SOL_IP, libc::IP_MTU_DISCOVER), libc::IP_PMTUDISC_PROBE);
+    }
+    set_option(socket, (libc::SOL_IPV6, libc::IPV6_MTU_DISCOVER), libc::IPV6_PMTUDISC_PROBE)?;
+    set_option(socket, (libc::SOL_IPV6, libc::IPV6_DONTFRAG), 1)
+}
+
+fn set_option(socket: BorrowedFd<'_>, (level, name): (i32, i32), value: i32) -> io::Result<()> {
+    let len = libc::socklen_t::try_from(size_of_val(&value)).unwrap_or(0);
+    // SAFETY: `value` is valid for the call and has the stated length.
     let done = unsafe {
-        let (level, name) = (libc::SOL_UDP, libc::UDP_GRO);
-        libc::setsockopt(socket.as_raw_fd(), level, name, std::ptr::from_ref(&on).cast(), len)
+        libc::setsockopt(socket.as_raw_fd(), level, name, std::ptr::from_ref(&value).cast(), len)
     };
-    done == 0
+    check(done).map(drop)
 }
 
 /// Sends rows of datagrams in order by one system call; how many rows the kernel

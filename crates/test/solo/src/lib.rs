@@ -145,7 +145,7 @@ impl Daemon {
             | Output::Deliver { .. }
             | Output::Synchronized(_)
             | Output::Reload { asker: None, .. }
-            | Output::CryptoPhase(_) => {}
+            | Output::CryptoPhase { .. } => {}
         }
     }
 

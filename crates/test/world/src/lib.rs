@@ -28,6 +28,7 @@ pub mod corosync;
 mod disk;
 mod engine;
 pub mod fencer;
+mod limits;
 mod local;
 mod machine;
 pub mod miniature;
@@ -41,6 +42,7 @@ mod trace;
 
 pub use disk::{Disk, DiskWeather};
 pub use engine::{AgentWeather, Config, Counters, ProcessWeather, World};
+pub use limits::Limits;
 pub use machine::{Around, Driven, Machine};
 pub use network::{Network, Weather};
 pub use sim::{Outcome, Sim, run_scenario};

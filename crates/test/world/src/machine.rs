@@ -261,6 +261,7 @@ fn plain<J>(output: Output<J>) -> Output<&'static str> {
         Output::Reset(reset) => Output::Reset(reset),
         Output::Flush => Output::Flush,
         Output::LookAtLinks => Output::LookAtLinks,
+        Output::Network(order) => Output::Network(order),
         Output::Log { part, level, text } => Output::Log { part, level, text },
         Output::Observe(event) => Output::Observe(event),
         Output::Ready => Output::Ready,

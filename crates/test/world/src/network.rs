@@ -7,6 +7,8 @@ use observe::Node;
 use sansio::Rng;
 use sansio::edge::Link;
 
+use crate::Limits;
+
 /// Port of every simulated datagram socket.
 const PORT: u16 = 5405;
 
@@ -72,6 +74,8 @@ pub(crate) enum Fate {
 pub struct Network {
     /// How links without rules of their own behave.
     pub weather: Weather,
+    /// MTUs and slow ports.
+    pub limits: Limits,
     local: BTreeMap<(Node, Node, Link), Weather>,
     sides: Vec<BTreeSet<Node>>,
     cuts: BTreeSet<(Node, Node, Option<Link>)>,
@@ -97,6 +101,7 @@ impl Network {
     /// Ends all cuts and all weather but the quiet one.
     pub fn heal(&mut self) {
         self.weather = Weather::default();
+        self.limits.heal();
         self.local.clear();
         self.sides.clear();
         self.cuts.clear();
@@ -104,7 +109,8 @@ impl Network {
 
     /// Whether nothing is amiss but that sides are apart.
     pub fn is_calm(&self) -> bool {
-        self.weather == Weather::default() && self.local.is_empty() && self.cuts.is_empty()
+        let has_no_rules = self.local.is_empty() && self.cuts.is_empty() && self.limits.is_calm();
+        self.weather == Weather::default() && has_no_rules
     }
 
     /// Whether packets from one node reach another on the first link.

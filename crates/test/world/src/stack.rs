@@ -136,6 +136,16 @@ pub trait Stack {
         true
     }
 
+    /// The MTU of a healthy network, if the transport is knet. Otherwise IP fragments datagrams.
+    fn knet_mtu(&self) -> Option<usize> {
+        None
+    }
+
+    /// A number for the key in this configuration, or `None` for clear text.
+    fn key(&self, _configuration: u32) -> Option<u32> {
+        None
+    }
+
     /// Starts the daemon in `slot` of [`Stack::daemons`].
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine>;
 

@@ -9,6 +9,7 @@
 
 mod codec;
 mod files;
+mod network;
 mod processes;
 mod stream;
 mod units;
@@ -22,6 +23,7 @@ pub use codec::{record, restore, restore_whole};
 pub use files::{
     FileError, FileFound, FileStep, FilesFailed, FilesId, FilesOutcome, Lane, Listing, Print,
 };
+pub use network::{KeyStep, NetworkOrder, Tap};
 pub use processes::{Account, Launch, ProcessEvent, ProcessId, ProcessOrder};
 pub use stream::{DialError, ListenerId, Security};
 pub use units::{UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb};
@@ -554,6 +556,8 @@ pub enum Output<J> {
     /// See whether the network under the datagram sockets is still there, or
     /// there again; answered by `Links` when that has changed.
     LookAtLinks,
+    /// Change the datagram sockets or their keys.
+    Network(NetworkOrder),
     /// Open the log files anew before the next line.
     ReopenLogs,
     /// Log as these settings say, which are in the daemon's own form.

@@ -139,17 +139,12 @@ fn a_node_with_a_key_shows_what_it_refuses_and_keeps_its_lives_apart() {
 }
 
 #[test]
-fn knet_is_refused_with_the_line_that_says_so() {
+fn sctp_is_refused_with_the_line_that_says_so() {
     let text = said(
-        r#"try() { echo "== $1"; $DAEMON -t; echo "test $?"; $DAEMON -f; echo "start $?"; }
-        sed -i 's/transport: udpu/transport: knet/' $conf; try said
-        sed -i '/transport/d' $conf; try implied
+        r#"sed -i 's/transport: udpu/interface {\n knet_transport: sctp\n }/' $conf
+        $DAEMON -t; echo "test $?"; $DAEMON -f; echo "start $?"
         "#,
     );
-    for (heading, line) in [("said", 4), ("implied", 2)] {
-        let part = part(&text, heading);
-        let place = format!("'transport: udp' on all nodes (/etc/corosync/corosync.conf:{line})");
-        assert!(part.contains(&place), "{heading}: {part}");
-        assert!(part.contains("test 8\n") && part.contains("start 8\n"), "{heading}: {part}");
-    }
+    assert!(text.contains("then remove this link (/etc/corosync/corosync.conf:5)"), "{text}");
+    assert!(text.contains("test 8\n") && text.contains("start 8\n"), "{text}");
 }

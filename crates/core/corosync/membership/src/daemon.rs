@@ -15,6 +15,7 @@ use totem::Totem;
 use watchdog_service::Resources;
 
 use crate::config::Setup;
+use crate::kronosnet::Kronosnet;
 use crate::map::Map;
 use crate::stats::{Counts, Seen};
 use crate::translate::Routes;
@@ -54,7 +55,9 @@ pub(crate) enum Writer {
 pub struct Membership {
     pub(crate) me: Node,
     pub(crate) config: Config,
+    /// Where datagrams go with udp and udpu.
     pub(crate) routes: Routes,
+    pub(crate) knet: Option<Kronosnet>,
     pub(crate) totem: Totem,
     pub(crate) services: Services,
     pub(crate) map: Map,
@@ -102,6 +105,7 @@ impl Membership {
                 shown_addresses: translate::shown_addresses(&config),
             },
         )?;
+        let knet = Kronosnet::new(now, &config, setup.seed);
         let totem = Totem::new(
             now,
             totem::Config {
@@ -110,6 +114,7 @@ impl Membership {
                 netmtu: translate::netmtu(&config, setup.datagram_overhead),
                 ipv6: config.local.address.is_ipv6(),
                 stored_ring_id: setup.stored_ring_id,
+                is_over_knet: knet.is_some(),
                 seed: setup.seed,
                 ..totem::Config::new(me)
             },
@@ -119,6 +124,7 @@ impl Membership {
         let mut this = Self {
             me,
             routes: Routes::of(&config),
+            knet,
             map,
             totem,
             services,
@@ -142,7 +148,7 @@ impl Membership {
             last_timer: None,
             out: VecDeque::new(),
         };
-        if this.is_protected() {
+        if this.is_protected() && this.knet.is_none() {
             this.counts.protect();
         }
         this.begin(now);
@@ -166,6 +172,7 @@ impl Membership {
 
     fn begin(&mut self, now: Now) {
         self.out.push_back(Output::Observe(observe::Event::RingUp));
+        self.configure_knet(now);
         self.tell_addresses();
         self.say_start();
         self.watch_links(now);
@@ -200,10 +207,10 @@ impl Membership {
     }
 
     /// In company the token says whether the network is there; alone it has to
-    /// be looked at.
+    /// be looked at. Knet's sockets outlast their interfaces.
     pub(crate) fn watch_links(&mut self, now: Now) {
         let is_alone = self.totem.members().is_none_or(|members| members.len() < 2);
-        if is_alone {
+        if is_alone && self.knet.is_none() {
             let ms = self.config.totem.timing.downcheck_ms;
             self.timers.arm(Timer::Downcheck, now.mono + Duration::from_millis(ms.into()));
         } else {
@@ -217,9 +224,17 @@ impl Membership {
             return;
         }
         self.learn(from, &bytes);
+        if is_foreign {
+            self.totem.handle(now, totem::Input::Datagram(bytes.into()));
+        } else {
+            self.ring_datagram(now, from, bytes.into());
+        }
+    }
+
+    pub(crate) fn ring_datagram(&mut self, now: Now, from: IpAddr, bytes: Bytes) {
         let malformed = self.totem.malformed_datagrams();
-        self.totem.handle(now, totem::Input::Datagram(Bytes::from(bytes)));
-        if !is_foreign && self.totem.malformed_datagrams() != malformed {
+        self.totem.handle(now, totem::Input::Datagram(bytes));
+        if self.totem.malformed_datagrams() != malformed {
             self.warn_of_malformed(now, from);
         }
     }
@@ -249,10 +264,17 @@ impl Membership {
 
     /// Tells those who track the statistics that a connection's are new or gone.
     fn tell_of_connection(&mut self, event: cmap::Event, conn: Conn) {
-        if !self.map.service.tracks_stats() {
-            return;
+        if self.map.service.tracks_stats() {
+            self.announce_stats(event, self.counts.keys_of(conn));
         }
-        for (key, value) in self.counts.keys_of(conn) {
+    }
+
+    pub(crate) fn announce_stats(
+        &mut self,
+        event: cmap::Event,
+        keys: impl IntoIterator<Item = (String, cmap::Value)>,
+    ) {
+        for (key, value) in keys {
             for output in self.map.service.stats_key_changed(event, &key, &value) {
                 if let cmap::service::Output::Send { conn, frame } = output {
                     self.send(conn, frame);
@@ -277,7 +299,7 @@ impl Membership {
             }
             return self.services.handle(now, services::Input::Frame { conn, frame });
         }
-        let seen = Seen::of(&self.totem, &self.counts, now.mono);
+        let seen = Seen::of(&self.totem, &self.counts, self.knet.as_ref(), now.mono);
         let outputs = self.map.service.request(conn, &frame, &mut self.map.store, &seen);
         self.map_wants(now, outputs);
     }
@@ -341,7 +363,7 @@ impl Membership {
         self.last_timer = timer.map(TimerId::name);
         match timer {
             Some(Timer::Stats) => {
-                let seen = Seen::of(&self.totem, &self.counts, now.mono);
+                let seen = Seen::of(&self.totem, &self.counts, self.knet.as_ref(), now.mono);
                 let outputs = self.map.service.poll_stats(&seen);
                 self.map_wants(now, outputs);
                 if !self.map_clients.is_empty() {
@@ -364,6 +386,9 @@ impl Core for Membership {
 
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
         match input {
+            Input::Datagram { link, from, bytes } if self.knet.is_some() => {
+                self.knet_datagram(now, link, from.ip(), bytes);
+            }
             Input::Datagram { from, bytes, .. } => self.datagram(now, from.ip(), bytes),
             Input::Accepted { conn, service, peer } => {
                 self.accepted(now, conn, &service, peer.pid);
@@ -402,6 +427,7 @@ impl Core for Membership {
                 self.log("MAIN", Level::Notice, "Node was shut down by a signal");
                 self.leave(now);
             }
+            Input::Child { child, event } if self.nozzle_script_ended(child, &event) => {}
             Input::Child { child, event } => self.manager_ended(now, child, &event),
             // The driver bounds every queue; who does not read loses his connection.
             Input::Blocked(conn) => self.counts.blocked(conn, true),
@@ -426,6 +452,9 @@ impl Core for Membership {
         } else if is_due(self.resources.poll_timeout()) {
             self.resources.handle_timeout(now, &mut self.map.store);
             self.last_timer = None;
+        } else if is_due(self.knet.as_ref().and_then(Kronosnet::poll_timeout)) {
+            self.knet_timeout(now);
+            self.last_timer = None;
         } else {
             self.own_timeout(now);
         }
@@ -438,7 +467,8 @@ impl Core for Membership {
 
     fn poll_timeout(&self) -> Option<Mono> {
         let inner = [self.totem.poll_timeout(), self.services.poll_timeout()];
-        let own = [self.resources.poll_timeout(), self.timers.next()];
+        let links = self.knet.as_ref().and_then(Kronosnet::poll_timeout);
+        let own = [self.resources.poll_timeout(), self.timers.next(), links];
         inner.into_iter().chain(own).flatten().min()
     }
 

@@ -18,6 +18,7 @@ use sansio::{Core, Now};
 use totem::{Class, ExitReason, QueueLevel};
 
 use crate::daemon::{EXIT_KILLED, EXIT_NOT_STORED, Writer};
+use crate::kronosnet::Kronosnet;
 use crate::map::Reaction;
 use crate::{Membership, addressee, translate};
 
@@ -28,6 +29,9 @@ impl Membership {
     /// Carries everything that somebody has to say to whom it is for.
     pub(crate) fn pump(&mut self, now: Now) {
         loop {
+            while let Some(output) = self.knet.as_mut().and_then(Kronosnet::poll_output) {
+                self.knet_wants(now, output);
+            }
             if let Some(output) = self.services.poll_output() {
                 self.services_want(now, output);
                 continue;
@@ -51,6 +55,9 @@ impl Membership {
     fn totem_wants(&mut self, now: Now, output: totem::Output) {
         match output {
             totem::Output::Send { to, bytes } => {
+                if let Some(knet) = &mut self.knet {
+                    return knet.send(now, to, &bytes);
+                }
                 for (link, address) in self.routes.to(to) {
                     let mut bytes = bytes.to_vec();
                     if let (true, totem::To::Node(node)) = (self.is_protected(), to) {
@@ -118,7 +125,9 @@ impl Membership {
         }
         if configuration.kind == ConfigurationKind::Regular {
             let (ring, members) = (configuration.ring, configuration.members.clone());
-            self.tell_node_status(&members);
+            if self.knet.is_none() {
+                self.tell_node_status(&members);
+            }
             self.watch_links(now);
             self.installed = Some(ring);
             self.out.push_back(Output::Observe(Event::View { ring, members }));
@@ -160,14 +169,14 @@ impl Membership {
             ServiceOutput::Shutdown => self.leave(now),
             ServiceOutput::Killed { .. } => self.exit(EXIT_KILLED),
             ServiceOutput::Log { part, level, text } => self.log(part, level, text),
-            // Said by votequorum to quorum; nobody else acts on it. Keys change
-            // with knet only, which is not built.
-            ServiceOutput::Quorum(_) | ServiceOutput::CryptoPhase(_) => {}
+            ServiceOutput::CryptoPhase { node, phase } => self.on_crypto_phase(now, node, phase),
+            // Only the quorum service acts on this output of votequorum.
+            ServiceOutput::Quorum(_) => {}
         }
     }
 
     /// While the services synchronize, all that they send is part of it.
-    fn submit(&mut self, now: Now, group: Group, guarantee: Guarantee, bytes: Vec<u8>) {
+    pub(crate) fn submit(&mut self, now: Now, group: Group, guarantee: Guarantee, bytes: Vec<u8>) {
         let class = if self.services.is_synchronizing() { Class::Sync } else { Class::Ordinary };
         let to = match group {
             Group::Services => totem::Group::Services,
@@ -269,6 +278,9 @@ impl Membership {
         if all || what == Clear::Totem {
             self.totem.clear_stats();
         }
+        if let Some(knet) = self.knet.as_mut().filter(|_| all || what == Clear::Knet) {
+            knet.clear_stats();
+        }
         if all || what == Clear::Ipc {
             self.counts.clear_connections();
         }
@@ -326,6 +338,9 @@ impl Membership {
 
     /// Tells cfg what it shows of links and addresses.
     pub(crate) fn tell_addresses(&mut self) {
+        if self.knet.is_some() {
+            return self.tell_link_status();
+        }
         let address = self.config.local.address;
         let interface = Interface { link: 0, address, status: "OK".into() };
         let mut addresses = translate::addresses(&self.config);

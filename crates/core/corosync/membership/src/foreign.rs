@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use knet::Refusal;
 use sansio::edge::Level;
 use sansio::{Mono, Now};
 
@@ -32,6 +33,7 @@ enum Fault {
     UnsupportedVersion,
     WrongType,
     Malformed,
+    WrongLink,
 }
 
 /// The rate limit of the warnings.
@@ -54,6 +56,32 @@ impl Membership {
         self.warn_of_datagram(now, from, Fault::Malformed, &[]);
     }
 
+    /// Logs a warning about a packet that knet has dropped.
+    pub(crate) fn warn_of_refused_packet(
+        &mut self,
+        now: Now,
+        from: IpAddr,
+        refusal: Refusal,
+        packet: &[u8],
+    ) {
+        let fault = match (refusal, packet) {
+            (Refusal::Undecodable, [0x70, 0xc0, ..] | [b's', b'y', b's', b'D', ..]) => {
+                Fault::BadMagic("a node with transport udp or udpu")
+            }
+            // Encrypted packets look random, so some of them pass the first check.
+            _ if !knet::is_clear_packet(packet) => {
+                Fault::BadMagic("a node with crypto_cipher, which is off here")
+            }
+            (Refusal::UnknownNode, _) => Fault::UnlistedNode,
+            (Refusal::WrongAddress, _) => Fault::UnlistedAddress,
+            (Refusal::WrongLink, _) => Fault::WrongLink,
+            (Refusal::Undecodable | Refusal::BadFragment | Refusal::BadCompression, _) => {
+                Fault::Malformed
+            }
+        };
+        self.warn_of_datagram(now, from, fault, packet);
+    }
+
     fn warn_of_datagram(&mut self, now: Now, from: IpAddr, fault: Fault, datagram: &[u8]) {
         let is_listed = self.listed_members().any(|member| member.address == from);
         if !self.foreign_log.is_due(now.mono, from, fault, is_listed) {
@@ -67,6 +95,7 @@ impl Membership {
             Fault::UnsupportedVersion => format!("has unsupported version {}", datagram[2]),
             Fault::WrongType => format!("has wrong type {}", datagram[3]),
             Fault::Malformed => "is too short or malformed".to_owned(),
+            Fault::WrongLink => "belongs to another link".to_owned(),
         };
         let text = format!(
             "Message received from {from} {problem}. Ignoring such messages; check that all \

@@ -12,6 +12,8 @@
 //!                     └──────────── versions ──────────────────────────────┘
 //! ```
 //!
+//! With knet, datagrams pass through the crate `knet` on their way from and to totem.
+//!
 //! Order: after each input the services are drained first, then the map, then
 //! the ring, and so again until nobody has anything to say. So the message that
 //! completes a synchronization has had all its effects, the ring's own release
@@ -22,6 +24,7 @@ mod config;
 mod daemon;
 mod flow;
 mod foreign;
+mod kronosnet;
 mod map;
 mod plugin;
 mod reading;

@@ -26,7 +26,7 @@ const STOPPING: Child = Child(2);
 /// The groups of Pacemaker's daemons, whose names it gives with their NUL.
 const GROUPS: [&[u8]; 4] = [b"cib\0", b"crmd\0", b"attrd\0", b"stonith-ng\0"];
 
-const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+pub(crate) const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 impl Membership {
     /// The first ring has formed: clients are let in from now on.
@@ -103,7 +103,7 @@ impl Membership {
 }
 
 /// None: it went well.
-fn failure(event: &ChildEvent) -> Option<String> {
+pub(crate) fn failure(event: &ChildEvent) -> Option<String> {
     match event {
         ChildEvent::Exited { code: 0, .. } => None,
         ChildEvent::Exited { code, said } => {

@@ -23,6 +23,7 @@ impl Membership {
             self.reload_again.get_or_insert_default().extend(asker);
             return;
         }
+        self.expect_key_change();
         self.reloading = Some(asker.into_iter().collect());
         self.out.push_back(Output::ReadConfig);
     }
@@ -68,6 +69,9 @@ impl Membership {
         }
         let (joined, left) = (says::of_first_link(&config, &plan.joined), plan.left);
         let left = says::of_first_link(&self.config, &left);
+        if plan.changes_protection {
+            self.begin_key_change(now);
+        }
         self.change_map(now, plan.changes);
         self.adopt(now, config);
         self.say_members("removing", &left);

@@ -101,6 +101,7 @@ impl Membership {
         let nodes = translate::nodes(&config);
         self.config = config;
         self.totem.handle(now, totem::Input::Reconfigure { timing, nodes });
+        self.configure_knet(now);
         self.tell_addresses();
     }
 

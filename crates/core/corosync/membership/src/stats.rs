@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::Bound;
+use std::ops::{Bound, RangeBounds};
 
 use cmap::stats::Stats;
 use cmap::{Type, Value};
@@ -10,6 +10,8 @@ use ring_service::Service;
 use sansio::edge::{Channel, Conn, Frame};
 use sansio::{Mono, Now};
 use totem::Totem;
+
+use crate::kronosnet::{KnetStats, Kronosnet};
 
 /// Pauses of the process that are remembered.
 const MISSES: usize = 10;
@@ -205,19 +207,30 @@ impl Connection {
 pub(crate) struct Seen<'a> {
     totem: &'a Totem,
     counts: &'a Counts,
+    knet: Option<&'a Kronosnet>,
     now: Mono,
     values: OnceCell<BTreeMap<String, Value>>,
+    of_knet: OnceCell<KnetStats>,
 }
 
 impl<'a> Seen<'a> {
-    pub(crate) fn of(totem: &'a Totem, counts: &'a Counts, now: Mono) -> Self {
-        Self { totem, counts, now, values: OnceCell::new() }
+    pub(crate) fn of(
+        totem: &'a Totem,
+        counts: &'a Counts,
+        knet: Option<&'a Kronosnet>,
+        now: Mono,
+    ) -> Self {
+        Self { totem, counts, knet, now, values: OnceCell::new(), of_knet: OnceCell::new() }
+    }
+
+    fn of_knet(&self) -> &KnetStats {
+        self.of_knet.get_or_init(|| self.knet.map(KnetStats::of).unwrap_or_default())
     }
 
     fn values(&self) -> &BTreeMap<String, Value> {
         self.values.get_or_init(|| {
             let mut values = of_ring(self.totem, self.now);
-            values.extend(self.counts.shown());
+            values.extend(self.counts.shown().chain(self.of_knet().handle()));
             values
         })
     }
@@ -246,7 +259,10 @@ fn of_ring(totem: &Totem, now: Mono) -> BTreeMap<String, Value> {
 
 impl Stats for Seen<'_> {
     fn value(&self, key: &str) -> Option<Value> {
-        self.values().get(key).cloned()
+        self.values().get(key).cloned().or_else(|| {
+            let first = self.of_knet().links_from(key).find(|(own, _)| own.as_str() >= key);
+            first.filter(|(own, _)| own == key).map(|(_, value)| value)
+        })
     }
 
     fn next(&self, prefix: &str, after: Option<&str>) -> Option<(String, Type)> {
@@ -254,7 +270,13 @@ impl Stats for Seen<'_> {
             Some(after) if after >= prefix => Bound::Excluded(after),
             Some(_) | None => Bound::Included(prefix),
         };
-        let (key, value) = self.values().range::<str, _>((from, Bound::Unbounded)).next()?;
-        key.starts_with(prefix).then(|| (key.clone(), value.value_type()))
+        let range = (from, Bound::Unbounded);
+        let general = self.values().range::<str, _>(range).next();
+        let general = general.map(|(key, value)| (key.clone(), value.value_type()));
+        let mut links = self.of_knet().links_from(after.unwrap_or(prefix).max(prefix));
+        let of_link = links.find(|(key, _)| RangeBounds::<str>::contains(&range, key.as_str()));
+        let of_link = of_link.map(|(key, value)| (key, value.value_type()));
+        let first = general.into_iter().chain(of_link).min_by(|a, b| a.0.cmp(&b.0));
+        first.filter(|(key, _)| key.starts_with(prefix))
     }
 }

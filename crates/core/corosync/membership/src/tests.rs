@@ -128,9 +128,9 @@ fn a_node_alone_forms_a_ring_and_becomes_quorate() {
 
 #[test]
 fn a_contradiction_is_refused_at_the_start_with_its_reason() {
-    let knet = CONF.replace("udpu", "knet");
-    let why = Membership::new(Now::default(), setup(&knet)).unwrap_err();
-    assert!(why.contains("knet"), "{why}");
+    let sctp = CONF.replace("transport: udpu", "interface {\n knet_transport: sctp\n }");
+    let why = Membership::new(Now::default(), setup(&sctp)).unwrap_err();
+    assert!(why.contains("sctp"), "{why}");
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn a_refused_reload_changes_nothing() {
 
 /// A statistic as clients see it.
 fn shown(core: &Membership, now: Now, key: &str) -> Option<cmap::Value> {
-    cmap::stats::Stats::value(&Seen::of(&core.totem, &core.counts, now.mono), key)
+    cmap::stats::Stats::value(&Seen::of(&core.totem, &core.counts, None, now.mono), key)
 }
 
 /// A join of node 2 with this target, as it comes out of the envelope.

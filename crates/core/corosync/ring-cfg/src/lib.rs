@@ -146,9 +146,7 @@ impl Cfg {
             }
             Ok(Message::Reload { asker }) => self.reload(from, asker),
             Ok(Message::Crypto { phase }) => {
-                if from == self.me {
-                    self.out.push_back(Output::CryptoPhase(phase));
-                }
+                self.out.push_back(Output::CryptoPhase { node: from, phase });
             }
             Err(why) => {
                 self.dropped += 1;
@@ -185,10 +183,13 @@ impl Cfg {
         self.out.push_back(Output::Reload { by, asker });
     }
 
+    /// [KNET-21] Upstream's nodes deliver a reload at once and may then change their key. A safe
+    /// reload would wait for a token that the other nodes can no longer decrypt.
     fn say(&mut self, message: &Message) {
         let bytes = message.encode(self.me);
-        let (group, guarantee) = (Group::Services, Guarantee::Safe);
-        self.out.push_back(Output::Mcast { group, guarantee, bytes });
+        let is_reload = matches!(message, Message::Reload { .. });
+        let guarantee = if is_reload { Guarantee::Agreed } else { Guarantee::Safe };
+        self.out.push_back(Output::Mcast { group: Group::Services, guarantee, bytes });
     }
 
     fn log(&mut self, level: Level, text: String) {

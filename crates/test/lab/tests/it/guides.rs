@@ -33,8 +33,8 @@ fn full_nodes_follow_the_install_guide() {
     cluster.follow(&mut page, "Create the cluster", 1);
     cluster.follow(&mut page, "Create the cluster", 1);
     cluster.wait_for_status(1, "Online: [ n1 n2 n3 ]");
-    let encrypted = cluster.run(2, "corosync-cmapctl -g totem.secauth");
-    assert!(encrypted.ends_with("= on\n"), "{encrypted}");
+    let encrypted = cluster.run(2, "corosync-cmapctl -g totem.crypto_cipher");
+    assert!(encrypted.ends_with("= aes256\n"), "{encrypted}");
 
     cluster.follow(&mut page, "Configure fencing", 1);
     cluster.follow(&mut page, "Configure fencing", 1);
@@ -62,7 +62,7 @@ fn full_nodes_follow_the_install_guide() {
 #[test]
 #[ignore = "long: migrates three nodes with systemd, rolls them back and migrates them again"]
 fn full_nodes_follow_the_migration_guide() {
-    let cluster = Cluster::boot(knet_cluster_with_a_service());
+    let cluster = Cluster::boot(udpu_cluster_with_a_service());
     cluster.lab.start_stack(&NODES).unwrap();
     cluster.wait_for_status(1, "Online: [ n1 n2 n3 ]");
     cluster.run(1, "crm_attribute --type rsc_defaults --name resource-stickiness --update 100");
@@ -74,7 +74,7 @@ fn full_nodes_follow_the_migration_guide() {
     cluster.follow(&mut page, "Check the cluster", 1);
     let refused = cluster.try_run(1, "systole/systole-install systole/tree").unwrap_err();
     assert!(refused.contains("corosync is running"), "{refused}");
-    switch_to_udpu(&cluster, &mut page);
+    switch_to_knet(&cluster, &mut page);
 
     for section in ["Replace the nodes", "Roll back", "Replace the nodes"] {
         for node in NODES {
@@ -94,10 +94,10 @@ fn full_nodes_follow_the_migration_guide() {
     page.assert_finished();
 }
 
-/// Debian's stack with its default transport, encryption, fencing and a floating address.
-fn knet_cluster_with_a_service() -> Spec {
+/// Debian's stack over udpu, with fencing and a floating address.
+fn udpu_cluster_with_a_service() -> Spec {
     let mut spec = Spec::new(3);
-    spec.transport = "knet".into();
+    spec.transport = "udpu".into();
     let agent = "ocf:heartbeat:IPaddr2".to_owned();
     let params = [("ip", format!("10.{NET}.0.100")), ("cidr_netmask", "24".into())];
     let params = params.map(|(name, value)| (name.to_owned(), value)).into();
@@ -106,8 +106,8 @@ fn knet_cluster_with_a_service() -> Spec {
     spec
 }
 
-fn switch_to_udpu(cluster: &Cluster, page: &mut Page) {
-    let section = "Switch from knet to udpu";
+fn switch_to_knet(cluster: &Cluster, page: &mut Page) {
+    let section = "Change the transport";
     let stops = NODES.map(|node| cluster.stops_on(node));
     for _ in 0..4 {
         cluster.follow(page, section, 1);

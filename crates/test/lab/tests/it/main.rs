@@ -19,6 +19,7 @@ mod full;
 mod guides;
 mod host_mounts;
 mod keys;
+mod knet;
 mod large;
 mod link;
 mod live;

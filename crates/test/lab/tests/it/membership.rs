@@ -109,3 +109,30 @@ fn mixed_rings_of_five_are_cut() {
     // Over udp a node of the reference that comes back may need most of a minute.
     passes("10-five", "n2:corosync=ours,n4:corosync=ours", "udpu");
 }
+
+/// Every scenario that names no transport of its own.
+fn passes_all_over_knet(mix: &str) {
+    for file in
+        ["01-form", "02-one-after-the-other", "03-killed", "04-frozen", "05-cut", "06-one-way"]
+    {
+        passes(file, mix, "knet");
+    }
+    for file in ["07-leave", "08-rolling-restart", "09-reload", "10-five", "11-daemon-killed"] {
+        passes(file, mix, "knet");
+    }
+}
+
+#[test]
+fn ours_pass_the_scenarios_over_knet() {
+    passes_all_over_knet(OURS);
+}
+
+#[test]
+fn mixed_rings_with_one_of_ours_pass_the_scenarios_over_knet() {
+    passes_all_over_knet(ONE_OF_OURS);
+}
+
+#[test]
+fn mixed_rings_with_two_of_ours_pass_the_scenarios_over_knet() {
+    passes_all_over_knet(TWO_OF_OURS);
+}

@@ -144,7 +144,7 @@ fn history(site: &Site, mix: &str) {
 fn full_nodes_of_ours_become_a_cluster_by_pcs() {
     let site = Site::new(2, "ours");
     site.ok(1, "pcs host auth n1 n2 -u hacluster -p hacluster");
-    site.ok(1, "pcs cluster setup site n1 n2 transport udpu");
+    site.ok(1, "pcs cluster setup site n1 n2");
     site.ok(2, "pcs cluster start --all");
     let quorate = || site.said(1, "corosync-quorumtool -s").0.contains("Total votes:      2");
     wait_for("both votes", PATIENCE, quorate);
@@ -154,6 +154,7 @@ fn full_nodes_of_ours_become_a_cluster_by_pcs() {
 }
 
 tests! {
+    full_nodes_are_added_and_removed_over_knet: made_by_pcs("ours", "knet");
     full_nodes_are_added_and_removed_over_udpu_upstream: made_by_pcs("reference", "udpu");
     full_nodes_are_added_and_removed_over_udpu: made_by_pcs("ours", "udpu");
     full_nodes_are_added_and_removed_over_udp_upstream: made_by_pcs("reference", "udp");

@@ -31,6 +31,7 @@ pub const SUBJECTS: Subjects = &[
     campaign::SUBJECTS[1],
     campaign::SUBJECTS[2],
     campaign::SUBJECTS[3],
+    campaign::SUBJECTS[4],
     &Cluster,
     &RemoteCluster,
 ];

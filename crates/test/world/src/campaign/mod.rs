@@ -27,7 +27,7 @@ pub use coverage::never_reached;
 pub use draw::{Draw, Maker};
 #[cfg(debug_assertions)]
 pub use mutants::{Hunt, hunt};
-pub use plan::{Fault, HostFault, Loss, Of, Plan, Timed};
+pub use plan::{Fault, HostFault, LinkFault, Loss, Of, Plan, Timed};
 pub(crate) use run::panic_text;
 pub use run::{Fault as Failure, RSC, Run, run, run_twice};
 pub use shrink::shrink;
@@ -128,7 +128,7 @@ pub type Subjects = &'static [&'static dyn Subject];
 
 /// All subjects of this crate.
 pub const SUBJECTS: Subjects =
-    &[&miniature::Miniature, &corosync::Corosync, &cib::Cib, &fencer::Fencer];
+    &[&miniature::Miniature, &corosync::Corosync, &cib::Cib, &fencer::Fencer, &corosync::Knet];
 
 /// The subject of that name.
 ///

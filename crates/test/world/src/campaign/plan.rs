@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use observe::{Node, PowerCause};
+use sansio::edge::Link;
 use scenario::PowerMode;
 
 use super::Subject;
@@ -73,6 +74,10 @@ pub enum Fault {
     Cut(Vec<BTreeSet<Node>>),
     /// Nothing goes from the first to the second.
     OneWay(Node, Node),
+    /// Something happens to one direction of one link.
+    OnLink(Node, Node, Link, LinkFault),
+    /// The node sends and receives only so many bytes a second.
+    Throttle(Node, u64),
     /// The network is quiet again.
     HealNetwork,
     /// Power lost.
@@ -124,6 +129,30 @@ pub enum Fault {
     OnHost(Node, HostFault),
 }
 
+/// What happens to one direction of one link.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LinkFault {
+    /// Nothing passes.
+    Cut,
+    /// So many packets of a thousand are lost.
+    Loss(u32),
+    /// Larger IP packets are lost.
+    Mtu(usize),
+}
+
+impl LinkFault {
+    fn apply(&self, world: &mut World, from: Node, to: Node, link: Link) {
+        let network = &mut world.network;
+        match *self {
+            Self::Cut => network.cut(from, to, Some(link)),
+            Self::Loss(loss) => {
+                network.local_weather(from, to, link, Weather { loss, ..Weather::default() });
+            }
+            Self::Mtu(mtu) => network.limits.set_mtu(from, to, link, mtu),
+        }
+    }
+}
+
 /// What happens to the cluster node that hosts the connection to a remote node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HostFault {
@@ -157,9 +186,10 @@ pub enum Loss {
 impl Plan {
     /// What this is a plan for.
     pub fn subject(&self) -> &'static dyn Subject {
-        let name = match self.of {
-            Of::Other(subject) => return subject,
+        let name = match &self.of {
+            Of::Other(subject) => return *subject,
             Of::Miniature { .. } => "miniature",
+            Of::Corosync(shape) if shape.knet.is_some() => "knet",
             Of::Corosync(_) => "corosync",
             Of::Cib(_) => "cib",
             Of::Fencer(_) => crate::fencer::NAME,
@@ -180,10 +210,12 @@ impl Fault {
         match self {
             Fault::Weather(weather) => world.network.weather = weather.clone(),
             Fault::LocalWeather(from, to, weather) => {
-                world.network.local_weather(*from, *to, sansio::edge::Link(0), weather.clone());
+                world.network.local_weather(*from, *to, Link(0), weather.clone());
             }
             Fault::Cut(sides) => world.network.partition(sides.clone()),
             Fault::OneWay(from, to) => world.network.cut(*from, *to, None),
+            Fault::OnLink(from, to, link, fault) => fault.apply(world, *from, *to, *link),
+            Fault::Throttle(node, rate) => world.network.limits.throttle(*node, *rate),
             Fault::HealNetwork => world.network.heal(),
             Fault::Kill(node) => world.power_off(*node, PowerCause::Fault),
             Fault::Boot(node) => world.power_on(*node, PowerCause::Operator),
@@ -219,21 +251,7 @@ impl Fault {
             Fault::Configure(node, number) => world.configure(*node, *number),
             Fault::Order(node, order) => {
                 known(world.order(*node, crate::corosync::CLIENT, order));
-                world.counters.count(match order.split(' ').next() {
-                    Some("expected") => "order: expected votes",
-                    Some("reload") => "order: reload",
-                    Some("shutdown") => "order: shutdown",
-                    Some("raise") => "order: another admin_epoch",
-                    Some("level") => "order: another feature set",
-                    Some("burst") => "order: many changes at once",
-                    Some("standby") => "order: standby",
-                    Some("maintenance") => "order: maintenance",
-                    Some("ticket") => "order: ticket",
-                    Some("move") => "order: move",
-                    Some("edit") => "order: edit",
-                    Some("refresh") => "order: refresh",
-                    _ => "order: another",
-                });
+                world.counters.count(counter_of(order));
             }
             Fault::Inject(from, to, count, within_ns) => {
                 world.inject(*from, *to, *count, *within_ns);
@@ -241,6 +259,24 @@ impl Fault {
             Fault::LoseIn(daemon, state, loss) => lose_in(world, daemon, state, *loss),
             Fault::OnHost(remote, fault) => fault.apply(world, *remote),
         }
+    }
+}
+
+fn counter_of(order: &str) -> &'static str {
+    match order.split(' ').next() {
+        Some("expected") => "order: expected votes",
+        Some("reload") => "order: reload",
+        Some("shutdown") => "order: shutdown",
+        Some("raise") => "order: another admin_epoch",
+        Some("level") => "order: another feature set",
+        Some("burst") => "order: many changes at once",
+        Some("standby") => "order: standby",
+        Some("maintenance") => "order: maintenance",
+        Some("ticket") => "order: ticket",
+        Some("move") => "order: move",
+        Some("edit") => "order: edit",
+        Some("refresh") => "order: refresh",
+        _ => "order: another",
     }
 }
 

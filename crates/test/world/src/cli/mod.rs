@@ -38,7 +38,8 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
        cargo xtask sim --bench
 
   --stack NAME     what the nodes run: miniature (the default); corosync, the
-                   membership daemon with clients; cib, the CIB manager on it,
+                   membership daemon with clients; knet, the same over knet,
+                   with faults of single links; cib, the CIB manager on it,
                    with a controller's part and writers; fencer, fencers with
                    devices that know who has power; whole, all daemons, with
                    resources, agents and an administrator; or remote, the same

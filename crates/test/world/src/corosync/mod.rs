@@ -2,6 +2,7 @@
 //! client that uses all its services.
 
 mod client;
+pub mod knet;
 mod refusal;
 pub mod shape;
 
@@ -45,6 +46,14 @@ impl Stack for Corosync {
 
     fn daemons(&self) -> &[DaemonSpec] {
         DAEMONS
+    }
+
+    fn knet_mtu(&self) -> Option<usize> {
+        self.shape.knet.as_ref().map(|knet| knet.mtu)
+    }
+
+    fn key(&self, configuration: u32) -> Option<u32> {
+        self.shape.knet.as_ref()?.key(configuration)
     }
 
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {

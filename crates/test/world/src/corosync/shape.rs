@@ -3,12 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::ops::Range;
 
 use corosync_conf::{Files, Host, Interface};
 use membership::Reading;
 use observe::Node;
 use sansio::edge::Link;
 
+use super::knet::KnetShape;
+use crate::network::address;
 use crate::stack::Layout;
 
 /// What clients do: a mean time between turns, and shares per mille.
@@ -36,6 +39,8 @@ impl Work {
 pub struct Shape {
     /// Transport udp instead of udpu.
     pub multicast: bool,
+    /// Transport knet instead of either.
+    pub knet: Option<KnetShape>,
     /// Whether a nodelist names the nodes; without one the transport is udp.
     pub listed: bool,
     /// `token`, without a coefficient.
@@ -59,6 +64,7 @@ impl Shape {
     pub fn plain() -> Self {
         Self {
             multicast: false,
+            knet: None,
             listed: true,
             token_ms: 500,
             unchanged: 4,
@@ -92,6 +98,10 @@ pub mod configuration {
     pub const WITHOUT_LAST: u32 = 2;
     /// An option that makes no sense.
     pub const WRONG: u32 = 3;
+    /// With knet: another key.
+    pub const OTHER_KEY: u32 = 4;
+    /// With knet: link 0 is removed, and one is added after the last.
+    pub const SHIFTED_LINKS: u32 = 5;
 }
 
 impl Shape {
@@ -104,7 +114,10 @@ impl Shape {
             configuration::SLOWER => self.token_ms / 2 * 3,
             _ => self.token_ms,
         };
-        let transport = if self.multicast { "udp" } else { "udpu" };
+        let transport = match &self.knet {
+            Some(knet) => format!("knet\n{}", knet.totem_lines(number).trim_end()),
+            None => if self.multicast { "udp" } else { "udpu" }.to_owned(),
+        };
         let (unchanged, mtu, send_join) = (self.unchanged, self.netmtu, self.send_join_ms);
         // Writing to a string cannot fail.
         let _ = write!(
@@ -127,7 +140,8 @@ impl Shape {
             let last = layout.addresses.keys().last().copied();
             let left_out =
                 last.filter(|last| number == configuration::WITHOUT_LAST && *last != node);
-            self.nodelist(&mut text, layout, left_out);
+            let links = self.knet.as_ref().map_or(0..1, |knet| knet.link_numbers(number));
+            self.nodelist(&mut text, layout, links, left_out);
         }
         text.push_str("quorum {\n provider: corosync_votequorum\n");
         self.quorum.iter().for_each(|line| text.push_str(&format!(" {line}\n")));
@@ -135,12 +149,19 @@ impl Shape {
         text
     }
 
-    fn nodelist(&self, text: &mut String, layout: &Layout, left_out: Option<Node>) {
+    fn nodelist(
+        &self,
+        text: &mut String,
+        layout: &Layout,
+        links: Range<u8>,
+        left_out: Option<Node>,
+    ) {
         text.push_str("nodelist {\n");
-        for (node, links) in layout.addresses.iter().filter(|(node, _)| Some(**node) != left_out) {
-            let address = links[usize::from(Link(0).0)].ip();
+        for node in layout.addresses.keys().filter(|node| Some(**node) != left_out) {
             let _ = write!(text, " node {{\n  nodeid: {0}\n  name: n{0}\n", node.0);
-            let _ = writeln!(text, "  ring0_addr: {address}");
+            for link in links.clone() {
+                let _ = writeln!(text, "  ring{link}_addr: {}", address(*node, Link(link)).ip());
+            }
             if let Some(votes) = self.votes.get(node) {
                 let _ = writeln!(text, "  quorum_votes: {votes}");
             }

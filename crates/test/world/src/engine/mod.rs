@@ -7,6 +7,7 @@
 //! does not change the disks.
 
 mod agents;
+mod datagrams;
 mod faults;
 mod guests;
 mod node;
@@ -16,7 +17,6 @@ mod process;
 mod streams;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 
 use ::observe::{Node, Observation, PowerCause};
 use sansio::edge::{Conn, Input, Lane, Link};
@@ -124,7 +124,7 @@ enum What {
     /// A daemon's deadline may have come.
     Wake(Pid),
     /// A datagram arrives.
-    Datagram { to: Node, link: Link, from: SocketAddr, bytes: Vec<u8> },
+    Datagram(datagrams::InFlight),
     /// A daemon's connection reaches its service, or nothing.
     Connect { pid: Pid, conn: Conn, service: String },
     /// The next message from this end of a local connection arrives.
@@ -201,6 +201,7 @@ impl World {
             paused: Vec::new(),
             tape: config.tape.then(Tape::default),
         };
+        world.network.limits.usual_mtu = world.stack.knet_mtu();
         world.nodes().into_iter().for_each(|node| world.first_files(node));
         world
     }
@@ -276,9 +277,7 @@ impl World {
     fn dispatch(&mut self, what: What) {
         match what {
             What::Wake(pid) => self.wake(pid),
-            What::Datagram { to, link, from, bytes } => {
-                self.datagram(to, link, from, bytes);
-            }
+            What::Datagram(datagram) => self.datagram(datagram),
             What::Connect { pid, conn, service } => self.connect(pid, conn, service),
             What::Transfer { local, end } => self.transfer(local, end),
             What::Segment { stream, end } => self.deliver_segment(stream, end),

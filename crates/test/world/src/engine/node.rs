@@ -29,6 +29,9 @@ pub(super) struct NodeState {
     pub(super) clock: Clock,
     /// Which configuration its files hold.
     pub(super) configuration: u32,
+    /// The keys of the datagram sockets, and the one in the configuration that was read last.
+    pub(super) keys: knet::Keyring<u32>,
+    pub(super) read_key: Option<u32>,
     pub(super) disk: Disk,
     /// How much longer local messages take, at most.
     pub(super) local_slow_ns: u64,
@@ -125,6 +128,8 @@ impl NodeState {
                 utc_offset_s: rng.pick(&zones).copied().unwrap_or(0),
             },
             configuration: 0,
+            keys: knet::Keyring::new(None),
+            read_key: None,
             disk: Disk::default(),
             local_slow_ns: 0,
             lives: 0,

@@ -1,20 +1,12 @@
-//! What daemons want done: datagrams, local connections, the disk.
-
-use std::net::SocketAddr;
+//! What daemons want done: local connections and the disk.
 
 use observe::Node;
-use sansio::edge::{
-    Conn, Credentials, Frame, Input, Lane, Level, Link, Output, UnitAnswer, UnitRefusal,
-};
+use sansio::edge::{Conn, Credentials, Frame, Input, Lane, Level, Output, UnitAnswer, UnitRefusal};
 
 use super::node::Item;
 use super::{What, World};
 use crate::disk::Crash;
 use crate::local::{End, Pid, Queued};
-use crate::network::{Fate, address, resolve};
-
-/// The socket that what is sent to all comes in on.
-const MULTICAST: Link = Link(2);
 
 /// Accepted connections are numbered from here.
 pub(super) const ACCEPTED: u64 = 1 << 32;
@@ -23,6 +15,7 @@ impl World {
     pub(super) fn perform(&mut self, pid: Pid, output: Output<&'static str>) {
         match output {
             Output::Send { link, to, bytes } => self.send(pid, link, to, &bytes),
+            Output::Network(order) => self.change_network(pid.node, &order),
             Output::Connect { conn, service } => {
                 let delay = self.local_delay(pid.node);
                 self.after(delay, What::Connect { pid, conn, service });
@@ -54,6 +47,7 @@ impl World {
             Output::Log { level, text, .. } => self.log(pid, level, &text),
             Output::ReadConfig => {
                 let number = self.node(pid.node).configuration;
+                self.node(pid.node).read_key = self.stack.key(number);
                 let read = self.stack.configuration(pid.node, &self.layout, number);
                 let input = Input::ConfigRead(read);
                 let delay = self.local_delay(pid.node);
@@ -89,89 +83,6 @@ impl World {
     fn log(&mut self, pid: Pid, level: Level, text: &str) {
         let place = self.place(pid);
         self.line(place, format_args!("{level:?}: {text}"));
-    }
-
-    fn send(&mut self, pid: Pid, link: Link, to: SocketAddr, bytes: &[u8]) {
-        self.trace.bytes(bytes);
-        self.counters.count("datagram: sent");
-        if let Some(tape) = &mut self.tape {
-            tape.keep(bytes);
-        }
-        if to.ip().is_multicast() {
-            let others = self.layout.addresses.keys().copied().filter(|node| *node != pid.node);
-            for target in others.collect::<Vec<_>>() {
-                self.send_to(pid, target, (link, MULTICAST), bytes);
-            }
-            return;
-        }
-        match resolve(to).filter(|(node, _)| self.nodes.contains_key(node)) {
-            Some((target, _)) => self.send_to(pid, target, (link, link), bytes),
-            None => self.counters.count("datagram: to nobody"),
-        }
-    }
-
-    /// Sends by one socket what arrives at another; the network knows the first.
-    fn send_to(&mut self, pid: Pid, target: Node, (by, at): (Link, Link), bytes: &[u8]) {
-        let route = (pid.node, target, if at == by { by } else { Link(0) });
-        let fate = self.network.route(&mut self.rng.network, self.now, route, bytes.len());
-        let arrivals = match fate {
-            Fate::Lost(why) => {
-                self.counters.count(match why {
-                    "loss" => "fault: datagram lost",
-                    "cut" => "fault: cut",
-                    _ => "fault: one-way cut",
-                });
-                let len = bytes.len();
-                let place = self.place(pid);
-                return self.line(place, format_args!("to {target}: {len} bytes lost ({why})"));
-            }
-            Fate::Arrives(arrivals) => arrivals,
-        };
-        if arrivals.len() > 1 {
-            self.counters.count("fault: datagram doubled");
-        }
-        let from = address(pid.node, route.2);
-        for arrival in arrivals {
-            if arrival.reordered {
-                self.counters.count("fault: datagram out of order");
-            }
-            let mut bytes = bytes.to_vec();
-            if let Some(len) = arrival.cut_to {
-                self.counters.count("fault: datagram garbled");
-                bytes.truncate(len);
-            }
-            let delay = arrival.at - self.now;
-            self.after(delay, What::Datagram { to: target, link: at, from, bytes });
-        }
-    }
-
-    /// Lets datagrams that nobody should send reach a node from another's
-    /// address, spread over `within_ns`: what is kept of the cluster's own,
-    /// repeated as it was or spoilt.
-    pub fn inject(&mut self, from: Node, to: Node, count: u32, within_ns: u64) {
-        for _ in 0..count {
-            let rng = &mut self.rng.hostile;
-            let Some((kind, bytes)) = self.tape.as_ref().and_then(|tape| tape.hostile(rng)) else {
-                return;
-            };
-            let delay = rng.range(1, within_ns);
-            self.counters.count(kind);
-            let (link, from) = (Link(0), address(from, Link(0)));
-            self.after(delay, What::Datagram { to, link, from, bytes });
-        }
-    }
-
-    pub(super) fn datagram(&mut self, to: Node, link: Link, from: SocketAddr, bytes: Vec<u8>) {
-        let owner = self.stack.daemons().iter().position(|daemon| daemon.datagrams);
-        let Some(pid) = owner.and_then(|slot| self.pid(to, slot)) else {
-            return self.counters.count("datagram: nobody listens");
-        };
-        let place = self.place(pid);
-        let len = bytes.len();
-        if let Some((sender, _)) = resolve(from) {
-            self.line(place, format_args!("gets {len} bytes from {sender}"));
-        }
-        self.give(pid, Item::Input(Input::Datagram { link, from, bytes }));
     }
 
     fn local_delay(&mut self, node: Node) -> u64 {

@@ -186,6 +186,9 @@ impl World {
         let boot =
             Boot { node, now, epoch: life, layout, read: &read, configuration, shadow, is_respawn };
         let machine = self.stack.boot(index, &boot);
+        if self.stack.daemons()[index].datagrams {
+            self.node(node).keys = knet::Keyring::new(self.stack.key(configuration));
+        }
         let pid = Pid { node, slot: index, life };
         let slot = &mut self.node(node).slots[index];
         *slot = Slot { life: Some(life), machine: Some(machine), ..Slot::default() };

@@ -192,7 +192,10 @@ fn count(log: &Log, line: &str) -> usize {
 fn datagram(world: &mut World, after: u64, number: u8) {
     let from = address(Node(2), Link(0));
     let (to, link, bytes) = (Node(1), Link(0), vec![number]);
-    world.after(after, What::Datagram { to, link, from, bytes });
+    world.after(
+        after,
+        What::Datagram(super::datagrams::InFlight { to, link, from, key: None, bytes }),
+    );
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn standing(world: &World, node: Node) -> (Option<(RingId, usize)>, bool) {
 }
 
 /// Lets time pass until all nodes are in one quorate ring; gives how long it took.
-fn form(world: &mut World, within_ns: u64) -> u64 {
+pub(crate) fn form(world: &mut World, within_ns: u64) -> u64 {
     let begun = world.now();
     let nodes = world.nodes();
     let whole = |world: &World| {

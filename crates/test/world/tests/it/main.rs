@@ -3,5 +3,6 @@
 
 mod cib;
 mod corosync;
+mod knet;
 mod scenarios;
 mod seeds;

@@ -13,6 +13,7 @@ const AREAS: &[(&str, &[&str])] = &[
         &[
             "corosync",
             "totem",
+            "knet",
             "membership",
             "quorum",
             "qb-ipc",

@@ -20,6 +20,7 @@ const LONG: Option<&str> = Some("long: a full campaign");
 const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack miniature --seeds 100", None),
     ("--stack corosync --seeds 50", None),
+    ("--stack knet --seeds 30", None),
     ("--stack cib --seeds 40", None),
     ("--stack fencer --seeds 1000", None),
     ("--stack whole --seeds 40", None),
@@ -28,6 +29,7 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
     ("--stack fencer --mutants", None),
     ("--stack miniature --seeds 300", LONG),
     ("--stack corosync --seeds 200", LONG),
+    ("--stack knet --seeds 300", LONG),
     ("--stack cib --seeds 200", LONG),
     ("--stack whole --seeds 300", LONG),
     ("--stack remote --seeds 300", LONG),

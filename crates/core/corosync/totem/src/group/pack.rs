@@ -87,6 +87,8 @@ pub(crate) struct Lanes {
     /// Whether only the synchronization may send.
     syncing: bool,
     frame_room: usize,
+    /// The room that `netmtu` allows.
+    frame_room_max: usize,
     queue_max: usize,
     message_max: usize,
     level: QueueLevel,
@@ -96,7 +98,22 @@ impl Lanes {
     pub(crate) fn new(frame_room: usize, queue_max: usize, message_max: usize) -> Self {
         let level = QueueLevel::Low;
         let (ordinary, sync) = (Lane::default(), Lane::default());
-        Self { ordinary, sync, syncing: true, frame_room, queue_max, message_max, level }
+        let frame_room_max = frame_room;
+        Self {
+            ordinary,
+            sync,
+            syncing: true,
+            frame_room,
+            frame_room_max,
+            queue_max,
+            message_max,
+            level,
+        }
+    }
+
+    /// Cuts the following frames no longer than this.
+    pub(crate) fn limit_frames(&mut self, room: usize) {
+        self.frame_room = room.max(FRAME_LEN + 256).min(self.frame_room_max);
     }
 
     /// Takes a message, or says why not.

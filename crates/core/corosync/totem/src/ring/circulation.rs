@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use ha_types::{Node, RingId};
 use sansio::Mono;
-use sansio::edge::Level;
 
 use super::window::{SPAN, Window};
 use super::{Station, Timer};
@@ -212,7 +211,7 @@ impl Circulation {
             return 0;
         }
         let list: Vec<String> = token.retransmits.iter().map(|i| format!("{:x}", i.seq)).collect();
-        st.log(Level::Notice, format!("Retransmit List: {}", list.join(" ")));
+        st.log_retransmit_list(now, &list.join(" "));
         let mut again = 0;
         token.retransmits.retain(|item| {
             let message = if again < allowed { window.message(item.seq) } else { None };
@@ -316,9 +315,12 @@ impl Circulation {
 
     /// Something is to be sent: whoever holds the token, or lets it rest, shall pass it on.
     pub(crate) fn hurry(&mut self, st: &mut Station, now: Mono) {
-        if !self.held && self.unchanged < QUIET {
-            return;
+        if self.held || self.unchanged >= QUIET {
+            self.cancel_hold(st, now);
         }
+    }
+
+    pub(crate) fn cancel_hold(&mut self, st: &mut Station, now: Mono) {
         (self.held, self.unchanged) = (false, 0);
         st.stats.token_hold_cancel_tx += 1;
         let cancel = HoldCancel { ring: self.ring }.encode(st.me);

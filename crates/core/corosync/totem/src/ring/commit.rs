@@ -106,7 +106,11 @@ impl Commit {
 
     /// A member that gathers again will not take part.
     pub(crate) fn join(self: Box<Self>, st: &mut Station, now: Mono, join: &Join) -> Phase {
-        if !self.members.contains(&join.from) || join.ring_seq < st.ring.seq {
+        // [KNET-16] A member that has found another node since it agreed refuses the commit token.
+        let has_found_more =
+            st.is_over_knet && join.proc_list.iter().any(|node| !self.lists.procs.contains(node));
+        let is_late = join.ring_seq < st.ring.seq && !has_found_more;
+        if !self.members.contains(&join.from) || is_late {
             return Phase::Commit(self);
         }
         Gather::enter_on_join(st, now, self.old, self.lists, join, Cause::JoinInCommit)

@@ -23,6 +23,7 @@ mod operational;
 mod recovery;
 mod reserve;
 mod station;
+mod transport;
 mod vocabulary;
 mod window;
 

@@ -28,6 +28,8 @@ const MARGIN: u64 = 64;
 /// memberships, so that honest nodes are believed at once.
 const LEAP: u64 = 1 << 24;
 
+const RETRANSMIT_NOTICE_INTERVAL: Duration = Duration::from_secs(60);
+
 /// What goes to the services.
 #[derive(Clone, Debug)]
 pub(crate) enum Upward {
@@ -74,6 +76,9 @@ pub(crate) struct Station {
     pub(crate) has_begun: bool,
     /// When nodes outside the ring were last reached by anything.
     heard_by_all_at: Mono,
+    /// Before this time, a retransmit list is logged for debugging only.
+    retransmit_notice_at: Mono,
+    pub(crate) is_over_knet: bool,
     pub(crate) rng: Rng,
 }
 
@@ -104,6 +109,8 @@ impl Station {
             connected: false,
             has_begun: false,
             heard_by_all_at: Mono(0),
+            retransmit_notice_at: Mono(0),
+            is_over_knet: config.is_over_knet,
             rng: Rng::new(config.seed),
         }
     }
@@ -167,6 +174,15 @@ impl Station {
 
     pub(crate) fn log(&mut self, level: Level, text: impl Into<String>) {
         self.out.push(Output::Log { level, text: text.into() });
+    }
+
+    pub(crate) fn log_retransmit_list(&mut self, now: Mono, list: &str) {
+        let is_notice = self.retransmit_notice_at <= now;
+        if is_notice && self.is_over_knet {
+            self.retransmit_notice_at = now + RETRANSMIT_NOTICE_INTERVAL;
+        }
+        let level = if is_notice { Level::Notice } else { Level::Debug };
+        self.log(level, format!("Retransmit List: {list}"));
     }
 
     /// Something was not believed: counted, and told to who debugs.

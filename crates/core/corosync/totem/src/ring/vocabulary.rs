@@ -81,6 +81,9 @@ pub struct Config {
     pub message_max: usize,
     /// Content of `ringid_<node>`, if it exists.
     pub stored_ring_id: Option<Vec<u8>>,
+    /// Whether the transport is knet, which logs the causes of retransmissions itself, and whose
+    /// nodes become reachable one by one.
+    pub is_over_knet: bool,
     /// For the random delay of joins.
     pub seed: u64,
 }
@@ -97,6 +100,7 @@ impl Config {
             queue_max: 4 << 20,
             message_max: (1 << 20) + (16 << 10),
             stored_ring_id: None,
+            is_over_knet: false,
             seed: node.0.into(),
         }
     }

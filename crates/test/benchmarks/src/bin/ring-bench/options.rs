@@ -14,6 +14,7 @@ pub(crate) const USAGE: &str = "\
 usage: cargo xtask bench corosync [OPTIONS]
    or: ring-bench --lab PROGRAM --dist DIR --client FILE [OPTIONS]
   --quick          two rounds of short windows, five seconds idle
+  --transport NAME knet (default), udpu or udp
   --rounds N       rounds of the loads (default 5)
   --window S       seconds of each load's window (default 2)
   --changes N      membership changes of each kind (default 10)
@@ -49,7 +50,12 @@ impl Options {
         let text = |word: OsString| word.into_string().map_err(|_| "no UTF-8".to_owned());
         let words = words.map(text).collect::<Result<Vec<_>, _>>()?;
         let mut options = Self {
-            programs: Programs { lab: PathBuf::new(), dist: PathBuf::new(), load: PathBuf::new() },
+            programs: Programs {
+                lab: PathBuf::new(),
+                dist: PathBuf::new(),
+                load: PathBuf::new(),
+                transport: "knet".into(),
+            },
             rounds: 5,
             window: Duration::from_secs(2),
             pings: 5000,
@@ -84,6 +90,7 @@ impl Options {
             "--lab" => self.programs.lab = value()?.into(),
             "--dist" => self.programs.dist = value()?.into(),
             "--client" => self.programs.load = value()?.into(),
+            "--transport" => self.programs.transport.clone_from(value()?),
             "--rounds" => self.rounds = number(word, value()?)?,
             "--window" => self.window = Duration::from_secs(number(word, value()?)?),
             "--changes" => self.changes = number(word, value()?)?,

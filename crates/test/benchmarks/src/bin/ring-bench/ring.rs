@@ -30,6 +30,8 @@ pub(crate) struct Programs {
     pub(crate) dist: PathBuf,
     /// The client, compiled.
     pub(crate) load: PathBuf,
+    /// The transport of both stacks. The lab's knet has aes256 and sha256.
+    pub(crate) transport: String,
 }
 
 /// A ring of one of the stacks.
@@ -57,6 +59,7 @@ impl Ring {
     pub(crate) fn start(programs: &Programs, stack: Stack) -> Result<Self, String> {
         let mut spec = Spec::new(NODES);
         spec.dist = Some(programs.dist.clone());
+        spec.transport.clone_from(&programs.transport);
         if stack == Stack::Ours {
             spec.mix = Mix::parse("all:corosync=ours")?;
         }

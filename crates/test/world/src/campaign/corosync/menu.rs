@@ -53,7 +53,7 @@ impl Maker {
         self.read_again(end, configuration::FIRST);
     }
 
-    fn read_again(&mut self, at: u64, number: u32) {
+    pub(super) fn read_again(&mut self, at: u64, number: u32) {
         let asker = self.node();
         for node in self.nodes.clone() {
             self.add(at, Fault::Configure(node, number));

@@ -1,5 +1,6 @@
 //! Campaigns of the membership daemon.
 
+mod knet;
 mod menu;
 mod profile;
 #[cfg(test)]
@@ -18,6 +19,7 @@ use crate::corosync::Corosync as Stacked;
 use crate::corosync::shape::{Shape, configuration};
 use crate::{Stack, World};
 
+pub(super) use knet::Knet;
 use profile::Profile;
 
 /// The membership daemon with all its services.
@@ -174,6 +176,16 @@ fn may_be_ordered(plan: &Plan) -> bool {
 fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let nodes = nodes.filter(|_| profile.any_size).unwrap_or(profile.nodes);
     let shape = profile.shape(&mut rng, nodes);
+    let menu = profile.menu(&shape);
+    plan_of(seed, rng, (nodes, shape), |maker| maker.make(&menu))
+}
+
+fn plan_of(
+    seed: u64,
+    mut rng: Rng,
+    (nodes, shape): (u32, Shape),
+    draw: impl FnOnce(&mut Maker),
+) -> Plan {
     let length = rng.range(10, 30) * SECOND;
     let mut maker = Maker {
         nodes: (1..=nodes).map(Node).collect(),
@@ -182,7 +194,7 @@ fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
         faults: Vec::new(),
         length,
     };
-    maker.make(&profile.menu(&shape));
+    draw(&mut maker);
     let Maker { mut rng, mut faults, length, .. } = maker;
     if !shape.listed {
         // What nobody has seen yet nobody can count with.

@@ -116,6 +116,7 @@ impl Profile {
         let unchanged = if large { [3, 3, 4] } else { [3, 5, 30] };
         Shape {
             multicast: unlisted || rng.chance(250),
+            knet: None,
             listed: !unlisted,
             token_ms: rng.pick(&tokens).copied().unwrap_or(500),
             unchanged: rng.pick(&unchanged).copied().unwrap_or(4),

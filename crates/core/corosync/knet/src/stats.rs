@@ -1,0 +1,96 @@
+//! What `corosync-cfgtool` and the statistics map show.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+/// The state of one link to one peer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LinkStatus {
+    /// The link's number.
+    pub number: u8,
+    /// The peer's address on it.
+    pub address: SocketAddr,
+    /// Whether the peer answers pings.
+    pub is_connected: bool,
+    /// The payload of one packet, computed as libknet does.
+    pub data_mtu: usize,
+    /// The counters.
+    pub stats: LinkStats,
+}
+
+/// The counters of one link to one peer. Lengths are those of clear packets.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LinkStats {
+    /// Messages and their fragments, also those that are relayed.
+    pub data: PacketCounts,
+    /// Pings.
+    pub ping: PacketCounts,
+    /// Pongs.
+    pub pong: PacketCounts,
+    /// MTU probes and their replies.
+    pub pmtu: PacketCounts,
+    /// How often the link has come up.
+    pub up_count: u32,
+    /// How often it has gone down. Its creation counts, as in libknet.
+    pub down_count: u32,
+    /// The round-trip times of pings.
+    pub latency: Latency,
+}
+
+/// The packets of one kind.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PacketCounts {
+    /// Packets received.
+    pub rx_packets: u64,
+    /// Bytes received.
+    pub rx_bytes: u64,
+    /// Packets sent.
+    pub tx_packets: u64,
+    /// Bytes sent.
+    pub tx_bytes: u64,
+}
+
+impl PacketCounts {
+    pub(crate) fn count_received(&mut self, len: usize) {
+        self.rx_packets += 1;
+        self.rx_bytes += len as u64;
+    }
+
+    pub(crate) fn count_sent(&mut self, len: usize) {
+        self.tx_packets += 1;
+        self.tx_bytes += len as u64;
+    }
+}
+
+/// Round-trip times. All are zero without a sample.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Latency {
+    /// The shortest.
+    pub min: Duration,
+    /// The longest.
+    pub max: Duration,
+    /// The running mean.
+    pub average: Duration,
+    /// The number of samples in the mean, at most `knet_ping_precision`.
+    pub samples: u32,
+}
+
+impl Latency {
+    pub(crate) fn add(&mut self, sample: Duration, precision: u32) {
+        self.min = if self.samples == 0 { sample } else { self.min.min(sample) };
+        self.max = self.max.max(sample);
+        self.samples = self.samples.saturating_add(1).min(precision.max(1));
+        self.average = (self.average * (self.samples - 1) + sample) / self.samples;
+    }
+}
+
+/// The effect of compression on all links.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CompressionStats {
+    /// The compressed messages, with their compressed lengths.
+    pub compressed: PacketCounts,
+    /// The same messages with their original lengths.
+    pub original: PacketCounts,
+    /// The messages sent uncompressed although a model is configured.
+    pub tx_uncompressed: u64,
+}

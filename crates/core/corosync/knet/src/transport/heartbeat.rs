@@ -1,0 +1,158 @@
+//! Timers and pongs: links that come up, fail or lose packets, and what is logged about them.
+//!
+//! The lines that begin with `rx:`, `link:`, `host:` and `pmtud:` are libknet's, because
+//! administrators' scripts look for them.
+
+use std::time::Duration;
+
+use sansio::Mono;
+use sansio::edge::Level;
+
+use super::{Knet, Output};
+use crate::NodeId;
+use crate::link::{Failure, Loss, MtuChange};
+use crate::packet::{Heartbeat, Packet, Stamp};
+use crate::peer::Peer;
+
+/// A timeout that is handled later than this means that the process did not run.
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+/// How long messages stay small after a loss, and after a peer has appeared.
+const CAREFUL_AFTER_LOSS: Duration = Duration::from_secs(2);
+const CAREFUL_WITH_NEW_PEER: Duration = Duration::from_millis(200);
+
+impl Knet {
+    /// Sends the pings and probes that are due, and notices the links that have failed.
+    pub fn handle_timeout(&mut self, now: Mono) {
+        let late = now - self.next_timeout.min(now);
+        let mut failures = Vec::new();
+        for (node, peer) in &mut self.peers {
+            let sender = (self.config.node, peer.sequence_for_ping(self.sequence));
+            for link in peer.links_mut() {
+                if late > PAUSE_MIN {
+                    link.on_pause(now, late);
+                }
+                let is_loaded = link.is_loaded();
+                failures.extend(link.check(now).map(|how| (*node, link.number(), how, is_loaded)));
+                link.ping_if_due(now, sender, &mut self.out);
+            }
+        }
+        let mut overdue = Vec::new();
+        for (node, number, how, is_loaded) in failures {
+            if how == Failure::Down {
+                self.on_link_down(node, number);
+            } else if self.peers.get(&node).is_some_and(|peer| peer.links_up() > 1) {
+                overdue.push(number);
+            }
+            if is_loaded {
+                self.pacing.on_congestion(now);
+            }
+        }
+        self.raise_alarms(now, overdue);
+        let next_query = self.query_routes(now);
+        let links = self.peers.values().flat_map(Peer::links);
+        self.next_timeout = links.map(|link| link.deadline().max(now)).fold(next_query, Mono::min);
+    }
+
+    /// [KNET-11] A failed network fails for all nodes. Without the alarm, each node on the token's
+    /// way would lose the token once, and the delays would add up.
+    fn raise_alarms(&mut self, now: Mono, mut overdue: Vec<u8>) {
+        overdue.sort_unstable();
+        overdue.dedup();
+        for link in &overdue {
+            self.suspect_everywhere(now, *link);
+            let alarm = Packet::Alarm { link: *link }.encode(self.config.node);
+            let peers = self.peers.values().filter(|peer| peer.is_systole());
+            let links = peers.flat_map(Peer::links);
+            for other in links.filter(|other| other.is_up() && other.number() != *link) {
+                other.send(alarm.clone(), &mut self.out);
+            }
+        }
+        self.out.extend((!overdue.is_empty()).then_some(Output::Resend));
+    }
+
+    pub(super) fn on_alarm(&mut self, now: Mono, link: u8) {
+        if self.suspect_everywhere(now, link) {
+            self.next_timeout = self.next_timeout.min(now);
+            self.out.push_back(Output::Resend);
+        }
+    }
+
+    /// Avoids a link until each peer has answered on it. Returns whether that changes anything.
+    fn suspect_everywhere(&mut self, now: Mono, number: u8) -> bool {
+        let peers = self.peers.values_mut().filter(|peer| peer.links_up() > 1);
+        let links = peers.filter_map(|peer| peer.link_mut(number));
+        links.fold(false, |changed, link| link.on_alarm(now) | changed)
+    }
+
+    fn on_link_down(&mut self, node: NodeId, number: u8) {
+        self.log(Level::Notice, format!("link: host: {node} link: {number} is down"));
+        self.out.push_back(Output::StatusChanged);
+        let Some(peer) = self.peers.get_mut(&node) else { return };
+        if peer.links_up() > 0 {
+            return peer.link_mut(number).into_iter().for_each(|link| link.set_damped(true));
+        }
+        peer.links_mut().iter_mut().for_each(|link| link.set_damped(false));
+        self.log(Level::Warning, format!("host: host: {node} has no active links"));
+    }
+
+    pub(super) fn on_pong(&mut self, now: Mono, node: NodeId, pong: Heartbeat) {
+        let (Some(peer), Some(stamp)) = (self.peers.get_mut(&node), Stamp::decode(&pong.opaque))
+        else {
+            return;
+        };
+        let (links_up, number) = (peer.links_up(), pong.link);
+        let report = peer.link_mut(number).and_then(|link| link.on_pong(now, stamp));
+        let Some(report) = report else { return };
+        peer.on_pong(stamp);
+        if peer.links_up() > links_up {
+            self.log(Level::Notice, format!("rx: host: {node} link: {number} is up"));
+            self.out.push_back(Output::StatusChanged);
+            if links_up == 0 {
+                self.pacing.be_careful(now, CAREFUL_WITH_NEW_PEER);
+                self.out.push_back(Output::Reachable(node));
+            }
+        }
+        self.out.extend(report.has_lost_packet.then_some(Output::Resend));
+        if let Some(loss) = report.loss {
+            self.on_loss(now, node, number, loss);
+        }
+        if let Some(delay) = report.queueing_delay {
+            self.pacing.on_queueing_delay(now, delay);
+        }
+        self.on_mtu_change(node, number, report.mtu_change);
+        self.offer_route(now, node);
+    }
+
+    fn on_loss(&mut self, now: Mono, node: NodeId, number: u8, loss: Loss) {
+        self.pacing.be_careful(now, CAREFUL_AFTER_LOSS);
+        if loss.is_to_be_logged {
+            let Loss { lost, sent, .. } = loss;
+            let hint = self.config.fixed_mtu.map_or(String::new(), |mtu| {
+                format!(", and that it carries packets of {mtu} bytes, as knet_mtu says")
+            });
+            let text = format!(
+                "Link {number} to node {node} lost {lost} of {sent} packets, which causes \
+                 retransmissions. Other links are preferred while it does. Check that network{hint}"
+            );
+            self.log(Level::Warning, text);
+        }
+    }
+
+    pub(super) fn on_mtu_change(&mut self, node: NodeId, number: u8, change: Option<MtuChange>) {
+        let link = self.peers.get_mut(&node).and_then(|peer| peer.link_mut(number));
+        let (Some(link), Some(MtuChange { from, to })) = (link, change) else { return };
+        let (old, new) = (link.data_mtu(from), link.data_mtu(to));
+        let text =
+            format!("pmtud: PMTUD link change for host: {node} link: {number} from {old} to {new}");
+        self.log(Level::Info, text);
+        self.out.push_back(Output::StatusChanged);
+        if to < from {
+            let text = format!(
+                "Link {number} to node {node} has stopped carrying packets of {from} bytes, and \
+                 now uses at most {to}. Check the MTU of the interfaces and switches on that path"
+            );
+            self.log(Level::Warning, text);
+            self.out.push_back(Output::Resend);
+        }
+    }
+}

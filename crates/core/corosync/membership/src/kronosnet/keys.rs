@@ -1,0 +1,80 @@
+//! Changes the key, cipher or hash at a reload, without interrupting the ring [KNET-20].
+
+use ha_types::Node;
+use knet::RotationStep;
+use ring_service::{Group, Guarantee};
+use sansio::Now;
+use sansio::edge::{KeyStep, Level, NetworkOrder, Output};
+
+use super::settings;
+use crate::Membership;
+
+impl Membership {
+    pub(crate) fn expect_key_change(&mut self) {
+        if let Some(state) = &mut self.knet {
+            state.rotation.on_reload_request();
+        }
+    }
+
+    /// To be called while the old configuration is still in place.
+    pub(crate) fn begin_key_change(&mut self, now: Now) {
+        let Some(state) = &mut self.knet else { return };
+        let is_unfinished = state.rotation.deadline().is_some();
+        state.rotation.begin(now.mono);
+        state.old_overhead = Some(settings::overhead(&self.config));
+        if is_unfinished {
+            // The driver holds two keys at most, and the newer one stays.
+            self.change_key(KeyStep::Activate);
+        }
+        self.change_key(KeyStep::Load);
+        self.announce_phase(now, 1);
+    }
+
+    pub(crate) fn on_crypto_phase(&mut self, now: Now, node: Node, phase: u32) {
+        if let Some(state) = &mut self.knet {
+            state.rotation.on_announcement(node.0, phase);
+            self.advance_rotation(now);
+        }
+    }
+
+    pub(super) fn advance_rotation(&mut self, now: Now) {
+        let Some(state) = self.knet.as_mut().filter(|state| state.rotation.deadline().is_some())
+        else {
+            return;
+        };
+        // While a membership is being formed, any reachable peer may become a member.
+        let members = match self.totem.members() {
+            Some(members) => members.iter().map(|node| node.0).collect(),
+            None => self.config.nodes.iter().map(|entry| entry.node.0).collect(),
+        };
+        match state.rotation.poll(now.mono, &members) {
+            None => {}
+            Some(RotationStep::Activate { without }) => {
+                for node in without {
+                    let text = format!(
+                        "Node {node} has not loaded the new key and will be cut off. Check its \
+                         corosync.conf and key file, and restart corosync there"
+                    );
+                    self.log_knet(Level::Warning, text);
+                }
+                self.change_key(KeyStep::Activate);
+                self.announce_phase(now, 2);
+            }
+            Some(RotationStep::Retire) => {
+                state.old_overhead = None;
+                self.change_key(KeyStep::Retire);
+                self.log_knet(Level::Notice, "The new crypto configuration is in use");
+                self.configure_knet(now);
+            }
+        }
+    }
+
+    fn change_key(&mut self, step: KeyStep) {
+        self.out.push_back(Output::Network(NetworkOrder::Key(step)));
+    }
+
+    fn announce_phase(&mut self, now: Now, phase: u32) {
+        let message = ring_cfg::Message::Crypto { phase }.encode(self.me);
+        self.submit(now, Group::Services, Guarantee::Agreed, message);
+    }
+}

@@ -1,0 +1,120 @@
+//! A tap device: a virtual Ethernet interface whose frames the daemon reads and writes.
+
+#![allow(unsafe_code)] // interfaces are configured through ioctls
+
+use std::fs::OpenOptions;
+use std::io;
+use std::net::IpAddr;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::os::unix::fs::OpenOptionsExt;
+use std::task::Context;
+
+use sansio::edge::Tap;
+use socket2::{Domain, Socket, Type};
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
+
+/// The largest MTU of a tap device, with the Ethernet header.
+const FRAME_MAX: usize = 65_535;
+/// How many frames one turn of the loop takes, so that the token does not wait behind them.
+const FRAMES_PER_TURN: usize = 16;
+
+/// The interface exists as long as this value.
+pub(crate) struct TapDevice {
+    name: String,
+    device: AsyncFd<OwnedFd>,
+    buffer: Vec<u8>,
+}
+
+/// `struct ifreq` and `struct in6_ifreq` as bytes, which no request here makes longer.
+#[repr(C, align(8))]
+struct Request([u8; 40]);
+
+impl Request {
+    fn new(name: &str, value: &[u8]) -> Self {
+        let mut bytes = [0; 40];
+        let name = name.bytes().take(libc::IFNAMSIZ - 1);
+        bytes.iter_mut().zip(name).for_each(|(to, from)| *to = from);
+        bytes[libc::IFNAMSIZ..][..value.len()].copy_from_slice(value);
+        Self(bytes)
+    }
+
+    fn send(&mut self, fd: BorrowedFd<'_>, code: libc::Ioctl) -> io::Result<()> {
+        // SAFETY: each code used here reads and writes at most these 40 bytes, and no pointer in them.
+        let result = unsafe { libc::ioctl(fd.as_raw_fd(), code, self.0.as_mut_ptr()) };
+        if result < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
+    }
+}
+
+impl TapDevice {
+    pub(crate) fn create(tap: &Tap) -> io::Result<Self> {
+        let mut options = OpenOptions::new();
+        let device = options.read(true).write(true).custom_flags(libc::O_NONBLOCK);
+        let device = device.open("/dev/net/tun")?;
+        let flags = short(libc::IFF_TAP | libc::IFF_NO_PI);
+        Request::new(&tap.name, &flags).send(device.as_fd(), libc::TUNSETIFF)?;
+        let mac = [&libc::ARPHRD_ETHER.to_ne_bytes()[..], &tap.mac].concat();
+        Request::new(&tap.name, &mac).send(device.as_fd(), libc::SIOCSIFHWADDR)?;
+        set_address(tap)?;
+        let device = crate::sys::watch(device.into())?;
+        Ok(Self { name: tap.name.clone(), device, buffer: vec![0; FRAME_MAX] })
+    }
+
+    pub(crate) fn raise(&self) {
+        let mut request = Request::new(&self.name, &short(libc::IFF_UP | libc::IFF_MULTICAST));
+        let socket = Socket::new(Domain::IPV4, Type::DGRAM, None);
+        if let Err(error) = socket.and_then(|s| request.send(s.as_fd(), libc::SIOCSIFFLAGS)) {
+            tracing::error!("Cannot bring the interface {} up: {error}", self.name);
+        }
+    }
+
+    pub(crate) fn is_ready(&self, cx: &mut Context<'_>) -> bool {
+        self.device.poll_read_ready(cx).is_ready()
+    }
+
+    pub(crate) fn receive(&mut self, mut take: impl FnMut(Vec<u8>)) {
+        for _ in 0..FRAMES_PER_TURN {
+            // Any error clears the readiness, or a deleted interface would keep the loop spinning.
+            let read = |device: &OwnedFd| {
+                nix::unistd::read(device, &mut self.buffer)
+                    .or(Err(io::ErrorKind::WouldBlock.into()))
+            };
+            let Ok(len) = self.device.try_io(Interest::READABLE, read) else { return };
+            take(self.buffer[..len].to_vec());
+        }
+    }
+
+    /// A frame that the kernel refuses is lost, as on any network.
+    pub(crate) fn send(&self, frame: &[u8]) {
+        let _ = nix::unistd::write(self.device.get_ref(), frame);
+    }
+}
+
+fn set_address(tap: &Tap) -> io::Result<()> {
+    match tap.address {
+        IpAddr::V4(address) => {
+            let socket = Socket::new(Domain::IPV4, Type::DGRAM, None)?;
+            let mask = !u32::MAX.unbounded_shr(tap.prefix_len.into());
+            for (code, bits) in
+                [(libc::SIOCSIFADDR, address.to_bits()), (libc::SIOCSIFNETMASK, mask)]
+            {
+                let sockaddr = [&short(libc::AF_INET)[..], &[0, 0], &bits.to_be_bytes()].concat();
+                Request::new(&tap.name, &sockaddr).send(socket.as_fd(), code)?;
+            }
+            Ok(())
+        }
+        IpAddr::V6(address) => {
+            let index = nix::net::if_::if_nametoindex(tap.name.as_str())?;
+            let mut request = Request([0; 40]);
+            request.0[..16].copy_from_slice(&address.octets());
+            request.0[16..20].copy_from_slice(&u32::from(tap.prefix_len).to_ne_bytes());
+            request.0[20..24].copy_from_slice(&index.to_ne_bytes());
+            request.send(Socket::new(Domain::IPV6, Type::DGRAM, None)?.as_fd(), libc::SIOCSIFADDR)
+        }
+    }
+}
+
+/// A constant as the `short` that `struct ifreq` holds.
+fn short(constant: libc::c_int) -> [u8; 2] {
+    u16::try_from(constant).unwrap_or_default().to_ne_bytes()
+}
