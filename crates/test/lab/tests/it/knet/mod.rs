@@ -72,8 +72,8 @@ fn the_tools_show_what_upstreams_show() {
     // Nodes 1 and 2 see the same but for their own numbers.
     let view = |node: u32, command: &str| {
         let text = ring.sh(node, command);
-        // Upstream appends the constant scope `%2` to its own IPv6 address.
-        let lines = text.lines().map(|line| line.trim_end_matches("%2").replace('2', "1"));
+        // Upstream appends the constant scope `%2` to IPv6 addresses.
+        let lines = text.lines().map(|line| line.replace("%2", "").replace('2', "1"));
         let mut lines: Vec<String> = lines.collect();
         lines.sort();
         lines
