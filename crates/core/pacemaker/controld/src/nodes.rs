@@ -191,7 +191,7 @@ impl Nodes {
     pub(crate) fn set_remote(&mut self, now: Now, name: &str, state: Presence, host: Option<&str>) {
         self.with_cache(|peers| {
             peers.remote(name);
-            peers.set_remote_host(name, host);
+            peers.set_remote_host(now, name, host);
             peers.set_remote_state(now, name, state);
         });
     }

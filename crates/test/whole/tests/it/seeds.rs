@@ -236,3 +236,9 @@ fn clearing_an_old_failure_does_not_hide_a_lost_connection() {
 fn a_connection_that_has_returned_does_not_repeat_its_old_migration() {
     assert_eq!(campaign(&RemoteCluster, 28_000_652, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// A remote node rebooted while its connection migrated, and the old host's controller restarted.
+#[test]
+fn a_reboot_during_a_migration_is_noticed_without_the_old_host() {
+    assert_eq!(campaign(&RemoteCluster, 29_000_373, Extent::Seeds(1), None, |_| {}).failed, []);
+}

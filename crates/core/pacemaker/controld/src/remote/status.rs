@@ -6,7 +6,7 @@ use ha_xml::{Document, NodeRef};
 use messages::{RemoteNode, State as Presence};
 use pcmk_types::boolean::is_true;
 use sansio::edge::Level;
-use sansio::mutant;
+use sansio::{Mono, mutant};
 
 use super::stream::Greeting;
 use crate::fsm::Fsm;
@@ -55,8 +55,13 @@ impl RemoteStatus<'_> {
         self.write(name, &state);
     }
 
-    /// The connection has migrated to this node.
+    /// [REM-20] The connection has migrated to this node. Only the old host can tell whether the
+    /// node has rebooted meanwhile, so the node is probed if that controller has been lost.
     pub(super) fn node_moved(&mut self, name: &str) {
+        let since = self.nodes.cache().remote_named(name).and_then(|peer| peer.host_since);
+        if self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since) {
+            self.force_probes(name);
+        }
         self.announce(name, Presence::Member);
     }
 
@@ -89,11 +94,16 @@ impl RemoteStatus<'_> {
 
     /// Whether only the node's previous host has failed, so that its attributes are still valid.
     fn has_outlived_host(&self, name: &str, greeting: &Greeting) -> bool {
-        let host = self.nodes.cache().remote_named(name).and_then(|peer| peer.host.as_deref());
-        let lost = host.and_then(|host| self.nodes.peer_named(host)?.when_offline);
         let uptime = greeting.uptime.filter(|uptime| !uptime.is_zero());
-        lost.zip(uptime)
+        self.host_lost_at(name)
+            .zip(uptime)
             .is_some_and(|(lost, uptime)| lost + uptime + UPTIME_SLACK >= self.rt.now().mono)
+    }
+
+    /// When the controller of the node's last known host last went offline.
+    fn host_lost_at(&self, name: &str) -> Option<Mono> {
+        let host = self.nodes.cache().remote_named(name)?.host.as_deref()?;
+        self.nodes.peer_named(host)?.when_offline
     }
 
     /// Tells all controllers, and returns the `<node_state>` for the CIB.

@@ -62,9 +62,11 @@ impl Peers {
     }
 
     /// Records which cluster node hosts the connection to a known remote node.
-    pub fn set_remote_host(&mut self, name: &str, host: Option<&str>) {
-        if let Some((_, peer)) = self.remotes.get_mut(&name.to_ascii_lowercase()) {
-            peer.host = host.map(str::to_owned);
+    pub fn set_remote_host(&mut self, now: Now, name: &str, host: Option<&str>) {
+        if let Some((_, peer)) = self.remotes.get_mut(&name.to_ascii_lowercase())
+            && peer.host.as_deref() != host
+        {
+            (peer.host, peer.host_since) = (host.map(str::to_owned), Some(now.mono));
         }
     }
 

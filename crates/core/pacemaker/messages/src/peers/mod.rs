@@ -120,6 +120,8 @@ pub struct Peer {
     pub when_offline: Option<Mono>,
     /// The cluster node that hosts the connection to a remote node.
     pub host: Option<String>,
+    /// When `host` last changed.
+    pub host_since: Option<Mono>,
     /// It runs Pacemaker Remote instead of being in the ring.
     pub remote: bool,
     /// Since when it is in the group while quorum calls it lost.

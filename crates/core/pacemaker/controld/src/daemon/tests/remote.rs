@@ -337,6 +337,24 @@ fn a_migration_keeps_history_and_attributes() {
     assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), 0);
 }
 
+#[test]
+fn the_new_host_probes_if_the_old_hosts_controller_has_restarted_since_it_connected() {
+    for (is_restart_later, erasures) in [(true, 1), (false, 0)] {
+        let mut kit = Kit::follows();
+        for is_restart in [!is_restart_later, is_restart_later] {
+            if is_restart {
+                kit.ends(3);
+                kit.comes(3);
+            } else {
+                announce(&mut kit, true);
+            }
+            kit.pass(1);
+        }
+        connect(&mut kit, "migrate_from", "");
+        assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), erasures);
+    }
+}
+
 /// Node 3 announces the state of `far`.
 fn announce(kit: &mut Kit, is_up: bool) {
     let head = format!(
