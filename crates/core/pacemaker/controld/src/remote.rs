@@ -374,7 +374,7 @@ impl Remote<'_> {
                     executors.note_remote_start(key);
                     status.node_up(name, &node.greeting);
                 }
-                Effect::NodeMoved => status.node_moved(name),
+                Effect::NodeMoved => status.node_moved(name, &node.greeting),
                 Effect::Reprobe => status.force_probes(name),
                 Effect::NodeDown => status.node_down(name),
                 Effect::Report(call, result) => {

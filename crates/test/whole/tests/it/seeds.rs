@@ -242,3 +242,9 @@ fn a_connection_that_has_returned_does_not_repeat_its_old_migration() {
 fn a_reboot_during_a_migration_is_noticed_without_the_old_host() {
     assert_eq!(campaign(&RemoteCluster, 29_000_373, Extent::Seeds(1), None, |_| {}).failed, []);
 }
+
+/// The same, but the old host lost power, which was noticed only after the takeover.
+#[test]
+fn a_reboot_during_a_migration_is_noticed_by_the_uptime() {
+    assert_eq!(campaign(&RemoteCluster, 30_001_589, Extent::Seeds(1), None, |_| {}).failed, []);
+}

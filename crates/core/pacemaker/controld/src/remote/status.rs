@@ -21,6 +21,7 @@ use crate::xml::{add, element, set, set_root};
 
 /// How much later than the loss of its host a remote executor may seem to have started.
 const UPTIME_SLACK: Duration = Duration::from_secs(20);
+const UPTIME_RESOLUTION: Duration = Duration::from_secs(1);
 
 pub(crate) struct RemoteStatus<'a> {
     pub(crate) rt: &'a mut Runtime,
@@ -55,11 +56,14 @@ impl RemoteStatus<'_> {
         self.write(name, &state);
     }
 
-    /// [REM-20] The connection has migrated to this node. Only the old host can tell whether the
-    /// node has rebooted meanwhile, so the node is probed if that controller has been lost.
-    pub(super) fn node_moved(&mut self, name: &str) {
+    /// [REM-20] The connection has migrated to this node. The old host may not live to report that
+    /// the node has rebooted or lost its monitors meanwhile, so the new host checks too.
+    pub(super) fn node_moved(&mut self, name: &str, greeting: &Greeting) {
         let since = self.nodes.cache().remote_named(name).and_then(|peer| peer.host_since);
-        if self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since) {
+        let has_restarted = since
+            .zip(greeting.uptime)
+            .is_some_and(|(since, uptime)| since + uptime + UPTIME_RESOLUTION < self.rt.now().mono);
+        if has_restarted || self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since) {
             self.force_probes(name);
         }
         self.announce(name, Presence::Member);

@@ -355,6 +355,17 @@ fn the_new_host_probes_if_the_old_hosts_controller_has_restarted_since_it_connec
     }
 }
 
+#[test]
+fn the_new_host_probes_a_node_whose_executor_is_younger_than_the_old_connection() {
+    for (greeting, erasures) in [("uptime='60'", 0), ("uptime='5'", 1), ("", 0)] {
+        let mut kit = Kit::follows();
+        announce(&mut kit, true);
+        kit.pass(60);
+        connect(&mut kit, "migrate_from", greeting);
+        assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), erasures, "{greeting}");
+    }
+}
+
 /// Node 3 announces the state of `far`.
 fn announce(kit: &mut Kit, is_up: bool) {
     let head = format!(
