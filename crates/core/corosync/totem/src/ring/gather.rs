@@ -31,7 +31,6 @@ pub(crate) enum Cause {
     JoinInRecovery,
     InterfaceChange,
     Paused,
-    Reconfigured,
 }
 
 impl Cause {
@@ -53,7 +52,6 @@ impl Cause {
             Self::JoinInRecovery => "a join message arrived in RECOVERY state",
             Self::InterfaceChange => "the interface came up or went down",
             Self::Paused => "the process was paused",
-            Self::Reconfigured => "the nodelist changed",
         }
     }
 }

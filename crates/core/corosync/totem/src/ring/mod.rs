@@ -165,7 +165,17 @@ impl Totem {
         if !own && !is_believable(&self.st, &message) {
             return self.st.drop_message("the sender is this node or is not in the nodelist");
         }
+        if matches!(message, Message::Token(_)) && self.has_unlisted_member() {
+            return self.st.drop_message("a member of the ring is no longer in the nodelist");
+        }
         self.dispatch(now, |phase, st, now| phase.message(st, now, message));
+    }
+
+    /// [TOTEM-15] Such a ring loses its token, so that all members time out together.
+    fn has_unlisted_member(&self) -> bool {
+        let Phase::Operational(operational) = &self.phase else { return false };
+        let mut members = operational.ring.members.iter();
+        members.any(|node| *node != self.st.me && !self.st.listens_to(*node))
     }
 
     fn loop_back(&mut self, now: Mono) {
@@ -196,9 +206,7 @@ impl Totem {
         let settle_ms = self.st.timing.join_ms;
         self.st.arm(now, Timer::Settle, settle_ms);
         if ms >= token_ms {
-            self.dispatch(now, |phase, st, now| {
-                phase.gather_again(st, now, Cause::Paused, &BTreeSet::new())
-            });
+            self.dispatch(now, |phase, st, now| phase.gather_again(st, now, Cause::Paused));
         }
     }
 
@@ -208,7 +216,7 @@ impl Totem {
         if up != was_up {
             self.dispatch(now, |phase, st, now| match phase {
                 Phase::Starting(_) => phase.start(st, now),
-                _ => phase.gather_again(st, now, Cause::InterfaceChange, &BTreeSet::new()),
+                _ => phase.gather_again(st, now, Cause::InterfaceChange),
             });
         }
     }
@@ -221,20 +229,9 @@ impl Totem {
         });
     }
 
-    fn reconfigure(&mut self, now: Mono, timing: Timing, nodes: Option<BTreeSet<Node>>) {
+    fn reconfigure(&mut self, timing: Timing, nodes: Option<BTreeSet<Node>>) {
         self.st.timing = timing;
         self.st.nodes = nodes;
-        let Phase::Operational(operational) = &self.phase else { return };
-        let members = operational.ring.members.iter();
-        let gone: BTreeSet<Node> = members
-            .filter(|node| **node != self.st.me && !self.st.listens_to(**node))
-            .copied()
-            .collect();
-        if !gone.is_empty() {
-            self.dispatch(now, |phase, st, now| {
-                phase.gather_again(st, now, Cause::Reconfigured, &gone)
-            });
-        }
     }
 
     fn persist_failed(&mut self, id: PersistId, errno: i32) {
@@ -306,19 +303,12 @@ impl Phase {
         }
     }
 
-    /// Gathers from any phase that has been in the network, without `gone`.
-    fn gather_again(
-        self,
-        st: &mut Station,
-        now: Mono,
-        cause: Cause,
-        gone: &BTreeSet<Node>,
-    ) -> Phase {
+    /// Gathers from any phase that has been in the network.
+    fn gather_again(self, st: &mut Station, now: Mono, cause: Cause) -> Phase {
         if matches!(self, Phase::Starting(_) | Phase::Stopped | Phase::Gather(_)) {
             return self;
         }
-        let Some((old, mut lists)) = self.take_apart() else { return Phase::Stopped };
-        lists.failed.extend(gone);
+        let Some((old, lists)) = self.take_apart() else { return Phase::Stopped };
         Gather::enter(st, now, old, lists, cause)
     }
 
@@ -463,7 +453,7 @@ impl Core for Totem {
             Input::PersistFailed { id, errno } => self.persist_failed(id, errno),
             Input::Paused { ms } => self.paused(mono, ms),
             Input::Interface { up } => self.interface(mono, up),
-            Input::Reconfigure { timing, nodes } => self.reconfigure(mono, *timing, nodes),
+            Input::Reconfigure { timing, nodes } => self.reconfigure(*timing, nodes),
             Input::ForceGather => self.force_gather(mono),
             Input::Leave => self.leave(mono),
         }

@@ -230,6 +230,9 @@ fn a_node_taken_off_the_list_is_left_out() {
         net.input(Node(id), Input::Reconfigure { timing, nodes: nodes.clone() });
     }
     net.until(60_000, "two are left", |net| net.stand(&[1, 2]));
+    // [TOTEM-15] The removed node must not go on counting the others' votes.
+    net.run(net.timing.token_ms.into());
+    assert_eq!(last_regular(&net, 3).members, [Node(3)].into());
     net.run(20_000);
     assert!(net.stand(&[1, 2]), "{}", net.describe());
 }
