@@ -67,6 +67,11 @@ const TOKEN_MS: u32 = 3000;
 const TOKEN_COEFFICIENT_MS: u32 = 650;
 
 impl Timing {
+    /// `knet_mtu`, unless it is 0 or larger than an IP packet.
+    pub fn fixed_knet_mtu(&self) -> Option<u16> {
+        u16::try_from(self.knet_mtu).ok().filter(|mtu| *mtu > 0)
+    }
+
     /// Reads and computes; `members` is the number of nodes on link 0.
     pub(crate) fn of(keys: &Keys, members: u32) -> Self {
         let set = |name: &str| keys.u32(&format!("totem.{name}"));

@@ -77,8 +77,11 @@ fn knet_warnings(totem: &Totem) -> impl Iterator<Item = String> {
          zstd packets can crash upstream's nodes. Use lz4 or zlib for compression"
             .to_owned()
     });
+    let mtu = (timing.knet_mtu > 0 && timing.fixed_knet_mtu().is_none()).then(|| {
+        format!("knet_mtu {} is above 65535 and is ignored: the MTU is discovered", timing.knet_mtu)
+    });
     let is_knet = totem.transport == Transport::Knet;
-    slow.into_iter().chain(zstd).filter(move |_| is_knet)
+    slow.into_iter().chain(zstd).chain(mtu).filter(move |_| is_knet)
 }
 
 /// Redundant rings went with 2.x; one line says what is used instead.

@@ -120,3 +120,10 @@ fn a_key_with_a_space_is_refused_with_the_characters_that_are_allowed() {
     let refused = load(with_totem("token timeout: 3000")).unwrap_err().to_string();
     assert!(refused.contains("c:5:") && refused.contains("letters, digits"), "{refused}");
 }
+
+#[test]
+fn an_impossible_knet_mtu_is_ignored_with_a_warning() {
+    let config = load(with_totem("knet_mtu: 70000").replace("udpu", "knet")).unwrap();
+    assert_eq!(config.totem.timing.fixed_knet_mtu(), None);
+    assert!(config.warnings.iter().any(|line| line.contains("knet_mtu 70000 is above 65535")));
+}

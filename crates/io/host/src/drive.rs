@@ -139,8 +139,9 @@ impl<D: Daemon> Drive<D> {
     /// the network: what they want sent goes with a token that is there already.
     fn turn(&mut self) -> bool {
         log::wake_later(true);
-        self.catch_up();
+        let now = self.catch_up();
         self.sources.links.flush();
+        self.sources.links.release_memory_if_quiet(now.mono);
         let mut busy = self.take_signals();
         for _ in 0..BATCH {
             let Some(happened) = self.sources.ipc.take() else { break };

@@ -61,9 +61,7 @@ impl TapDevice {
     }
 
     pub(crate) fn raise(&self) {
-        let mut request = Request::new(&self.name, &short(libc::IFF_UP | libc::IFF_MULTICAST));
-        let socket = Socket::new(Domain::IPV4, Type::DGRAM, None);
-        if let Err(error) = socket.and_then(|s| request.send(s.as_fd(), libc::SIOCSIFFLAGS)) {
+        if let Err(error) = add_flag(&self.name, libc::IFF_UP) {
             tracing::error!("Cannot bring the interface {} up: {error}", self.name);
         }
     }
@@ -88,6 +86,15 @@ impl TapDevice {
     pub(crate) fn send(&self, frame: &[u8]) {
         let _ = nix::unistd::write(self.device.get_ref(), frame);
     }
+}
+
+/// Keeps the other flags, which the `pre-up` script may have set.
+fn add_flag(name: &str, flag: libc::c_int) -> io::Result<()> {
+    let (socket, mut request) =
+        (Socket::new(Domain::IPV4, Type::DGRAM, None)?, Request::new(name, &[]));
+    request.send(socket.as_fd(), libc::SIOCGIFFLAGS)?;
+    request.0[libc::IFNAMSIZ..].iter_mut().zip(short(flag)).for_each(|(byte, bits)| *byte |= bits);
+    request.send(socket.as_fd(), libc::SIOCSIFFLAGS)
 }
 
 fn set_address(tap: &Tap) -> io::Result<()> {

@@ -23,7 +23,7 @@ pub struct Config {
     pub discovery_interval: Duration,
     /// What the driver's encryption adds to a packet.
     pub overhead: Overhead,
-    /// Whether the driver holds two keys. A probe's size on the wire is then unknown.
+    /// Whether the driver holds several keys. A probe's size on the wire is then unknown.
     pub is_changing_key: bool,
     /// Whether pings and probes too must come from a configured address.
     pub blocks_unlisted: bool,

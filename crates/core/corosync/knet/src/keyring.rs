@@ -1,23 +1,25 @@
-//! The one or two keys that a driver holds. `None` stands for clear text.
+//! The keys that a driver holds. `None` stands for clear text.
 
-/// The key for sending, and during a rotation a second one for receiving.
+/// How many earlier keys are kept when one change overtakes another.
+const EARLIER_MAX: usize = 4;
+
+/// A key, or clear text.
+type Slot<K> = Option<K>;
+
+/// The key for sending, and during a rotation others for receiving.
 #[derive(Clone, Debug)]
 pub struct Keyring<K> {
-    current: Option<K>,
-    second: Second<K>,
-}
-
-#[derive(Clone, Debug)]
-enum Second<K> {
-    Absent,
-    Next(Option<K>),
-    Previous(Option<K>),
+    current: Slot<K>,
+    /// The key that has been loaded but not activated.
+    next: Option<Slot<K>>,
+    /// Keys that were used for sending, or loaded and then replaced. The oldest comes first.
+    earlier: Vec<Slot<K>>,
 }
 
 impl<K> Keyring<K> {
     /// A keyring with one key.
     pub fn new(key: Option<K>) -> Self {
-        Self { current: key, second: Second::Absent }
+        Self { current: key, next: None, earlier: Vec::new() }
     }
 
     /// The key for sending.
@@ -25,38 +27,37 @@ impl<K> Keyring<K> {
         self.current.as_ref()
     }
 
-    /// Accepts packets under a new key too.
+    /// [KNET-20] Accepts packets under a new key too. The key of an unfinished change is still
+    /// accepted, but never used for sending, because some members may lack it.
     pub fn load(&mut self, key: Option<K>) {
-        self.second = Second::Next(key);
+        self.earlier.extend(self.next.replace(key));
+        self.earlier.drain(..self.earlier.len().saturating_sub(EARLIER_MAX));
     }
 
     /// Sends with the key that was loaded, and still accepts the old one.
     pub fn activate(&mut self) {
-        if let Second::Next(next) = &mut self.second {
-            let previous = std::mem::replace(&mut self.current, next.take());
-            self.second = Second::Previous(previous);
+        if let Some(next) = self.next.take() {
+            self.earlier.push(std::mem::replace(&mut self.current, next));
         }
     }
 
-    /// Drops the old key.
+    /// Drops the earlier keys.
     pub fn retire(&mut self) {
-        if matches!(self.second, Second::Previous(_)) {
-            self.second = Second::Absent;
-        }
+        self.earlier.clear();
     }
 
     /// [KNET-21] Tries the keys on a packet. One under the new key activates that key, because
     /// upstream's nodes drop their old one without waiting for their peers.
     pub fn open<T>(&mut self, mut try_key: impl FnMut(Option<&K>) -> Option<T>) -> Option<T> {
-        let (Second::Next(second) | Second::Previous(second)) = &self.second else {
-            return try_key(self.current.as_ref());
-        };
-        let mut keys = [(self.current.as_ref(), false), (second.as_ref(), true)];
+        let keys = std::iter::once((&self.current, false))
+            .chain(self.next.iter().map(|key| (key, true)))
+            .chain(self.earlier.iter().map(|key| (key, false)));
         // Clear text comes last, because a packet that only has a MAC looks like a clear one.
-        keys.sort_by_key(|(key, _)| key.is_none());
-        let (opened, by_second) =
-            keys.into_iter().find_map(|(key, is_second)| Some((try_key(key)?, is_second)))?;
-        if by_second {
+        let clear = keys.clone().filter(|(key, _)| key.is_none());
+        let mut keys = keys.filter(|(key, _)| key.is_some()).chain(clear);
+        let (opened, is_next) =
+            keys.find_map(|(key, is_next)| Some((try_key(key.as_ref())?, is_next)))?;
+        if is_next {
             self.activate();
         }
         Some(opened)
@@ -83,6 +84,18 @@ mod tests {
         assert!(accepts(&mut ring, 1) && ring.current() == Some(&2));
         ring.retire();
         assert!(!accepts(&mut ring, 1) && accepts(&mut ring, 2));
+    }
+
+    #[test]
+    fn the_key_of_an_overtaken_change_is_accepted_but_not_used() {
+        let mut ring = Keyring::new(Some(1));
+        ring.load(Some(2));
+        ring.load(Some(3));
+        assert!(accepts(&mut ring, 2) && ring.current() == Some(&1));
+        ring.activate();
+        assert!(accepts(&mut ring, 1) && accepts(&mut ring, 2) && ring.current() == Some(&3));
+        ring.retire();
+        assert!(!accepts(&mut ring, 1) && !accepts(&mut ring, 2));
     }
 
     #[test]

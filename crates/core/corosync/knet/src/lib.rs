@@ -15,6 +15,7 @@ mod compression;
 mod config;
 mod keyring;
 mod link;
+mod output;
 mod pacing;
 mod packet;
 mod peer;
@@ -27,10 +28,11 @@ mod window;
 pub use compression::{Compression, Model};
 pub use config::{Config, LinkConfig, LinkMode, Overhead};
 pub use keyring::Keyring;
+pub use output::Output;
 pub use packet::{MESSAGE_MAX, is_clear_packet};
 pub use rotation::{Rotation, RotationStep};
 pub use stats::{CompressionStats, Latency, LinkStats, LinkStatus, PacketCounts};
-pub use transport::{Channel, Delivery, Knet, Output, Refusal, Target, Traffic};
+pub use transport::{Channel, Delivery, Knet, Refusal, Target, Traffic};
 
 /// A node's ID. Packets have 16 bits for it.
 pub type NodeId = u16;

@@ -5,6 +5,7 @@
 //! in one piece: datagrams of one length, of which the last may be shorter. The
 //! network sees the datagrams; the kernel's path is gone once for the row.
 
+mod bursts;
 mod socket;
 
 use std::collections::BTreeMap;
@@ -16,6 +17,7 @@ use std::time::Duration;
 use sansio::Mono;
 use sansio::edge::{Link, NetworkOrder};
 
+use self::bursts::BurstMeter;
 use self::socket::Socket;
 use crate::protection::{Protection, Seam};
 use crate::sys::Batch;
@@ -47,6 +49,7 @@ pub(crate) struct Links {
     /// Why there are no sockets now.
     missing: Option<String>,
     batch: Batch,
+    bursts: BurstMeter,
     /// Where clear bytes end and sealed ones begin.
     pub(crate) seam: Seam,
     /// Datagrams that the kernel would not take, since the start.
@@ -84,6 +87,7 @@ impl Links {
             network,
             missing,
             batch,
+            bursts: BurstMeter::default(),
             seam,
             lost: 0,
         })
@@ -177,6 +181,7 @@ impl Links {
         let mut all = Vec::new();
         for (&link, socket) in &mut self.sockets {
             socket.receive(link, &mut self.batch, |from, bytes| {
+                self.bursts.count(bytes.len());
                 all.extend(self.seam.open(from, bytes).map(|bytes| Datagram { link, from, bytes }));
             });
         }
@@ -187,9 +192,18 @@ impl Links {
         all
     }
 
+    /// Returns the memory that a burst of messages has left in the allocator. Corosync locks its
+    /// memory, so the kernel could not even swap it out.
+    pub(crate) fn release_memory_if_quiet(&mut self, now: Mono) {
+        if self.bursts.has_ended(now) {
+            crate::sys::give_memory_back();
+        }
+    }
+
     /// Queues a clear datagram for [`Links::flush`].
     pub(crate) fn send(&mut self, link: Link, to: SocketAddr, bytes: Vec<u8>) {
         if let Some(socket) = self.sockets.get_mut(&link) {
+            self.bursts.count(bytes.len());
             let sealed = socket.has_room().then(|| self.seam.seal(to, bytes)).flatten();
             self.lost += sealed.map_or(1, |sealed| socket.queue(link, to, sealed));
             return;
@@ -213,8 +227,17 @@ impl Links {
     /// single nodes is the first, and the last here: a token that overtakes the
     /// messages before it has them asked for again.
     pub(crate) fn flush(&mut self) {
+        let mut orphaned = Vec::new();
         for (link, socket) in self.sockets.iter_mut().rev() {
-            self.lost += socket.flush(*link);
+            let lost = socket.flush(*link);
+            self.lost += lost;
+            if lost > 0 && self.binder.is_some() {
+                orphaned.extend(socket.orphaned_address().map(|address| (*link, address)));
+            }
+        }
+        for (link, address) in orphaned {
+            self.sockets.remove(&link);
+            self.bind(link, address);
         }
     }
 }

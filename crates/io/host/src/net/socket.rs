@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
-use std::net::{SocketAddr, UdpSocket};
+use std::net::{SocketAddr, SocketAddrV6, UdpSocket};
 use std::os::fd::{AsFd, OwnedFd};
 use std::task::Context;
 use std::time::Duration;
@@ -37,7 +37,7 @@ pub(super) struct Socket {
     /// By receiver; what is empty stays, as its receiver does.
     outgoing: BTreeMap<SocketAddr, VecDeque<Vec<u8>>>,
     waiting: usize,
-    /// Who is to get what was queued last.
+    /// The receiver of the datagram that was queued last.
     newest: Option<SocketAddr>,
     /// Whether the kernel cuts rows for this socket.
     rows: bool,
@@ -47,13 +47,19 @@ pub(super) struct Socket {
     reported: BTreeMap<Option<i32>, Mono>,
     /// Whether the core probes the MTU, so that a datagram that is too long is no fault.
     probes_mtu: bool,
+    link_local: Option<SocketAddrV6>,
 }
 
 impl Socket {
     pub(super) fn new(udp: UdpSocket, probes_mtu: bool) -> io::Result<Self> {
         udp.set_nonblocking(true)?;
         sys::receive_in_rows(udp.as_fd());
+        let link_local = match udp.local_addr()? {
+            SocketAddr::V6(address) if address.scope_id() != 0 => Some(address),
+            _ => None,
+        };
         Ok(Self {
+            link_local,
             udp: sys::watch(udp.into())?,
             outgoing: BTreeMap::new(),
             waiting: 0,
@@ -87,6 +93,16 @@ impl Socket {
         if let Some(error) = got.err().filter(|error| error.kind() != ErrorKind::WouldBlock) {
             self.report(link, "receive", &error);
         }
+    }
+
+    /// The address of a link-local socket whose interface has been deleted. The socket stays bound
+    /// to that interface's number, so it cannot use one that is created again.
+    pub(super) fn orphaned_address(&self) -> Option<SocketAddr> {
+        let address = self.link_local?;
+        // nix's `if_indextoname` does not report a missing interface.
+        let interfaces = nix::net::if_::if_nameindex().ok()?;
+        let exists = interfaces.iter().any(|interface| interface.index() == address.scope_id());
+        (!exists).then_some(address.into())
     }
 
     pub(super) fn has_room(&self) -> bool {
@@ -187,8 +203,8 @@ fn row(queue: &[Vec<u8>]) -> usize {
     count
 }
 
-/// What one system call is to send. Who got the newest datagram, a token often,
-/// comes last: he passes it on to others, who should have the messages by then.
+/// The rows for one system call. The receiver of the newest datagram comes last: that is often the
+/// token, and the other nodes should have their messages before it is passed on.
 fn next_rows(
     outgoing: &mut BTreeMap<SocketAddr, VecDeque<Vec<u8>>>,
     newest: Option<SocketAddr>,
@@ -234,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn who_gets_the_newest_comes_last_and_each_gets_his_in_order() {
+    fn the_receiver_of_the_newest_datagram_comes_last_and_each_queue_keeps_its_order() {
         let mut outgoing = BTreeMap::from([
             (address(1), queue(&[9, 9, 3])),
             (address(2), queue(&[3, 9])),

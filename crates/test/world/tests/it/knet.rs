@@ -155,6 +155,15 @@ fn cutting_one_direction_of_one_pair_changes_no_membership() {
     }
 }
 
+/// A route is offered only after a new pong, so a frozen node does not seem to be reachable.
+#[test]
+fn no_node_offers_a_route_to_a_frozen_one() {
+    let mut world = ring(1, 3, shape(3, KnetShape::usual(1), SMALL_MESSAGES));
+    Fault::Pause(Node(3), DAEMON).apply(&mut world);
+    assert!(quietly(&mut world, 12).memberships > 0);
+    assert_eq!([1, 2].map(|node| logged(&world, node, "sending through node")), [0, 0]);
+}
+
 #[test]
 fn one_percent_of_loss_is_logged_once_and_leaves_half_the_throughput() {
     for links in [1, 2] {

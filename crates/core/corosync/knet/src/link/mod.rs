@@ -211,6 +211,10 @@ impl Link {
     ) {
         self.stats.ping.count_received(PING_LEN);
         self.health.on_ping();
+        if ping.sequence == 0 {
+            // The peer has restarted. The network has not lost what was sent in the meantime.
+            self.loss.restart();
+        }
         let is_first = self.last_pinged.replace(now).is_none() || ping.sequence == 0;
         let (opaque, copies) = match Stamp::decode(&ping.opaque) {
             Some(stamp) => {

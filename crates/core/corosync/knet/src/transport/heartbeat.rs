@@ -3,16 +3,17 @@
 //! The lines that begin with `rx:`, `link:`, `host:` and `pmtud:` are libknet's, because
 //! administrators' scripts look for them.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use sansio::Mono;
 use sansio::edge::Level;
 
-use super::{Knet, Output};
-use crate::NodeId;
+use super::Knet;
 use crate::link::{Failure, Loss, MtuChange};
 use crate::packet::{Heartbeat, Packet, Stamp};
 use crate::peer::Peer;
+use crate::{LinkMode, NodeId, Output};
 
 /// A timeout that is handled later than this means that the process did not run.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -86,13 +87,26 @@ impl Knet {
 
     fn on_link_down(&mut self, node: NodeId, number: u8) {
         self.log(Level::Notice, format!("link: host: {node} link: {number} is down"));
-        self.out.push_back(Output::StatusChanged);
+        self.on_link_change(node);
         let Some(peer) = self.peers.get_mut(&node) else { return };
         if peer.links_up() > 0 {
             return peer.link_mut(number).into_iter().for_each(|link| link.set_damped(true));
         }
         peer.links_mut().iter_mut().for_each(|link| link.set_damped(false));
         self.log(Level::Warning, format!("host: host: {node} has no active links"));
+    }
+
+    /// A link has come up or gone down.
+    fn on_link_change(&mut self, node: NodeId) {
+        self.out.push_back(Output::StatusChanged);
+        let up = self.peers.get(&node).into_iter().flat_map(Peer::links).filter(|l| l.is_up());
+        let best = up.min_by_key(|link| Reverse(link.priority()));
+        if let Some(best) = best.filter(|_| self.config.mode == LinkMode::Passive) {
+            let (number, priority) = (best.number(), best.priority());
+            let text =
+                format!("host: host: {node} (passive) best link: {number} (pri: {priority})");
+            self.log(Level::Info, text);
+        }
     }
 
     pub(super) fn on_pong(&mut self, now: Mono, node: NodeId, pong: Heartbeat) {
@@ -106,7 +120,7 @@ impl Knet {
         peer.on_pong(stamp);
         if peer.links_up() > links_up {
             self.log(Level::Notice, format!("rx: host: {node} link: {number} is up"));
-            self.out.push_back(Output::StatusChanged);
+            self.on_link_change(node);
             if links_up == 0 {
                 self.pacing.be_careful(now, CAREFUL_WITH_NEW_PEER);
                 self.out.push_back(Output::Reachable(node));

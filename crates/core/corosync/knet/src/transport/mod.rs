@@ -6,7 +6,6 @@ mod relay;
 mod send;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::SocketAddr;
 
 use bytes::Bytes;
 use sansio::edge::Level;
@@ -15,7 +14,7 @@ use sansio::{Mono, Rng};
 use crate::link::Link;
 use crate::pacing::Pacing;
 use crate::peer::Peer;
-use crate::{CompressionStats, Config, LinkStatus, NodeId};
+use crate::{CompressionStats, Config, LinkStatus, NodeId, Output};
 
 /// The receivers of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,33 +71,6 @@ pub enum Refusal {
     BadFragment,
     /// It cannot be decompressed, or is too long afterwards.
     BadCompression,
-}
-
-/// What the transport wants done, or has found.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Output {
-    /// Encrypt and send a packet.
-    Send {
-        /// The link whose socket sends it.
-        link: u8,
-        /// The receiver.
-        to: SocketAddr,
-        /// The clear packet.
-        bytes: Vec<u8>,
-    },
-    /// Log a line.
-    Log {
-        /// Its importance.
-        level: Level,
-        /// Its text.
-        text: String,
-    },
-    /// A link has come up or gone down, or has another MTU.
-    StatusChanged,
-    /// Messages can now reach this peer.
-    Reachable(NodeId),
-    /// Recent messages may be lost, and a repetition has better chances. Repeat what is urgent.
-    Resend,
 }
 
 /// One node's end of all links.

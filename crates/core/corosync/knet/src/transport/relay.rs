@@ -9,11 +9,11 @@ use bytes::Bytes;
 use sansio::Mono;
 use sansio::edge::Level;
 
-use super::{Delivery, Knet, Output, Refusal};
-use crate::NodeId;
+use super::{Delivery, Knet, Refusal};
 use crate::link::Quality;
 use crate::packet::Packet;
 use crate::peer::Peer;
+use crate::{NodeId, Output};
 
 const QUERY_INTERVAL: Duration = Duration::from_secs(1);
 /// An offer outlasts one lost query.

@@ -1,8 +1,9 @@
 //! Heartbeats, link modes and path MTU discovery.
 
 use knet::{Knet, LinkMode, MESSAGE_MAX, Output, Overhead, Target, Traffic};
+use sansio::Rng;
 
-use crate::wire::{PING, PONG, Pair, config};
+use crate::wire::{DATA, PING, PONG, Pair, config};
 
 fn send(pair: &mut Pair, len: usize) {
     pair.nodes[0].send(pair.now, Target::All, Traffic::Ordered, &vec![7; len]);
@@ -80,6 +81,59 @@ fn a_fixed_mtu_is_used_without_probes() {
 }
 
 #[test]
+fn discovery_waits_for_the_end_of_a_key_change() {
+    let probes = |pair: &Pair| pair.nodes[0].links(2).next().unwrap().stats.pmtu.tx_packets;
+    let mut pair = Pair::connected(1, |config| config.is_changing_key = true);
+    pair.run_ms(60_000);
+    assert_eq!(probes(&pair), 0);
+    pair.nodes[0].reconfigure(pair.now, config(1, 1));
+    pair.run_ms(1000);
+    assert!(probes(&pair) > 0);
+}
+
+#[test]
+fn the_best_link_is_logged_as_by_libknet() {
+    let mut pair = Pair::connected(2, |_| {});
+    pair.drops = Box::new(|sent| sent.link == 0);
+    pair.run_ms(5000);
+    let last = pair.logs.iter().rfind(|line| line.starts_with("host: host: 2"));
+    assert_eq!(last.unwrap(), "host: host: 2 (passive) best link: 1 (pri: 1)");
+}
+
+#[test]
+fn the_loss_warning_mentions_a_fixed_mtu() {
+    for fixed_mtu in [None, Some(1400)] {
+        let mut pair = Pair::connected(1, |config| config.fixed_mtu = fixed_mtu);
+        pair.drops = Box::new(|sent| sent.bytes[1] == DATA);
+        for _ in 0..20 {
+            send(&mut pair, 1000);
+            pair.run_ms(200);
+        }
+        let warning = pair.logs.iter().find(|line| line.contains("to node 2 lost")).unwrap();
+        assert_eq!(warning.contains("1400 bytes, as knet_mtu says"), fixed_mtu.is_some());
+    }
+}
+
+#[test]
+fn memory_stays_flat_through_two_days_of_loss() {
+    let mut pair = Pair::connected(2, |_| {});
+    let mut rng = Rng::new(1);
+    pair.drops = Box::new(move |_| rng.range(0, 10) == 0);
+    let mut size_after_hours = |hours: u32| {
+        for _ in 0..hours * 360 {
+            send(&mut pair, 4000);
+            pair.run_ms(10_000);
+            pair.sent.clear();
+        }
+        assert!(!std::mem::take(&mut pair.delivered).is_empty());
+        // Counters gain digits, and the duplicate window changes, so only the elements count.
+        format!("{:?}", pair.nodes).matches(',').count()
+    };
+    let early = size_after_hours(1);
+    assert!(size_after_hours(47) < early + 100);
+}
+
+#[test]
 fn lost_pongs_do_not_take_a_link_down_while_data_arrives() {
     let mut pair = Pair::connected(1, |_| {});
     pair.drops = Box::new(|sent| sent.bytes[1] == PONG && sent.from == 2);
@@ -137,6 +191,18 @@ fn a_restarted_peers_messages_are_not_taken_for_duplicates() {
         send(&mut pair, 100);
         assert_eq!(pair.delivered.len(), expected);
     }
+}
+
+#[test]
+fn a_peers_quick_restart_is_not_taken_for_packet_loss() {
+    let mut pair = Pair::connected(1, |_| {});
+    (0..100).for_each(|_| send(&mut pair, 10));
+    pair.run_ms(1000);
+    pair.nodes[1] = Knet::new(pair.now, config(2, 1), 7);
+    (0..200).for_each(|_| send(&mut pair, 10));
+    pair.run_ms(5000);
+    assert_eq!(pair.delivered.len(), 300);
+    assert_eq!(pair.logs.iter().find(|line| line.contains(" lost ")), None);
 }
 
 #[test]

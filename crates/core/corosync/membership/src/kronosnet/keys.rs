@@ -19,13 +19,9 @@ impl Membership {
     /// To be called while the old configuration is still in place.
     pub(crate) fn begin_key_change(&mut self, now: Now) {
         let Some(state) = &mut self.knet else { return };
-        let is_unfinished = state.rotation.deadline().is_some();
         state.rotation.begin(now.mono);
-        state.old_overhead = Some(settings::overhead(&self.config));
-        if is_unfinished {
-            // The driver holds two keys at most, and the newer one stays.
-            self.change_key(KeyStep::Activate);
-        }
+        let unfinished = state.old_overhead.unwrap_or_default();
+        state.old_overhead = Some(settings::overhead(&self.config).union(unfinished));
         self.change_key(KeyStep::Load);
         self.announce_phase(now, 1);
     }
@@ -52,8 +48,9 @@ impl Membership {
             Some(RotationStep::Activate { without }) => {
                 for node in without {
                     let text = format!(
-                        "Node {node} has not loaded the new key and will be cut off. Check its \
-                         corosync.conf and key file, and restart corosync there"
+                        "Node {node} has not loaded a new key. Unless it uses this one already, it \
+                         will be cut off: check its corosync.conf and key file, and restart \
+                         corosync there"
                     );
                     self.log_knet(Level::Warning, text);
                 }

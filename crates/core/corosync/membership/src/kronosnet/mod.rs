@@ -3,22 +3,23 @@
 mod keys;
 mod nozzle;
 mod settings;
+mod sockets;
 mod stats;
 mod status;
 
-use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
 use bytes::Bytes;
 use corosync_conf::Config;
 use corosync_conf::totem::Transport;
 use ha_types::Node;
 use knet::{Channel, Knet, NodeId, Overhead, Rotation, Target, Traffic};
-use sansio::edge::{Level, Link, NetworkOrder, Output};
+use sansio::edge::{Level, Link, Output};
 use sansio::{Mono, Now};
 use totem::To;
 
 use self::nozzle::NozzleDevice;
+use self::sockets::LinkSockets;
 pub(crate) use self::stats::KnetStats;
 use crate::{Membership, addressee};
 
@@ -31,8 +32,7 @@ const ORDERED: u8 = 1;
 #[derive(Clone, Debug)]
 pub(crate) struct Kronosnet {
     knet: Knet,
-    /// The local address of each link that has a socket.
-    bound: BTreeMap<u8, SocketAddr>,
+    sockets: LinkSockets,
     rotation: Rotation,
     /// The overhead of the old key, until it is retired.
     old_overhead: Option<Overhead>,
@@ -44,7 +44,7 @@ impl Kronosnet {
     pub(crate) fn new(now: Now, config: &Config, seed: u64) -> Option<Self> {
         (config.totem.transport == Transport::Knet).then(|| Self {
             knet: Knet::new(now.mono, settings::of(config, None), seed),
-            bound: BTreeMap::new(),
+            sockets: LinkSockets::default(),
             rotation: Rotation::default(),
             old_overhead: None,
             nozzle: NozzleDevice::default(),
@@ -87,12 +87,7 @@ impl Membership {
             .links
             .iter()
             .filter_map(|(number, link)| Some((*number, *link.addresses.get(&config.node)?)));
-        let old = std::mem::replace(&mut state.bound, own.collect());
-        let gone = old.keys().filter(|number| !state.bound.contains_key(number));
-        let new = state.bound.iter().filter(|(number, _)| !old.contains_key(number));
-        let orders = gone.map(|number| NetworkOrder::Unbind(Link(*number)));
-        let orders = orders.chain(new.map(|(number, own)| NetworkOrder::Bind(Link(*number), *own)));
-        self.out.extend(orders.map(Output::Network));
+        self.out.extend(state.sockets.rebind(own.collect()).into_iter().map(Output::Network));
         state.knet.reconfigure(now.mono, config);
         state.nozzle.configure(self.config.nozzle.as_ref(), &mut self.out);
         self.totem.limit_message_len(state.knet.advised_message_len());
@@ -109,7 +104,8 @@ impl Membership {
             return;
         }
         let packet = Bytes::from(bytes);
-        let received = state.knet.receive(now.mono, (link.0, from), &packet);
+        let number = state.sockets.link_of(link, from, state.knet.config());
+        let received = state.knet.receive(now.mono, (number, from), &packet);
         self.totem.limit_message_len(state.knet.advised_message_len());
         match received {
             Ok(None) => {}
@@ -136,7 +132,8 @@ impl Membership {
     pub(crate) fn knet_wants(&mut self, now: Now, output: knet::Output) {
         match output {
             knet::Output::Send { link, to, bytes } => {
-                self.out.push_back(Output::Send { link: Link(link), to, bytes });
+                let socket = self.knet.as_ref().and_then(|state| state.sockets.socket_of(link));
+                self.out.extend(socket.map(|link| Output::Send { link, to, bytes }));
             }
             knet::Output::Log { level, text } => self.log_knet(level, text),
             knet::Output::StatusChanged => self.tell_link_status(),

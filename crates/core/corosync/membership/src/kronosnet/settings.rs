@@ -12,7 +12,6 @@ use super::node_id;
 
 /// What a `knet_compression_threshold` of 0 means.
 const DEFAULT_THRESHOLD: usize = 100;
-const MTU_MAX: u32 = 65_535;
 
 /// Packets leave room for the overhead of an old key too.
 pub(super) fn of(config: &Config, old_overhead: Option<Overhead>) -> knet::Config {
@@ -32,7 +31,7 @@ pub(super) fn of(config: &Config, old_overhead: Option<Overhead>) -> knet::Confi
         },
         links: config.links.iter().map(|link| (link.number, of_link(link))).collect(),
         compression,
-        fixed_mtu: non_zero(timing.knet_mtu.min(MTU_MAX)),
+        fixed_mtu: timing.fixed_knet_mtu().map(usize::from),
         discovery_interval: Duration::from_secs(timing.knet_pmtud_interval_s.max(1).into()),
         overhead: overhead(config).union(old_overhead.unwrap_or_default()),
         is_changing_key: old_overhead.is_some(),

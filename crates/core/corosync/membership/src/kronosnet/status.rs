@@ -32,7 +32,7 @@ impl Membership {
                 status: nodes.iter().map(digit).collect(),
             }
         };
-        let interfaces = state.bound.iter().map(interface).collect();
+        let interfaces = state.sockets.addresses().iter().map(interface).collect();
         let cfg = self.services.cfg_mut();
         cfg.set_interfaces(interfaces);
         cfg.set_addresses(translate::addresses(&self.config));
@@ -59,7 +59,7 @@ impl Kronosnet {
 
     /// In a cluster of one node, `corosync-cfgtool -s` takes the address of link 0 from here.
     fn own_status(&self) -> NodeStatus {
-        let loopback = self.bound.contains_key(&0).then(|| LinkStatus {
+        let loopback = self.sockets.addresses().contains_key(&0).then(|| LinkStatus {
             enabled: true,
             connected: true,
             dynamic: false,
@@ -71,6 +71,6 @@ impl Kronosnet {
     }
 
     fn own_address(&self, link: u8) -> String {
-        self.bound.get(&link).map(|own| own.ip().to_string()).unwrap_or_default()
+        self.sockets.addresses().get(&link).map(|own| own.ip().to_string()).unwrap_or_default()
     }
 }

@@ -46,6 +46,46 @@ fn our_ring_changes_its_key_and_turns_encryption_off_and_on() {
     change_keys(OURS, &suites);
 }
 
+/// The administrator forgets node 3, and corrects that with another key for all nodes.
+#[test]
+fn a_second_key_change_overtakes_one_that_a_node_has_missed() {
+    let ring = Ring::form(OURS, USUAL);
+    let id = ring.ring_id();
+    for nodes in [&NODES[..2], &NODES] {
+        ring.sh(1, &format!("head -c 256 /dev/urandom >{NODE_SHARE}/key"));
+        for node in nodes {
+            ring.sh(*node, &format!("install -m 400 {NODE_SHARE}/key /etc/corosync/authkey"));
+        }
+        ring.with_traffic(5, || ring.reload(USUAL));
+    }
+    for node in NODES {
+        crate::support::wait_for(ROTATED, ring::TIMEOUT, || ring.logged(node, ROTATED) == 1);
+    }
+    assert_eq!((ring.ring_id(), ring.logged(3, "failed authentication")), (id, 0));
+}
+
+#[test]
+fn two_links_share_a_local_address_and_port() {
+    let totem = format!("{ENCRYPTED}\ninterface {{\nlinknumber: 2\nmcastport: 5405\n}}");
+    let conf = Conf { totem: &totem, links: &[0, 2], nodes: &[1, 2], ..USUAL };
+    let edit = format!("s/{}/{}/", address(1, 2), address(1, 0));
+    let ring = Ring::form_edited(MIXED, conf, "true", &edit);
+    ring.wait_for_links(1, "n3 n3");
+    ring.wait_for_links(2, "3n 3n");
+}
+
+#[test]
+fn a_link_local_link_returns_after_its_interface_is_recreated() {
+    let create = "ip link add link eth0 name ring1 type macvlan mode bridge && ip link set ring1 up \
+                  && ip address add fe80::$(hostname | tr -d n)/64 dev ring1 nodad";
+    let ring = Ring::form_edited(OURS, TWO_LINKS, create, "s/fd00:88::/fe80::/");
+    ring.wait_for_links(1, "n33 n33");
+    ring.sh(1, "ip link del ring1");
+    ring.wait_for_links(1, "n33 n11");
+    ring.sh(1, create);
+    ring.wait_for_links(1, "n33 n33");
+}
+
 #[test]
 fn a_mixed_ring_uses_every_compression_model() {
     let ring = Ring::form(MIXED, USUAL);

@@ -56,6 +56,11 @@ pub(super) struct Ring {
 impl Ring {
     /// Starts the daemons of the configuration's nodes, and waits for their ring.
     pub(super) fn form(mix: &str, conf: Conf<'_>) -> Self {
+        Self::form_edited(mix, conf, "true", "")
+    }
+
+    /// Like `form`, after a script has run on every node and `sed` has edited corosync.conf.
+    pub(super) fn form_edited(mix: &str, conf: Conf<'_>, script: &str, sed: &str) -> Self {
         let mut spec = Spec::new(3);
         (spec.pacemaker, spec.mix, spec.dist) = (false, Mix::parse(mix).unwrap(), Some(tree()));
         let (lab, _machine) = light(spec);
@@ -66,6 +71,7 @@ impl Ring {
             ring.sh(node, &format!("ip address add {}/24 dev eth0", address(node, 2)));
         }
         ring.configure(conf);
+        ring.everywhere(&format!("{script} && sed -i '{sed}' /etc/corosync/corosync.conf"));
         conf.nodes.iter().for_each(|node| drop(ring.sh(*node, "corosync")));
         ring.wait_for_members(conf.nodes);
         ring

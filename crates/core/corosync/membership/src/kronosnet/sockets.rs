@@ -1,0 +1,56 @@
+//! Maps links to sockets. Links with the same local address and port share one, as with libknet.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+
+use sansio::edge::{Link, NetworkOrder};
+
+/// A socket has the number of the first link that uses it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LinkSockets {
+    addresses: BTreeMap<u8, SocketAddr>,
+}
+
+impl LinkSockets {
+    /// The local address of each link.
+    pub(super) fn addresses(&self) -> &BTreeMap<u8, SocketAddr> {
+        &self.addresses
+    }
+
+    /// Takes the links of a new configuration, and returns the orders that adapt the sockets.
+    pub(super) fn rebind(&mut self, addresses: BTreeMap<u8, SocketAddr>) -> Vec<NetworkOrder> {
+        let old = self.sockets();
+        self.addresses = addresses;
+        let new = self.sockets();
+        let gone = old.iter().filter(|socket| !new.contains(socket));
+        let added = new.iter().filter(|socket| !old.contains(socket));
+        gone.map(|(link, _)| NetworkOrder::Unbind(*link))
+            .chain(added.map(|(link, address)| NetworkOrder::Bind(*link, *address)))
+            .collect()
+    }
+
+    pub(super) fn socket_of(&self, number: u8) -> Option<Link> {
+        self.sharing(number).next().map(Link)
+    }
+
+    /// The link of a packet. On a shared socket, the sender's address decides.
+    pub(super) fn link_of(&self, socket: Link, from: IpAddr, config: &knet::Config) -> u8 {
+        let has_sender = |number: &u8| {
+            let mut addresses = config.links.get(number).into_iter().flat_map(|l| &l.addresses);
+            addresses.any(|(_, address)| address.ip() == from)
+        };
+        let other = self.sharing(socket.0).skip(1).find(has_sender);
+        other.filter(|_| !has_sender(&socket.0)).unwrap_or(socket.0)
+    }
+
+    fn sockets(&self) -> Vec<(Link, SocketAddr)> {
+        let links = self.addresses.iter().map(|(number, address)| (Link(*number), *address));
+        links.filter(|(link, _)| self.socket_of(link.0) == Some(*link)).collect()
+    }
+
+    /// The links that have the same local address as this one, including itself.
+    fn sharing(&self, number: u8) -> impl Iterator<Item = u8> + '_ {
+        let own = self.addresses.get(&number);
+        self.addresses.iter().filter(move |(_, address)| Some(*address) == own).map(|(n, _)| *n)
+    }
+}
