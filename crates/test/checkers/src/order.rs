@@ -160,7 +160,7 @@ impl Order {
 
     /// Returns whether the node has skipped a message, with this delivery or since its last view.
     fn note_skip(&mut self, index: usize, seen: &Observation, ring: RingId, key: &Key) -> bool {
-        let (node, (_, sender, _, number)) = (seen.node, key);
+        let (node, (_, sender, ..)) = (seen.node, key);
         let life = self.nodes.entry(node).or_default();
         if let Some(skip) = &mut life.skip {
             skip.senders.push(*sender);
@@ -168,11 +168,8 @@ impl Order {
         }
         life.skip = self.rings.get(&ring).and_then(|ring| {
             let next = ring.followers.get(&node)?.next;
-            let ((_, skipped, _, wanted), first) = ring.order.get(next)?;
-            let what = format!(
-                "{node} delivers message {number} of {sender} where others delivered message \
-                 {wanted} of {skipped}"
-            );
+            let (wanted @ (_, skipped, ..), first) = ring.order.get(next)?;
+            let what = describe_difference(node, key, wanted);
             let (nodes, evidence) = (vec![node], vec![*first, index]);
             let finding = Finding { at: seen.at, what, nodes, rsc: None, evidence };
             let is_later = ring.place.get(key).is_none_or(|place| *place > next);
@@ -192,15 +189,22 @@ impl Order {
         let place = ring.place_of(key, index);
         ring.followers.insert(node, Follower { next: place + 1, last: index });
         let expected = expected.filter(|expected| *expected != place)?;
-        let (_, sender, _, number) = &ring.order[place].0;
-        let delivers = format!("{node} delivers message {number} of {sender}");
+        let delivered @ (_, sender, _, number) = &ring.order[place].0;
         let Some((wanted, first)) = ring.order.get(expected) else {
-            return Some((format!("{delivers} after what others delivered later"), None));
+            let what = format!(
+                "{node} delivers message {number} of {sender} after what others delivered later"
+            );
+            return Some((what, None));
         };
-        let what =
-            format!("{delivers} where others delivered message {} of {}", wanted.3, wanted.1);
-        Some((what, Some(*first)))
+        Some((describe_difference(node, delivered, wanted), Some(*first)))
     }
+}
+
+fn describe_difference(node: Node, (_, sender, _, number): &Key, wanted: &Key) -> String {
+    format!(
+        "{node} delivers message {number} of {sender} where others delivered message {} of {}",
+        wanted.3, wanted.1
+    )
 }
 
 impl Ring {
