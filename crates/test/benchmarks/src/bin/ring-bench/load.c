@@ -6,11 +6,13 @@
  *   load flood SIZE WRITES START_NS WINDOW_NS   counts deliveries, by sender
  *   load ping SIZE COUNT                        one message at a time
  *   load watch                                  says what becomes of the membership
+ *   load form NODES START_NS                    starts the daemon, and prints when the ring is complete
  *   load kill PID SIGNAL                        says when
  *
  * Times are of CLOCK_MONOTONIC, which all nodes of one machine share.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -259,6 +261,49 @@ static void watch(void)
 	}
 }
 
+static void count_members(quorum_handle_t handle, uint32_t quorate, uint64_t ring, uint32_t count,
+			  uint32_t *list)
+{
+	(void)handle, (void)ring, (void)list;
+	members = quorate ? count : 0;
+}
+
+/* Starts the daemon at the given time, and waits for a quorate ring of all nodes. */
+static void form(unsigned nodes, uint64_t start)
+{
+	struct timespec at = { (time_t)(start / 1000000000u), (long)(start % 1000000000u) };
+	quorum_callbacks_t callbacks = { count_members };
+	quorum_handle_t quorum;
+	cs_error_t error;
+	uint32_t type;
+	int fd;
+
+	clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &at, NULL);
+	if (fork() == 0) {
+		int null = open("/dev/null", O_WRONLY);
+
+		setsid();
+		dup2(null, STDOUT_FILENO);
+		dup2(null, STDERR_FILENO);
+		execl("/usr/sbin/corosync", "corosync", "-f", NULL);
+		_exit(1);
+	}
+	alarm(60);
+	while (quorum_initialize(&quorum, &callbacks, &type) != CS_OK)
+		usleep(2000);
+	while ((error = quorum_trackstart(quorum, CS_TRACK_CHANGES | CS_TRACK_CURRENT)) ==
+	       CS_ERR_TRY_AGAIN)
+		usleep(2000);
+	if (error != CS_OK)
+		fail("quorum_trackstart", error);
+	quorum_fd_get(quorum, &fd);
+	while (members != nodes) {
+		wait_for(fd, 1000);
+		quorum_dispatch(quorum, CS_DISPATCH_ALL);
+	}
+	printf("%" PRIu64 "\n", now_ns() - start);
+}
+
 int main(int argc, char **argv)
 {
 	if (argc == 6 && strcmp(argv[1], "flood") == 0)
@@ -268,6 +313,8 @@ int main(int argc, char **argv)
 		ping(strtoul(argv[2], NULL, 10), strtoul(argv[3], NULL, 10));
 	else if (argc == 2 && strcmp(argv[1], "watch") == 0)
 		watch();
+	else if (argc == 4 && strcmp(argv[1], "form") == 0)
+		form(strtoul(argv[2], NULL, 10), strtoull(argv[3], NULL, 10));
 	else if (argc == 4 && strcmp(argv[1], "kill") == 0) {
 		printf("%" PRIu64 "\n", now_ns());
 		return kill(atoi(argv[2]), atoi(argv[3]));

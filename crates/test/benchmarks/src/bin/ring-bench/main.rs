@@ -6,12 +6,12 @@
 //! Debian's libcpg). Rounds alternate between them, so that what else happens on
 //! the machine meets both; what is compared is medians.
 
+mod ceiling;
 mod clock;
 mod measure;
 mod options;
 mod report;
 mod ring;
-mod slice;
 
 use std::process::ExitCode;
 
@@ -19,11 +19,6 @@ use lab::Stack;
 use measure::Measured;
 use options::Options;
 use ring::Ring;
-use slice::Slice;
-
-/// Both stacks are measured with this time slice: with the kernel's default the
-/// reference's daemons keep each other from the processors when all nodes send.
-const SLICE_MS: u32 = 1;
 
 fn main() -> ExitCode {
     if std::env::args_os().any(|word| word == "--help") {
@@ -44,13 +39,12 @@ fn run(options: &Options) -> Result<(), String> {
     ring::compile(&options.programs.load)?;
     let mut both = [Measured::new(Stack::Reference), Measured::new(Stack::Ours)];
     if options.wants("load") {
-        let _slice = Slice::set(SLICE_MS)?;
         rounds(options, &mut both, measure::load)?;
     }
-    if options.wants("stalls") {
+    if options.wants("formation") {
         for measured in &mut both {
             let ring = Ring::start(&options.programs, measured.stack)?;
-            measure::stalls(options, &ring, measured)?;
+            measure::formation(options, &ring, measured)?;
         }
     }
     if options.wants("membership") {
@@ -65,7 +59,7 @@ fn run(options: &Options) -> Result<(), String> {
         let rings = [start(Stack::Reference)?, start(Stack::Ours)?];
         measure::idle(options, &rings, &mut both)?;
     }
-    report::print(options, &both);
+    report::print(options, &both, ceiling::megabytes_per_second()?);
     Ok(())
 }
 

@@ -8,12 +8,9 @@ use lab::Stack;
 use crate::clock;
 use crate::options::Options;
 use crate::ring::{ALL, NODES, Ring};
-use crate::slice::Slice;
 
 /// Sizes whose latency is measured.
 pub(crate) const PING_SIZES: [usize; 3] = [64, 1 << 10, 40_000];
-/// Sizes at which all nodes send with the default time slice.
-const STALL_SIZES: [usize; 2] = [1 << 10, 16 << 10];
 
 /// The node that is killed or leaves; not the one that forms rings.
 const VICTIM: u32 = NODES;
@@ -21,6 +18,8 @@ const SIGKILL: i32 = 9;
 const SIGTERM: i32 = 15;
 /// Before a change: what has joined has settled.
 const SETTLE: Duration = Duration::from_millis(300);
+/// Between the last load and the measurement of memory.
+const REST: Duration = Duration::from_secs(3);
 /// A tenth of the time that the token takes round an idle ring.
 const PHASE: Duration = Duration::from_micros(18_200);
 
@@ -44,7 +43,8 @@ pub(crate) struct Measured {
     pub(crate) rates: BTreeMap<(usize, u32), Vec<Rate>>,
     /// Median and 99th percentile, by size.
     pub(crate) pings: BTreeMap<usize, Vec<(Duration, Duration)>>,
-    pub(crate) stalls: BTreeMap<usize, Rate>,
+    /// From the start of all daemons to the complete ring.
+    pub(crate) cold_starts: Vec<Duration>,
     /// From kill or leave to what clients are told, by the words of the report.
     pub(crate) changes: BTreeMap<&'static str, Vec<Duration>>,
     /// Share of a processor, of each node.
@@ -61,7 +61,7 @@ impl Measured {
             stack,
             rates: BTreeMap::new(),
             pings: BTreeMap::new(),
-            stalls: BTreeMap::new(),
+            cold_starts: Vec::new(),
             changes: BTreeMap::new(),
             idle: Vec::new(),
             pss_idle: Vec::new(),
@@ -94,6 +94,7 @@ pub(crate) fn load(options: &Options, ring: &Ring, to: &mut Measured) -> Result<
             to.rates.entry((*size, *writers)).or_default().push(rate);
         }
     }
+    std::thread::sleep(REST);
     for node in ALL {
         to.pss_loaded.push(ring.pss(node)?);
     }
@@ -118,13 +119,9 @@ fn rate(options: &Options, ring: &Ring, size: usize, writers: u32) -> Result<Rat
     })
 }
 
-/// All nodes send, and the kernel's time slice is what it is by default.
-pub(crate) fn stalls(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
-    eprintln!("default time slice ({} ms): {}", Slice::now()?, to.name());
-    for size in STALL_SIZES {
-        let rate = rate(options, ring, size, NODES)?;
-        to.stalls.insert(size, rate);
-    }
+pub(crate) fn formation(options: &Options, ring: &Ring, to: &mut Measured) -> Result<(), String> {
+    eprintln!("cold starts: {}", to.name());
+    to.cold_starts = (0..options.changes).map(|_| ring.cold_start()).collect::<Result<_, _>>()?;
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::ring::{NODES, Programs};
 
 /// What is measured, by the words of `--only`.
-const PARTS: [&str; 4] = ["load", "stalls", "membership", "idle"];
+const PARTS: [&str; 4] = ["load", "formation", "membership", "idle"];
 
 /// What `--help` prints, and what follows a mistake.
 pub(crate) const USAGE: &str = "\
@@ -17,14 +17,14 @@ usage: cargo xtask bench corosync [OPTIONS]
   --transport NAME knet (default), udpu or udp
   --rounds N       rounds of the loads (default 5)
   --window S       seconds of each load's window (default 2)
-  --changes N      membership changes of each kind (default 10)
+  --changes N      cold starts, and membership changes of each kind (default 10)
   --idle S         seconds of idleness (default 60)
-  --sizes N,N,...  their bytes (default 64,1024,16384,262144)
+  --sizes N,N,...  their bytes (default 64,1024,16384,262144,1000000)
   --writers N,...  how many nodes send (default 1,3)
   --pings N        messages of each measurement of latency (default 5000)
   --senders-only   nodes that do not send have no client that receives
   --stack NAME     loads of corosync or of ours alone
-  --only PART,...  load, stalls, membership, idle (default all)
+  --only PART,...  load, formation, membership, idle (default all)
   --markdown       tables for documentation";
 
 /// How much is measured.
@@ -61,7 +61,7 @@ impl Options {
             pings: 5000,
             changes: 10,
             idle: Duration::from_secs(60),
-            sizes: vec![64, 1 << 10, 16 << 10, 256 << 10],
+            sizes: vec![64, 1 << 10, 16 << 10, 256 << 10, 1_000_000],
             writers: vec![1, NODES],
             all_receive: true,
             markdown: false,

@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
-use crate::measure::{Measured, Rate};
+use crate::measure::{self, Measured, Rate};
 use crate::options::Options;
-use crate::{SLICE_MS, measure};
+
+const THROUGHPUT_TARGET: f64 = 2.0;
+/// The target is lowered to this share of the crypto ceiling.
+const CEILING_SHARE: f64 = 0.7;
 
 /// A line of a table: what, the reference's and our value, the ratio with its target.
 struct Row {
@@ -21,33 +24,36 @@ enum Target {
     AtLeast(f64),
     /// Ours over theirs, at most.
     AtMost(f64),
-    None,
 }
 
-/// Prints everything that was measured.
-pub(crate) fn print(options: &Options, [reference, ours]: &[Measured; 2]) {
+/// Prints everything that was measured. `ceiling` is the crypto ceiling in MB/s.
+pub(crate) fn print(options: &Options, [reference, ours]: &[Measured; 2], ceiling: f64) {
     let rounds = options.rounds;
     let window = options.window.as_secs();
     let say = |text: String| println!("\n{text}\n");
     if options.wants("load") {
         say(format!(
             "Throughput: messages that each of {} nodes delivers to its client in a second; \
-             median of {rounds} rounds of {window} s, time slice {SLICE_MS} ms. Target: 1.5 times.",
+             median of {rounds} rounds of {window} s, and the longest time without a delivery. \
+             Target: twice, or 70% of the {ceiling:.0} MB/s that aes256 and sha256 allow.",
             crate::ring::NODES
         ));
-        table(options, &throughput(reference, ours));
+        table(options, &throughput(reference, ours, ceiling));
         say(format!(
             "Latency: one message at a time, from sending to its own delivery; median of {rounds} \
-             rounds of {} messages. Target: no slower.",
+             rounds of {} messages. Target: half at 64 B, else no slower.",
             options.pings
         ));
         table(options, &latency(reference, ours));
     }
-    if options.wants("stalls") {
-        say("All nodes send with the kernel's default time slice: deliveries, and the longest \
-             time without any."
-            .into());
-        table(options, &stalls(reference, ours));
+    if options.wants("formation") {
+        say(format!(
+            "Cold start of all daemons until every node reports the complete ring; median of {}. \
+             Target: a fifth.",
+            options.changes
+        ));
+        let row = durations("cold start", &reference.cold_starts, &ours.cold_starts, 0.2);
+        table(options, &[row]);
     }
     if options.wants("membership") {
         say(format!(
@@ -59,14 +65,15 @@ pub(crate) fn print(options: &Options, [reference, ours]: &[Measured; 2]) {
     }
     if options.wants("idle") {
         say(format!(
-            "Cost of an idle ring, mean of the nodes, over {} s. Target: half.",
+            "Cost of an idle ring, mean of the nodes, over {} s. Target: half the CPU time, a \
+             quarter of the memory.",
             options.idle.as_secs()
         ));
         table(options, &idle(reference, ours));
     }
 }
 
-fn throughput(reference: &Measured, ours: &Measured) -> Vec<Row> {
+fn throughput(reference: &Measured, ours: &Measured, ceiling: f64) -> Vec<Row> {
     let mut rows = Vec::new();
     for (key, theirs) in &reference.rates {
         let Some(mine) = ours.rates.get(key) else { continue };
@@ -74,12 +81,13 @@ fn throughput(reference: &Measured, ours: &Measured) -> Vec<Row> {
         let of = |rates: &[Rate]| {
             let messages = median(rates.iter().map(|rate| rate.messages));
             let megabytes = median(rates.iter().map(|rate| rate.megabytes));
-            (messages, format!("{messages:.0}/s, {megabytes:.1} MB/s"))
+            let gap = rates.iter().map(|rate| rate.gap.as_millis()).max().unwrap_or_default();
+            (megabytes, format!("{messages:.0}/s, {megabytes:.1} MB/s, gap {gap} ms"))
         };
         let ((theirs, reference), (mine, ours)) = (of(theirs), of(mine));
         let who = if *writers == 1 { "one sends" } else { "all send" };
         let what = format!("{size} B, {who}");
-        let target = Target::AtLeast(1.5);
+        let target = Target::AtLeast(THROUGHPUT_TARGET.min(CEILING_SHARE * ceiling / theirs));
         rows.push(Row { what, reference, ours, ratio: Some(mine / theirs), target });
     }
     rows
@@ -96,42 +104,28 @@ fn latency(reference: &Measured, ours: &Measured) -> Vec<Row> {
             (half, format!("{half:.0} µs (p99 {most:.0})"))
         };
         let ((theirs, reference), (mine, ours)) = (of(reference), of(ours));
-        let (what, target) = (format!("{size} B"), Target::AtMost(1.0));
+        let (what, target) =
+            (format!("{size} B"), Target::AtMost(if size == 64 { 0.5 } else { 1.0 }));
         rows.push(Row { what, reference, ours, ratio: Some(mine / theirs), target });
     }
     rows
 }
 
-fn stalls(reference: &Measured, ours: &Measured) -> Vec<Row> {
-    let of = |rate: &Rate| format!("{:.0}/s, gap {} ms", rate.messages, rate.gap.as_millis());
-    let pairs =
-        reference.stalls.iter().filter_map(|(size, r)| Some((size, r, ours.stalls.get(size)?)));
-    pairs
-        .map(|(size, theirs, mine)| Row {
-            what: format!("{size} B, all send"),
-            reference: of(theirs),
-            ours: of(mine),
-            ratio: None,
-            target: Target::None,
-        })
-        .collect()
+fn changes(reference: &Measured, ours: &Measured) -> Vec<Row> {
+    let pairs = reference.changes.iter().zip(ours.changes.values());
+    pairs.map(|((what, upstream), own)| durations(what, upstream, own, 1.0)).collect()
 }
 
-fn changes(reference: &Measured, ours: &Measured) -> Vec<Row> {
-    let mut rows = Vec::new();
-    for (what, theirs) in &reference.changes {
-        let mine = ours.changes.get(what).cloned().unwrap_or_default();
-        let of = |times: &[Duration]| median(times.iter().map(|time| time.as_secs_f64() * 1e3));
-        let (theirs, mine) = (of(theirs), of(&mine));
-        rows.push(Row {
-            what: (*what).to_owned(),
-            reference: format!("{theirs:.0} ms"),
-            ours: format!("{mine:.0} ms"),
-            ratio: Some(mine / theirs),
-            target: Target::AtMost(1.0),
-        });
+fn durations(what: &str, upstream: &[Duration], own: &[Duration], target: f64) -> Row {
+    let of = |times: &[Duration]| median(times.iter().map(|time| time.as_secs_f64() * 1e3));
+    let (upstream, own) = (of(upstream), of(own));
+    Row {
+        what: what.to_owned(),
+        reference: format!("{upstream:.0} ms"),
+        ours: format!("{own:.0} ms"),
+        ratio: Some(own / upstream),
+        target: Target::AtMost(target),
     }
-    rows
 }
 
 fn idle(reference: &Measured, ours: &Measured) -> Vec<Row> {
@@ -144,7 +138,7 @@ fn idle(reference: &Measured, ours: &Measured) -> Vec<Row> {
         reference: format!("{theirs:.3} {unit}"),
         ours: format!("{mine:.3} {unit}"),
         ratio: Some(mine / theirs),
-        target: Target::AtMost(0.5),
+        target: Target::AtMost(if unit == "MiB" { 0.25 } else { 0.5 }),
     };
     let share = |measured: &Measured| 100.0 * mean(&measured.idle);
     let mut rows = vec![
@@ -153,7 +147,7 @@ fn idle(reference: &Measured, ours: &Measured) -> Vec<Row> {
     ];
     if !ours.pss_loaded.is_empty() {
         let (theirs, mine) = (mib(&reference.pss_loaded), mib(&ours.pss_loaded));
-        rows.push(row("memory (PSS) after the loads", theirs, mine, "MiB"));
+        rows.push(row("memory (PSS) 3 s after the loads", theirs, mine, "MiB"));
     }
     rows
 }
@@ -192,7 +186,6 @@ impl Row {
         let met = match self.target {
             Target::AtLeast(least) => ratio >= least,
             Target::AtMost(most) => ratio <= most,
-            Target::None => return "",
         };
         if met { "met" } else { "missed" }
     }
@@ -232,6 +225,5 @@ mod tests {
         assert_eq!(row(1.6, Target::AtLeast(1.5)).verdict(), "met");
         assert_eq!(row(1.4, Target::AtLeast(1.5)).verdict(), "missed");
         assert_eq!(row(0.6, Target::AtMost(0.5)).verdict(), "missed");
-        assert_eq!(row(0.6, Target::None).verdict(), "");
     }
 }

@@ -80,11 +80,32 @@ impl Ring {
 
     /// Starts the daemon of a node, once its last one has ended.
     pub(crate) fn start_daemon(&self, node: u32) -> Result<(), String> {
-        let gone = || self.run(node, "! pgrep -x corosync").is_ok();
-        if !procs::wait_until(FORMS, gone) {
-            return Err(format!("the daemon of n{node} does not end"));
-        }
+        self.wait_for_exit(node)?;
         self.lab.run_in(node, &[NODE_PROGRAM, "__stack", "start-corosync"]).map(drop)
+    }
+
+    /// Stops all daemons, starts them at the same moment, and returns the time until a client on
+    /// every node has seen the complete ring.
+    pub(crate) fn cold_start(&self) -> Result<Duration, String> {
+        for node in ALL {
+            self.run(node, "pkill -x corosync")?;
+        }
+        ALL.into_iter().try_for_each(|node| self.wait_for_exit(node))?;
+        let start = (clock::now() + WARM_UP).as_nanos().to_string();
+        let clients = ALL.map(|node| self.load(node, &["form", &NODES.to_string(), &start]));
+        clients.into_iter().try_fold(Duration::ZERO, |longest, client| {
+            let printed = finish(client?)?;
+            let nanos = printed.trim().parse().map_err(|_| format!("form: \"{printed}\""))?;
+            Ok(longest.max(Duration::from_nanos(nanos)))
+        })
+    }
+
+    fn wait_for_exit(&self, node: u32) -> Result<(), String> {
+        let has_exited = || self.run(node, "! pgrep -x corosync").is_ok();
+        if procs::wait_until(FORMS, has_exited) {
+            return Ok(());
+        }
+        Err(format!("the daemon of n{node} does not exit"))
     }
 
     /// Waits until every node sees all.
