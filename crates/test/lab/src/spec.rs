@@ -87,7 +87,7 @@ impl Spec {
         Spec {
             nodes,
             kind: Kind::Light,
-            transport: "udpu".into(),
+            transport: "knet".into(),
             pacemaker: true,
             members: (1..=nodes).collect(),
             remotes: Vec::new(),

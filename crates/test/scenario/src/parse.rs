@@ -31,7 +31,7 @@ pub fn parse(text: &str) -> Result<Scenario, ScenarioError> {
         nodes: 0,
         fencing: Fencing::On,
         pacemaker: true,
-        transport: "udpu".into(),
+        transport: "knet".into(),
         members: Vec::new(),
         corosync: Vec::new(),
         stacks: Vec::new(),

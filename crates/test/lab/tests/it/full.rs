@@ -91,7 +91,7 @@ fn starts_reloads_and_restarts(lab: &Lab) {
 
 /// `status` of a unit that failed must say what to mend, and a good file starts.
 fn names_what_is_wrong_with_its_file(lab: &Lab) {
-    edit(lab, "transport: udpu", "transport: upd");
+    edit(lab, "transport: knet", "transport: upd");
     assert_eq!(said(lab, "systemctl start corosync").lines().last(), Some("status 1"));
     assert_eq!(state(lab), ["failed", "failed", "exit-code"]);
     let named = || {
@@ -101,7 +101,7 @@ fn names_what_is_wrong_with_its_file(lab: &Lab) {
             && status.contains("status=8")
     };
     wait_for("file, line and reason in the unit's status", PATIENCE, named);
-    edit(lab, "transport: upd", "transport: udpu");
+    edit(lab, "transport: upd", "transport: knet");
     assert_eq!(said(lab, "systemctl start corosync"), "status 0");
 }
 

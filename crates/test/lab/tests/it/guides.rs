@@ -19,6 +19,7 @@ use page::Page;
 
 const NODES: [u32; 3] = [1, 2, 3];
 const TIMEOUT: Duration = Duration::from_secs(120);
+const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";
 
 /// Exists until the node is reset.
 const BOOT_MARK: &str = "/run/not-reset";
@@ -94,11 +95,60 @@ fn full_nodes_follow_the_migration_guide() {
     page.assert_finished();
 }
 
+#[test]
+#[ignore = "long: migrates three nodes with systemd and rolls them back"]
+fn full_nodes_with_the_defaults_of_pcs_migrate_and_roll_back() {
+    migrate_cluster_made_by_pcs(1, |node| format!("n{node}"));
+}
+
+#[test]
+#[ignore = "long: migrates three nodes with systemd and rolls them back"]
+fn full_nodes_with_two_knet_links_migrate_and_roll_back() {
+    migrate_cluster_made_by_pcs(2, |node| {
+        format!("n{node} addr=10.{NET}.0.{node} addr=10.{NET}.1.{node}")
+    });
+}
+
+/// `argument` returns the words of `pcs cluster setup` for one node.
+fn migrate_cluster_made_by_pcs(links: usize, argument: fn(u32) -> String) {
+    let mut spec = Spec::new(3);
+    spec.agents = vec![ADDRESS_AGENT.into()];
+    let cluster = Cluster::boot(spec);
+    for node in NODES {
+        cluster.run(node, "rm /etc/corosync/corosync.conf /var/lib/pacemaker/cib/*");
+        cluster.run(node, &format!("ip address add 10.{NET}.1.{node}/24 dev eth0"));
+    }
+    let nodes = NODES.map(argument).join(" ");
+    let setup = format!(
+        "pcs host auth n1 n2 n3 -u hacluster -p hacluster
+         pcs cluster setup site {nodes} --start --wait=120
+         pcs stonith create power fence_lab pcmk_host_list=n1,n2,n3
+         pcs resource defaults update resource-stickiness=100
+         pcs resource create vip {ADDRESS_AGENT} ip=10.{NET}.0.100 cidr_netmask=24 --wait=120"
+    );
+    cluster.run(1, &setup);
+    cluster.follow(&mut Page::read("INSTALL.md"), "Build", 1);
+
+    let mut page = Page::read("MIGRATION.md");
+    cluster.follow(&mut page, "Check the cluster", 1);
+    for section in ["Replace the nodes", "Roll back"] {
+        for node in NODES {
+            swap_programs(&cluster, &mut page, section, node);
+            let is_connected = |node: &u32| {
+                let shown = cluster.run(*node, "corosync-cfgtool -n");
+                shown.matches("enabled connected").count() == 2 * links
+            };
+            wait_for("every link", TIMEOUT, || NODES.iter().all(is_connected));
+        }
+    }
+    assert!(NODES.iter().any(|node| cluster.stops_on(*node) > 0), "no stop was journalled");
+}
+
 /// Debian's stack over udpu, with fencing and a floating address.
 fn udpu_cluster_with_a_service() -> Spec {
     let mut spec = Spec::new(3);
     spec.transport = "udpu".into();
-    let agent = "ocf:heartbeat:IPaddr2".to_owned();
+    let agent = ADDRESS_AGENT.to_owned();
     let params = [("ip", format!("10.{NET}.0.100")), ("cidr_netmask", "24".into())];
     let params = params.map(|(name, value)| (name.to_owned(), value)).into();
     spec.cib.resources = vec![Resource { id: "vip".into(), agent: agent.clone(), params }];

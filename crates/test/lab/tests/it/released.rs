@@ -34,6 +34,8 @@ fn with_released_nodes(file: &str, nodes: &[u32]) {
     let mut options = options();
     options.mix = Mix::parse("ours").unwrap();
     options.upgrade = Some(options.mix.clone());
+    // The release has no knet.
+    options.transport = Some("udpu".into());
     options.dist = Some(tree());
     options.initial_trees = nodes.iter().map(|node| (*node, released.clone())).collect();
     assert_passed(&lab::run_file(&scenario(file), &options).unwrap());

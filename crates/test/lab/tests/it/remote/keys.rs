@@ -22,7 +22,8 @@ pub(super) fn wrong(pair: Pair) {
 pub(super) fn missing_in_cluster(pair: Pair) {
     let lab = boot(pair);
     for node in [1, 2] {
-        // Pacemaker 2 falls back to Corosync's key, which udpu without encryption does not need.
+        // Pacemaker 2 falls back to Corosync's key, so the ring must do without encryption.
+        lab.ok(node, "sed -i /crypto_/d /etc/corosync/corosync.conf");
         lab.ok(node, &format!("rm {KEY} /etc/corosync/authkey"));
     }
     lab.start_nodes("1,2,3");
