@@ -33,11 +33,21 @@ fn a_mixed_ring_changes_through_every_cipher_and_hash_under_traffic() {
             ("nss", "aes256", "sha256"),
             ("openssl", "aes128", "sha1"),
             ("nss", "aes192", "sha384"),
-            ("nss", "none", "md5"),
+            ("nss", "aes128", "md5"),
             ("nss", "none", "none"),
             ("openssl", "aes256", "sha512"),
         ],
     );
+}
+
+/// The ring starts that way. Debian's corosync can lose all its links when a reload makes that
+/// change, even in a ring without Systole nodes.
+#[test]
+fn a_mixed_ring_runs_with_a_hash_alone() {
+    let ring = Ring::form(MIXED, Conf { totem: "crypto_cipher: none\ncrypto_hash: md5", ..USUAL });
+    let id = ring.ring_id();
+    ring.with_traffic(60, || {});
+    assert_eq!(ring.ring_id(), id);
 }
 
 #[test]
