@@ -1,7 +1,5 @@
 //! Counting votes.
 
-use std::collections::BTreeSet;
-
 use ha_types::Node;
 use ring_service::{MapValue, Output, QuorumView};
 use sansio::edge::Level;
@@ -297,8 +295,28 @@ impl VoteQuorum {
             TieBreaker::None => false,
             TieBreaker::Lowest => self.lowest.is_some_and(|node| self.is_member(node)),
             TieBreaker::Highest => self.highest.is_some_and(|node| self.is_member(node)),
-            TieBreaker::List(list) => first_there(list, &self.members, &self.previous_members),
+            TieBreaker::List(list) => self.has_listed_tie_breaker(list),
         }
+    }
+
+    /// Whether the ring has the one node of `auto_tie_breaker_node` that may break this tie.
+    fn has_listed_tie_breaker(&self, list: &[u32]) -> bool {
+        let is_here = |node: &u32| self.members.contains(&Node(*node));
+        // A member that has kept quorum knows the last quorate partition better than a newcomer.
+        if self.vouching.acts && list.iter().any(is_here) {
+            return true;
+        }
+        if let Some(node) = self.last_tie_breaker() {
+            return self.members.contains(&node);
+        }
+        self.is_fixed_tie_breaker(list) && list.first().is_some_and(is_here)
+    }
+
+    /// Whether the first listed node wins every tie, whatever the history: the rest is no
+    /// majority, and no other listed node can have become the tie breaker.
+    pub(crate) fn is_fixed_tie_breaker(&self, list: &[u32]) -> bool {
+        let expected = self.own().expected_votes;
+        expected.is_multiple_of(2) && (list.len() == 1 || expected == 2)
     }
 
     pub(crate) fn lowest_is_here(&self) -> bool {
@@ -308,13 +326,4 @@ impl VoteQuorum {
     fn is_member(&self, node: Node) -> bool {
         self.nodes.get(&node).is_some_and(|node| node.state == NodeState::Member)
     }
-}
-
-/// Whether a listed node is here and none listed before it has been lost since
-/// the ring before.
-fn first_there(list: &[u32], here: &BTreeSet<Node>, before: &BTreeSet<Node>) -> bool {
-    let Some(first) = list.iter().position(|node| here.contains(&Node(*node))) else {
-        return false;
-    };
-    !list[..first].iter().any(|node| before.contains(&Node(*node)))
 }

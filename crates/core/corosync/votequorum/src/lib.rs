@@ -343,7 +343,8 @@ impl VoteQuorum {
     /// A message of this service was delivered.
     pub fn deliver(&mut self, from: Node, bytes: &[u8]) {
         let taken = match Message::decode(bytes) {
-            Ok(Message::NodeInfo { node, votes, expected_votes, flags }) => {
+            Ok(Message::NodeInfo { ring: Some(ring), .. }) if self.is_outdated(ring) => true,
+            Ok(Message::NodeInfo { node, votes, expected_votes, flags, .. }) => {
                 let told = NodeVotes { state: NodeState::Member, votes, expected_votes, flags };
                 self.node_info(from, node, told)
             }
@@ -393,7 +394,8 @@ impl VoteQuorum {
         let known =
             if node.0 == 0 { Some(self.device.info()) } else { self.nodes.get(&node).copied() };
         let Some(NodeVotes { votes, expected_votes, flags, .. }) = known else { return };
-        self.say(&Message::NodeInfo { node, votes, expected_votes, flags });
+        let ring = (self.heard_all && !self.synchronizing).then_some(self.ring.seq);
+        self.say(&Message::NodeInfo { node, votes, expected_votes, flags, ring });
     }
 
     fn say_reconfigure(&mut self, param: Param, node: Node, value: u32) {

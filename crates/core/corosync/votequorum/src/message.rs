@@ -60,6 +60,9 @@ pub enum Message {
         expected_votes: u32,
         /// See [`flags`].
         flags: u32,
+        /// The sequence number of the sender's ring, in an update between two synchronizations
+        /// [VQ-16]. The field follows upstream's layout, and upstream does not read it.
+        ring: Option<u64>,
     },
     /// An administrator changes something everywhere.
     Reconfigure {
@@ -99,6 +102,7 @@ impl Message {
                 votes: view.u32(20, "votes")?,
                 expected_votes: view.u32(24, "expected votes")?,
                 flags: view.u32(28, "flags")?,
+                ring: view.u64(32, "a ring").ok(),
             }),
             RECONFIGURE => Ok(Self::Reconfigure {
                 node: Node(view.u32(16, "a node")?),
@@ -121,12 +125,14 @@ impl Message {
     pub fn encode(&self) -> Vec<u8> {
         let layout = |number, size| Layout::message(Service::VOTEQUORUM.message_id(number), size);
         match self {
-            Self::NodeInfo { node, votes, expected_votes, flags } => layout(NODEINFO, 32)
-                .u32(16, node.0)
-                .u32(20, *votes)
-                .u32(24, *expected_votes)
-                .u32(28, *flags)
-                .finish(),
+            Self::NodeInfo { node, votes, expected_votes, flags, ring } => {
+                let info = ring.map_or_else(
+                    || layout(NODEINFO, 32),
+                    |ring| layout(NODEINFO, 40).u64(32, ring),
+                );
+                let info = info.u32(16, node.0).u32(20, *votes);
+                info.u32(24, *expected_votes).u32(28, *flags).finish()
+            }
             Self::Reconfigure { node, value, param } => layout(RECONFIGURE, 32)
                 .u32(16, node.0)
                 .u32(20, *value)

@@ -27,7 +27,8 @@ impl VoteQuorum {
             self.log(Level::Warning, text.into());
         }
         self.vouching.was_quorate = self.quorate;
-        let is_superseded = !self.quorate && self.lost_ones_go_on(&self.members);
+        let is_superseded =
+            !self.quorate && (self.lost_ones_go_on(&self.members) || self.has_outlived_the_list());
         let is_new = self.last_man_standing && self.last_quorate.is_empty();
         let own = self.own_mut();
         own.flags &= !(flags::SUPERSEDED | flags::NO_HISTORY);
@@ -72,8 +73,17 @@ impl VoteQuorum {
         is_breaker_lost && ours < self.quorum
     }
 
+    /// Whether this node has lost members of a quorate partition that had no listed node. The
+    /// listed nodes then remember older partitions, and each may take itself for the tie breaker.
+    fn has_outlived_the_list(&self) -> bool {
+        let TieBreaker::List(list) = &self.tie_breaker else { return false };
+        !self.is_fixed_tie_breaker(list)
+            && self.last_tie_breaker().is_none()
+            && !self.last_quorate.is_subset(&self.members)
+    }
+
     /// The node that breaks a tie among the members of the last quorate partition.
-    fn last_tie_breaker(&self) -> Option<Node> {
+    pub(crate) fn last_tie_breaker(&self) -> Option<Node> {
         match &self.tie_breaker {
             TieBreaker::None => None,
             TieBreaker::Lowest => self.lowest,

@@ -106,6 +106,12 @@ impl VoteQuorum {
         }
     }
 
+    /// [VQ-16] Whether an update was queued in an earlier ring. Totem sends such a message after
+    /// the synchronization, in which its sender has already reported a newer state.
+    pub(crate) fn is_outdated(&self, ring: u64) -> bool {
+        ring != self.ring.seq
+    }
+
     /// The process stood still for longer than the others wait for it: what it
     /// knows is old [VQ-7].
     pub fn paused(&mut self) {

@@ -26,7 +26,13 @@ fn messages() -> Vec<Vec<u8>> {
         },
     ];
     let votes = [
-        votequorum::Message::NodeInfo { node: me, votes: 1, expected_votes: 2, flags: 0 },
+        votequorum::Message::NodeInfo {
+            node: me,
+            votes: 1,
+            expected_votes: 2,
+            flags: 0,
+            ring: Some(4),
+        },
         votequorum::Message::Reconfigure {
             node: me,
             value: 1,
@@ -121,6 +127,7 @@ fn a_node_cannot_bring_votes_for_others() {
         votes: 5,
         expected_votes: 9,
         flags: votequorum::flags::QUORATE,
+        ring: None,
     };
     deliver(&mut model, Group::Services, info.encode());
     assert_eq!(model.services(1).dropped(), 1);

@@ -22,6 +22,10 @@ fn tie_breaker(nodes: u32) -> Config {
     Config { auto_tie_breaker: true, wait_for_all: Some(nodes % 2 == 1), ..equal(nodes) }
 }
 
+fn listed(nodes: u32, list: &str) -> Config {
+    Config { auto_tie_breaker_node: Some(list.into()), ..tie_breaker(nodes) }
+}
+
 fn last_man(nodes: u32) -> Config {
     Config { last_man_standing: true, wait_for_all: Some(true), ..equal(nodes) }
 }
@@ -74,6 +78,46 @@ fn the_half_with_the_tie_breaker_regains_quorum() {
     assert_eq!(after(4, tie_breaker(4), steps).quorate(), [1, 2]);
 }
 
+#[test]
+fn a_listed_node_that_joins_in_the_split_breaks_no_tie() {
+    let steps: &[&[&[u32]]] = &[&[&[1, 2], &[3, 4, 5]], &[&[1, 5], &[2, 3, 4]]];
+    assert_eq!(after(5, listed(5, "2 1"), steps).quorate(), [2, 3, 4]);
+    let steps: &[&[&[u32]]] = &[&[&[2], &[1, 3, 4]], &[&[2, 3], &[1, 4]]];
+    assert_eq!(after(4, listed(4, "2 1"), steps).quorate(), [1, 4]);
+}
+
+#[test]
+fn half_of_a_cluster_starts_only_with_an_unambiguous_tie_breaker() {
+    let started = |nodes, list, parts: &[&[u32]]| {
+        let mut model = Model::new(nodes, listed(nodes, list));
+        model.become_rings(parts);
+        model.quorate()
+    };
+    assert_eq!(started(4, "3", &[&[1, 2], &[3, 4]]), [3, 4]);
+    assert_eq!(started(2, "2 1", &[&[1], &[2]]), [2]);
+    assert_eq!(started(4, "3 1", &[&[1, 2], &[3, 4]]), []);
+}
+
+/// [VQ-16] Node 2 reloads while it is quorate, and totem sends its update in the next ring.
+#[test]
+fn an_update_from_an_earlier_ring_does_not_end_the_wait_for_all() {
+    let mut model = after(3, tie_breaker(3), &[]);
+    let member = model.members.get_mut(&ha_types::Node(2)).unwrap();
+    member.services.reconfigure(sansio::Now::default(), &tie_breaker(3));
+    let queued = model.take_queued(2);
+    assert!(!queued.is_empty());
+    model.boot(1);
+    model.become_rings(&[&[1, 2]]);
+    for (group, bytes) in queued {
+        for node in [1, 2] {
+            let (from, bytes) = (ha_types::Node(2), bytes.clone());
+            model.input(node, crate::Input::Deliver { group, from, bytes });
+        }
+    }
+    model.settle();
+    assert!(!model.services(1).is_quorate() && !model.services(2).is_quorate());
+}
+
 /// One or two nodes move to another of three partitions in each step.
 fn wander(nodes: u32, config: &Config, seed: u64) {
     let (mut rng, mut model) = (Rng::new(seed), after(nodes, config.clone(), &[]));
@@ -101,6 +145,9 @@ fn wander_in_all_configurations(seeds: std::ops::Range<u64>) {
     for seed in seeds {
         for nodes in 3..=6 {
             wander(nodes, &tie_breaker(nodes), seed);
+            for list in ["2 1", "3", "3 1 2"] {
+                wander(nodes, &listed(nodes, list), seed);
+            }
             wander(nodes, &last_man(nodes), seed);
             wander(nodes, &Config { auto_tie_breaker: true, ..last_man(nodes) }, seed);
         }
@@ -110,13 +157,13 @@ fn wander_in_all_configurations(seeds: std::ops::Range<u64>) {
 #[test]
 fn no_sequence_of_partitions_makes_two_of_them_quorate() {
     wander_in_all_configurations(0..100);
-    for seed in [558, 1459] {
+    for seed in [512, 558, 1459] {
         wander_in_all_configurations(seed..seed + 1);
     }
 }
 
 #[test]
-#[ignore = "long: 36,000 sequences of partitions"]
+#[ignore = "long: 72,000 sequences of partitions"]
 fn many_more_sequences_of_partitions() {
     wander_in_all_configurations(100..3100);
 }

@@ -231,6 +231,7 @@ fn a_frozen_node_does_not_act() {
         votes: 1,
         expected_votes: 3,
         flags: votequorum::flags::QUORATE | votequorum::flags::FIRST,
+        ring: None,
     };
     let (group, from) = (ring_service::Group::Services, ha_types::Node(1));
     model.input(3, Input::Deliver { group, from, bytes: info.encode() });

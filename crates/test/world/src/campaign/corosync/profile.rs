@@ -156,7 +156,7 @@ impl Profile {
                 let breaker = breaker.into_iter().flatten().next().unwrap_or("lowest");
                 let node = format!("auto_tie_breaker_node: {breaker}");
                 let mut lines = vec!["auto_tie_breaker: 1".to_owned(), node];
-                if nodes % 2 == 1 || breaker.contains(' ') || rng.chance(300) {
+                if nodes % 2 == 1 || rng.chance(300) {
                     lines.push(waits.into());
                 }
                 return lines;
