@@ -9,6 +9,7 @@
 //!   (`fencing-truth` asks that),
 //! - an administrator's switching the node off,
 //! - the node itself, back in a membership with others after it lost its power,
+//! - the same node as the only cluster node with power, since only it can order a start,
 //! - for a guest node, knowledge that its container runs nowhere.
 //!
 //! A node is lost when it is not in the starter's membership or has no power; a
@@ -49,6 +50,7 @@ impl Checker for FenceBeforeStart {
         let node = seen.node;
         match &seen.event {
             Event::Start { rsc, step: Step::Begin } => {
+                self.clear_sole_survivor();
                 self.judge(rsc, index, seen, report);
                 let places = self.presumed.entry(rsc.clone()).or_default();
                 places.insert(node, index);
@@ -86,6 +88,19 @@ impl FenceBeforeStart {
         let stopped = self.containers.iter().filter(|(rsc, _)| is_stopped(rsc));
         for guest in stopped.map(|(_, guest)| *guest).collect::<Vec<_>>() {
             self.clear(guest);
+        }
+    }
+
+    /// A rebooted node that is the whole running cluster knows what it runs itself. This
+    /// matters when it starts a resource on a remote node.
+    fn clear_sole_survivor(&mut self) {
+        let is_down = |node: &Node| matches!(self.losses.get(node), Some(Loss::Down(_)));
+        let running: Vec<Node> = self.views.keys().copied().filter(|n| !is_down(n)).collect();
+        if let [node] = running[..]
+            && self.losses.remove(&node).is_some()
+        {
+            self.clear(node);
+            self.clear_stopped_guests();
         }
     }
 
@@ -197,6 +212,15 @@ mod tests {
         assert_eq!(verdict(&format!("{back}{met}")), [""; 0]);
         let alone = "7 n1 view 1.3 1\n7 n2 view 2.5 2,3\n8 n2 start begin a\n";
         assert_eq!(verdict(&format!("{back}{alone}")), ["fence-before-start"]);
+    }
+
+    #[test]
+    fn a_rebooted_node_is_known_clean_only_if_no_other_can_order_the_start() {
+        let back = "4 n0 power n1 off fault\n5 n0 power n1 on operator\n6 n1 ring-up\n\
+                    7 n1 view 1.3 1\n7 n0 power n2 off fence\n";
+        assert_eq!(verdict(&format!("{back}9 n9 start begin a\n")), ["fence-before-start"]);
+        let alone = "8 n0 power n3 off fence\n9 n9 start begin a\n";
+        assert_eq!(verdict(&format!("{back}{alone}")), [""; 0]);
     }
 
     #[test]
