@@ -114,6 +114,12 @@ fn an_update_from_an_earlier_ring_does_not_end_the_wait_for_all() {
             model.input(node, crate::Input::Deliver { group, from, bytes });
         }
     }
+    // The end of the wait shows only when the votes are counted again, here after a reload.
+    let member = model.members.get_mut(&ha_types::Node(1)).unwrap();
+    member.services.reconfigure(sansio::Now::default(), &tie_breaker(3));
+    for (group, bytes) in model.take_queued(1) {
+        model.input(1, crate::Input::Deliver { group, from: ha_types::Node(1), bytes });
+    }
     model.settle();
     assert!(!model.services(1).is_quorate() && !model.services(2).is_quorate());
 }
