@@ -72,6 +72,9 @@ fn defaults(spec: &Spec) -> Vec<(String, String)> {
     match spec.transport.as_str() {
         "knet" => {
             lines.extend([("totem.crypto_cipher", "aes256"), ("totem.crypto_hash", "sha256")]);
+            if would_starve_other_labs(spec) {
+                lines.extend([("system.sched_rr", "no"), ("system.priority", "max")]);
+            }
         }
         "udp" => lines.extend([
             ("totem.interface.ringnumber", "0"),
@@ -85,6 +88,13 @@ fn defaults(spec: &Spec) -> Vec<(String, String)> {
         lines.push(("quorum.two_node", "1"));
     }
     lines.into_iter().map(|(name, value)| (name.into(), value.into())).collect()
+}
+
+/// While it synchronizes, the main thread of upstream's corosync spins. With more such daemons than
+/// cores at real-time priority, libknet's threads and all other processes get almost no time.
+fn would_starve_other_labs(spec: &Spec) -> bool {
+    let is_upstream = |node| spec.mix.stack_of(node, "corosync") == crate::mix::Stack::Reference;
+    std::env::var_os(crate::layout::SHARED_VARIABLE).is_some() && (1..=spec.nodes).any(is_upstream)
 }
 
 /// Writes a section with the sections in it; nothing where it has no line.
