@@ -50,6 +50,8 @@ async fn establish(
     let addresses = setup.resolver.resolve(host, target.port).await?;
     *step = "";
     let socket = connect_any(&addresses, limit.saturating_sub(started.elapsed())).await?;
+    // [RTP-9] The kernel must not retransmit requests once this process has given up or died.
+    socket2::SockRef::from(&socket).set_linger(Some(Duration::ZERO))?;
     *step = HANDSHAKE;
     let handshake = timeout(HANDSHAKE_TIMEOUT, setup.handshake(socket, connection));
     handshake.await.unwrap_or(Err(Error::TimedOut))

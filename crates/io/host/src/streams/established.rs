@@ -131,6 +131,13 @@ impl Pump {
         if !self.connection.is_trusted() {
             return Ok(());
         }
+        // [RTP-9] A dialed stream sends what the kernel takes at once, and is then reset.
+        if socket2::SockRef::from(&self.socket).linger()?.is_some() {
+            write_available(&self.socket, &mut self.connection)?;
+            self.connection.close();
+            write_available(&self.socket, &mut self.connection)?;
+            return Ok(self.socket.shutdown().await?);
+        }
         flush(&self.socket, &mut self.connection).await?;
         self.connection.close();
         flush(&self.socket, &mut self.connection).await?;
@@ -138,5 +145,16 @@ impl Pump {
         // Closing with unread input would reset the connection and discard what is in flight.
         tokio::io::copy(&mut self.socket, &mut tokio::io::sink()).await?;
         Ok(())
+    }
+}
+
+/// Writes output until there is none, or the socket takes no more.
+fn write_available(socket: &TcpStream, connection: &mut Connection) -> Result<(), Error> {
+    loop {
+        let unsent = connection.unsent_bytes();
+        write_once(socket, connection)?;
+        if connection.unsent_bytes() == 0 || connection.unsent_bytes() == unsent {
+            return Ok(());
+        }
     }
 }

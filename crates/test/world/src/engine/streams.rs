@@ -3,6 +3,7 @@
 //! | fault | what the peer sees |
 //! |---|---|
 //! | the process exits or is killed | the data that was sent, then the end of the stream |
+//! | the same, at the end that dialed | likewise, but nothing is retransmitted (RTP-9) |
 //! | the process is paused, or its node frozen | nothing; the process reads the data later |
 //! | the network is cut or loses packets | nothing; the data arrives with a retransmission |
 //! | the node has no power | nothing |
@@ -22,7 +23,7 @@ use super::output::ACCEPTED;
 use super::{What, World};
 use crate::local::{End, Pid};
 use crate::network::address;
-use crate::stream::{CLIENT, Listener, SERVER, Segment, SocketState};
+use crate::stream::{CLIENT, Listener, SERVER, Segment, Socket, SocketState};
 
 /// Linux's first and longest retransmission timeouts, and its `tcp_retries2`.
 const FIRST_RTO_NS: u64 = 200_000_000;
@@ -94,8 +95,12 @@ impl World {
         }
     }
 
-    /// Closes a socket. The kernel still delivers what was sent on it.
+    /// Closes a socket. What was sent on it is still delivered.
     pub(super) fn close_socket(&mut self, id: u64, end: usize) {
+        let is_lost = |socket: &&mut Socket| end == CLIENT && socket.retransmissions > 0;
+        if let Some(socket) = self.tcp.socket(id, end).filter(is_lost) {
+            socket.sent.clear();
+        }
         self.send_segment(id, end, Segment::End(CLOSED));
         self.tcp.close(id, end);
         // Segments may have been waiting for a paused process to read them.
@@ -188,7 +193,8 @@ impl World {
 
     fn retransmit(&mut self, stream: u64, end: usize) {
         let Some(socket) = self.tcp.socket(stream, end) else { return };
-        if socket.retransmissions == MAX_RETRANSMISSIONS {
+        let is_aborted = end == CLIENT && socket.state == SocketState::Closed;
+        if is_aborted || socket.retransmissions == MAX_RETRANSMISSIONS {
             socket.sent.clear();
             socket.retransmissions = 0;
             return self.fail_socket(stream, end, TIMED_OUT);

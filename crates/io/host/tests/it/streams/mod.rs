@@ -116,10 +116,42 @@ fn daemons_exchange_frames_in_both_directions() {
         server.daemon.say(&format!("event {conn} 5 3000000"));
         assert_eq!(client.daemon.hear(), "frame 1 Event 5 3000000");
         client.daemon.say("event 1 6 3000000");
-        client.daemon.say("close 1");
         assert_eq!(server.daemon.hear(), format!("frame {conn} Event 6 3000000"));
+        client.daemon.say("event 1 7 3000");
+        client.daemon.say("close 1");
+        assert_eq!(server.daemon.hear(), format!("frame {conn} Event 7 3000"));
         assert_has(&server.daemon.hear(), &["closed", "127.0.0.1", "the peer closed"]);
         assert_eq!(client.daemon.ask("nothing else"), "nothing else");
+    }
+}
+
+#[test]
+fn a_dialed_stream_leaves_nothing_to_retransmit() {
+    let run = |command: &str| {
+        let output = std::process::Command::new("sh").args(["-c", command]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    for is_killed in [false, true] {
+        enter_private_network();
+        let (server, client) = (Node::new(KEY, &[]).listen(Security::Psk), Node::new(KEY, &[]));
+        assert_eq!(client.dial(1, server.port.number, Security::Psk), "dialed 1");
+        server.incoming();
+        run(
+            "nft add table inet t; nft add chain inet t c '{ type filter hook input priority 0; }'",
+        );
+        run("nft add rule inet t c meta l4proto tcp drop");
+        client.daemon.say("event 1 6 3000");
+        let dialed = format!("ss -Htn state all dport = :{}", server.port.number);
+        let unacknowledged = || run(&dialed).split_whitespace().nth(2)?.parse::<u32>().ok();
+        until("the frame is sent", || unacknowledged().filter(|bytes| *bytes > 3000));
+        if is_killed {
+            client.daemon.signal(nix::sys::signal::Signal::SIGKILL);
+        } else {
+            client.daemon.say("close 1");
+        }
+        until("the socket is gone", || (!run(&dialed).contains("ESTAB")).then_some(()));
+        assert_eq!(run(&dialed), "");
     }
 }
 
@@ -159,7 +191,8 @@ fn a_dial_is_refused_times_out_or_is_cancelled() {
     client.daemon.say(&format!("dial 2 {port} Psk 127.0.0.1 30000"));
     let (mut socket, _) = silent.accept().unwrap();
     client.daemon.say("close 2");
-    std::io::copy(&mut socket, &mut std::io::sink()).unwrap();
+    let end = std::io::copy(&mut socket, &mut std::io::sink());
+    assert_eq!(end.unwrap_err().kind(), std::io::ErrorKind::ConnectionReset);
     let late = client.daemon.ask(&format!("dial 3 {port} Psk 127.0.0.1 200"));
     assert_has(&late, &["dial-failed 3 Unreachable", "timed out"]);
 }

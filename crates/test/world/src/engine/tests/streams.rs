@@ -102,16 +102,22 @@ impl Bench {
 }
 
 #[test]
-fn frames_arrive_in_order_and_before_the_close_despite_loss() {
+fn frames_arrive_in_order_despite_loss() {
     let mut bench = Bench::connected();
     bench.world.network.weather =
         crate::Weather { loss: 300, delay_ns: (1, 50 * MS), ..crate::Weather::default() };
     for order in ["send 1", "send 2", "send 3"] {
         bench.world.order(HOST, "client", order).unwrap();
     }
-    let frames = ["server Event 1", "server Event 2", "server Event 3"];
-    let seen = bench.order("close done", 60);
-    assert_eq!(seen, [&frames[..], &["server closed: closed by the peer"]].concat());
+    assert_eq!(bench.pass(60), ["server Event 1", "server Event 2", "server Event 3"]);
+}
+
+#[test]
+fn frames_arrive_before_the_close() {
+    let mut bench = Bench::connected();
+    bench.world.order(HOST, "client", "send 1").unwrap();
+    let seen = bench.order("close done", 1);
+    assert_eq!(seen, ["server Event 1", "server closed: closed by the peer"]);
 }
 
 #[test]
@@ -145,6 +151,16 @@ fn data_sent_during_a_cut_or_a_freeze_arrives_after_it() {
     assert_eq!(bench.order("send 2", 10), [""; 0]);
     bench.world.thaw(PEER);
     assert_eq!(bench.pass(1), ["server Event 2"]);
+}
+
+#[test]
+fn a_closed_client_retransmits_nothing() {
+    let mut bench = Bench::connected();
+    bench.world.network.cut(HOST, PEER, None);
+    bench.order("send 1", 1);
+    bench.order("close now", 0);
+    bench.world.network.heal();
+    assert!(bench.pass(60).iter().all(|line| !line.contains("Event")));
 }
 
 #[test]
