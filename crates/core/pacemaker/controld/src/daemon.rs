@@ -22,6 +22,7 @@ use crate::dc::feature_set::FeatureSetRaise;
 use crate::dc::fencing::FencingState;
 use crate::dc::join::JoinRound;
 use crate::dc::sched_input::future::FutureFailures;
+use crate::dc::sched_input::unseen::UnseenRemotes;
 use crate::dc::scheduling::{self, CrashReport};
 use crate::dc::throttle::Throttle;
 use crate::dc::transition::{Abort, Transition};
@@ -74,6 +75,7 @@ pub struct Controller {
     throttle: Throttle,
     crash_report: CrashReport,
     future_failures: FutureFailures,
+    unseen_remotes: UnseenRemotes,
     feature_set_raise: FeatureSetRaise,
 
     last_timer: Option<&'static str>,
@@ -118,6 +120,7 @@ impl Controller {
             throttle: Throttle::new(config.action_limit),
             crash_report: CrashReport::default(),
             future_failures: FutureFailures::default(),
+            unseen_remotes: UnseenRemotes::default(),
             feature_set_raise: FeatureSetRaise::default(),
             last_timer: None,
         };

@@ -3,7 +3,7 @@
 
 mod metadata;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use alerts::Alert;
 use cib::{CallOptions, Operation};
@@ -76,9 +76,6 @@ pub(crate) struct Executors {
     host: Node,
     /// By node name in lower case.
     remote: BTreeMap<String, LocalResources>,
-    /// The keys of the remote nodes whose history was erased when this controller connected.
-    /// After a migration, the earlier results are known only to the CIB.
-    started_here: BTreeSet<String>,
     standing: Standing,
     codec: Codec,
     /// The variables that agents inherit when they print their metadata.
@@ -93,7 +90,6 @@ impl Executors {
             local: None,
             host: Node::default(),
             remote: BTreeMap::new(),
-            started_here: BTreeSet::new(),
             standing: Standing::default(),
             codec,
             agent_environment: Vec::new(),
@@ -137,12 +133,6 @@ impl Executors {
     /// This controller has connected to a remote node.
     pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str) {
         self.remote_or_new(rt, name).attach(remote_node(name));
-        self.started_here.remove(&name.to_ascii_lowercase());
-    }
-
-    /// The connection was started and not migrated, so this controller has the whole history.
-    pub(crate) fn note_remote_start(&mut self, key: &str) {
-        self.started_here.insert(key.to_owned());
     }
 
     /// [REM-14] Writes the results on connected remote nodes again. A join may have replaced the
@@ -153,16 +143,14 @@ impl Executors {
         fsm: &Fsm,
         cib: &mut CibLink,
     ) {
-        for (key, resources) in self.remote.iter_mut().filter(|(_, resources)| resources.is_ready())
-        {
+        for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
             let history = resources.history().0;
             let Some(name) = history.root().xml_id() else { continue };
             let mut state = remote_state(rt, fsm, name, Some(messages::State::Member));
             set_root(&mut state, "node_fenced", "0");
-            if self.started_here.contains(key) {
-                // Entries from before the start can have higher call IDs, and would prevail.
-                erase_entries(rt, cib, name);
-            }
+            // Entries of an earlier host may be outdated, or prevail by a higher call ID. After a
+            // migration, this leaves resources without entries, and the DC probes them once.
+            erase_entries(rt, cib, name);
             let root = state.root().id();
             let _ = state.insert_copy(root, None, history.root());
             let description = format!("Update of the resource history of {name}");

@@ -130,4 +130,6 @@ pub const MUTANTS: &[&str] = &[
     "REM-17/weaken",
     "REM-18/remove",
     "REM-18/weaken",
+    "REM-27/remove",
+    "REM-27/weaken",
 ];

@@ -45,6 +45,8 @@ pub(crate) struct Options {
     pub(crate) freezes: bool,
     /// `no-quorum-policy` is `ignore`.
     pub(crate) ignores_quorum: bool,
+    /// `stonith-enabled`
+    pub(crate) has_fencing: bool,
     /// `startup-fencing`
     pub(crate) fences_unseen: bool,
     /// As a fraction. With 0, the system load is ignored.
@@ -84,6 +86,7 @@ impl Options {
             panics_without_quorum: matches!(quorum_policy, "suicide" | "fence"),
             freezes: quorum_policy == "freeze",
             ignores_quorum: quorum_policy == "ignore",
+            has_fencing: read.boolean(&spec::STONITH_ENABLED),
             fences_unseen: read.boolean(&spec::STARTUP_FENCING),
             load_threshold: read.fraction(&spec::LOAD_THRESHOLD),
             node_action_limit: read.limit(&spec::NODE_ACTION_LIMIT),

@@ -370,10 +370,7 @@ impl Remote<'_> {
                     node.stream.iter_mut().for_each(Stream::abandon_requests);
                     executors.remote(key).into_iter().for_each(|all| all.detach(now, pending));
                 }
-                Effect::NodeUp => {
-                    executors.note_remote_start(key);
-                    status.node_up(name, &node.greeting);
-                }
+                Effect::NodeUp => status.node_up(name, &node.greeting),
                 Effect::NodeMoved => status.node_moved(name, &node.greeting),
                 Effect::Reprobe => status.force_probes(name),
                 Effect::NodeDown => status.node_down(name),

@@ -39,9 +39,20 @@ impl Controller {
             transition,
             crash_report,
             future_failures,
+            unseen_remotes,
             ..
         } = self;
-        Scheduler { rt, fsm, nodes, cib, link, transition, crash_report, future_failures }
+        Scheduler {
+            rt,
+            fsm,
+            nodes,
+            cib,
+            link,
+            transition,
+            crash_report,
+            future_failures,
+            unseen_remotes,
+        }
     }
 
     pub(super) fn dispatcher(&mut self) -> Dispatcher<'_> {

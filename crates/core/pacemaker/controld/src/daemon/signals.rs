@@ -118,6 +118,7 @@ impl Controller {
         self.fsm.set_is_dc(true);
         self.fencing().record_earlier_fencing();
         self.election.reset();
+        self.unseen_remotes.reset();
         let Self { rt, options, cib, .. } = self;
         cib.update(rt, CibRequest::local(Operation::Primary), "Making the local CIB primary");
         let root = feature_set::root_with(self.fsm.feature_set());

@@ -11,6 +11,9 @@ mod placeholders;
 mod status;
 mod takeovers;
 pub(crate) mod unprobed;
+pub(crate) mod unseen;
+
+use std::collections::BTreeSet;
 
 use ha_xml::{Document, NodeRef};
 use sansio::Now;
@@ -39,7 +42,12 @@ pub(crate) struct SchedulerInput {
     pub(crate) holds: Holds,
 }
 
-pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
+/// `unseen` comes from [`unseen::UnseenRemotes::update`].
+pub(crate) fn build(
+    view: DcView<'_>,
+    cib: NodeRef<'_>,
+    unseen: BTreeSet<String>,
+) -> SchedulerInput {
     let options = options_in(cib, view.now);
     let absent = absent::absent_nodes(view, &options, cib);
     let rejoined = absent::rejoined_members(view, cib);
@@ -63,6 +71,9 @@ pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     // This includes the pending starts that the previous step adds.
     expiry::postpone(&mut input, view.now.wall.0.div_euclid(1_000_000_000));
     corrections::share_restart_digests(&mut input);
+    if options.has_fencing && options.fences_unseen {
+        holds.add_unseen(cib, unseen);
+    }
     SchedulerInput { cib: input, absent, rejoined, holds }
 }
 

@@ -9,6 +9,7 @@ use sansio::edge::{Level, Output, PersistId};
 use sansio::{Mono, mutant};
 
 use super::sched_input::future::FutureFailures;
+use super::sched_input::unseen::UnseenRemotes;
 use super::sched_input::{self, DcView};
 use super::transition::Transition;
 use crate::fsm::{Fsm, Scheduling, Signal, State};
@@ -42,6 +43,7 @@ pub(crate) struct Scheduler<'a> {
     pub(crate) transition: &'a mut Transition,
     pub(crate) crash_report: &'a mut CrashReport,
     pub(crate) future_failures: &'a mut FutureFailures,
+    pub(crate) unseen_remotes: &'a mut UnseenRemotes,
 }
 
 impl Scheduler<'_> {
@@ -92,7 +94,7 @@ impl Scheduler<'_> {
         self.nodes.with_cache(|peers| peers.adopt_remotes(self.rt.now(), &remote_nodes_in(cib)));
         let has_sbd = self.rt.machine().has_sbd();
         let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
-        let mut input = sched_input::build(view, cib);
+        let mut input = sched_input::build(view, cib, self.unseen_remotes.update(cib));
         self.future_failures.backdate(&mut input.cib, self.rt.epoch_s());
         self.transition.set_holds(input.holds);
         let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };

@@ -23,7 +23,7 @@ fn marked(kit: &Kit, options: &[(&str, &str)], n3_expected: &str) -> Vec<String>
     );
     let cib = Document::parse(cib.as_bytes()).expect("XML");
     let view = DcView { now: kit.now, fsm: &kit.core.fsm, nodes: &kit.core.nodes, has_sbd: false };
-    let states = sched_input::build(view, cib.root()).absent;
+    let states = sched_input::build(view, cib.root(), [].into()).absent;
     let fenced = states.iter().map(Document::root).filter(|s| s.attr("expected") == Some("member"));
     fenced.filter_map(|state| Some(state.attr("uname")?.to_owned())).collect()
 }

@@ -12,7 +12,7 @@ use super::rules::notice;
 
 /// The tests that find the mutants.
 #[cfg(debug_assertions)]
-pub(super) const RULES: [fn(); 13] = [
+pub(super) const RULES: [fn(); 14] = [
     crate::dc::sched_input::unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,
     crate::dc::sched_input::holds::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
     an_action_for_an_unconnected_node_fails_and_does_not_run_here,
@@ -22,6 +22,7 @@ pub(super) const RULES: [fn(); 13] = [
     a_start_erases_the_history_and_a_stop_keeps_it,
     the_watchdog_is_checked_at_the_connection,
     reconnects::a_start_waits_for_the_reconnect_of_a_node_that_can_run_it,
+    reconnects::a_start_waits_for_a_remote_node_that_was_never_seen,
     fencing::a_guest_is_fenced_after_all_probes_of_its_container,
     fencing::a_frozen_partition_fences_only_the_nodes_that_it_alone_hosts,
     proxy::only_the_five_services_are_proxied,
@@ -335,6 +336,16 @@ fn a_migration_keeps_history_and_attributes() {
     connect(&mut kit, "migrate_from", "");
     assert_eq!(results(&kit, "far_migrate_from_0", 0, 0), 1);
     assert_eq!(kit.count("cib_shm", &["//node_state[@id='far']"]), 0);
+}
+
+#[test]
+fn a_join_erases_the_entries_that_an_earlier_host_has_written() {
+    let mut kit = Kit::follows();
+    connect(&mut kit, "migrate_from", "");
+    let head = "crm_sys_to='crmd' crm_sys_from='dc' join_id='8' crm_feature_set='3.19.6'";
+    kit.hears(2, &message("join_offer", head, ""));
+    kit.hears(2, &message("join_ack_nack", &format!("{head} join_ack_nack='true'"), ""));
+    assert_eq!(kit.count("cib_shm", &["cib_delete", ENTRIES]), 1);
 }
 
 #[test]

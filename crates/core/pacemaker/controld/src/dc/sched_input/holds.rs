@@ -7,8 +7,8 @@ use ha_xml::NodeRef;
 use sansio::mutant;
 
 use super::status::{
-    cluster_node_states, entry, has_controller, is_connection, is_failed_probe, is_member,
-    is_remote, is_unprobed, resources_of, running_on, runs_on_a_member, states,
+    cluster_node_states, connections, entry, has_controller, is_failed_probe, is_member, is_remote,
+    is_unprobed, resources_of, running_on, runs_on_a_member, states,
 };
 use super::{guests, placeholders};
 
@@ -22,6 +22,8 @@ pub(crate) struct Holds {
     promoted: BTreeSet<String>,
     /// The names of those members.
     nodes: Vec<String>,
+    /// A member that cannot be probed yet. The scheduler starts no connection until it is.
+    pending_member: Option<String>,
     /// Resources that seem active only because a probe failed, while a member is unknown.
     doubtful: BTreeSet<String>,
     /// Resources and clones that may run on a disconnected remote node, with its name.
@@ -48,6 +50,9 @@ impl Holds {
             // An expected node that lost its controller is fenced, and the graph waits for that.
             let stays = expected.is_none() || (has_controller(state) && expected != Some("down"));
             let is_unknown = stays && state.child("lrm").is_none();
+            if resources_of(state).next().is_none() {
+                found.pending_member = state.attr("uname").map(str::to_owned);
+            }
             let promoted = resources_of(state).filter(|resource| is_promoted(*resource));
             let ids: Vec<String> = promoted.filter_map(NodeRef::xml_id).map(clone_of).collect();
             if is_unknown || !ids.is_empty() {
@@ -85,7 +90,7 @@ impl Holds {
         }
         running.extend(running_on(hosted.into_iter()));
         self.supervised = running.into_iter().map(str::to_owned).collect();
-        let connections = connections(cib);
+        let connections: BTreeSet<&str> = connections(cib).collect();
         for state in hostless {
             let node = state.xml_id().unwrap_or_default();
             let names = |wanted: fn(&NodeRef<'_>) -> bool| {
@@ -99,6 +104,21 @@ impl Holds {
             }
             let can_run = resources_of(state).next().map(|_| names(|r| is_installed(*r)).collect());
             self.hostless.insert(node.to_owned(), can_run);
+        }
+    }
+
+    /// [REM-27] Treats remote nodes that were never seen like those that have lost their hosts.
+    pub(super) fn add_unseen(&mut self, cib: NodeRef<'_>, nodes: BTreeSet<String>) {
+        if nodes.is_empty() {
+            return;
+        }
+        let running: BTreeSet<&str> =
+            running_on(states(cib).filter(|state| is_member(*state))).collect();
+        for node in nodes.into_iter().filter(|node| !running.contains(node.as_str())) {
+            self.hostless.entry(node).or_insert(None);
+        }
+        if self.supervised.is_empty() {
+            self.supervised = running.into_iter().map(str::to_owned).collect();
         }
     }
 
@@ -145,7 +165,16 @@ impl Holds {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        !self.has_unknown_member && self.promoted.is_empty() && self.unprobed.is_empty()
+        !self.has_unknown_member
+            && self.promoted.is_empty()
+            && self.unprobed.is_empty()
+            && self.blocked_reconnects().next().is_none()
+    }
+
+    /// [REM-9] The remote nodes without a host, if a pending member keeps their connections from
+    /// being started. The graph then has no reconnect to wait for.
+    fn blocked_reconnects(&self) -> impl Iterator<Item = &str> {
+        self.hostless.keys().filter(|_| self.pending_member.is_some()).map(String::as_str)
     }
 
     /// The warning for a transition that could not complete because of these holds.
@@ -154,6 +183,12 @@ impl Holds {
             return Some(format!(
                 "Resources such as {resource} wait for a probe on the remote node {node}, where \
                  they may be running. Start its connection, or fence the node"
+            ));
+        }
+        if let Some((remote, member)) = self.blocked_reconnects().zip(&self.pending_member).next() {
+            return Some(format!(
+                "Promotions wait for the remote node {remote}, which cannot be reconnected before \
+                 {member} has joined. Start Pacemaker on {member}, or stop Corosync there"
             ));
         }
         let nodes = self.nodes.join(", ");
@@ -165,9 +200,11 @@ impl Holds {
         (!self.is_empty()).then_some(text)
     }
 
-    /// Whether an instance of this clone may be promoted on an unattended member.
+    /// Whether an instance of this clone may be promoted on a node that cannot be probed now.
     pub(crate) fn holds_promotion_of(&self, clone: &str) -> bool {
-        self.has_unknown_member || self.promoted.contains(clone)
+        self.has_unknown_member
+            || self.promoted.contains(clone)
+            || self.blocked_reconnects().any(|node| self.may_be_on(node, clone, true))
     }
 }
 
@@ -200,13 +237,6 @@ fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeRef<'_>) -> bool {
 /// Whether a connection was stopped between its start and the probes, as when quorum is lost.
 fn was_stopped_unprobed(remote: NodeRef<'_>) -> bool {
     resources_of(remote).any(is_unprobed)
-}
-
-/// The IDs of the configured `ocf:pacemaker:remote` resources.
-fn connections(cib: NodeRef<'_>) -> BTreeSet<&str> {
-    let resources = cib.child("configuration").and_then(|all| all.child("resources"));
-    let all = resources.into_iter().flat_map(NodeRef::descendants);
-    all.filter(|node| is_connection(*node)).filter_map(NodeRef::xml_id).collect()
 }
 
 /// The name that all instances of a clone share.

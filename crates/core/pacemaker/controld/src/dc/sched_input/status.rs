@@ -25,6 +25,13 @@ pub(super) fn is_connection(resource: NodeRef<'_>) -> bool {
     resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
 }
 
+/// The IDs of the configured `ocf:pacemaker:remote` resources.
+pub(super) fn connections(cib: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    let resources = cib.child("configuration").and_then(|all| all.child("resources"));
+    let all = resources.into_iter().flat_map(NodeRef::descendants);
+    all.filter(|node| is_connection(*node)).filter_map(NodeRef::xml_id)
+}
+
 /// The node that the action of a history entry ran on. For a remote node, `on_node` names the
 /// host of its connection.
 pub(super) fn node_of(entry: NodeRef<'_>) -> Option<&str> {

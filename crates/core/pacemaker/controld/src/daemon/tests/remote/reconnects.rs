@@ -43,6 +43,57 @@ pub(super) fn a_start_waits_for_the_reconnect_of_a_node_that_can_run_it() {
     }
 }
 
+const WITH_FAR: &str = "<crm_config/><resources><primitive id='far' class='ocf' \
+                        provider='pacemaker' type='remote'/></resources>";
+
+/// A new DC whose CIB configures the remote node, and has this state for it.
+fn restarted_dc(configuration: &'static str, far: &str) -> Kit {
+    let mut kit = Kit::decides();
+    kit.core.unseen_remotes.reset();
+    (kit.configuration, kit.states) = (configuration, far.to_owned());
+    kit
+}
+
+#[test]
+pub(super) fn a_start_waits_for_a_remote_node_that_was_never_seen() {
+    let state = |more| format!("<node_state id='far' remote_node='true' in_ccm='false' {more}/>");
+    for (far, waits) in
+        [(String::new(), true), (state(""), true), (state("node_fenced='9'"), false)]
+    {
+        let mut kit = restarted_dc(WITH_FAR, &far);
+        kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
+        assert_eq!(kit.is_under_way(2), !waits, "{far}");
+    }
+}
+
+#[test]
+fn nothing_waits_for_a_new_remote_node_or_without_startup_fencing() {
+    let without = |option: &str| {
+        let set = format!(
+            "<crm_config><cluster_property_set id='s'><nvpair id='p' name='{option}' \
+             value='false'/></cluster_property_set></crm_config>"
+        );
+        restarted_dc(WITH_FAR.replace("<crm_config/>", &set).leak(), "")
+    };
+    let mut added = Kit::decides();
+    added.configuration = WITH_FAR;
+    for mut kit in [added, without("startup-fencing"), without("stonith-enabled")] {
+        kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
+        assert!(kit.is_under_way(2), "{}", kit.configuration);
+    }
+}
+
+#[test]
+fn a_promotion_waits_while_a_pending_member_blocks_the_reconnect() {
+    let pending = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' expected='down'/>";
+    for (member, waits) in [(pending, true), ("", false)] {
+        let mut kit = dc_with(&[("db", "start", 0)], &[("db", "start", 0)]);
+        kit.states += member;
+        kit.plan(&plan(50, &action(2, "promote", "id=\"db\"", 2, "")));
+        assert_eq!(kit.is_under_way(2), !waits);
+    }
+}
+
 #[test]
 fn a_resource_that_cannot_be_on_the_node_does_not_wait() {
     let not_installed = dc_with(&[], &[("web2", "monitor", 5)]);

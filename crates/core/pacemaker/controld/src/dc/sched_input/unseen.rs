@@ -1,0 +1,48 @@
+//! Remote nodes that the status section knows nothing about, as after a restart of the cluster.
+
+use std::collections::BTreeSet;
+
+use ha_xml::NodeRef;
+use sansio::mutant;
+
+use super::status::{connections, states};
+
+/// Tells remote nodes that an earlier run of the cluster may have used from those that the
+/// administrator has just added.
+#[derive(Debug, Default)]
+pub(crate) struct UnseenRemotes {
+    /// The connections in the previous scheduler input, once this DC has had one.
+    configured: Option<BTreeSet<String>>,
+    /// Those that were added since the first input, and have never been started.
+    added: BTreeSet<String>,
+}
+
+impl UnseenRemotes {
+    /// A new DC cannot know what the previous one did with any connection.
+    pub(crate) fn reset(&mut self) {
+        *self = Self::default();
+    }
+
+    /// [REM-27] The remote nodes that were neither connected nor fenced since the status section
+    /// was lost. Their executors outlive the cluster, so they may still run any resource.
+    pub(crate) fn update(&mut self, cib: NodeRef<'_>) -> BTreeSet<String> {
+        let configured: BTreeSet<String> = connections(cib).map(str::to_owned).collect();
+        if let Some(earlier) = &self.configured {
+            self.added.extend(configured.difference(earlier).cloned());
+        }
+        let seen: BTreeSet<&str> =
+            states(cib).filter(|state| is_seen(*state)).filter_map(NodeRef::xml_id).collect();
+        let mut unseen = configured.clone();
+        unseen.retain(|node| !seen.contains(node.as_str()) && !mutant::active("REM-27/remove"));
+        self.added.retain(|node| unseen.contains(node));
+        self.configured = Some(configured);
+        &unseen - &self.added
+    }
+}
+
+/// Only a successful start of the connection and a fencing write `node_fenced`. The stop after a
+/// failed start writes `in_ccm`, although it shows nothing about the node.
+fn is_seen(state: NodeRef<'_>) -> bool {
+    let is_tried = mutant::active("REM-27/weaken") && state.attr("in_ccm").is_some();
+    state.attr("node_fenced").is_some() || is_tried
+}
