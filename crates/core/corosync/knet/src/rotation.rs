@@ -13,6 +13,14 @@ const PHASE_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug, Default)]
 pub struct Rotation {
     phase: Phase,
+    announced: Announcements,
+    /// While the configuration is being read: what was announced since the latest request.
+    since_request: Option<Announcements>,
+}
+
+/// The members that have announced each phase.
+#[derive(Clone, Debug, Default)]
+struct Announcements {
     loaded: BTreeSet<u32>,
     activated: BTreeSet<u32>,
 }
@@ -44,29 +52,32 @@ pub enum RotationStep {
 impl Rotation {
     /// A reload has been requested. Announcements may arrive before the local one has completed.
     pub fn on_reload_request(&mut self) {
-        if self.deadline().is_none() {
-            self.forget_announcements();
+        if self.deadline().is_none() && self.since_request.is_none() {
+            self.announced = Announcements::default();
         }
+        self.since_request = Some(Announcements::default());
     }
 
-    fn forget_announcements(&mut self) {
-        self.loaded.clear();
-        self.activated.clear();
+    /// All requested reloads have completed.
+    pub fn on_reloaded(&mut self) {
+        self.since_request = None;
     }
 
     /// A member, which may be the local node, has announced a phase.
     pub fn on_announcement(&mut self, member: u32, phase: u32) {
-        match phase {
-            1 => self.loaded.insert(member),
-            2 => self.activated.insert(member),
-            _ => false,
-        };
+        for announced in self.since_request.iter_mut().chain([&mut self.announced]) {
+            match phase {
+                1 => announced.loaded.insert(member),
+                2 => announced.activated.insert(member),
+                _ => false,
+            };
+        }
     }
 
     /// The local node has loaded a new key.
     pub fn begin(&mut self, now: Mono) {
         if self.deadline().is_some() {
-            self.forget_announcements();
+            self.announced = self.since_request.clone().unwrap_or_default();
         }
         self.phase = Phase::Loaded { deadline: now + PHASE_TIMEOUT };
     }
@@ -82,15 +93,19 @@ impl Rotation {
     /// The next step, if its time has come.
     pub fn poll(&mut self, now: Mono, members: &BTreeSet<u32>) -> Option<RotationStep> {
         let is_overdue = self.deadline()? <= now;
+        // Until the file is read, an announcement may be about this key or about the next one.
+        if self.since_request.is_some() && !is_overdue {
+            return None;
+        }
         if matches!(self.phase, Phase::Activated { .. }) {
-            return (is_overdue || members.is_subset(&self.activated)).then(|| {
+            return (is_overdue || members.is_subset(&self.announced.activated)).then(|| {
                 self.phase = Phase::Idle;
                 RotationStep::Retire
             });
         }
-        let mut without: Vec<u32> = members.difference(&self.loaded).copied().collect();
+        let mut without: Vec<u32> = members.difference(&self.announced.loaded).copied().collect();
         // An upstream node that has announced phase 2 accepts only the new key.
-        if !self.activated.is_empty() {
+        if !self.announced.activated.is_empty() {
             without.clear();
         }
         (is_overdue || without.is_empty()).then(|| {
@@ -129,6 +144,22 @@ mod tests {
         rotation.on_announcement(1, 1);
         rotation.on_reload_request();
         rotation.on_announcement(2, 1);
+        rotation.on_reloaded();
+        assert_eq!(rotation.poll(NOW, &members), Some(RotationStep::Activate { without: vec![] }));
+    }
+
+    #[test]
+    fn an_early_announcement_of_the_next_key_counts_only_for_that_key() {
+        let (mut rotation, members) = (Rotation::default(), BTreeSet::from([1, 2]));
+        rotation.begin(NOW);
+        rotation.on_announcement(1, 1);
+        rotation.on_reload_request();
+        rotation.on_announcement(2, 1);
+        assert_eq!(rotation.poll(NOW, &members), None);
+        rotation.begin(NOW);
+        rotation.on_reloaded();
+        assert_eq!(rotation.poll(NOW, &members), None);
+        rotation.on_announcement(1, 1);
         assert_eq!(rotation.poll(NOW, &members), Some(RotationStep::Activate { without: vec![] }));
     }
 

@@ -19,11 +19,11 @@ impl Membership {
     /// Asks for a reading. What is asked for while one is under way may be
     /// newer than what it sees, and is done after it.
     pub(crate) fn reload(&mut self, asker: Option<Conn>) {
+        self.expect_key_change();
         if self.reloading.is_some() {
             self.reload_again.get_or_insert_default().extend(asker);
             return;
         }
-        self.expect_key_change();
         self.reloading = Some(asker.into_iter().collect());
         self.out.push_back(Output::ReadConfig);
     }
@@ -46,6 +46,8 @@ impl Membership {
         if let Some(askers) = self.reload_again.take() {
             self.reloading = Some(askers);
             self.out.push_back(Output::ReadConfig);
+        } else {
+            self.resume_key_change(now);
         }
     }
 

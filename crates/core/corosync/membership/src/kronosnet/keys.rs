@@ -16,6 +16,14 @@ impl Membership {
         }
     }
 
+    /// A change of keys does not advance while the configuration is being read.
+    pub(crate) fn resume_key_change(&mut self, now: Now) {
+        if let Some(state) = &mut self.knet {
+            state.rotation.on_reloaded();
+            self.advance_rotation(now);
+        }
+    }
+
     /// To be called while the old configuration is still in place.
     pub(crate) fn begin_key_change(&mut self, now: Now) {
         let Some(state) = &mut self.knet else { return };
