@@ -45,6 +45,8 @@ pub(super) struct Gate<'a> {
     awaited_remotes: Vec<String>,
     /// The resources and clones with an outstanding probe.
     probed_resources: BTreeSet<String>,
+    /// Those with a probe on a remote node that waits for other actions, such as a migration.
+    remotely_probed: BTreeSet<String>,
     /// The nodes with a probe that is pending or ready, in lower case.
     probed_nodes: BTreeSet<String>,
     /// A probe of a remote connection is pending or ready.
@@ -63,14 +65,19 @@ impl<'a> Gate<'a> {
         jobs: &'a mut Jobs,
         walk: &Walk,
     ) -> Self {
-        // A probe that waits for unfencing will run, unless that fails. On a remote node, it may
-        // wait for the very promotion that it would hold back.
+        // A probe that waits for unfencing will run, unless that fails.
         let will_run = |probe: &Action| {
             probe.header.router.is_none() && !(limits.has_fencing_failed)(router(probe))
         };
         let outstanding = walk.probes().filter(|(probe, waits)| !waits || will_run(probe));
         let probed_resources =
             outstanding.filter_map(|(probe, _)| probe.resource.as_ref()).map(clone_name).collect();
+        let remotely_probed = walk
+            .probes()
+            .filter(|(probe, waits)| *waits && probe.header.router.is_some())
+            .filter(|(probe, _)| !reconnects.is_booting(target(probe)))
+            .filter_map(|(probe, _)| probe.resource.as_ref().map(clone_name))
+            .collect();
         let ready = walk.probes().filter(|(_, waits)| !waits);
         let probed_nodes = ready.map(|(probe, _)| router(probe).to_lowercase()).collect();
         let probes_connection = walk.probes().any(|(probe, waits)| !waits && is_connection(probe));
@@ -83,6 +90,7 @@ impl<'a> Gate<'a> {
             jobs,
             awaited_remotes: awaited.map(str::to_owned).collect(),
             probed_resources,
+            remotely_probed,
             probed_nodes,
             probes_connection,
             busy_remotes: BTreeSet::new(),
@@ -110,7 +118,12 @@ impl<'a> Gate<'a> {
         let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "promote");
         resource.is_none_or(|resource| {
             let clone = clone_name(resource);
-            !self.holds.holds_promotion_of(&clone) && !self.probed_resources.contains(&clone)
+            // A probe on a remote node may wait for the very promotion that it would hold back.
+            let awaits_remote_probe = self.remotely_probed.contains(&clone)
+                && !self.reconnects.precedes_remote_probe(action);
+            !self.holds.holds_promotion_of(&clone)
+                && !self.probed_resources.contains(&clone)
+                && !awaits_remote_probe
         })
     }
 

@@ -15,19 +15,39 @@ pub(super) struct Reconnects {
     recoveries: BTreeMap<String, Vec<u32>>,
     /// The actions that these wait for, directly or not. Holding one back would be a deadlock.
     prerequisites: BTreeSet<u32>,
+    /// Likewise, the actions that the probes on remote nodes wait for.
+    before_probes: BTreeSet<u32>,
+    /// The guests that the graph connects to. Their probes wait for a boot.
+    booting: BTreeSet<String>,
 }
 
 impl Reconnects {
     pub(super) fn new(graph: &Graph, holds: &Holds) -> Self {
         let mut recoveries: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+        let (mut probes, mut booting) = (Vec::new(), BTreeSet::new());
         for action in graph.synapses.iter().flat_map(|synapse| &synapse.actions) {
+            let is_probe = &*action.header.operation == "monitor" && action.interval_ms() == 0;
+            if is_probe && action.header.router.is_some() {
+                probes.push(action.header.id);
+            }
+            let guest = recovered_node(action).filter(|_| action.meta("container").is_some());
+            booting.extend(guest.map(str::to_owned));
             let node = recovered_node(action).filter(|node| holds.has_no_host(node));
             if let Some(node) = node.filter(|_| !connects_to_new_guest(graph, action)) {
                 recoveries.entry(node.to_owned()).or_default().push(action.header.id);
             }
         }
+        let before_probes = prerequisites(graph, probes);
         let prerequisites = prerequisites(graph, recoveries.values().flatten().copied().collect());
-        Self { recoveries, prerequisites }
+        Self { recoveries, prerequisites, before_probes, booting }
+    }
+
+    pub(super) fn precedes_remote_probe(&self, action: &Action) -> bool {
+        self.before_probes.contains(&action.header.id)
+    }
+
+    pub(super) fn is_booting(&self, node: &str) -> bool {
+        self.booting.contains(node)
     }
 
     pub(super) fn is_prerequisite(&self, action: &Action) -> bool {

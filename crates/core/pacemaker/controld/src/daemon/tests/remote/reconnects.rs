@@ -114,6 +114,18 @@ fn a_promotion_waits_although_other_instances_run() {
 }
 
 #[test]
+fn a_promotion_waits_for_a_delayed_probe_on_a_remote_node_unless_it_is_the_cause() {
+    for (probe_after, waits) in [("3", true), ("2", false)] {
+        let mut kit = dc_with(&[("far", "start", 0)], &[("db", "start", 0)]);
+        let probe = action(4, "monitor", "id=\"db\"", 2, probe_after)
+            .replace("on_node=\"n2\"", "on_node=\"far\" router_node=\"n2\"");
+        let promote = action(2, "promote", "id=\"db\"", 2, "");
+        kit.plan(&plan(50, &(promote + &start(3, 2, "") + &probe)));
+        assert_eq!(kit.is_under_way(2), !waits);
+    }
+}
+
+#[test]
 fn a_resource_that_the_connection_needs_does_not_wait() {
     let mut kit = dc_with(&[], &[("web2", "monitor", 7), ("web3", "monitor", 7)]);
     kit.plan(&plan(50, &(connect("3") + &start(3, 2, "2") + &start(2, 3, ""))));
