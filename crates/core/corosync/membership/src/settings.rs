@@ -99,6 +99,10 @@ impl Membership {
         self.routes.keep_learnt(&old);
         let timing = Box::new(translate::timing(&config));
         let nodes = translate::nodes(&config);
+        // A node that this reload adds needs its `runtime.members.N.ip` when it joins.
+        for (node, shown) in translate::shown_addresses(&config) {
+            self.services.show_address(node, shown);
+        }
         self.config = config;
         self.totem.handle(now, totem::Input::Reconfigure { timing, nodes });
         self.configure_knet(now);

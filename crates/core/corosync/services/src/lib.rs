@@ -112,7 +112,7 @@ impl Services {
         &mut self.cfg
     }
 
-    /// Where a node is that no configuration names.
+    /// Sets the `runtime.members.N.ip` of a node that was not configured at startup.
     pub fn show_address(&mut self, node: Node, shown: String) {
         self.shown_addresses.insert(node, shown);
     }
