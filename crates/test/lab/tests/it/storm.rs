@@ -73,11 +73,15 @@ impl Storm {
             behind.map(|c| format!("{}: {:?}", c.log.display(), c.told().counts())).collect()
         };
         let mut behind: Vec<String> = Vec::new();
-        let end = std::time::Instant::now() + PATIENCE;
-        while std::time::Instant::now() < end {
-            behind = missing();
+        let mut last_progress = std::time::Instant::now();
+        // Upstream's knet keeps a core busy on each node, so only a standstill is a failure.
+        while last_progress.elapsed() < PATIENCE {
+            let previous = std::mem::replace(&mut behind, missing());
             if behind.is_empty() {
                 return;
+            }
+            if behind != previous {
+                last_progress = std::time::Instant::now();
             }
             std::thread::sleep(Duration::from_millis(100));
         }
