@@ -80,8 +80,9 @@ fn print_recording(place: &Path) -> Exit {
     if files.is_empty() {
         say(format!(
             "corosync-blackbox: there is no recording in {}; corosync records only if \
-             SYSTOLE_RECORDING is set in /etc/default/corosync\n",
-            place.display()
+             SYSTOLE_RECORDING is set in {}/corosync\n",
+            place.display(),
+            option_env!("SYSTOLE_SYSCONFIG_DIR").unwrap_or("/etc/default")
         ));
         return Exit::Failure;
     }

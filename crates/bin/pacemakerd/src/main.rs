@@ -21,8 +21,11 @@ use sansio::edge::{Account, Level};
 use supervisor::{PanicAction, Supervisor};
 
 const DAEMON: &str = "pacemakerd";
-/// Where the other daemons' programs lie.
-const PROGRAMS: &str = "/usr/lib/pacemaker";
+/// The directory of the other daemons, which is a setting of the build.
+const PROGRAMS: &str = match option_env!("SYSTOLE_DAEMON_DIR") {
+    Some(directory) => directory,
+    None => "/usr/lib/pacemaker",
+};
 /// Names the folder of the flight recording; without it nothing is recorded.
 const RECORDING_VARIABLE: &str = "SYSTOLE_RECORDING";
 

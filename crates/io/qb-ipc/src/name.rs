@@ -12,9 +12,12 @@ use std::path::{Path, PathBuf};
 
 /// Its existence turns names into paths.
 const FORCE_FILE: &str = "/etc/libqb/force-filesystem-sockets";
-/// Where Debian's libqb (2.0.6) has sockets with paths: fixed when it is built,
-/// and not the same everywhere.
-const SOCKET_FOLDER: &str = "/tmp";
+/// The directory of sockets with paths. It must match the one that the distribution's libqb was
+/// built with, so it is a setting of the build. The default is Debian's.
+const SOCKET_FOLDER: &str = match option_env!("SYSTOLE_QB_SOCKET_DIR") {
+    Some(directory) => directory,
+    None => "/tmp",
+};
 /// Bytes of `sun_path`.
 const SUN_PATH: usize = 108;
 /// Longest abstract name: one byte goes to the leading zero, one stays zero.

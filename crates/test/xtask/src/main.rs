@@ -13,6 +13,7 @@ mod dist;
 mod golden;
 mod judge;
 mod lab;
+mod package;
 mod ratchet;
 mod run;
 mod setup;
@@ -103,9 +104,15 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "dist",
-        arguments: "[--debug | --check] DIR",
+        arguments: "[--debug | --check] [--layout debian|rhel] DIR",
         help: "Build the installation tree in DIR, or check an existing tree",
         run: dist::run,
+    },
+    Command {
+        name: "package",
+        arguments: package::ARGUMENTS,
+        help: "Build Debian or RPM packages in DIR",
+        run: package::run,
     },
 ];
 

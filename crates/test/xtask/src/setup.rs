@@ -29,6 +29,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("crmsh", Tests, "lab: the crm shell"),
     ("crun", LongTests, "lab: the runtime of podman bundles"),
     ("curl", Tests, "lab: a client of the web server"),
+    ("debhelper", Tests, "lab: builds the Debian packages"),
     ("debootstrap", LongTests, "lab: the image of full nodes"),
     ("e2fsprogs", LongTests, "interop: agent Filesystem"),
     ("fence-agents", Tests, "lab: fencing library and agents"),
@@ -50,6 +51,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("libvotequorum-dev", Tests, "interop: a client of Debian's libraries"),
     ("libxml2-dev", Tests, "bench: comparison with libxml2"),
     ("libxml2-utils", Tests, "interop: schema validation with xmllint"),
+    ("lintian", LongTests, "dist: checks the Debian packages"),
     ("lvm2", LongTests, "interop: agent LVM-activate"),
     ("man-db", Tests, "dist: checks the man pages"),
     ("mariadb-server", LongTests, "interop: agent mysql"),
@@ -67,6 +69,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("psmisc", Demo, "lab: agents call fuser and killall"),
     ("python3-lxml", Tests, "interop: comparison with libxml2's XPath"),
     ("resource-agents", Demo, "lab: Dummy, IPaddr2"),
+    ("rpm", LongTests, "lab: builds and installs the RPM packages"),
     ("shellcheck", Tests, "check: shell scripts"),
     ("socat", Tests, "lab: the power switch's socket"),
     ("strace", LongTests, "lab: slow and failing disks"),
@@ -103,6 +106,7 @@ pub(crate) fn for_tests(workspace: &Workspace, is_long: bool) -> Result<(), Fail
     if is_long {
         unpack("hypervisor", "libvirt0")?;
         unpack("sbd-daemon", "pacemaker")?;
+        unpack("companions", "corosync")?;
     }
     CARGO_TOOLS.iter().try_for_each(|(name, version)| cargo_tool(workspace, name, version))
 }

@@ -2,7 +2,7 @@
 # Unpacks Debian packages into the lab's cache, because installing them could
 # remove other packages. Their programs use the libraries of an installed
 # package, so they are unpacked again whenever its version changes.
-# usage: unpack.sh pacemaker-remote|hypervisor|sbd-daemon INSTALLED_PACKAGE
+# usage: unpack.sh pacemaker-remote|hypervisor|sbd-daemon|companions INSTALLED_PACKAGE
 set -eu
 name=$1
 cache=${SYSTOLE_LAB_CACHE:-/var/cache/systole}
@@ -13,18 +13,27 @@ is_current() {
     [ "$(cat "$target/version" 2>/dev/null)" = "$version" ]
 }
 
-# qemu and libvirt with the dependencies that this machine lacks, and the
-# kernel and basic tools of a guest.
-hypervisor_packages() {
-    set -- busybox-static libvirt-daemon qemu-system-x86
+# Prints the given packages and those of their dependencies that this machine lacks.
+with_dependencies() {
     printf '%s\n' "$@"
     apt-get --simulate --no-install-recommends install "$@" | awk '$1 == "Inst" { print $2 }'
+}
+
+# qemu and libvirt, and the kernel and basic tools of a guest.
+hypervisor_packages() {
+    with_dependencies busybox-static libvirt-daemon qemu-system-x86
     apt-cache depends linux-image-cloud-amd64 | awk '$1 == "Depends:" { print $2 }'
+}
+
+companion_packages() {
+    with_dependencies booth-pacemaker corosync-notifyd corosync-qdevice corosync-qnetd \
+        prometheus-hacluster-exporter
 }
 
 download() {
     case $name in
     hypervisor) hypervisor_packages | sort -u ;;
+    companions) companion_packages | sort -u ;;
     sbd-daemon) echo sbd libaio1 ;;
     *) echo "$name=$version" ;;
     esac | xargs apt-get -q -o Acquire::Retries=3 download

@@ -208,8 +208,8 @@ cluster_options! {
         OptionSpec::new("node-action-limit", Integer, Some("0"),
         "Maximum number of concurrent actions on one node",
         "0 means twice the node's number of CPUs. The limit is lower while the node is under \
-         load. PCMK_node_action_limit in /etc/default/pacemaker overrides this option for one \
-         node."),
+         load. PCMK_node_action_limit in a node's environment file overrides this option for \
+         that node."),
     BATCH_LIMIT: Scheduler =
         OptionSpec::new("batch-limit", Integer, Some("0"),
         "Maximum number of concurrent actions in the whole cluster",

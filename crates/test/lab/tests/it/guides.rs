@@ -1,33 +1,26 @@
 //! The commands of `docs/INSTALL.md` and `docs/MIGRATION.md`, run as written on nodes with
-//! systemd that start with Debian's packages alone.
+//! systemd that have Debian's packages alone.
 //!
 //! Each test runs every `sh` block of its page, and waits where the page tells the reader to.
 
+pub(crate) mod cluster;
 mod page;
 
-use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use lab::layout::MachineLock;
-use lab::mix::DAEMONS;
-use lab::{Kind, Lab, NET, NODE_SHARE, Spec};
-use scenario::Resource;
+use lab::{NET, Spec};
 
-use crate::support::{program, require, tree_in_nodes, wait_for};
+use crate::support::wait_for;
+use cluster::{ADDRESS_AGENT, BOOT_MARK, Cluster, NODES, TIMEOUT, with_a_service};
 use page::Page;
-
-const NODES: [u32; 3] = [1, 2, 3];
-const TIMEOUT: Duration = Duration::from_secs(120);
-const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";
-
-/// Exists until the node is reset.
-const BOOT_MARK: &str = "/run/not-reset";
 
 #[test]
 #[ignore = "long: installs on three nodes with systemd and builds a cluster with pcs"]
 fn full_nodes_follow_the_install_guide() {
     let cluster = Cluster::boot(Spec::new(3));
+    for node in NODES {
+        cluster.remove_debians_stack(node);
+    }
     let mut page = Page::read("INSTALL.md");
     cluster.follow(&mut page, "Build", 1);
     cluster.follow(&mut page, "Install", 1);
@@ -56,14 +49,18 @@ fn full_nodes_follow_the_install_guide() {
 
     cluster.follow(&mut page, "Uninstall", 1);
     cluster.follow(&mut page, "Uninstall", 1);
-    NODES.iter().for_each(|node| cluster.assert_has_debians_files(*node));
+    for node in NODES {
+        cluster.run(node, "test ! -e /usr/sbin/corosync -a ! -e /usr/lib/systole");
+    }
     page.assert_finished();
 }
 
 #[test]
 #[ignore = "long: migrates three nodes with systemd, rolls them back and migrates them again"]
 fn full_nodes_follow_the_migration_guide() {
-    let cluster = Cluster::boot(udpu_cluster_with_a_service());
+    let mut spec = with_a_service(3);
+    spec.transport = "udpu".into();
+    let cluster = Cluster::boot(spec);
     cluster.lab.start_stack(&NODES).unwrap();
     cluster.wait_for_status(1, "Online: [ n1 n2 n3 ]");
     cluster.run(1, "crm_attribute --type rsc_defaults --name resource-stickiness --update 100");
@@ -73,8 +70,9 @@ fn full_nodes_follow_the_migration_guide() {
 
     let mut page = Page::read("MIGRATION.md");
     cluster.follow(&mut page, "Check the cluster", 1);
-    let refused = cluster.try_run(1, "systole/systole-install systole/tree").unwrap_err();
-    assert!(refused.contains("corosync is running"), "{refused}");
+    cluster.follow(&mut page, "Check the cluster", 1);
+    let refused = cluster.try_run(1, "apt-get install -y ./systole/*.deb").unwrap_err();
+    assert!(refused.contains("while pacemakerd is running"), "{refused}");
     switch_to_knet(&cluster, &mut page);
 
     for section in ["Replace the nodes", "Roll back", "Replace the nodes"] {
@@ -90,6 +88,7 @@ fn full_nodes_follow_the_migration_guide() {
                   \"/cib[@crm_feature_set='3.19.6'][@validate-with='pacemaker-3.10']\"";
     wait_for("the new feature set and schema", TIMEOUT, || cluster.try_run(2, raised).is_ok());
     cluster.wait_for_status(1, "Online: [ n1 n2 n3 ]");
+    cluster.follow(&mut page, "Remove Debian's leftovers", 1);
     cluster.assert_service_is_healthy();
     assert_eq!(NODES.map(|node| cluster.stops_on(node)), stops);
     page.assert_finished();
@@ -131,6 +130,7 @@ fn migrate_cluster_made_by_pcs(links: usize, argument: fn(u32) -> String) {
 
     let mut page = Page::read("MIGRATION.md");
     cluster.follow(&mut page, "Check the cluster", 1);
+    cluster.follow(&mut page, "Check the cluster", 1);
     for section in ["Replace the nodes", "Roll back"] {
         for node in NODES {
             swap_programs(&cluster, &mut page, section, node);
@@ -142,18 +142,6 @@ fn migrate_cluster_made_by_pcs(links: usize, argument: fn(u32) -> String) {
         }
     }
     assert!(NODES.iter().any(|node| cluster.stops_on(*node) > 0), "no stop was journalled");
-}
-
-/// Debian's stack over udpu, with fencing and a floating address.
-fn udpu_cluster_with_a_service() -> Spec {
-    let mut spec = Spec::new(3);
-    spec.transport = "udpu".into();
-    let agent = ADDRESS_AGENT.to_owned();
-    let params = [("ip", format!("10.{NET}.0.100")), ("cidr_netmask", "24".into())];
-    let params = params.map(|(name, value)| (name.to_owned(), value)).into();
-    spec.cib.resources = vec![Resource { id: "vip".into(), agent: agent.clone(), params }];
-    spec.agents = vec![agent];
-    spec
 }
 
 fn switch_to_knet(cluster: &Cluster, page: &mut Page) {
@@ -195,124 +183,4 @@ fn swap_programs(cluster: &Cluster, page: &mut Page, section: &str, node: u32) {
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
-}
-
-struct Cluster {
-    lab: Lab,
-    /// Text of the pages, and what the lab runs in its place.
-    substitutions: Vec<(&'static str, String)>,
-    _machine: MachineLock,
-}
-
-impl Cluster {
-    /// Boots three nodes. n1 is also the build host, and its `/root` the source directory.
-    fn boot(mut spec: Spec) -> Self {
-        require(Kind::Full);
-        let machine = MachineLock::acquire().unwrap();
-        spec.kind = Kind::Full;
-        spec.image = Some(lab::image::ready().unwrap());
-        let lab = Lab::start(program(), None, spec).unwrap();
-        let installer = repository().join("packaging/systole-install");
-        fs::copy(installer, lab.dir().share().join("systole-install")).unwrap();
-        let tree = tree_in_nodes(&lab);
-        // These are the only differences from the pages.
-        let substitutions = vec![
-            // The tree is built already.
-            ("cargo xtask dist", format!("mkdir -p target/systole && cp -a {tree}")),
-            // There is no terminal to type the password on.
-            ("passwd hacluster", "yes lab-password | passwd hacluster".into()),
-            ("-u hacluster", "-u hacluster -p lab-password".into()),
-            // The lab has its own power switch and network.
-            (
-                "fence_ipmilan ip=bmc-$node lanplus=1 username=admin password=secret",
-                "fence_lab".into(),
-            ),
-            ("192.0.2.", format!("10.{NET}.0.")),
-        ];
-        let cluster = Cluster { lab, substitutions, _machine: machine };
-        cluster.run(1, &format!("install -D {NODE_SHARE}/systole-install -t packaging"));
-        for node in NODES {
-            cluster.run(node, &format!("touch {BOOT_MARK}"));
-        }
-        cluster
-    }
-
-    /// Runs the next block of a section on every node if its first line says so, else on `node`.
-    #[track_caller]
-    fn follow(&self, page: &mut Page, section: &str, node: u32) {
-        let mut script = page.next_block(section);
-        for (written, replacement) in &self.substitutions {
-            script = script.replace(written, replacement);
-        }
-        let nodes = if script.starts_with("# On every node") { NODES.to_vec() } else { vec![node] };
-        for node in nodes {
-            // The output of a failed test shows how far it got.
-            eprintln!("n{node}: {script}{}", self.run(node, &script));
-        }
-    }
-
-    /// Runs a script in root's home directory until its first failing command.
-    fn try_run(&self, node: u32, script: &str) -> Result<String, String> {
-        let script = format!("exec 2>&1\ncd /root\n{script}\n");
-        fs::write(self.lab.dir().share().join("guide.sh"), script).unwrap();
-        let path = format!("{NODE_SHARE}/guide.sh");
-        self.lab.run_in(node, &["timeout", "300", "bash", "-e", &path])
-    }
-
-    #[track_caller]
-    fn run(&self, node: u32, script: &str) -> String {
-        let logs = "crm_mon -1; journalctl -n 40; tail -n 80 /var/log/pacemaker/pacemaker.log";
-        self.try_run(node, script).unwrap_or_else(|error| {
-            let logs = self.try_run(node, &format!("set +e; {logs}; true"));
-            panic!("{script}\n{error}\n{}", logs.unwrap_or_default())
-        })
-    }
-
-    #[track_caller]
-    fn wait_for_status(&self, node: u32, text: &str) {
-        let is_shown = || self.try_run(node, "crm_mon -1").is_ok_and(|shown| shown.contains(text));
-        wait_for(text, TIMEOUT, is_shown);
-    }
-
-    fn nodes_with_address(&self, host: u8) -> Vec<u32> {
-        let address = format!(" 10.{NET}.0.{host}/");
-        NODES.into_iter().filter(|node| self.run(*node, "ip address").contains(&address)).collect()
-    }
-
-    /// How often the service's agent has been asked to stop on a node.
-    fn stops_on(&self, node: u32) -> usize {
-        let journal = self.lab.dir().share().join(format!("obs/n{node}.agents"));
-        fs::read_to_string(journal).unwrap_or_default().matches(" stop begin ").count()
-    }
-
-    /// The service runs once, nothing has failed, and no node has been fenced.
-    #[track_caller]
-    fn assert_service_is_healthy(&self) {
-        assert_eq!(self.nodes_with_address(100).len(), 1);
-        let status = self.run(1, "crm_mon -1");
-        assert!(!status.contains("Failed"), "{status}");
-        for node in NODES {
-            self.run(node, &format!("test -e {BOOT_MARK}"));
-        }
-    }
-
-    /// Every running daemon is the program of the tree.
-    #[track_caller]
-    fn assert_runs_systole(&self, node: u32) {
-        for daemon in DAEMONS {
-            let (name, path) = (daemon.name, daemon.path);
-            self.run(node, &format!("cmp /proc/$(pidof -s {name})/exe systole/tree{path}"));
-        }
-    }
-
-    #[track_caller]
-    fn assert_has_debians_files(&self, node: u32) {
-        let packages = "corosync pacemaker pacemaker-common pacemaker-cli-utils \
-                        pacemaker-resource-agents";
-        let changed = self.run(node, &format!("dpkg --verify {packages} || true"));
-        let is_program_file = |line: &&str| line.contains(" /usr/") || line.contains(" /lib/");
-        assert_eq!(changed.lines().find(is_program_file), None, "{changed}");
-        assert!(!self.run(node, "dpkg-divert --list").contains("systole"));
-        self.run(node, "test ! -e /usr/lib/systole -a ! -e /usr/sbin/systole-replay");
-    }
 }

@@ -28,6 +28,7 @@ mod mix;
 mod monitor;
 mod ours;
 mod pacemakerd;
+mod packages;
 mod pcs;
 mod power;
 mod quorum_mixed;

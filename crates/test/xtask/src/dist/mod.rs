@@ -6,6 +6,7 @@
 //! nothing more, modes and owners right, and each program with a build id.
 
 mod elf;
+mod layout;
 mod manual;
 mod table;
 
@@ -18,6 +19,7 @@ use std::process::Command;
 use crate::run::{Failure, run as run_program};
 use crate::setup::is_root;
 use crate::workspace::Workspace;
+pub(crate) use layout::Layout;
 use table::{Entry, Source, TABLE};
 
 /// The package of the programs that generate files for the tree.
@@ -67,12 +69,21 @@ impl Profile {
     }
 }
 
-/// `cargo xtask dist DIR`, `cargo xtask dist --debug DIR` and `cargo xtask dist --check DIR`
+/// `cargo xtask dist [--debug] [--layout NAME] DIR` and `cargo xtask dist --check DIR`
 ///
 /// # Errors
 /// When something does not build, cannot be written, or differs from the table.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    match args {
+    let mut args = args.to_vec();
+    let named = args.windows(2).position(|pair| pair[0] == "--layout");
+    let name = named.and_then(|at| args.drain(at..at + 2).next_back());
+    let layout = Layout::named(name.as_deref().unwrap_or("debian"))?;
+    let write = |profile: Profile, tree: &Path| {
+        build_for(workspace, profile, &layout, &[])?;
+        lay_out(workspace, profile, tree)?;
+        layout.relocate(tree)
+    };
+    match args.as_slice() {
         [flag, tree] if flag == "--check" => {
             run_program(workspace.cargo().args([
                 "build",
@@ -85,18 +96,14 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
             let generated = write_schemas(workspace, Profile::Dev)?;
             check(Path::new(tree), &generated, Profile::Release)
         }
-        [flag, tree] if flag == "--debug" => {
-            build(workspace, Profile::Dev, &[])?;
-            lay_out(workspace, Profile::Dev, Path::new(tree))
-        }
+        [flag, tree] if flag == "--debug" => write(Profile::Dev, Path::new(tree)),
         [tree] if !tree.starts_with('-') => {
-            build(workspace, Profile::Release, &[])?;
-            lay_out(workspace, Profile::Release, Path::new(tree))?;
+            write(Profile::Release, Path::new(tree))?;
             print!("{}", contents(Path::new(tree))?);
             Ok(())
         }
         _ => Err(Failure::new(
-            "usage: cargo xtask dist [--debug] DIR | cargo xtask dist --check DIR",
+            "usage: cargo xtask dist [--debug] [--layout debian|rhel] DIR | cargo xtask dist --check DIR",
         )),
     }
 }
@@ -123,12 +130,35 @@ pub(crate) fn build(
     profile: Profile,
     extra_packages: &[&str],
 ) -> Result<(), Failure> {
+    build_for(workspace, profile, &Layout::named("debian")?, extra_packages)
+}
+
+/// [`build`], with the directories of a layout compiled in.
+///
+/// # Errors
+/// When something does not build.
+pub(crate) fn build_for(
+    workspace: &Workspace,
+    profile: Profile,
+    layout: &Layout,
+    extra_packages: &[&str],
+) -> Result<(), Failure> {
     let all = packages(&TABLE);
     let all = all.iter().chain(&[GENERATORS]).chain(extra_packages).copied();
     let (small, others): (Vec<_>, Vec<_>) = all.partition(|package| profile.is_small(package));
     for (name, packages) in [(profile.choose("dev", "release"), others), (SMALL_PROFILE, small)] {
         let mut cargo = workspace.cargo();
         cargo.args(["build", "--locked", "--profile", name]);
+        for (variable, value) in layout.variables() {
+            match value {
+                Some(value) => cargo.env(variable, value),
+                None => cargo.env_remove(variable),
+            };
+        }
+        if profile == Profile::Release {
+            // The tree's own `systole` does not contain another tree.
+            cargo.env("SYSTOLE_EMBED", "no");
+        }
         // mimalloc's C code embeds the time of compilation, unless this variable fixes it.
         if profile == Profile::Release && std::env::var_os("SOURCE_DATE_EPOCH").is_none() {
             cargo.env("SOURCE_DATE_EPOCH", "0");
@@ -321,7 +351,7 @@ fn refuse_foreign(table: &[Entry], tree: &Path) -> Result<(), Failure> {
     }
 }
 
-fn remove(tree: &Path) -> Result<(), Failure> {
+pub(crate) fn remove(tree: &Path) -> Result<(), Failure> {
     match fs::remove_dir_all(tree) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(Failure(format!("{}: {error}", tree.display())))
@@ -331,7 +361,7 @@ fn remove(tree: &Path) -> Result<(), Failure> {
 }
 
 /// Where a path of the table lies in a tree.
-fn within(tree: &Path, path: &str) -> PathBuf {
+pub(crate) fn within(tree: &Path, path: &str) -> PathBuf {
     tree.join(path.trim_start_matches('/'))
 }
 
@@ -418,7 +448,7 @@ fn build_id(path: &Path) -> Result<String, Failure> {
 }
 
 /// All paths below a tree, as the table writes them, sorted.
-fn paths(tree: &Path) -> Vec<String> {
+pub(crate) fn paths(tree: &Path) -> Vec<String> {
     let mut found = Vec::new();
     let mut folders = vec![tree.to_owned()];
     while let Some(folder) = folders.pop() {

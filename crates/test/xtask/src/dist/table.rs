@@ -198,6 +198,7 @@ const COMMANDS: &[[Entry; 3]] = &[
     command!("/usr/sbin", "pacemaker_remoted", "--help", REMOTED),
     command!("/usr/sbin", "pacemakerd", "--help-all", built("pacemakerd", "pacemakerd")),
     pacemaker_tool!("stonith_admin", "--help-all"),
+    command!("/usr/sbin", "systole", "--help", built("systole", "systole")),
     command!("/usr/sbin", "systole-replay", "--help", built("systole-replay", "systole-replay")),
 ];
 
@@ -234,6 +235,7 @@ const FILES: &[Entry] = &[
     folder("/etc/corosync/uidgid.d"),
     folder("/etc/default"),
     file("/etc/default/corosync", "systemd/corosync.default"),
+    file("/etc/default/crm_mon", "systemd/crm_mon.default"),
     file("/etc/default/pacemaker", "systemd/pacemaker.default"),
     folder("/etc/init.d"),
     script("/etc/init.d/corosync", "systemd/corosync.init"),
@@ -253,6 +255,7 @@ const FILES: &[Entry] = &[
     folder("/usr/lib/systemd"),
     folder("/usr/lib/systemd/system"),
     file("/usr/lib/systemd/system/corosync.service", "systemd/corosync.service"),
+    file("/usr/lib/systemd/system/crm_mon.service", "systemd/crm_mon.service"),
     file("/usr/lib/systemd/system/pacemaker.service", "systemd/pacemaker.service"),
     file("/usr/lib/systemd/system/pacemaker_remote.service", "systemd/pacemaker_remote.service"),
     folder("/usr/lib/systole"),
@@ -314,6 +317,14 @@ const FILES: &[Entry] = &[
     schema("/usr/share/pacemaker/pacemaker-3.9.rng", "pacemaker-3.9.rng"),
     schema("/usr/share/pacemaker/pacemaker-3.10.rng", "pacemaker-3.10.rng"),
     schema("/usr/share/pacemaker/versions.rng", "versions.rng"),
+    folder("/usr/share/snmp"),
+    folder("/usr/share/snmp/mibs"),
+    file("/usr/share/snmp/mibs/PCMK-MIB.txt", "packaging/PCMK-MIB.txt"),
+    // Packages and `systole install` move these to /usr/share/pacemaker. In the tree they are
+    // apart, because a copy of it must not overwrite upstream's complete stylesheets.
+    folder("/usr/share/systole"),
+    file("/usr/share/systole/upgrade-1.3.xsl", "packaging/upgrade.xsl"),
+    file("/usr/share/systole/upgrade-2.10.xsl", "packaging/upgrade.xsl"),
     folder("/var"),
     folder("/var/lib"),
     folder("/var/lib/corosync"),

@@ -25,7 +25,7 @@ const AREAS: &[(&str, &[&str])] = &[
             "storm::",
         ],
     ),
-    ("packaging", &["dist ", "full::", "guides::", "rustdoc"]),
+    ("packaging", &["dist ", "full::", "guides::", "packages::", "companions::", "rustdoc"]),
     ("remote", &["remote"]),
     ("scheduler", &["sched", "transition"]),
     ("supervisor", &["supervisor", "pacemakerd"]),

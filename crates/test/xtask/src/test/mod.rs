@@ -6,6 +6,7 @@
 
 mod areas;
 mod catalog;
+mod lab_inputs;
 mod nextest;
 mod options;
 mod packaging;

@@ -5,6 +5,7 @@ use std::path::Path;
 use super::Context;
 use super::report::Results;
 use crate::dist::{self, Profile};
+use crate::package::{self, Format};
 use crate::run::{Failure, run as run_program};
 use crate::workspace::Workspace;
 
@@ -18,6 +19,7 @@ const CHECKS: &[(&str, Option<&str>, Check)] = &[
     ("dist layout", None, |workspace| dist::lay_out_built(workspace, Profile::Dev).map(drop)),
     ("dist manual", None, |workspace| dist::check_manual(workspace, Profile::Dev)),
     ("dist release_fails_over", RELEASE, release_fails_over),
+    ("dist debs_pass_lintian", RELEASE, debs_pass_lintian),
     ("dist release_is_reproducible", RELEASE, release_is_reproducible),
 ];
 
@@ -37,6 +39,13 @@ fn release_fails_over(workspace: &Workspace) -> Result<(), Failure> {
     let mut lab = workspace.program(&Profile::Dev.directory(workspace).join("lab"));
     lab.args(["run", "tests/scenarios/03-node-killed.scn", "--mix", "ours", "--dist"]);
     run_program(lab.arg(tree))
+}
+
+fn debs_pass_lintian(workspace: &Workspace) -> Result<(), Failure> {
+    let directory = workspace.target().join("debs");
+    let packages = package::build(workspace, Format::Deb, Profile::Release, &directory)?;
+    let mut lintian = workspace.program(Path::new("lintian"));
+    run_program(lintian.args(["--allow-root", "--fail-on", "error,warning"]).args(packages))
 }
 
 /// Two independent builds of one source give the same bytes.

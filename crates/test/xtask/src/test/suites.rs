@@ -5,7 +5,7 @@ use std::ffi::OsString;
 
 use super::catalog::TestCase;
 use super::report::Results;
-use super::{Context, nextest, released};
+use super::{Context, lab_inputs, nextest};
 use crate::dist::{self, Profile};
 use crate::lab::DIST_VARIABLE;
 use crate::run::{Failure, run as run_program};
@@ -60,19 +60,9 @@ pub(super) fn lab(context: &Context<'_>, results: &mut Results) -> Result<(), Fa
     if tests.is_empty() {
         return Ok(());
     }
-    let tree = dist::lay_out_built(workspace, Profile::Dev)?;
-    let mut environment = vec![(LABS_SHARE, OsString::from("1")), (DIST_VARIABLE, tree.into())];
-    let needs_release = |test: &TestCase| test.path.starts_with("released::");
-    if tests.iter().any(|test| needs_release(test)) {
-        match released::tree(workspace) {
-            Ok(tree) => environment.push((released::VARIABLE, tree.into())),
-            Err(failure) => {
-                for test in tests.extract_if(.., |test| needs_release(test)) {
-                    results.record(&test.name(), Err(failure.clone()));
-                }
-            }
-        }
-    }
+    let mut environment = lab_inputs::build(workspace, &mut tests, results);
+    let tree = dist::build_and_lay_out(workspace, Profile::Dev, &[])?;
+    environment.extend([(LABS_SHARE, OsString::from("1")), (DIST_VARIABLE, tree.into())]);
     if tests.iter().any(|test| test.path.contains("::full_")) {
         let lab = Profile::Dev.directory(workspace).join("lab");
         run_program(workspace.program(&lab).arg("image"))?;

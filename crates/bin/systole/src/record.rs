@@ -1,0 +1,89 @@
+//! The record of an installation. systole(8) describes the format.
+//!
+//! The record is written before the changes that it lists, so either command can be repeated
+//! after an interruption.
+
+use std::collections::BTreeSet;
+use std::path::{Component, Path};
+
+use md5::{Digest, Md5};
+
+/// Relative to the root.
+pub(crate) const PATH: &str = "var/lib/systole/installed";
+
+const HEADER: &str = "systole-install 1";
+
+/// All paths are relative to the root.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Record {
+    /// The directories that the installation created.
+    pub(crate) directories: BTreeSet<String>,
+    /// Path and checksum. During an upgrade, a path has the old checksum and the new one.
+    pub(crate) files: BTreeSet<(String, String)>,
+    /// The foreign files that were moved aside.
+    pub(crate) replaced: BTreeSet<String>,
+    /// The names under which dpkg diverts them.
+    pub(crate) diverted: BTreeSet<String>,
+}
+
+impl Record {
+    /// # Errors
+    /// The number of the first line that is invalid.
+    pub(crate) fn parse(text: &str) -> Result<Self, usize> {
+        let mut lines = text.lines().zip(1_usize..);
+        if lines.next().map(|(line, _)| line) != Some(HEADER) {
+            return Err(1);
+        }
+        let mut record = Self::default();
+        lines.try_for_each(|(line, number)| record.add_line(line).ok_or(number))?;
+        Ok(record)
+    }
+
+    fn add_line(&mut self, line: &str) -> Option<()> {
+        let (words, path) = line.split_once(" /")?;
+        if !Path::new(path).components().all(|part| matches!(part, Component::Normal(_))) {
+            return None;
+        }
+        let path = path.to_owned();
+        match words.split_once(' ').unwrap_or((words, "")) {
+            ("directory", "") => self.directories.insert(path),
+            ("file", checksum) => self.files.insert((path, checksum.to_owned())),
+            ("replaced", "") => self.replaced.insert(path),
+            ("diverted", "") => self.diverted.insert(path),
+            _ => return None,
+        };
+        Some(())
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let section = |word: &str, paths: &BTreeSet<String>| -> String {
+            paths.iter().map(|path| format!("{word} /{path}\n")).collect()
+        };
+        let files = self.files.iter().map(|(path, checksum)| format!("file {checksum} /{path}\n"));
+        [
+            format!("{HEADER}\n"),
+            section("directory", &self.directories),
+            files.collect(),
+            section("replaced", &self.replaced),
+            section("diverted", &self.diverted),
+        ]
+        .concat()
+    }
+
+    pub(crate) fn paths(&self) -> BTreeSet<&str> {
+        self.files.iter().map(|(path, _)| path.as_str()).collect()
+    }
+
+    /// Whether the file at `path` is one that an installation wrote, and is unchanged.
+    pub(crate) fn owns(&self, root: &Path, path: &str) -> bool {
+        let file = root.join(path);
+        file.symlink_metadata().is_ok_and(|metadata| metadata.is_file())
+            && std::fs::read(file)
+                .is_ok_and(|bytes| self.files.contains(&(path.to_owned(), checksum(&bytes))))
+    }
+}
+
+/// Detects a changed file, as dpkg does. It is no protection against tampering.
+pub(crate) fn checksum(bytes: &[u8]) -> String {
+    Md5::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+}

@@ -1,0 +1,136 @@
+//! `cargo xtask package deb|rpm DIR`: packages from the tree of `cargo xtask dist`.
+//!
+//! The tree is split into one directory for each package, and the distribution's own tools pack
+//! these. Their input is in `packaging/debian` and `packaging/rpm`.
+
+mod deb;
+mod rpm;
+mod split;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use crate::dist::{self, Layout, Profile};
+use crate::run::{Failure, find_program};
+use crate::workspace::Workspace;
+
+pub(crate) const ARGUMENTS: &str = "deb|rpm [--debug] DIR";
+
+/// A package format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Format {
+    Deb,
+    Rpm,
+}
+
+impl Format {
+    pub(crate) fn extension(self) -> &'static str {
+        match self {
+            Self::Deb => "deb",
+            Self::Rpm => "rpm",
+        }
+    }
+}
+
+/// What both formats are built from.
+struct Job<'a> {
+    workspace: &'a Workspace,
+    profile: Profile,
+    layout: Layout,
+    /// An empty directory for intermediate files.
+    work: PathBuf,
+    /// The installation tree, which is still in Debian's layout.
+    tree: PathBuf,
+    version: String,
+    /// The time of the commit, in seconds since 1970.
+    timestamp: String,
+}
+
+/// `cargo xtask package deb|rpm [--debug] DIR`
+///
+/// # Errors
+/// As [`build`].
+pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
+    let usage = || Failure(format!("usage: cargo xtask package {ARGUMENTS}"));
+    let (format, profile, directory) = match args {
+        [format, flag, directory] if flag == "--debug" => (format, Profile::Dev, directory),
+        [format, directory] if !directory.starts_with('-') => (format, Profile::Release, directory),
+        _ => return Err(usage()),
+    };
+    let format = [Format::Deb, Format::Rpm].into_iter().find(|known| known.extension() == format);
+    for file in build(workspace, format.ok_or_else(usage)?, profile, Path::new(directory))? {
+        println!("{}", file.display());
+    }
+    Ok(())
+}
+
+/// Builds the packages into `destination`, in place of earlier ones, and returns their paths.
+///
+/// # Errors
+/// When a tool is missing, something does not build, or a file cannot be written.
+pub(crate) fn build(
+    workspace: &Workspace,
+    format: Format,
+    profile: Profile,
+    destination: &Path,
+) -> Result<Vec<PathBuf>, Failure> {
+    let (tool, package, layout) = match format {
+        Format::Deb => ("dh", "debhelper", "debian"),
+        Format::Rpm => ("rpmbuild", "rpm (rpm-build on RHEL)", "rhel"),
+    };
+    if find_program(tool).is_none() {
+        return Err(Failure(format!("{tool} is missing; install the package {package}")));
+    }
+    fs::create_dir_all(destination)
+        .map_err(|error| Failure(format!("{}: {error}", destination.display())))?;
+    let work = workspace.target().join("package").join(format.extension());
+    dist::remove(&work)?;
+    let (layout, tree) = (Layout::named(layout)?, work.join("tree"));
+    dist::build_for(workspace, profile, &layout, &[])?;
+    dist::lay_out(workspace, profile, &tree)?;
+    let (version, timestamp) = version(workspace);
+    let job = Job { workspace, profile, layout, work, tree, version, timestamp };
+    match format {
+        Format::Deb => deb::pack(&job)?,
+        Format::Rpm => rpm::pack(&job)?,
+    }
+    // Otherwise `apt install ./*.deb` would find two versions.
+    packages_in(destination, format)?.iter().try_for_each(fs::remove_file)?;
+    for file in packages_in(&job.work, format)? {
+        fs::copy(&file, destination.join(file.file_name().unwrap_or_default()))?;
+    }
+    dist::remove(&job.work)?;
+    packages_in(destination, format)
+}
+
+/// Systole's packages in a directory, sorted.
+fn packages_in(directory: &Path, format: Format) -> Result<Vec<PathBuf>, Failure> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if name.starts_with("systole-") && name.ends_with(&format!(".{}", format.extension())) {
+            found.push(directory.join(name));
+        }
+    }
+    found.sort();
+    Ok(found)
+}
+
+/// The version, and the time of the commit. The packages of a later commit are an upgrade.
+fn version(workspace: &Workspace) -> (String, String) {
+    let release = env!("CARGO_PKG_VERSION");
+    let mut git = workspace.program(Path::new("git"));
+    git.args(["log", "-1", "--format=%cd.%h %ct", "--date=format-local:%Y%m%d%H%M%S"]);
+    let output = git.env("TZ", "UTC").stderr(Stdio::null()).output().ok();
+    let text = output.and_then(|output| String::from_utf8(output.stdout).ok()).unwrap_or_default();
+    match text.trim().split_once(' ') {
+        Some((commit, timestamp)) => (format!("{release}+git{commit}"), timestamp.to_owned()),
+        // A source archive has no history.
+        None => (release.to_owned(), now().to_string()),
+    }
+}
+
+fn now() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().map_or(0, |elapsed| elapsed.as_secs())
+}

@@ -1,0 +1,82 @@
+//! Which package contains which file.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use super::Job;
+use crate::dist::{paths, within};
+use crate::run::Failure;
+
+pub(super) const SCHEMAS: &str = "systole-schemas";
+pub(super) const ADMIN: &str = "systole-admin";
+pub(super) const CLI: &str = "systole-cli";
+
+/// The paths in each package. A directory is listed only if it is empty.
+pub(super) type Contents = BTreeMap<&'static str, Vec<String>>;
+
+/// Moves the tree's files to `stage/PACKAGE` in the work directory. `place` can give a file
+/// another package and path than it has in the table and the layout.
+pub(super) fn stage(
+    job: &Job<'_>,
+    place: impl Fn(&'static str, &str) -> (&'static str, String),
+) -> Result<Contents, Failure> {
+    let is_leaf = |path: &String| {
+        fs::read_dir(within(&job.tree, path)).map_or(true, |mut entries| entries.next().is_none())
+    };
+    let leaves: Vec<String> = paths(&job.tree).into_iter().filter(is_leaf).collect();
+    job.layout.relocate(&job.tree)?;
+    let mut contents = Contents::new();
+    for (package, path) in leaves.iter().filter_map(|path| Some((package_of(path)?, path))) {
+        let path = job.layout.convert(path);
+        let (package, installed) =
+            place(package, &path.replace("/systole/upgrade-", "/pacemaker/upgrade-"));
+        let staged = within(&job.work.join("stage").join(package), &installed);
+        fs::create_dir_all(staged.parent().unwrap_or(&job.work))?;
+        fs::rename(within(&job.tree, &path), staged)?;
+        contents.entry(package).or_default().push(installed);
+    }
+    Ok(contents)
+}
+
+/// The package of a path in the table. The init scripts and the example cluster are in none.
+fn package_of(path: &str) -> Option<&'static str> {
+    let name = path.rsplit('/').next().unwrap_or(path);
+    let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
+    if path.starts_with("/etc/init.d/") || starts(&["miniatured"]) {
+        None
+    } else if starts(&["systole"]) {
+        Some(ADMIN)
+    } else if path.contains("corosync") || starts(&["votequorum", "cmap_keys"]) {
+        Some("systole-corosync")
+    } else if name.ends_with(".rng") || name.ends_with(".xsl") {
+        Some(SCHEMAS)
+    } else if starts(&["pacemaker-remote", "pacemaker_remote"]) {
+        Some("systole-remote")
+    } else if starts(&["pacemaker-", "pacemakerd", "pacemaker.service", "fence_"]) {
+        Some("systole-pacemaker")
+    } else {
+        Some(CLI)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_where_users_of_upstream_expect_them() {
+        for (path, package) in [
+            ("/usr/sbin/corosync-cfgtool", "systole-corosync"),
+            ("/etc/corosync/uidgid.d", "systole-corosync"),
+            ("/usr/lib/pacemaker/pacemaker-based", "systole-pacemaker"),
+            ("/usr/lib/systemd/system/pacemaker.service", "systole-pacemaker"),
+            ("/usr/sbin/pacemaker_remoted", "systole-remote"),
+            ("/usr/lib/ocf/resource.d/pacemaker/Dummy", CLI),
+            ("/etc/default/pacemaker", CLI),
+            ("/usr/share/pacemaker/pacemaker-3.9.rng", SCHEMAS),
+        ] {
+            assert_eq!(package_of(path), Some(package), "{path}");
+        }
+        assert_eq!(package_of("/etc/init.d/corosync"), None);
+    }
+}

@@ -1,0 +1,63 @@
+//! What some lab tests need besides the tree: packages, an installer, or the latest release.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use super::catalog::TestCase;
+use super::released;
+use super::report::Results;
+use crate::dist::Profile;
+use crate::package::{self, Format};
+use crate::run::{Failure, capture, run as run_program};
+use crate::workspace::Workspace;
+
+type Builder = fn(&Workspace) -> Result<PathBuf, Failure>;
+
+/// The variable that names an input, parts of the names of its tests, and its builder.
+const INPUTS: &[(&str, &[&str], Builder)] = &[
+    (released::VARIABLE, &["released::"], released::tree),
+    ("SYSTOLE_INSTALLER", &["packages::full_nodes_install_from"], installer),
+    ("SYSTOLE_RPMS", &["_rpms_"], |workspace| packages(workspace, Format::Rpm)),
+    ("SYSTOLE_PACKAGES", &["guides::", "debs_"], |workspace| packages(workspace, Format::Deb)),
+];
+
+/// Builds what the tests need and returns the variables. A test whose input does not build
+/// fails, and is taken out of `tests`.
+pub(super) fn build(
+    workspace: &Workspace,
+    tests: &mut Vec<&TestCase>,
+    results: &mut Results,
+) -> Vec<(&'static str, OsString)> {
+    let mut environment = Vec::new();
+    for (variable, names, builder) in INPUTS {
+        let needs = |test: &TestCase| names.iter().any(|name| test.path.contains(name));
+        if !tests.iter().any(|test| needs(test)) {
+            continue;
+        }
+        match builder(workspace) {
+            Ok(path) => environment.push((*variable, path.into())),
+            Err(failure) => {
+                for test in tests.extract_if(.., |test| needs(test)) {
+                    results.record(&test.name(), Err(failure.clone()));
+                }
+            }
+        }
+    }
+    environment
+}
+
+fn packages(workspace: &Workspace, format: Format) -> Result<PathBuf, Failure> {
+    let directory = workspace.target().join(format!("{}s-dev", format.extension()));
+    package::build(workspace, format, Profile::Dev, &directory)?;
+    Ok(directory)
+}
+
+/// The `systole` command of the current commit, installed from git as a user would.
+fn installer(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    let root = workspace.target().join("installer");
+    let commit = capture(workspace.program(Path::new("git")).args(["rev-parse", "HEAD"]))?;
+    let mut cargo = workspace.cargo();
+    cargo.args(["install", "--locked", "--git", &format!("file://{}", workspace.root.display())]);
+    run_program(cargo.args(["--rev", commit.trim(), "systole", "--root"]).arg(&root))?;
+    Ok(root.join("bin/systole"))
+}

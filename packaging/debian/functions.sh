@@ -1,0 +1,69 @@
+# shellcheck shell=sh
+# The functions of the maintainer scripts and of the apt hook.
+
+# Fails if a cluster daemon runs on this node. $1 says what is refused.
+require_stopped() {
+    for daemon in pacemaker-remoted pacemakerd pacemaker-based pacemaker-fenced pacemaker-execd \
+        pacemaker-attrd pacemaker-schedulerd pacemaker-controld corosync; do
+        units="the units pacemaker and corosync"
+        [ "$daemon" != pacemaker-remoted ] || units="the unit pacemaker_remote"
+        # pidof also finds the daemons of containers, which do not use this node's files.
+        for pid in $(pidof "$daemon"); do
+            [ "$(readlink "/proc/$pid/ns/pid")" = "$(readlink /proc/self/ns/pid)" ] || continue
+            echo "systole: cannot $1 while $daemon is running (pid $pid)." >&2
+            echo "systole: Put this node in standby, stop $units, and try again." >&2
+            exit 1
+        done
+    done
+}
+
+# Prints the selection and the status of each of Debian's cluster packages that dpkg knows.
+debian_states() {
+    dpkg-query -W -f '${db:Status-Want} ${db:Status-Status}\n' \
+        corosync pacemaker pacemaker-remote 2>/dev/null || true
+}
+
+# Prints the Debian packages that this package replaces.
+replaced_packages() {
+    case $DPKG_MAINTSCRIPT_PACKAGE in
+    systole-corosync) echo corosync ;;
+    systole-pacemaker) echo pacemaker ;;
+    systole-remote) echo pacemaker-remote ;;
+    systole-cli) echo pacemaker-common pacemaker-cli-utils ;;
+    esac
+}
+
+# Prints the configuration files that this package inherits from them.
+inherited_files() {
+    case $DPKG_MAINTSCRIPT_PACKAGE in
+    systole-corosync) echo /etc/corosync/corosync.conf /etc/default/corosync /etc/logrotate.d/corosync ;;
+    systole-cli) echo /etc/default/pacemaker /etc/default/crm_mon /etc/logrotate.d/pacemaker ;;
+    esac
+}
+
+# Makes a purge of the replaced packages harmless. Their postrm scripts would delete the CIB,
+# the authkey and the ring IDs and disable the units, and dpkg would delete their configuration
+# files unless these are diverted. Installing the packages again restores the scripts.
+guard_against_purge() {
+    for package in $(replaced_packages); do
+        script=$(dpkg-query --control-path "$package" postrm 2>/dev/null) || continue
+        [ -z "$script" ] || rm -f "$script"
+    done
+    for file in $(inherited_files); do
+        dpkg-divert --quiet --package "$DPKG_MAINTSCRIPT_PACKAGE" --no-rename \
+            --divert "$file.debian" --add "$file"
+    done
+}
+
+release_inherited_files() {
+    for file in $(inherited_files); do
+        dpkg-divert --quiet --package "$DPKG_MAINTSCRIPT_PACKAGE" --no-rename \
+            --divert "$file.debian" --remove "$file"
+    done
+}
+
+reload_units() {
+    if [ -d /run/systemd/system ]; then
+        systemctl --system daemon-reload >/dev/null || true
+    fi
+}
