@@ -8,6 +8,7 @@ mod cib;
 mod cleanup;
 mod clients;
 mod clocks;
+mod companions;
 mod console;
 mod days;
 mod disks;
