@@ -16,7 +16,7 @@ use crate::support::{compiled, light, tree, wait_for};
 const CLIENTS: u32 = 2;
 const NODES: u32 = 3;
 const LARGEST: u32 = 900 * 1024;
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Messages of each client.
 const MESSAGES: u32 = 3000;
@@ -75,7 +75,7 @@ impl Storm {
         let mut behind: Vec<String> = Vec::new();
         let mut last_progress = std::time::Instant::now();
         // Upstream's knet keeps a core busy on each node, so only a standstill is a failure.
-        while last_progress.elapsed() < PATIENCE {
+        while last_progress.elapsed() < TIMEOUT {
             let previous = std::mem::replace(&mut behind, missing());
             if behind.is_empty() {
                 return;
@@ -198,7 +198,7 @@ fn one_is_lost(mix: &str, transport: &str, lost: u32) {
     let storm = Storm::begin(lab, LARGEST);
     let rest: Vec<u32> = (1..=NODES).filter(|node| *node != lost).collect();
     let some = |client: &&Client| client.told().lines.len() > 200;
-    wait_for("the storm's middle", PATIENCE, || storm.clients.iter().all(|c| some(&c)));
+    wait_for("the storm's middle", TIMEOUT, || storm.clients.iter().all(|c| some(&c)));
     storm.lab.order(&["kill", &lost.to_string()]).unwrap();
     storm.wait_for_all_of(&rest);
     let told = same(&storm.on(&rest));

@@ -95,7 +95,7 @@ impl World {
         }
     }
 
-    /// Closes a socket. What was sent on it is still delivered.
+    /// Closes a socket. Its queued data is still delivered, but a client retransmits none of it.
     pub(super) fn close_socket(&mut self, id: u64, end: usize) {
         let is_lost = |socket: &&mut Socket| end == CLIENT && socket.retransmissions > 0;
         if let Some(socket) = self.tcp.socket(id, end).filter(is_lost) {

@@ -26,7 +26,7 @@ pub(super) fn spec(nodes: u32, mix: &str) -> Spec {
     let mut spec = Spec::new(nodes);
     spec.mix = Mix::parse(mix).unwrap();
     spec.dist = mix.contains("ours").then(tree);
-    // Corosync's default, which the default timeouts of a quorum device are made for.
+    // Corosync's default. On a busy machine, upstream's daemons miss the lab's shorter timeout.
     spec.corosync.push(("totem.token".into(), "3000".into()));
     spec.agents.push("ocf:heartbeat:Dummy".into());
     spec

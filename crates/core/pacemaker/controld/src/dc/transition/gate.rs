@@ -45,7 +45,7 @@ pub(super) struct Gate<'a> {
     awaited_remotes: Vec<String>,
     /// The resources and clones with an outstanding probe.
     probed_resources: BTreeSet<String>,
-    /// Those with a probe on a remote node that waits for other actions, such as a migration.
+    /// The resources and clones whose probe on a remote node waits, as for a migration.
     remotely_probed: BTreeSet<String>,
     /// The nodes with a probe that is pending or ready, in lower case.
     probed_nodes: BTreeSet<String>,

@@ -8,7 +8,7 @@ use transition::{Action, Graph, Input, Synapse, Walk};
 use super::gate::{is_connection, target};
 use crate::dc::sched_input::Holds;
 
-/// What one graph does about the remote nodes without a host.
+/// What one graph does to reconnect, fence and probe remote nodes.
 #[derive(Debug, Default)]
 pub(super) struct Reconnects {
     /// For each such node, the IDs of the actions that start its connection or fence it.
