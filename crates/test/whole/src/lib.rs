@@ -342,6 +342,12 @@ impl Stack for Whole {
         name == CLIENT || (name == REMOTED) == remotes::is_remote(node)
     }
 
+    /// As pacemakerd does (PCMKD-7). It does not respawn Corosync, which has the first slot.
+    fn needed_by(&self, slot: usize) -> Option<usize> {
+        let controller = self.daemons().iter().position(|daemon| daemon.name == CONTROLLER)?;
+        (1..controller).contains(&slot).then_some(controller)
+    }
+
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
         match self.daemons()[slot].name {
             "corosync" => self.ring.boot(0, boot),

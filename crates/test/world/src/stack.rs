@@ -136,6 +136,12 @@ pub trait Stack {
         true
     }
 
+    /// The slot of a daemon that needs the one in `slot` in order to stop. While that daemon runs,
+    /// the one in `slot` is respawned even if the node is shutting down.
+    fn needed_by(&self, _slot: usize) -> Option<usize> {
+        None
+    }
+
     /// The MTU of a healthy network, if the transport is knet. Otherwise IP fragments datagrams.
     fn knet_mtu(&self) -> Option<usize> {
         None

@@ -8,7 +8,7 @@ use sansio::{Now, mutant};
 
 use crate::daemon::{Phase, Supervisor, Timer};
 use crate::probe::{Answer, Why};
-use crate::ward::State;
+use crate::ward::{CONTROLLER, State};
 
 /// After so many ends of a daemon it is not started again.
 pub(crate) const MOST_ENDS: u32 = 100;
@@ -100,7 +100,7 @@ impl Supervisor {
             self.log(Level::Error, format!("Child respawn count exceeded by {name}"));
             self.wards[ward].respawns = false;
         }
-        if self.phase.ends() {
+        if self.phase.ends() && !self.controller_needs(ward) {
             self.stop_next(now);
         } else if self.phase == Phase::Searching {
             self.search_ends(now);
@@ -113,6 +113,13 @@ impl Supervisor {
             self.wards[ward].state = State::Judged;
             self.ask(now, ward, Why::Respawn);
         }
+    }
+
+    /// [PCMKD-7] Whether a daemon is respawned although a shutdown has begun. Without the other
+    /// daemons, the controller cannot stop the resources, and the node would be fenced.
+    fn controller_needs(&self, ward: usize) -> bool {
+        let is_clean = !self.fatal && !self.config.fail_fast;
+        is_clean && self.wards[ward].respawns && self.wards[CONTROLLER].process().is_some()
     }
 
     /// Whether somebody else has the name of the one that ended.

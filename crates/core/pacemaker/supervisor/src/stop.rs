@@ -38,7 +38,6 @@ impl Supervisor {
 
     pub(crate) fn stop(&mut self, now: Now) {
         self.log(Level::Notice, "Shutting down Pacemaker");
-        self.timers.disarm(Timer::Cluster);
         self.phase = Phase::Stopping(self.wards.len());
         self.stop_next(now);
     }

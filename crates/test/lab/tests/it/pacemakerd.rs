@@ -102,6 +102,25 @@ fn killed_hung_and_orphaned_daemons_are_looked_after() {
 }
 
 #[test]
+fn an_attribute_manager_that_dies_during_a_shutdown_is_respawned() {
+    let (lab, _machine) = node(OURS);
+    let timeout = Duration::from_secs(60);
+    wait_for("the node", timeout, || say(&lab, "crm_mon -1").contains("Online: [ n1 ]"));
+    // The paused controller keeps the shutdown at its first step.
+    say(&lab, "kill -STOP $(pidof pacemaker-controld); kill $(pidof pacemakerd)");
+    pinged(&lab, "shutting down");
+    let before = pid(&lab, "pacemaker-attrd");
+    say(&lab, "kill -9 $(pidof pacemaker-attrd)");
+    let is_respawned = || say(&lab, "attrd_updater -n test -U 1 && echo done") == "done";
+    wait_for("a new attribute manager", timeout, is_respawned);
+    assert_ne!(pid(&lab, "pacemaker-attrd"), before);
+    say(&lab, "kill -CONT $(pidof pacemaker-controld)");
+    wait_for("the end of pacemakerd", timeout, || pid(&lab, "pacemakerd").is_none());
+    // After a fatal error of the controller, pacemakerd would have stopped Corosync too.
+    assert!(pid(&lab, "corosync").is_some());
+}
+
+#[test]
 fn a_panic_ends_the_machine() {
     let (lab, _machine) = node(OURS);
     let before = lab.order(&["leader", "1"]).unwrap();

@@ -165,9 +165,10 @@ impl World {
     }
 
     pub(super) fn start_daemon(&mut self, node: Node, index: usize, boot: u64) {
-        let at = self.now;
+        let (at, is_needed) = (self.now, self.is_needed_for_stop(node, index));
         let state = self.node(node);
-        let wanted = state.power && state.enabled && state.boot == boot;
+        let is_needed = is_needed && state.slots[index].awaits_respawn;
+        let wanted = state.power && (state.enabled || is_needed) && state.boot == boot;
         if !wanted || state.slots[index].life.is_some() {
             return;
         }
@@ -221,16 +222,23 @@ impl World {
         self.count_crash(crash);
         let state = self.node(pid.node);
         let (boot, stopping, enabled) = (state.boot, state.stopping, state.enabled);
-        if stopping {
+        if !stopping {
+            self.not_able(pid.node);
+        } else if !self.is_needed_for_stop(pid.node, pid.slot) {
             return self.stop_next(pid.node);
         }
-        self.not_able(pid.node);
-        if enabled {
+        if enabled || stopping {
             self.node(pid.node).slots[pid.slot].awaits_respawn = true;
             let (least, most) = self.processes.respawn_ns;
             let delay = self.rng.processes.range(least, most);
             self.after(delay, What::StartDaemon { node: pid.node, slot: pid.slot, boot });
         }
+    }
+
+    /// Whether the node is shutting down, and a daemon that still runs needs the one in `slot`.
+    fn is_needed_for_stop(&self, node: Node, slot: usize) -> bool {
+        let dependent = self.stack.needed_by(slot).and_then(|slot| self.pid(node, slot));
+        self.nodes[&node].stopping && dependent.is_some()
     }
 
     /// Tells the last daemon that still runs to stop.

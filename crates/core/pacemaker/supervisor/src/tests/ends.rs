@@ -48,6 +48,37 @@ fn one_after_the_other_and_asked_twice_no_faster() {
 }
 
 #[test]
+fn daemons_are_respawned_until_the_controller_has_stopped() {
+    let mut machine = Machine::running(config());
+    machine.process("pacemaker-controld").stubborn = true;
+    machine.process("pacemaker-fenced").stubborn = true;
+    machine.input(Input::Stop);
+    machine.end("pacemaker-attrd", Err(9));
+    assert_eq!(machine.alive().len(), DAEMONS.len());
+
+    machine.end("pacemaker-controld", Ok(0));
+    machine.end("pacemaker-based", Err(9));
+    assert_eq!(machine.alive(), ["pacemaker-fenced"]);
+    machine.end("pacemaker-fenced", Ok(0));
+    assert_eq!(machine.log.last().map(String::as_str), Some("exit 0"));
+}
+
+#[test]
+fn a_shutdown_after_a_fatal_error_or_with_fail_fast_respawns_nothing() {
+    for fail_fast in [false, true] {
+        let mut machine = Machine::running(Config { fail_fast, ..config() });
+        machine.process("pacemaker-controld").stubborn = true;
+        machine.input(Input::Stop);
+        if !fail_fast {
+            machine.end("pacemaker-schedulerd", Ok(100));
+        }
+        machine.end("pacemaker-attrd", Err(9));
+        assert!(!machine.alive().contains(&"pacemaker-attrd"));
+        assert!(!machine.log.iter().any(|line| line.starts_with("reset")), "{:?}", machine.log);
+    }
+}
+
+#[test]
 fn what_does_not_end_is_forced_but_never_the_controller() {
     let mut machine = Machine::running(config());
     // It answers, but does not end: the checks are content.
