@@ -143,7 +143,9 @@ fn shell_scripts(workspace: &Workspace) -> Result<Vec<PathBuf>, Failure> {
 
 /// Whether a first line names a shell that shellcheck knows.
 fn is_shell(first: &str) -> bool {
-    let program = first.strip_prefix("#!").unwrap_or_default();
+    // A file that is only sourced has a directive instead of an interpreter.
+    let program = first.strip_prefix("#!").or(first.strip_prefix("# shellcheck shell="));
+    let program = program.unwrap_or_default();
     program.split(['/', ' ']).any(|word| matches!(word, "sh" | "bash" | "dash" | "ksh"))
 }
 
@@ -166,7 +168,8 @@ mod tests {
 
     #[test]
     fn shell_scripts_are_known_by_their_first_line() {
-        for first in ["#!/bin/sh", "#! /bin/sh -e", "#!/usr/bin/env bash", "#!/bin/dash"] {
+        for first in ["#!/bin/sh", "#! /bin/sh -e", "#!/usr/bin/env bash", "# shellcheck shell=sh"]
+        {
             assert!(is_shell(first), "{first}");
         }
         for first in ["#!/usr/bin/python3", "# /bin/sh", "#![allow(dead_code)]", ""] {
