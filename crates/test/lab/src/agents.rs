@@ -7,7 +7,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::NODE_SHARE;
+use crate::vm::MARKER;
+use crate::{NODE_PROGRAM, NODE_SHARE};
 
 /// Below the share: nodes whose stops do nothing and say that they did.
 pub(crate) const DEAF: &str = "deaf";
@@ -42,6 +43,12 @@ pub(crate) fn install(agent: &str, base: &Path, layer: &Path) -> Result<(), Stri
     copy_functions(from, &copy).map_err(failed)?;
     fs::write(&wrapper, script(&original)).map_err(failed)?;
     fs::set_permissions(&wrapper, fs::Permissions::from_mode(0o755)).map_err(failed)
+}
+
+/// Wraps an agent on this machine, unless it is wrapped already.
+pub(crate) fn wrap_in_place(agent: &str) -> Result<(), String> {
+    let text = fs::read_to_string(path(agent)?).unwrap_or_default();
+    if text.contains(ORIGINALS) { Ok(()) } else { install(agent, Path::new("/"), Path::new("/")) }
 }
 
 /// What agents read from their own folder begins with a dot there.
@@ -92,7 +99,11 @@ elif [ "$OCF_RESKEY_CRM_meta_globally_unique" = false ]; then
     rsc=${{rsc%%:*}}:$node
 fi
 note() {{
-    echo "$(date +%s%N) $node $event $1 $rsc" >> {NODE_SHARE}/obs/$node.agents
+    if [ -e {MARKER} ]; then
+        {NODE_PROGRAM} __guest journal "$event $1 $rsc"
+    else
+        echo "$(date +%s%N) $node $event $1 $rsc" >> {NODE_SHARE}/obs/$node.agents
+    fi
 }}
 if [ -n "$event" ]; then
     note begin

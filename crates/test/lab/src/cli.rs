@@ -5,18 +5,18 @@ use std::process::ExitCode;
 
 use crate::client::{self, Lab};
 use crate::layout::{self, RunDir};
-use crate::mix::{self, Mix};
+use crate::mix::Mix;
 use crate::runner::{self, Outcome, RunOptions};
 use crate::spec::{Kind, Spec};
 use crate::{
-    bench, demo, dlm, fence, hub, image, intruder, keeper, node, probe, requirements, sbd,
+    bench, demo, dlm, fence, hub, image, intruder, keeper, node, probe, requirements, sbd, vm,
 };
 
 const USAGE: &str = "\
-lab: clusters of real nodes in namespaces on this machine
+lab: clusters of real nodes on this machine, in namespaces or virtual machines
 
   lab up N [OPTIONS]          make N nodes, start the cluster software, leave them running
-  lab exec NODE [CMD...]      run a command inside a node (none: a shell)
+  lab exec NODE [CMD...]      run a command inside a node or the hypervisor (none: a shell)
   lab status                  all labs: nodes, programs, cluster
   lab down                    end a lab
   lab run FILE... [OPTIONS]   run scenario files, with all checkers
@@ -31,7 +31,7 @@ lab: clusters of real nodes in namespaces on this machine
 
 options
   --name NAME                 the lab's name (up, exec, status, down, run --keep; else lab)
-  --kind light|full           namespaces only, or systemd as pid 1
+  --kind light|full|libvirt   namespaces only, with systemd as pid 1, or virtual machines
   --transport udpu|udp|knet   of totem; run: whatever the scenario says
   --mix MIX                   whose programs: reference, ours, n2=ours, n2:pacemaker-attrd=ours,
                               all:corosync=ours, all:tools=ours; the last that applies wins
@@ -39,6 +39,7 @@ options
   --upgrade MIX               whose programs nodes get that the scenario upgrades; none: it
                               stops and starts them as they are (run)
   --dist DIR                  our programs, as cargo xtask dist DIR lays them out
+  --packages DIR              our Debian packages, for --kind libvirt
   --rounds N                  how often each stack is measured; 3 (bench)
   --idle SECONDS              how long it rests for the cost of doing nothing; 30 (bench)
   --keep                      leave the nodes running after the scenario (run)
@@ -74,6 +75,7 @@ fn mode(command: &str, args: &[String]) -> Option<Result<bool, String>> {
         "__node" => node::monitor(&dir(), number()),
         "__init" => node::init(&dir(), number()),
         "__probe" => probe::main(),
+        "__guest" => vm::guest::main(args),
         "__intruder" => intruder::main(args),
         "__attributes" => bench::attributes::main(args),
         "__ping" => bench::remote::ping_client(args),
@@ -95,6 +97,7 @@ struct Options {
     mixes: Vec<Mix>,
     upgrade: Option<Mix>,
     dist: Option<PathBuf>,
+    packages: Option<PathBuf>,
     rounds: Option<u32>,
     idle_s: Option<u32>,
     keep: bool,
@@ -112,6 +115,7 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
         mixes: Vec::new(),
         upgrade: None,
         dist: None,
+        packages: None,
         rounds: None,
         idle_s: None,
         keep: false,
@@ -131,6 +135,7 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
             "--mix" => options.mixes.push(Mix::parse(&value()?)?),
             "--upgrade" => options.upgrade = Some(Mix::parse(&value()?)?),
             "--dist" => options.dist = Some(absolute(&value()?)?),
+            "--packages" => options.packages = Some(absolute(&value()?)?),
             "--rounds" => options.rounds = Some(number(&value()?)?),
             "--idle" => options.idle_s = Some(number(&value()?)?),
             "--keep" => options.keep = true,
@@ -173,11 +178,20 @@ fn absolute(path: &str) -> Result<PathBuf, String> {
 }
 
 /// The options of `up`.
-const UP: &[&str] = &["--name", "--kind", "--transport", "--mix", "--dist"];
+const UP: &[&str] = &["--name", "--kind", "--transport", "--mix", "--dist", "--packages"];
 
 /// The options of `run`.
-const RUN: &[&str] =
-    &["--name", "--kind", "--transport", "--mix", "--upgrade", "--dist", "--keep", "--verbose"];
+const RUN: &[&str] = &[
+    "--name",
+    "--kind",
+    "--transport",
+    "--mix",
+    "--upgrade",
+    "--dist",
+    "--packages",
+    "--keep",
+    "--verbose",
+];
 
 fn public(command: &str, args: &[String]) -> Result<bool, String> {
     match command {
@@ -260,15 +274,12 @@ fn up(options: &Options) -> Result<bool, String> {
     let count = count.ok_or("lab up N [OPTIONS]: N is the number of nodes, 1 to 64")?;
     let mut spec = Spec::new(count);
     spec.kind = options.kind;
-    let mix = single("--mix", &options.mixes)?.unwrap_or_default();
-    mix::check(&mix, count, mix::DAEMONS, options.dist.as_deref())?;
-    (spec.mix, spec.dist) = (mix, options.dist.clone());
+    spec.mix = single("--mix", &options.mixes)?.unwrap_or_default();
+    (spec.dist, spec.packages) = (options.dist.clone(), options.packages.clone());
     if let Some(transport) = single("--transport", &options.transports)? {
         spec.transport = transport;
     }
-    if spec.kind == Kind::Full {
-        spec.image = Some(image::ready()?);
-    }
+    spec.provision()?;
     let name = name(options);
     let lab = Lab::start(&client::own_program()?, Some(&name), spec)?;
     lab.start_stack(&(1..=count).collect::<Vec<_>>())?;
@@ -292,12 +303,14 @@ fn exec(args: &[String]) -> Result<bool, String> {
         _ => ("lab", args),
     };
     let (node, command) = rest.split_first().ok_or("lab exec [--name NAME] NODE [CMD...]")?;
-    let number = node.strip_prefix('n').unwrap_or(node).parse();
-    let number = number.map_err(|_| format!("\"{node}\" is no node (n1)"))?;
     let shell = ["bash".to_string()];
     let command = if command.is_empty() { &shell[..] } else { command };
-    let status = Lab::open(name)?.command_in(number, command)?.status();
-    match status.map_err(|e| e.to_string())?.code() {
+    let mut command = match node.strip_prefix('n').unwrap_or(node).parse() {
+        Ok(number) => Lab::open(name)?.command_in(number, command)?,
+        Err(_) if node == "hypervisor" => Lab::open(name)?.command_on_hypervisor(command)?,
+        Err(_) => return Err(format!("\"{node}\" is no node (n1)")),
+    };
+    match command.status().map_err(|e| e.to_string())?.code() {
         Some(0) => Ok(true),
         Some(code) => std::process::exit(code),
         None => Ok(false),
@@ -355,6 +368,7 @@ fn run(options: &Options) -> Result<bool, String> {
     let mut run = RunOptions::new(client::own_program()?);
     run.kind = options.kind;
     run.dist.clone_from(&options.dist);
+    run.packages.clone_from(&options.packages);
     run.upgrade.clone_from(&options.upgrade);
     run.verbose = options.verbose;
     run.keep = options.keep.then(|| name(options));

@@ -1,7 +1,7 @@
 //! A lab as its owner holds it.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, IsTerminal, Read, Write, stdin};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -12,6 +12,7 @@ use crate::layout::{self, RunDir};
 use crate::node::ENVIRONMENT;
 use crate::procs::Pid;
 use crate::spec::{Kind, Spec};
+use crate::vm::hypervisor::{Hypervisor, ssh};
 use crate::{hub, journal, keeper};
 
 /// A running lab. Dropping the owner's handle ends the lab and waits until
@@ -145,6 +146,9 @@ impl Lab {
     /// the hub's namespaces, where the node's first process has its number.
     pub fn command_in(&self, node: u32, words: &[String]) -> Result<Command, String> {
         let leader = self.order(&["leader", &node.to_string()])?;
+        if self.spec.kind == Kind::Libvirt {
+            return self.command_on_hypervisor(&ssh(node, words, stdin().is_terminal()));
+        }
         let hub = self.hub_pid()?.to_string();
         let mut command = Command::new("nsenter");
         command.args(["-t", &hub, "-m", "-p", "-n", "--", "nsenter", "-t", &leader]);
@@ -157,6 +161,16 @@ impl Lab {
         command.arg(format!("TERM={terminal}"));
         command.args(ENVIRONMENT.iter().map(|(name, value)| format!("{name}={value}")));
         command.args(words);
+        Ok(command)
+    }
+
+    /// A command that runs on the libvirt host of a lab of virtual machines. There, `virsh` and
+    /// `ssh n1` work, and the lab's directory has its usual path.
+    pub fn command_on_hypervisor(&self, words: &[String]) -> Result<Command, String> {
+        let pid = self.order(&["hypervisor"])?.parse().map_err(|e| format!("hypervisor: {e}"))?;
+        let mut command = self.command_on_switch(&[])?;
+        command.args(Hypervisor { pid }.prefix()).args(words);
+        command.envs(ENVIRONMENT.iter().copied());
         Ok(command)
     }
 

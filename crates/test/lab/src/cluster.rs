@@ -50,7 +50,7 @@ impl LabCluster {
     /// The audit at the end: nodes that still start are waited for.
     pub(crate) fn verify_whole(&mut self) -> Result<(), String> {
         let mut outcome = Ok(());
-        let whole = procs::wait_until(Duration::from_secs(60), || {
+        let whole = procs::wait_until(self.lab.spec().kind.scale(Duration::from_secs(60)), || {
             outcome = self.verify();
             outcome.is_err() || !self.table.lines().any(|line| line.ends_with(" starting"))
         });

@@ -1,14 +1,15 @@
 //! The files that make a node a member: corosync.conf, hosts, cib.xml.
 
 use std::fmt::{self, Write};
+use std::time::Duration;
 
 use scenario::{Cloned, Resource};
 
 use crate::NET;
 use crate::spec::Spec;
 
-/// The token timeout, ms: short, so that a lost node is seen in seconds.
-const TOKEN_MS: u32 = 1000;
+/// The token timeout: short, so that a lost node is seen in seconds.
+const TOKEN: Duration = Duration::from_secs(1);
 
 /// A node's address.
 pub(crate) fn address(node: u32) -> String {
@@ -54,7 +55,7 @@ pub(crate) fn corosync_conf(spec: &Spec) -> String {
 
 /// What the lab says where nobody says otherwise: `section.name` and value.
 fn defaults(spec: &Spec) -> Vec<(String, String)> {
-    let token = TOKEN_MS.to_string();
+    let token = spec.kind.scale(TOKEN).as_millis().to_string();
     let (network, group) = (format!("10.{NET}.0.0"), format!("239.255.{NET}.1"));
     let mut lines = vec![
         ("totem.version", "2"),
@@ -230,7 +231,7 @@ fn nvpair(f: &mut fmt::Formatter<'_>, owner: &str, name: &str, value: &str) -> f
     write!(f, "<nvpair id=\"{owner}-{name}\" name=\"{name}\" value=\"{value}\"/>")
 }
 
-fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 

@@ -8,6 +8,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use crate::NODE_SHARE;
+use crate::vm::{self, guest};
 
 /// The switch's socket below [`NODE_SHARE`].
 pub(crate) const SOCKET: &str = "power.sock";
@@ -102,9 +103,20 @@ pub(crate) fn main(args: &[String]) -> u8 {
 }
 
 fn ask(request: &Request) -> Result<u8, String> {
+    if guest::is_this_machine() {
+        return exchange(request, guest::connect(vm::POWER_PORT), "the lab's power switch");
+    }
     let path = Path::new(NODE_SHARE).join(SOCKET);
-    let failed = |e: io::Error| format!("{}: {e}", path.display());
-    let mut stream = UnixStream::connect(&path).map_err(failed)?;
+    exchange(request, UnixStream::connect(&path), &path.to_string_lossy())
+}
+
+fn exchange(
+    request: &Request,
+    stream: io::Result<impl Read + Write>,
+    peer: &str,
+) -> Result<u8, String> {
+    let failed = |e: io::Error| format!("{peer}: {e}");
+    let mut stream = stream.map_err(failed)?;
     let line = format!("{} {}\n", request.action, request.target());
     stream.write_all(line.as_bytes()).map_err(failed)?;
     let mut answer = String::new();

@@ -2,6 +2,7 @@
 //! apt sources, cached outside the repository under a name that changes with
 //! its recipe.
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::{Path, PathBuf};
@@ -48,7 +49,15 @@ const REVISION: u32 = 1;
 
 /// The root of the image; it is made if it is not there, which takes minutes.
 pub fn ready() -> Result<PathBuf, String> {
-    let image = path()?;
+    cached(path()?, "full nodes", |root| build(root, &Sources::find()?))
+}
+
+/// Returns `image`, after calling `build` for it if it does not exist. `users` is for messages.
+pub(crate) fn cached(
+    image: PathBuf,
+    users: &str,
+    build: impl FnOnce(&Path) -> Result<(), String>,
+) -> Result<PathBuf, String> {
     if image.is_dir() {
         return Ok(image);
     }
@@ -61,14 +70,12 @@ pub fn ready() -> Result<PathBuf, String> {
     if image.is_dir() {
         return Ok(image);
     }
-    eprintln!("lab: making the system of full nodes in {} (some minutes, once)", image.display());
+    eprintln!("lab: making the system of {users} in {} (some minutes, once)", image.display());
     let partial = image.with_extension("partial");
     remove(&partial)?;
-    let sources = Sources::find()?;
-    let made = build(&partial, &sources);
-    if let Err(why) = made {
+    if let Err(why) = build(&partial) {
         remove(&partial)?;
-        return Err(format!("cannot make the system of full nodes: {why}"));
+        return Err(format!("cannot make the system of {users}: {why}"));
     }
     fs::rename(&partial, &image).map_err(failed)?;
     Ok(image)
@@ -78,10 +85,14 @@ pub fn ready() -> Result<PathBuf, String> {
 pub(crate) fn path() -> Result<PathBuf, String> {
     let cache = cache()?;
     let recipe = format!("{REVISION} {BASE} {PACKAGES:?} {MASKED:?} {DISABLED:?} {}", codename()?);
-    let hash = recipe.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+    Ok(cache.join(format!("lab-image-{:016x}", hash(&recipe))))
+}
+
+/// FNV-1a, which does not change between releases of Rust.
+pub(crate) fn hash(recipe: &str) -> u64 {
+    recipe.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
-    });
-    Ok(cache.join(format!("lab-image-{hash:016x}")))
+    })
 }
 
 /// What labs keep between runs: `SYSTOLE_LAB_CACHE`, else /var/cache/systole.
@@ -170,11 +181,20 @@ fn build(root: &Path, sources: &Sources) -> Result<(), String> {
     command.arg(root).arg(&sources.mirror);
     tool::finish(command)?;
     let failed = |e: std::io::Error| format!("{}: {e}", root.display());
-    let inside = |path: &str| root.join(path);
-    let _ = fs::remove_file(inside("etc/apt/sources.list"));
+    let _ = fs::remove_file(root.join("etc/apt/sources.list"));
     for file in &sources.files {
         fs::copy(file, root.join(file.strip_prefix("/").unwrap_or(file))).map_err(failed)?;
     }
+    let script = "apt-get -q update && \
+                  apt-get install -y -q --no-install-recommends \"$@\" && apt-get clean";
+    with_apt(root, script, PACKAGES)?;
+    configure(root)
+}
+
+/// Runs a shell script inside `root`, with this machine's apt proxy and without starting services.
+pub(crate) fn with_apt(root: &Path, script: &str, args: &[&str]) -> Result<(), String> {
+    let failed = |e: std::io::Error| format!("{}: {e}", root.display());
+    let inside = |path: &str| root.join(path);
     let proxies = tool::run("apt-config", &["dump"])?;
     let proxies: String = proxies
         .lines()
@@ -185,19 +205,16 @@ fn build(root: &Path, sources: &Sources) -> Result<(), String> {
     let guard = inside("usr/sbin/policy-rc.d");
     fs::write(&guard, "#!/bin/sh\nexit 101\n").map_err(failed)?;
     fs::set_permissions(&guard, fs::Permissions::from_mode(0o755)).map_err(failed)?;
-    install(root)?;
+    chroot(root, &[&["/bin/sh", "-c", script, "sh"], args].concat())?;
     fs::remove_file(&guard).map_err(failed)?;
-    fs::remove_file(inside("etc/apt/apt.conf.d/90lab")).map_err(failed)?;
-    configure(root)
+    fs::remove_file(inside("etc/apt/apt.conf.d/90lab")).map_err(failed)
 }
 
-/// In a mount namespace of its own, so that a killed build leaves no mount.
-fn install(root: &Path) -> Result<(), String> {
-    let script = "mount -t proc proc /proc && apt-get -q update && \
-                  apt-get install -y -q --no-install-recommends \"$@\" && apt-get clean";
+/// Runs a command inside `root`, in namespaces of its own so that a killed build leaves no mount.
+pub(crate) fn chroot<S: AsRef<OsStr>>(root: &Path, words: &[S]) -> Result<(), String> {
     let mut command = Command::new("unshare");
     command.args(["--mount", "--pid", "--fork", "--kill-child", "chroot"]).arg(root);
-    command.args(["/bin/sh", "-c", script, "sh"]).args(PACKAGES);
+    command.args(["/bin/sh", "-c", "mount -t proc proc /proc && \"$@\"", "sh"]).args(words);
     command.env_clear().env("DEBIAN_FRONTEND", "noninteractive").env("LANG", "C.UTF-8");
     command.env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
     tool::finish(command).map(drop)
@@ -214,11 +231,7 @@ fn configure(root: &Path) -> Result<(), String> {
         let _ = systemctl("disable", &[unit]);
     }
     systemctl("mask", MASKED)?;
-    let chroot = |words: &[&str]| {
-        let mut command = Command::new("chroot");
-        command.arg(root).args(words);
-        tool::finish(command).map(drop)
-    };
+    let chroot = |words: &[&str]| chroot(root, words);
     // pcs authenticates nodes to each other by this password.
     chroot(&["sh", "-c", "echo hacluster:hacluster | chpasswd"])?;
     chroot(&[

@@ -130,6 +130,11 @@ impl RunDir {
         self.path.join(format!("n{node}"))
     }
 
+    /// The output of a node's console.
+    pub(crate) fn console(&self, node: u32) -> PathBuf {
+        self.node(node).join("console.log")
+    }
+
     /// Whether the lab's keeper lives.
     pub fn is_alive(&self) -> bool {
         let Ok(lock) = File::open(self.lock()) else { return self.is_new() };

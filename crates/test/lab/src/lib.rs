@@ -1,4 +1,4 @@
-//! Clusters of real nodes in namespaces on one machine.
+//! Clusters of real nodes on one machine, in namespaces or in virtual machines (`vm`).
 //!
 //! ```text
 //!  lab run / up / demo          host
@@ -47,8 +47,10 @@ pub mod remote;
 pub mod requirements;
 mod runner;
 mod sbd;
+mod sight;
 mod spec;
 mod tool;
+mod vm;
 
 pub use client::Lab;
 pub use mix::{Mix, Stack};

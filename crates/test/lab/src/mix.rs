@@ -207,14 +207,20 @@ pub fn tools(dist: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// Refuses a mix that the tree cannot provide.
-pub fn check(mix: &Mix, nodes: u32, daemons: &[Daemon], dist: Option<&Path>) -> Result<(), String> {
+/// Refuses a mix that names a node beyond the last.
+pub(crate) fn check_nodes(mix: &Mix, nodes: u32) -> Result<(), String> {
     if mix.highest_node() > nodes {
         return Err(format!(
             "the mix names n{}, the cluster has {nodes} nodes",
             mix.highest_node()
         ));
     }
+    Ok(())
+}
+
+/// Refuses a mix that the tree cannot provide.
+pub fn check(mix: &Mix, nodes: u32, daemons: &[Daemon], dist: Option<&Path>) -> Result<(), String> {
+    check_nodes(mix, nodes)?;
     for node in 1..=nodes {
         for daemon in mix.ours(node).into_iter().filter(|ours| daemons.contains(ours)) {
             let file = source(daemon, Stack::Ours, Path::new("/"), dist);

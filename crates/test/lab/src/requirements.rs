@@ -25,6 +25,10 @@ const UPSTREAM: &[Requirement] = &[
 const FULL: &[Requirement] =
     &[("/usr/sbin/debootstrap", "debootstrap"), ("/usr/bin/systemd-nspawn", "systemd-container")];
 
+/// qemu and libvirt are part of the image.
+const LIBVIRT: &[Requirement] =
+    &[("/usr/sbin/debootstrap", "debootstrap"), ("/sbin/mkfs.ext4", "e2fsprogs")];
+
 /// Checks everything that a lab of this kind needs with any mix.
 pub fn check(kind: Kind) -> Result<(), String> {
     check_for(kind, &Mix::default())
@@ -33,9 +37,13 @@ pub fn check(kind: Kind) -> Result<(), String> {
 /// Reports everything that is missing at once, with the commands that install it. Upstream's
 /// programs are not needed if the mix uses none of them.
 pub(crate) fn check_for(kind: Kind, mix: &Mix) -> Result<(), String> {
-    let upstream = if mix.is_all_ours() { &[] } else { UPSTREAM };
-    let wanted =
-        EVERY_LAB.iter().chain(upstream).chain(if kind == Kind::Full { FULL } else { &[] });
+    let upstream = if mix.is_all_ours() || kind == Kind::Libvirt { &[] } else { UPSTREAM };
+    let of_kind = match kind {
+        Kind::Light => &[],
+        Kind::Full => FULL,
+        Kind::Libvirt => LIBVIRT,
+    };
+    let wanted = EVERY_LAB.iter().chain(upstream).chain(of_kind);
     let missing = wanted.filter(|(path, _)| !Path::new(path).exists());
     let packages: Vec<&str> = missing.map(|(_, package)| *package).collect();
     let mut wants = Vec::new();

@@ -13,7 +13,7 @@ use crate::cluster::{LabCluster, Watch};
 use crate::layout::MachineLock;
 use crate::mix::{self, Mix};
 use crate::spec::{Kind, Spec};
-use crate::{diagnosis, image, requirements};
+use crate::{diagnosis, requirements};
 
 /// How scenarios are to be run.
 #[derive(Clone, Debug)]
@@ -29,6 +29,8 @@ pub struct RunOptions {
     pub upgrade: Option<Mix>,
     /// The tree of our programs.
     pub dist: Option<PathBuf>,
+    /// See [`Spec::packages`].
+    pub packages: Option<PathBuf>,
     /// See [`Spec::initial_trees`].
     pub initial_trees: BTreeMap<u32, PathBuf>,
     /// The transport, whatever the scenario says.
@@ -50,6 +52,7 @@ impl RunOptions {
             mix: Mix::default(),
             upgrade: None,
             dist: None,
+            packages: None,
             initial_trees: BTreeMap::new(),
             transport: None,
             files: Vec::new(),
@@ -153,12 +156,8 @@ fn spec(scenario: &Scenario, options: &RunOptions) -> Result<Spec, String> {
         spec.transport.clone_from(transport);
     }
     spec.files.clone_from(&options.files);
-    for mix in [Some(&spec.mix), spec.upgrade.as_ref()].into_iter().flatten() {
-        mix::check(mix, spec.nodes, spec.daemons(), spec.dist.as_deref())?;
-    }
-    if spec.kind == Kind::Full {
-        spec.image = Some(image::ready()?);
-    }
+    spec.packages.clone_from(&options.packages);
+    spec.provision()?;
     Ok(spec)
 }
 
@@ -216,7 +215,8 @@ fn settings(scenario: &Scenario, cluster: &LabCluster) -> Settings {
         settings.off.insert("single-active", because.clone());
     }
     settings.unable.clone_from(&cluster.unable);
-    settings.join_ns = join_ns(scenario);
+    let join = cluster.lab.spec().kind.scale(Duration::from_nanos(join_ns(scenario)));
+    settings.join_ns = u64::try_from(join.as_nanos()).unwrap_or(u64::MAX);
     settings.state_restarts.clone_from(&cluster.cib_restarts);
     // The probe comes to a corosync that already runs.
     settings.late_observers = true;

@@ -5,6 +5,7 @@ use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::time::Duration;
 
 use scenario::{Fencing, Scenario};
 
@@ -12,6 +13,10 @@ use crate::client::join;
 use crate::config::Cib;
 use crate::layout::RunDir;
 use crate::mix::{self, DAEMONS, Daemon, Mix};
+use crate::{image, vm};
+
+/// The lab allows virtual machines this much more time, because they may be emulated.
+const EMULATION_FACTOR: u32 = 5;
 
 /// How real a node is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +25,19 @@ pub enum Kind {
     Light,
     /// systemd as pid 1, dbus, pcsd, over an image of its own.
     Full,
+    /// A virtual machine with its own kernel, installed from Debian packages.
+    Libvirt,
+}
+
+impl Kind {
+    pub(crate) fn has_systemd(self) -> bool {
+        self != Kind::Light
+    }
+
+    /// Stretches a time that suits nodes in namespaces, so that it suits this kind.
+    pub(crate) fn scale(self, time: Duration) -> Duration {
+        if self == Kind::Libvirt { time * EMULATION_FACTOR } else { time }
+    }
 }
 
 impl fmt::Display for Kind {
@@ -27,6 +45,7 @@ impl fmt::Display for Kind {
         f.write_str(match self {
             Kind::Light => "light",
             Kind::Full => "full",
+            Kind::Libvirt => "libvirt",
         })
     }
 }
@@ -38,7 +57,8 @@ impl FromStr for Kind {
         match text {
             "light" => Ok(Kind::Light),
             "full" => Ok(Kind::Full),
-            _ => Err(format!("\"{text}\": a kind is \"light\" or \"full\"")),
+            "libvirt" => Ok(Kind::Libvirt),
+            _ => Err(format!("\"{text}\": a kind is \"light\", \"full\" or \"libvirt\"")),
         }
     }
 }
@@ -70,6 +90,8 @@ pub struct Spec {
     /// Nodes that use another tree than [`Spec::dist`] while they are not upgraded, such as
     /// that of an earlier release.
     pub initial_trees: BTreeMap<u32, PathBuf>,
+    /// The directory with Systole's Debian packages, which virtual machines are installed from.
+    pub packages: Option<PathBuf>,
     /// The root of a full node's system.
     pub image: Option<PathBuf>,
     /// Agents (`ocf:provider:type`) whose calls are journalled.
@@ -96,6 +118,7 @@ impl Spec {
             upgrade: None,
             dist: None,
             initial_trees: BTreeMap::new(),
+            packages: None,
             image: None,
             agents: Vec::new(),
             cib: Cib { nodes, fencing: true, ..Cib::default() },
@@ -142,6 +165,26 @@ impl Spec {
         Ok(spec)
     }
 
+    /// Checks that the programs which the mixes ask for exist, and builds the image of the nodes
+    /// if it is not cached.
+    pub fn provision(&mut self) -> Result<(), String> {
+        if self.kind == Kind::Libvirt {
+            vm::check(self)?;
+            self.image = Some(vm::image::ready()?);
+            return Ok(());
+        }
+        if self.packages.is_some() {
+            return Err("--packages applies only to --kind libvirt; use --dist DIR".into());
+        }
+        for mix in [Some(&self.mix), self.upgrade.as_ref()].into_iter().flatten() {
+            mix::check(mix, self.nodes, self.daemons(), self.dist.as_deref())?;
+        }
+        if self.kind == Kind::Full {
+            self.image = Some(image::ready()?);
+        }
+        Ok(())
+    }
+
     /// The daemons that every cluster node runs.
     pub fn daemons(&self) -> &'static [Daemon] {
         if self.pacemaker { DAEMONS } else { mix::MEMBERSHIP }
@@ -164,7 +207,7 @@ impl Spec {
 
     /// The root of the nodes' system: the host's, or the image's.
     pub fn base(&self) -> &Path {
-        self.image.as_deref().filter(|_| self.kind == Kind::Full).unwrap_or(Path::new("/"))
+        self.image.as_deref().filter(|_| self.kind.has_systemd()).unwrap_or(Path::new("/"))
     }
 
     /// Writes the spec into the lab's directory.
@@ -187,7 +230,9 @@ impl Spec {
         for (name, value) in &self.corosync {
             text += &format!("corosync {name}={value}\n");
         }
-        for (word, path) in [("dist", &self.dist), ("image", &self.image)] {
+        for (word, path) in
+            [("dist", &self.dist), ("packages", &self.packages), ("image", &self.image)]
+        {
             if let Some(path) = path {
                 text += &format!("{word} {}\n", path.display());
             }
@@ -234,6 +279,7 @@ impl Spec {
                     let node = node.parse().map_err(|_| format!("initial-tree {rest}"))?;
                     spec.initial_trees.insert(node, tree.into());
                 }
+                "packages" => spec.packages = Some(rest.into()),
                 "image" => spec.image = Some(rest.into()),
                 "agent" => spec.agents.push(rest.to_string()),
                 _ => return Err(format!("spec: \"{line}\"")),

@@ -1,10 +1,8 @@
 //! `cargo xtask lab`: builds the lab and hands the arguments on. Where our own
 //! programs are asked for, it lays them out first and says where they are.
 
-use std::path::Path;
-use std::process::Command;
-
 use crate::dist::{self, Profile};
+use crate::package::{self, Format};
 use crate::run::{Failure, hand_over};
 use crate::workspace::Workspace;
 
@@ -17,19 +15,14 @@ pub(crate) const DIST_VARIABLE: &str = "SYSTOLE_DIST";
 /// # Errors
 /// When our programs do not build, or the lab cannot be started.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
-    let tree = wants_ours(args).then(|| dist::build_and_lay_out(workspace, Profile::Dev, &["lab"]));
-    let tree = tree.transpose()?;
-    hand_over(&mut command(workspace, args, tree.as_deref()))
-}
-
-/// Cargo, about to run the lab.
-fn command(workspace: &Workspace, args: &[String], tree: Option<&Path>) -> Command {
     let mut command = workspace.cargo();
     command.args(["run", "--locked", "--package", "lab", "--bin", "lab", "--"]).args(args);
-    if let Some(tree) = tree {
-        command.arg("--dist").arg(tree);
+    if wants_ours(args) && args.windows(2).any(|pair| pair == ["--kind", "libvirt"]) {
+        command.arg("--packages").arg(package::build_for_tests(workspace, Format::Deb)?);
+    } else if wants_ours(args) {
+        command.arg("--dist").arg(dist::build_and_lay_out(workspace, Profile::Dev, &["lab"])?);
     }
-    command
+    hand_over(&mut command)
 }
 
 /// Whether the arguments ask for our programs without saying where they are.
@@ -39,7 +32,8 @@ fn wants_ours(args: &[String]) -> bool {
     let is_made = args.first().is_some_and(|word| MADE.contains(&word.as_str()));
     let names_a_mix = |pair: &&[String]| ["--mix", "--upgrade"].contains(&pair[0].as_str());
     let mut mixes = args.windows(2).filter(names_a_mix).map(|pair| &pair[1]);
-    is_made && mixes.any(|mix| mix.contains("ours")) && !args.iter().any(|word| word == "--dist")
+    let is_given = args.iter().any(|word| word == "--dist" || word == "--packages");
+    is_made && mixes.any(|mix| mix.contains("ours")) && !is_given
 }
 
 #[cfg(test)]
@@ -59,6 +53,7 @@ mod tests {
         assert!(!wants("up 3"));
         assert!(!wants("up 3 --mix reference"));
         assert!(!wants("up 3 --mix ours --dist /tmp/tree"));
+        assert!(!wants("up 3 --kind libvirt --mix ours --packages /tmp/debs"));
         assert!(!wants("exec n1 tool --mix ours"));
     }
 }

@@ -17,6 +17,9 @@ const WAITS: &str = "ambush";
 /// The victim that is the whole node.
 const POWER: &str = "power";
 const PAUSE: Duration = Duration::from_millis(1);
+const LOG: &str = "/var/log/pacemaker/pacemaker.log";
+
+type LogWatch = Box<dyn FnMut(&Hub) -> bool + Send>;
 
 impl Hub {
     /// Waits for `text` in the logs of these nodes from now on.
@@ -32,14 +35,12 @@ impl Hub {
         let waits = self.dir.share().join(WAITS);
         File::create_new(&waits).map_err(|e| format!("{}: {e}", waits.display()))?;
         for node in nodes.iter().copied() {
-            let disk = prepare::disk(&self.dir, self.spec.kind, node);
-            let log = disk.join("var/log/pacemaker/pacemaker.log");
-            let mut offset = fs::metadata(&log).map_or(0, |meta| meta.len());
+            let mut finds = self.watch_log(node, text)?;
             let (hub, waits) = (Arc::clone(self), waits.clone());
-            let (victim, text) = (victim.to_owned(), text.to_owned());
+            let victim = victim.to_owned();
             thread::spawn(move || {
                 while waits.exists() {
-                    let said = new_lines(&log, &mut offset).iter().any(|line| line.contains(&text));
+                    let said = finds(&hub);
                     // Whoever takes the file away is the first.
                     if said && fs::remove_file(&waits).is_ok() {
                         let done = match victim.as_str() {
@@ -55,5 +56,24 @@ impl Hub {
             });
         }
         Ok(())
+    }
+
+    /// Returns a function that tells whether the node has logged `text` since this call.
+    fn watch_log(&self, node: u32, text: &str) -> Result<LogWatch, String> {
+        let text = text.to_owned();
+        if self.hypervisor.is_some() {
+            let size = self.run_in(node, &["stat", "--format=%s", LOG])?;
+            // Starting ssh is slow, so each call follows the log for some time.
+            let script = format!(
+                "grep -qF -- \"$0\" <(timeout 10 tail -F -c +{} {LOG} 2>/dev/null)",
+                size.trim()
+            );
+            return Ok(Box::new(move |hub| {
+                hub.run_in(node, &["bash", "-c", &script, &text]).is_ok()
+            }));
+        }
+        let log = prepare::disk(&self.dir, self.spec.kind, node).join(LOG.trim_start_matches('/'));
+        let mut offset = fs::metadata(&log).map_or(0, |meta| meta.len());
+        Ok(Box::new(move |_| new_lines(&log, &mut offset).iter().any(|line| line.contains(&text))))
     }
 }

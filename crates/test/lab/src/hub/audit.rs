@@ -2,18 +2,14 @@
 //! executable's content, and whether it is still the process that was started.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::hash::{DefaultHasher, Hasher};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::Hub;
-use super::stack::daemons_of;
 use crate::mix::{self, Daemon, Stack};
 use crate::procs::{self, Pid};
-use crate::{elf, spec::Kind};
+use crate::sight::{Program, Sight};
+use crate::spec::Kind;
 
 /// A daemon whose end was planned, or that the service manager restarts, may be
 /// missing so long.
@@ -22,72 +18,6 @@ const RESPAWN: Duration = Duration::from_secs(15);
 const EXCUSE: Duration = Duration::from_secs(30);
 /// A node that boots may take so long until all its daemons run.
 const START: Duration = Duration::from_secs(60);
-
-/// One executable, by its content.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Program {
-    build_id: String,
-    content: u64,
-    size: u64,
-}
-
-/// Executables that have been read, by what changes with every change of a file:
-/// an audit must not take longer than a fault that it looks at.
-static KNOWN: Mutex<BTreeMap<Version, Program>> = Mutex::new(BTreeMap::new());
-
-/// Device, inode, size, and the time of the last change of content or inode.
-type Version = (u64, u64, u64, i64, i64);
-
-impl Program {
-    fn read(path: &Path) -> Option<Self> {
-        let meta = fs::metadata(path).ok()?;
-        let version = (meta.dev(), meta.ino(), meta.size(), meta.ctime(), meta.ctime_nsec());
-        let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(program) = known().get(&version) {
-            return Some(program.clone());
-        }
-        let program = Program::of(&fs::read(path).ok()?);
-        known().insert(version, program.clone());
-        Some(program)
-    }
-
-    /// A build id says what the content is; only what has none is read whole.
-    fn of(bytes: &[u8]) -> Self {
-        let build_id = elf::build_id(bytes);
-        let mut hasher = DefaultHasher::new();
-        if build_id.is_none() {
-            hasher.write(bytes);
-        }
-        let build_id = build_id.unwrap_or_else(|| "none".into());
-        Program { build_id, content: hasher.finish(), size: bytes.len() as u64 }
-    }
-}
-
-/// One running daemon, all of it seen while it lived.
-struct Sight {
-    daemon: &'static Daemon,
-    pid: Pid,
-    path: PathBuf,
-    program: Program,
-    /// Device and inode of the executable.
-    place: String,
-}
-
-impl Sight {
-    /// The daemons of a node; one that dies while we look is none.
-    fn of_all(leader: Pid, wanted: &'static [Daemon]) -> Vec<Self> {
-        let daemons = daemons_of(leader);
-        wanted.iter().filter_map(|d| Sight::of(d, *daemons.get(d.name)?)).collect()
-    }
-
-    fn of(daemon: &'static Daemon, pid: Pid) -> Option<Self> {
-        let exe = PathBuf::from(format!("/proc/{pid}/exe"));
-        let (path, program) = (procs::exe(pid)?, Program::read(&exe)?);
-        let meta = fs::metadata(&exe).ok()?;
-        let place = format!("{:x}:{}", meta.dev(), meta.ino());
-        Some(Sight { daemon, pid, path, program, place })
-    }
-}
 
 /// The outcome: the table, and what is wrong.
 #[derive(Debug, Default)]
@@ -133,14 +63,14 @@ impl Hub {
             Some(life) => (life.leader, life.booted, life.baseline.clone()),
         };
         let wanted = self.spec.daemons_on(node);
-        if daemons_of(leader).len() < wanted.len() && baseline.is_none() && booted.elapsed() < START
-        {
+        let is_new = baseline.is_none() && booted.elapsed() < self.spec.kind.scale(START);
+        if is_new && self.daemons(node, leader).len() < wanted.len() {
             audit.table += &note("starting");
             return Ok(());
         }
         let mut seen = Vec::new();
-        procs::wait_until(RESPAWN, || {
-            seen = Sight::of_all(leader, wanted);
+        procs::wait_until(self.spec.kind.scale(RESPAWN), || {
+            seen = self.sights(node, leader);
             seen.len() == wanted.len() || self.leader(node).ok() != Some(leader)
         });
         // Whoever fenced the node meanwhile had its reasons; the next audit sees it.
@@ -154,7 +84,10 @@ impl Hub {
                 None => audit.complaints.push(format!("n{node}: {} does not run", daemon.name)),
             }
         }
-        self.audit_tools(node, leader, audit);
+        // A guest's tools come from the same packages as its daemons.
+        if self.hypervisor.is_none() {
+            self.audit_tools(node, leader, audit);
+        }
         self.compare_pids(node, &seen, audit)
     }
 
@@ -225,7 +158,7 @@ impl Hub {
             for Sight { daemon, pid, .. } in seen {
                 let name = daemon.name;
                 let before = baseline.get(name);
-                let excuse = |since: Instant| since.elapsed() < EXCUSE;
+                let excuse = |since: Instant| since.elapsed() < self.spec.kind.scale(EXCUSE);
                 if before != Some(pid) && !life.excused.remove(name).is_some_and(excuse) {
                     audit.complaints.push(format!(
                         "n{node}: {name} is process {pid} and was {}: it was respawned, and no fault was planned",

@@ -6,11 +6,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::stack::daemons_of;
 use super::{Hub, prepare};
 use crate::mix::Stack;
 use crate::spec::Kind;
-use crate::{agents, procs};
+use crate::{agents, procs, vm};
 
 const CIB_WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -35,9 +34,9 @@ impl Hub {
         let leader = self.leader(node)?;
         // Upstream's CIB manager writes the CIB in a child process, which may outlive it.
         procs::wait_until(CIB_WRITE_TIMEOUT, || {
-            !daemons_of(leader).keys().eq(["pacemaker-based"].iter())
+            !self.daemons(node, leader).keys().eq(["pacemaker-based"].iter())
         });
-        if let Some(name) = daemons_of(leader).keys().next() {
+        if let Some(name) = self.daemons(node, leader).keys().next() {
             return Err(format!("n{node}: {name} runs; stop the node's cluster software first"));
         }
         let (Some(other), Some(dist)) = (&self.spec.upgrade, self.spec.tree_of(node, upgraded))
@@ -45,6 +44,12 @@ impl Hub {
             return Ok(());
         };
         let mix = if upgraded { other } else { &self.spec.mix };
+        if self.hypervisor.is_some() {
+            let command = vm::disk::install_command(vm::stack_of(mix, node)?, &self.spec.agents);
+            self.run_in(node, &command.iter().map(String::as_str).collect::<Vec<_>>())?;
+            self.slot(node)?.upgraded = upgraded;
+            return Ok(());
+        }
         let failed = |e: io::Error| format!("cannot exchange the programs of n{node}: {e}");
         let packages = self.dir.node(node).join("packages");
         if packages.exists() {

@@ -43,9 +43,9 @@ impl Default for Slot {
 
 /// A node that has power.
 pub(super) struct Life {
-    /// The process that made its namespaces and waits for its end.
-    monitor: Pid,
-    /// Its pid 1, by our numbers.
+    /// The process that made its namespaces and waits for its end, or a guest's domain ID.
+    pub(super) monitor: Pid,
+    /// Its pid 1 in the hub's namespace. For a guest, a number that differs for each boot.
     pub(super) leader: Pid,
     pub(super) booted: Instant,
     /// The daemons as they were when the stack had started, by name; none:
@@ -58,9 +58,19 @@ pub(super) struct Life {
     pub(super) frozen: bool,
 }
 
+impl Life {
+    pub(super) fn new(monitor: Pid, leader: Pid, started: bool) -> Self {
+        let (booted, excused) = (Instant::now(), BTreeMap::new());
+        Life { monitor, leader, booted, baseline: None, excused, started, frozen: false }
+    }
+}
+
 impl Hub {
     /// Gives a node power; nothing happens if it has it.
     pub(super) fn boot(self: &Arc<Self>, node: u32, cause: PowerCause) -> Result<(), String> {
+        if let Some(hypervisor) = self.hypervisor {
+            return self.boot_machine(hypervisor, node, cause);
+        }
         let mut slot = self.slot(node)?;
         if slot.life.is_some() {
             return Ok(());
@@ -77,15 +87,7 @@ impl Hub {
             }
         };
         slot.told_off = false;
-        slot.life = Some(Life {
-            monitor,
-            leader,
-            booted: Instant::now(),
-            baseline: None,
-            excused: BTreeMap::new(),
-            started: self.autostart(node).exists(),
-            frozen: false,
-        });
+        slot.life = Some(Life::new(monitor, leader, self.autostart(node).exists()));
         let hub = Arc::clone(self);
         thread::spawn(move || hub.watch(node, monitor, child));
         Ok(())
@@ -96,13 +98,9 @@ impl Hub {
         self.dir.share().join("autostart").join(format!("n{node}"))
     }
 
-    fn console(&self, node: u32) -> PathBuf {
-        self.dir.node(node).join("console.log")
-    }
-
     /// The end of what a node said before it failed.
-    fn last_words(&self, node: u32) -> String {
-        let text = std::fs::read_to_string(self.console(node)).unwrap_or_default();
+    pub(super) fn last_words(&self, node: u32) -> String {
+        let text = std::fs::read_to_string(self.dir.console(node)).unwrap_or_default();
         let mut lines: Vec<&str> = text.lines().rev().take(10).collect();
         lines.reverse();
         lines.iter().fold(String::new(), |all, line| all + "\n  " + line)
@@ -110,7 +108,7 @@ impl Hub {
 
     fn monitor(&self, node: u32) -> Result<Child, String> {
         let failed = |e: std::io::Error| format!("n{node}: {e}");
-        let console = File::options().create(true).append(true).open(self.console(node));
+        let console = File::options().create(true).append(true).open(self.dir.console(node));
         let program = std::env::current_exe().map_err(failed)?;
         let mut command = Command::new(program);
         command.arg("__node").arg(self.dir.path()).arg(node.to_string());
@@ -169,6 +167,9 @@ impl Hub {
 
     /// Takes the power of a node: all its processes end at once. False: it had none.
     pub(super) fn kill(&self, node: u32, cause: PowerCause) -> Result<bool, String> {
+        if let Some(hypervisor) = self.hypervisor {
+            return self.switch_machine(hypervisor, node, false, cause);
+        }
         let mut slot = self.slot(node)?;
         let Some(life) = slot.life.take() else { return Ok(false) };
         let _ = kill(NixPid::from_raw(life.leader), Signal::SIGKILL);

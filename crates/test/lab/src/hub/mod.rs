@@ -7,6 +7,8 @@ mod audit;
 mod exchange;
 mod faults;
 mod life;
+mod machines;
+mod management;
 mod net;
 mod orders;
 mod power;
@@ -27,8 +29,9 @@ use observe::{Event, Node, PowerCause};
 
 use crate::journal;
 use crate::layout::RunDir;
-use crate::spec::Spec;
-pub(crate) use net::port;
+use crate::spec::{Kind, Spec};
+use crate::vm::hypervisor::Hypervisor;
+pub(crate) use net::{BRIDGE, port};
 pub(crate) use orders::send;
 pub(crate) use prepare::state_roots;
 pub(crate) use relay::PacketSocket;
@@ -42,6 +45,8 @@ pub(crate) struct Hub {
     spec: Spec,
     net: Mutex<Net>,
     slots: Vec<Mutex<Slot>>,
+    /// Set if the nodes are virtual machines.
+    hypervisor: Option<Hypervisor>,
 }
 
 /// Runs until the lab ends. stdin is the keeper's lifeline; stdout gets one
@@ -65,11 +70,17 @@ fn start(dir: &RunDir) -> Result<Arc<Hub>, String> {
         std::process::exit(1);
     });
     isolate()?;
-    let spec = Spec::load(dir)?;
+    let mut spec = Spec::load(dir)?;
     prepare::all(dir, &spec)?;
-    let net = Net::new()?;
+    let net = Mutex::new(Net::new()?);
+    let is_virtual = spec.kind == Kind::Libvirt;
+    let hypervisor = is_virtual.then(|| machines::create(dir, &mut spec)).transpose()?;
     let slots = (1..=spec.nodes).map(|_| Mutex::new(Slot::default())).collect();
-    let hub = Arc::new(Hub { dir: dir.clone(), spec, net: Mutex::new(net), slots });
+    let hub = Arc::new(Hub { dir: dir.clone(), spec, net, slots, hypervisor });
+    if let Some(hypervisor) = hypervisor {
+        management::listen(&hub)?;
+        hub.follow_libvirt(hypervisor)?;
+    }
     power::listen(&hub)?;
     orders::listen(&hub)?;
     let boots: Vec<_> = hub

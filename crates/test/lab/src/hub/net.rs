@@ -10,7 +10,7 @@ use crate::tool;
 
 use super::relay::Relays;
 
-const BRIDGE: &str = "br0";
+pub(crate) const BRIDGE: &str = "br0";
 
 /// State of the switch.
 pub(crate) struct Net {
@@ -37,13 +37,17 @@ fn ip(words: &str) -> Result<(), String> {
     tool::run("ip", &words.split_whitespace().collect::<Vec<_>>()).map(drop)
 }
 
+/// Creates a bridge on which frames flow at once, and multicast reaches every port.
+pub(super) fn add_bridge(name: &str, address: &str) -> Result<(), String> {
+    ip(&format!("link add {name} type bridge stp_state 0 forward_delay 0 mcast_snooping 0"))?;
+    ip(&format!("addr add {address}/24 dev {name}"))?;
+    ip(&format!("link set {name} up"))
+}
+
 impl Net {
     pub(crate) fn new() -> Result<Self, String> {
         ip("link set lo up")?;
-        // Frames flow at once, and multicast reaches every port.
-        ip(&format!("link add {BRIDGE} type bridge stp_state 0 forward_delay 0 mcast_snooping 0"))?;
-        ip(&format!("addr add {}/24 dev {BRIDGE}", config::switch_address()))?;
-        ip(&format!("link set {BRIDGE} up"))?;
+        add_bridge(BRIDGE, &config::switch_address())?;
         let (blocked, plugged) = (BTreeSet::new(), BTreeSet::new());
         Ok(Net { blocked, loss: 0, plugged, relays: Relays::default() })
     }
@@ -61,6 +65,12 @@ impl Net {
             last.is_ok()
         });
         last?;
+        self.connect(node)
+    }
+
+    /// Connects a node's port, which must exist, to the bridge or to a delay line.
+    pub(crate) fn connect(&mut self, node: u32) -> Result<(), String> {
+        let port = port(node);
         self.plugged.insert(node);
         ip(&format!("link set {port} up"))?;
         match self.relays.delay() {
@@ -71,9 +81,14 @@ impl Net {
 
     /// Pulls the cable.
     pub(crate) fn unplug(&mut self, node: u32) {
+        self.forget(node);
+        let _ = ip(&format!("link del {}", port(node)));
+    }
+
+    /// Like [`Net::unplug`], for a port that libvirt creates and deletes.
+    pub(crate) fn forget(&mut self, node: u32) {
         self.plugged.remove(&node);
         self.relays.remove(node);
-        let _ = ip(&format!("link del {}", port(node)));
     }
 
     /// Only nodes of the same side can talk, whatever was cut before.

@@ -100,6 +100,10 @@ fn obey(hub: &Arc<Hub>, words: &[&str]) -> Result<String, String> {
         }
         ["run", node, command @ ..] => hub.run_in(number(node)?, command),
         ["leader", node] => hub.leader(number(node)?).map(|pid| pid.to_string()),
+        ["hypervisor"] => match hub.hypervisor {
+            Some(hypervisor) => Ok(hypervisor.pid.to_string()),
+            None => Err("only a lab of --kind libvirt has a hypervisor".into()),
+        },
         ["audit"] => {
             let audit = hub.audit()?;
             Ok(format!("{}\n{}", audit.complaints.join("; "), audit.table))

@@ -4,7 +4,7 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::fs::PermissionsExt;
-use std::os::unix::net::{UnixListener, UnixStream};
+use std::os::unix::net::UnixListener;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub(super) fn listen(hub: &Arc<Hub>) -> Result<(), String> {
     Ok(())
 }
 
-fn answer(hub: &Arc<Hub>, stream: UnixStream) {
+pub(super) fn answer(hub: &Arc<Hub>, stream: impl Read + Write) {
     let mut line = String::new();
     let mut reader = BufReader::new(stream);
     // Nodes are what is tested: one may well send without end.

@@ -93,7 +93,7 @@ fn common_layer(dir: &RunDir, spec: &Spec) -> io::Result<()> {
     let agent = inside("/usr/sbin/fence_lab");
     fs::create_dir_all(agent.parent().unwrap_or(&agent))?;
     symlink(NODE_PROGRAM, agent)?;
-    if spec.kind == Kind::Full {
+    if spec.kind.has_systemd() {
         crate::node::full_layer(&dir.layer())?;
     }
     Ok(())
@@ -163,7 +163,7 @@ fn remote_node(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
 pub(crate) fn disk(dir: &RunDir, kind: Kind, node: u32) -> std::path::PathBuf {
     dir.node(node).join(match kind {
         Kind::Light => "disk",
-        Kind::Full => "upper",
+        Kind::Full | Kind::Libvirt => "upper",
     })
 }
 

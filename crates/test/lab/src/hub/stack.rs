@@ -13,12 +13,13 @@ use observe::Event;
 use super::{Hub, prepare};
 use crate::NODE_PROGRAM;
 use crate::config;
-use crate::mix;
 use crate::node::ENVIRONMENT;
 use crate::procs::{self, Pid};
 use crate::remote;
+use crate::sight::{Sight, daemons_of};
 use crate::spec::{Kind, Spec};
 use crate::tool;
+use crate::vm::hypervisor::ssh;
 
 /// How long the nodes that are started together wait for each other before
 /// Pacemaker starts: a DC that does not see a node yet would fence it.
@@ -42,7 +43,33 @@ impl Hub {
     /// Runs a command inside a node to its end.
     pub(super) fn run_in(&self, node: u32, words: &[&str]) -> Result<String, String> {
         let leader = self.leader(node)?;
-        tool::finish(self.inside(leader, words)).map_err(|e| format!("n{node}: {e}"))
+        let command = match self.hypervisor {
+            Some(hypervisor) => hypervisor.command(&ssh(node, words, false)),
+            None => self.inside(leader, words),
+        };
+        tool::finish(command).map_err(|e| format!("n{node}: {e}"))
+    }
+
+    /// The daemons that run on a node. A guest that does not respond has none.
+    pub(super) fn sights(&self, node: u32, leader: Pid) -> Vec<Sight> {
+        let wanted = self.spec.daemons_on(node);
+        if self.hypervisor.is_none() {
+            return Sight::of_all(leader, wanted);
+        }
+        let report = self.run_in(node, &[NODE_PROGRAM, "__guest", "daemons"]).unwrap_or_default();
+        report
+            .lines()
+            .filter_map(Sight::parse)
+            .filter(|seen| wanted.contains(seen.daemon))
+            .collect()
+    }
+
+    /// The process IDs of a node's daemons, by name.
+    pub(super) fn daemons(&self, node: u32, leader: Pid) -> BTreeMap<String, Pid> {
+        if self.hypervisor.is_none() {
+            return daemons_of(leader);
+        }
+        self.sights(node, leader).iter().map(|seen| (seen.daemon.name.into(), seen.pid)).collect()
     }
 
     /// Waits until a node that has just got power can be used.
@@ -74,7 +101,7 @@ impl Hub {
             File::create(self.autostart(*node)).map_err(|e| e.to_string())?;
         }
         self.on_each(nodes, |hub, node| {
-            if hub.spec.kind == Kind::Full {
+            if hub.spec.kind.has_systemd() {
                 hub.enable(node, "enable")?;
             }
             let verb = if hub.spec.is_remote(node) { "start" } else { "start-corosync" };
@@ -83,7 +110,9 @@ impl Hub {
         let members: Vec<u32> =
             nodes.iter().copied().filter(|n| !self.spec.is_remote(*n)).collect();
         if self.spec.pacemaker && self.net().is_whole() {
-            procs::wait_until(MEET, || members.iter().all(|node| self.sees(*node, &members)));
+            procs::wait_until(self.spec.kind.scale(MEET), || {
+                members.iter().all(|node| self.sees(*node, &members))
+            });
         }
         self.on_each(nodes, |hub, node| {
             if hub.spec.pacemaker && !hub.spec.is_remote(node) {
@@ -119,7 +148,7 @@ impl Hub {
                 life.baseline = None;
             }
             let _ = fs::remove_file(hub.autostart(node));
-            if hub.spec.kind == Kind::Full {
+            if hub.spec.kind.has_systemd() {
                 hub.enable(node, "disable")?;
             }
             hub.run_in(node, &[NODE_PROGRAM, "__stack", "stop"])?;
@@ -147,11 +176,13 @@ impl Hub {
         let mut asked = None;
         for node in self.nodes().filter(|node| !self.spec.is_remote(*node)) {
             let life = self.slot(node)?.life.as_ref().map(|l| (l.leader, l.started && !l.frozen));
+            asked = asked.or(life.filter(|(_, runs)| *runs).map(|_| node));
+            if self.hypervisor.is_some() {
+                self.send_nodelist(node, &text)?;
+                continue;
+            }
             let path = match life {
-                Some((leader, runs)) => {
-                    asked = asked.or(runs.then_some(node));
-                    PathBuf::from(format!("/proc/{leader}/root"))
-                }
+                Some((leader, _)) => PathBuf::from(format!("/proc/{leader}/root")),
                 None => prepare::disk(&self.dir, self.spec.kind, node),
             };
             let path = path.join("etc/corosync/corosync.conf");
@@ -159,6 +190,16 @@ impl Hub {
         }
         let node = asked.ok_or("no node runs that could be told to reload")?;
         self.run_in(node, &["corosync-cfgtool", "-R"]).map(drop)
+    }
+
+    /// A unit in the guest installs the file: now if the guest runs, otherwise at its next boot.
+    fn send_nodelist(&self, node: u32, text: &str) -> Result<(), String> {
+        let path = self.dir.share().join(format!("corosync.conf.n{node}"));
+        fs::write(&path, text).map_err(|e| format!("{}: {e}", path.display()))?;
+        if self.leader(node).is_ok() {
+            self.run_in(node, &["systemctl", "start", "lab-nodelist"])?;
+        }
+        Ok(())
     }
 
     /// Does the same on several nodes at once.
@@ -183,7 +224,7 @@ impl Hub {
         let mut daemons = BTreeMap::new();
         let whole = procs::wait_until(WHOLE, || {
             let Ok(leader) = self.leader(node) else { return false };
-            daemons = daemons_of(leader);
+            daemons = self.daemons(node, leader);
             wanted.iter().all(|d| daemons.contains_key(d.name))
         });
         if !whole {
@@ -194,18 +235,4 @@ impl Hub {
         }
         Ok(())
     }
-}
-
-/// The daemons of the node with this pid 1, by name.
-pub(super) fn daemons_of(leader: Pid) -> BTreeMap<String, Pid> {
-    let named = |pid: Pid| {
-        let name = procs::exe(pid)?.file_name()?.to_string_lossy().into_owned();
-        // While a daemon forks a child, the lower pid is the daemon itself.
-        mix::daemon(&name).map(|_| (name, pid))
-    };
-    let mut found = BTreeMap::new();
-    for (name, pid) in procs::in_namespace_of(leader).into_iter().filter_map(named) {
-        found.entry(name).or_insert(pid);
-    }
-    found
 }

@@ -56,7 +56,11 @@ pub(super) fn run(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
     Err(format!("systemd-nspawn: {}", nspawn.exec()))
 }
 
-fn mount_root(dir: &RunDir, spec: &Spec, node: u32) -> Result<std::path::PathBuf, String> {
+pub(crate) fn mount_root(
+    dir: &RunDir,
+    spec: &Spec,
+    node: u32,
+) -> Result<std::path::PathBuf, String> {
     let home = dir.node(node);
     let (root, work) = (home.join("root"), home.join("work/root"));
     for path in [&root, &work] {

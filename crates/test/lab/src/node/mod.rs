@@ -16,7 +16,7 @@ use crate::layout::RunDir;
 use crate::spec::{Kind, Spec};
 use crate::tool;
 
-pub(crate) use full::layer as full_layer;
+pub(crate) use full::{layer as full_layer, mount_root as mount_full_root};
 pub(crate) use light::init;
 pub(crate) use stack::{ENVIRONMENT, command as stack_command};
 
@@ -40,6 +40,7 @@ pub(crate) fn monitor(dir: &RunDir, node: u32) -> Result<(), String> {
     match spec.kind {
         Kind::Light => light::run(dir, node),
         Kind::Full => full::run(dir, &spec, node),
+        Kind::Libvirt => Err("libvirt runs virtual machines, not a monitor".into()),
     }
 }
 

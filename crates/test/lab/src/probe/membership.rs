@@ -2,7 +2,6 @@
 //! to its own clients: one loop over its services `quorum` and `cpg`.
 
 use std::collections::BTreeSet;
-use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -32,7 +31,7 @@ pub(super) fn watch(reporter: &Reporter) -> ! {
             // It ends when corosync does.
             while session.step().is_ok() {}
         }
-        thread::sleep(RETRY);
+        reporter.pause(RETRY);
     }
 }
 

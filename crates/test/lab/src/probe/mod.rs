@@ -8,24 +8,37 @@ mod writers;
 
 use std::path::{Path, PathBuf};
 use std::thread;
+use std::time::Duration;
 
 use observe::Event;
 
 pub(crate) use writers::choose as choose_writers;
 
+use crate::spec::Kind;
+use crate::vm::guest;
 use crate::{MEMBERSHIP_ONLY, NODE_SHARE, journal, plants, remote};
 
 /// Where and as whom a probe reports.
 #[derive(Clone, Debug)]
 struct Reporter {
     node: u32,
+    is_guest: bool,
     journal: PathBuf,
     misreport: PathBuf,
 }
 
 impl Reporter {
     fn report(&self, event: Event) {
-        journal::append(&self.journal, self.node, event);
+        if !self.is_guest {
+            journal::append(&self.journal, self.node, event);
+        } else if let Err(why) = guest::journal(&event.to_string()) {
+            eprintln!("lab: {why}");
+        }
+    }
+
+    /// Sleeps between two polls. Polling is expensive in an emulated guest.
+    fn pause(&self, time: Duration) {
+        thread::sleep(if self.is_guest { Kind::Libvirt.scale(time) } else { time });
     }
 
     /// What the scenario wants this probe to say falsely.
@@ -51,6 +64,7 @@ pub(crate) fn main() -> Result<(), String> {
     let share = Path::new(NODE_SHARE);
     let reporter = Reporter {
         node,
+        is_guest: guest::is_this_machine(),
         journal: share.join("obs").join(format!("n{node}.probe")),
         misreport: share.join(plants::MISREPORT).join(format!("n{node}")),
     };

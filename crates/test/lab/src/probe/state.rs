@@ -2,7 +2,6 @@
 //! every node must have alike.
 
 use std::collections::BTreeMap;
-use std::thread;
 use std::time::Duration;
 
 use observe::Event;
@@ -44,7 +43,7 @@ pub(super) fn watch(reporter: &Reporter) {
             last = None;
             held.clear();
         }
-        thread::sleep(EVERY);
+        reporter.pause(EVERY);
     }
 }
 

@@ -4,7 +4,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
 
 use observe::{Event, Node, Step};
@@ -46,14 +45,14 @@ pub(super) fn write(reporter: &Reporter) {
             reporter.planted_is_done();
         }
         if !is_burst(journal::now()) || !is_chosen(reporter.node) {
-            thread::sleep(WAIT);
+            reporter.pause(WAIT);
             continue;
         }
         let number = journal::now() / 1000;
         reporter.report(step(reporter, number, Step::Begin));
         let is_done = change(reporter.node, number).is_ok();
         reporter.report(step(reporter, number, if is_done { Step::Ok } else { Step::Failed }));
-        thread::sleep(if is_done { PAUSE } else { WAIT });
+        reporter.pause(if is_done { PAUSE } else { WAIT });
     }
 }
 

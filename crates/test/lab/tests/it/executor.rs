@@ -31,7 +31,7 @@ impl<'a> Site<'a> {
         // The image of full nodes has units, but no web server.
         let more = match lab.spec().kind {
             Kind::Light => "web",
-            Kind::Full => "unit",
+            Kind::Full | Kind::Libvirt => "unit",
         };
         signs.push(match more {
             // Its address answers on all nodes.

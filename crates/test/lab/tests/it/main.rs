@@ -22,6 +22,7 @@ mod host_mounts;
 mod keys;
 mod knet;
 mod large;
+mod libvirt;
 mod link;
 mod live;
 mod membership;

@@ -65,6 +65,13 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     Ok(())
 }
 
+/// Builds packages with the dev profile, and returns their directory.
+pub(crate) fn build_for_tests(workspace: &Workspace, format: Format) -> Result<PathBuf, Failure> {
+    let directory = workspace.target().join(format!("{}s-dev", format.extension()));
+    build(workspace, format, Profile::Dev, &directory)?;
+    Ok(directory)
+}
+
 /// Builds the packages into `destination`, in place of earlier ones, and returns their paths.
 ///
 /// # Errors

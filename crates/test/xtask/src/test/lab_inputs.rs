@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use super::catalog::TestCase;
 use super::released;
 use super::report::Results;
-use crate::dist::Profile;
-use crate::package::{self, Format};
+use crate::package::{Format, build_for_tests};
 use crate::run::{Failure, capture, run as run_program};
 use crate::workspace::Workspace;
 
@@ -17,8 +16,10 @@ type Builder = fn(&Workspace) -> Result<PathBuf, Failure>;
 const INPUTS: &[(&str, &[&str], Builder)] = &[
     (released::VARIABLE, &["released::"], released::tree),
     ("SYSTOLE_INSTALLER", &["packages::full_nodes_install_from"], installer),
-    ("SYSTOLE_RPMS", &["_rpms_"], |workspace| packages(workspace, Format::Rpm)),
-    ("SYSTOLE_PACKAGES", &["guides::", "debs_"], |workspace| packages(workspace, Format::Deb)),
+    ("SYSTOLE_RPMS", &["_rpms_"], |workspace| build_for_tests(workspace, Format::Rpm)),
+    ("SYSTOLE_PACKAGES", &["guides::", "debs_", "libvirt::"], |workspace| {
+        build_for_tests(workspace, Format::Deb)
+    }),
 ];
 
 /// Builds what the tests need and returns the variables. A test whose input does not build
@@ -44,12 +45,6 @@ pub(super) fn build(
         }
     }
     environment
-}
-
-fn packages(workspace: &Workspace, format: Format) -> Result<PathBuf, Failure> {
-    let directory = workspace.target().join(format!("{}s-dev", format.extension()));
-    package::build(workspace, format, Profile::Dev, &directory)?;
-    Ok(directory)
 }
 
 /// The `systole` command of the current commit, installed from git as a user would.
