@@ -17,10 +17,9 @@ require_stopped() {
     done
 }
 
-# Prints the selection and the status of each of Debian's cluster packages that dpkg knows.
+# Prints the selection and the status of each of the given packages that dpkg knows.
 debian_states() {
-    dpkg-query -W -f '${db:Status-Want} ${db:Status-Status}\n' \
-        corosync pacemaker pacemaker-remote 2>/dev/null || true
+    dpkg-query -W -f '${db:Status-Want} ${db:Status-Status}\n' "$@" 2>/dev/null || true
 }
 
 # Prints the Debian packages that this package replaces.
