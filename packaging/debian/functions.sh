@@ -61,6 +61,38 @@ release_inherited_files() {
     done
 }
 
+# Copies the missing configuration files from their templates, and records their checksums. They
+# are not conffiles, so that dpkg never asks about a file of a configured cluster.
+copy_templates() {
+    record=/var/lib/systole/$DPKG_MAINTSCRIPT_PACKAGE.md5sums
+    # An upgrade does not restore a file that the administrator has deleted.
+    [ ! -e "$record" ] || return 0
+    install -d /var/lib/systole
+    touch "$record.new"
+    for file in $(inherited_files); do
+        template=/usr/share/systole$file
+        if [ -e "$template" ] && [ ! -e "$file" ]; then
+            install -D -m 644 "$template" "$file.dpkg-new"
+            mv "$file.dpkg-new" "$file"
+            md5sum "$file" >>"$record.new"
+        fi
+    done
+    mv "$record.new" "$record"
+}
+
+# Deletes the copies that are unchanged. dpkg would ask about each when it installs Debian's.
+remove_unchanged_copies() {
+    record=/var/lib/systole/$DPKG_MAINTSCRIPT_PACKAGE.md5sums
+    [ -e "$record" ] || return 0
+    while read -r checksum file; do
+        if [ -f "$file" ] && [ "$(md5sum <"$file")" = "$checksum  -" ]; then
+            rm "$file"
+        fi
+    done <"$record"
+    rm "$record"
+    rmdir --ignore-fail-on-non-empty /var/lib/systole
+}
+
 reload_units() {
     if [ -d /run/systemd/system ]; then
         systemctl --system daemon-reload >/dev/null || true
