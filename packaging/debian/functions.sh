@@ -93,6 +93,21 @@ remove_unchanged_copies() {
     rmdir --ignore-fail-on-non-empty /var/lib/systole
 }
 
+# pacemaker-common's postrm would have removed these overrides. If they stay and the user
+# hacluster is deleted, dpkg refuses to install or remove any package.
+remove_stat_overrides() {
+    case $(debian_states pacemaker-common) in
+    "" | *" not-installed" | *" config-files") ;;
+    *) return 0 ;;
+    esac
+    for directory in /var/lib/pacemaker/blackbox /var/lib/pacemaker/cib /var/lib/pacemaker/cores \
+        /var/lib/pacemaker/pengine /var/log/pacemaker /var/log/pacemaker/bundles; do
+        if dpkg-statoverride --list "$directory" >/dev/null; then
+            dpkg-statoverride --remove "$directory"
+        fi
+    done
+}
+
 reload_units() {
     if [ -d /run/systemd/system ]; then
         systemctl --system daemon-reload >/dev/null || true
