@@ -73,7 +73,7 @@ This package contains the resource manager of a cluster node.
 
 %package cli
 Summary: High-availability cluster stack: command-line tools
-Requires: pacemaker-schemas, procps-ng, resource-agents
+Requires: bzip2, pacemaker-schemas, procps-ng, resource-agents, tar
 Recommends: systole-admin
 Requires(post): systemd
 Provides: pacemaker-cli = 2.1.9
