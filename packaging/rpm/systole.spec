@@ -75,7 +75,7 @@ This package contains the resource manager of a cluster node.
 Summary: High-availability cluster stack: command-line tools
 Requires: bzip2, pacemaker-schemas, procps-ng, resource-agents, tar
 Recommends: systole-admin
-Requires(post): systemd
+Requires(pre,post): coreutils, systemd
 Provides: pacemaker-cli = 2.1.9
 Conflicts: pacemaker-cli
 
@@ -147,9 +147,21 @@ fi
 %posttrans pacemaker
 %restore_unit pacemaker.service
 
+%pre cli
+if [ "$1" = 1 ]; then
+%remember_unit crm_mon.service
+fi
+
 %post cli
-systemd-sysusers pacemaker.conf
+# The RHEL family uses ID 189, also in the container images of bundles, which read the host's
+# authkey. An existing account is kept, and a free ID is chosen if this one is taken.
+systemd-sysusers --inline 'g haclient 189' \
+    'u hacluster 189:haclient "Cluster resource manager" /var/lib/pacemaker'
+
+%posttrans cli
+# Erasing the distribution's packages removes those of these directories that are empty.
 systemd-tmpfiles --create pacemaker.conf
+%restore_unit crm_mon.service
 
 %pre remote
 if [ "$1" = 1 ]; then
