@@ -1,5 +1,6 @@
 //! The `systole` command.
 
+mod apt;
 mod error;
 mod install;
 mod payload;
@@ -75,9 +76,11 @@ fn run(command: Command) -> Result<(), Error> {
         }
         Command::Version => println!("Systole {}", env!("CARGO_PKG_VERSION")),
         Command::Install { root, from, force } => {
-            let entries = payload::load(from.as_deref())?;
+            let mut entries = payload::load(from.as_deref())?;
             std::fs::create_dir_all(&root).at(&root)?;
-            install::run(&Root::open(&root)?, &entries, force)?;
+            let root = Root::open(&root)?;
+            entries.extend(apt::guard(&root));
+            install::run(&root, &entries, force)?;
         }
         Command::Uninstall { root } => uninstall::run(&Root::open(&root)?)?,
     }

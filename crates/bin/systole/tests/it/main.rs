@@ -109,6 +109,19 @@ fn a_file_that_was_overwritten_later_is_not_deleted() {
 }
 
 #[test]
+fn the_apt_hook_allows_only_upgrades_of_cluster_packages() {
+    let scratch = Scratch::new("apt");
+    let before = scratch.ok(&format!("mkdir -p root/etc/apt/apt.conf.d; {LIST}"));
+    scratch.ok(INSTALL);
+    let hook = |line| format!("printf 'VERSION 2\\n\\n{line}\\n' | root/usr/lib/systole/apt-guard");
+    scratch.ok(&hook("pacemaker 1 < 2 /a.deb\\npacemaker 1 < 2 **CONFIGURE**\\nless - < 2 /b.deb"));
+    scratch.fails(&hook("pacemaker - < 2 /a.deb"), 1, "Installing pacemaker");
+    scratch.fails(&hook("corosync 1 > - **REMOVE**"), 1, "Removing corosync");
+    scratch.ok(UNINSTALL);
+    assert_eq!(scratch.ok(LIST), before);
+}
+
+#[test]
 fn an_install_that_failed_halfway_can_be_repeated_or_undone() {
     let scratch = Scratch::new("halfway");
     let obstacle = "root/usr/sbin/pacemakerd.systole-new";

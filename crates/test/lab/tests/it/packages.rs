@@ -7,7 +7,7 @@ use crate::guides::cluster::{
     ADDRESS_AGENT, Cluster, DEBIAN_PACKAGES, NODES, TIMEOUT, run_on_host, share_built,
     with_a_service,
 };
-use crate::support::wait_for;
+use crate::support::{tree_in_nodes, wait_for};
 
 /// Prints the configuration, the keys, the CIB, the ring ID and the enabled units.
 const STATE: &str = "
@@ -90,6 +90,8 @@ fn full_node_with_debs_keeps_its_companions_and_upgrades_without_a_restart() {
     node.run(1, &format!("apt-get reinstall -y {debs}/*.deb"));
     assert_eq!(node.run(1, DAEMON_PIDS), pids);
     assert_is_refused(&node, "apt-get install -y corosync pacemaker");
+    assert_is_refused(&node, "apt-get purge -y '~n^systole-'");
+    node.assert_installed(1, companions);
 
     node.run(
         1,
@@ -102,6 +104,24 @@ fn full_node_with_debs_keeps_its_companions_and_upgrades_without_a_restart() {
     node.assert_installed(1, companions);
     node.wait_for_status(1, "Online: [ n1 ]");
     assert_eq!(node.run(1, "crm_attribute --name kept --query --quiet"), "yes\n");
+}
+
+#[test]
+fn apt_refuses_debs_and_purges_while_a_source_install_exists() {
+    let node = Cluster::boot_as(Kind::Light, with_a_service(1));
+    let (debs, tree) = (share_built(&node.lab, "SYSTOLE_PACKAGES"), tree_in_nodes(&node.lab));
+    let (purge, install) = (
+        format!("apt-get purge -y {DEBIAN_PACKAGES}"),
+        format!("apt-get install -y --no-install-recommends {debs}/systole-common_*.deb"),
+    );
+    node.run(1, &format!("{tree}/usr/sbin/systole install --force --from {tree}"));
+    let state = node.run(1, STATE);
+    for (command, reason) in [(&purge, "can delete"), (&install, "would overwrite")] {
+        let refusal = node.try_run(1, command).unwrap_err();
+        assert!(refusal.contains(reason) && refusal.contains("systole uninstall"), "{refusal}");
+    }
+    assert_eq!(node.run(1, STATE), state);
+    node.run(1, &format!("systole uninstall; {install}"));
 }
 
 /// The command fails with advice, and the daemons keep running.
