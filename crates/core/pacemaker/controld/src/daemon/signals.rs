@@ -258,6 +258,9 @@ impl Controller {
             active_nodes: self.nodes.cache().active(),
             throttle: &self.throttle,
             has_fencing_failed: &|node| self.fencing.has_failed(node),
+            lacks_controller: &|node| {
+                !self.nodes.is_remote(node) && !self.nodes.is_active_named(node)
+            },
         };
         let Some(pass) = self.transition.pass(&self.fsm, limits) else { return false };
         for order in &pass.orders {

@@ -12,7 +12,7 @@ use sansio::edge::Level;
 use sansio::{Mono, mutant};
 use transition::{Action, ActionIx, Next};
 
-use super::transition::{Abort, ActionRef, PlannedDown, Transition, target};
+use super::transition::{Abort, ActionRef, PlannedDown, Transition, is_unfencing, target};
 use crate::fsm::{Fsm, Signal};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
@@ -207,8 +207,7 @@ impl Fencing<'_> {
             let text = format!("Fencing of {target} completed after its transition: {result}");
             return self.rt.log(Level::Info, text);
         };
-        let is_unfencing =
-            action.meta("stonith_action").is_some_and(|kind| kind.eq_ignore_ascii_case("on"));
+        let is_unfencing = is_unfencing(&action);
         if !result.is_ok() && !mutant::active("CTRL-25/remove") {
             return self.on_failure(index, target, is_unfencing, result);
         }

@@ -17,7 +17,9 @@ use sansio::edge::Level;
 use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
 
 use self::gate::{Gate, taken_over};
-pub(crate) use self::gate::{Limits, Order, is_connection, is_no_wait, router, target};
+pub(crate) use self::gate::{
+    Limits, Order, is_connection, is_no_wait, is_unfencing, router, target,
+};
 use self::reconnects::Reconnects;
 use super::sched_input::Holds;
 use crate::fsm::Fsm;

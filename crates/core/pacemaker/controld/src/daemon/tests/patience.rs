@@ -93,6 +93,19 @@ fn a_promotion_waits_for_a_probe_that_waits_for_unfencing() {
 }
 
 #[test]
+fn a_member_is_unfenced_only_once_its_controller_runs() {
+    let unfence = fence("").replace("reboot", "on");
+    let mut kit = Kit::decides();
+    kit.ends(3);
+    kit.pass(2);
+    kit.plan(&plan(50, &unfence));
+    assert_eq!((kit.state(), kit.count("stonith-ng", &["st_fence"])), (State::Idle, 0));
+    kit.graphs.push_back(plan(51, &unfence));
+    kit.comes(3);
+    assert_eq!(kit.count("stonith-ng", &["st_fence"]), 1);
+}
+
+#[test]
 fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));
     let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();

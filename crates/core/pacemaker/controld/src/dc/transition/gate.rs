@@ -34,6 +34,8 @@ pub(crate) struct Limits<'a> {
     pub(crate) throttle: &'a Throttle,
     /// Whether the last attempt to fence or unfence a node has failed.
     pub(crate) has_fencing_failed: &'a dyn Fn(&str) -> bool,
+    /// Whether a node is a cluster node without a running controller.
+    pub(crate) lacks_controller: &'a dyn Fn(&str) -> bool,
 }
 
 pub(super) struct Gate<'a> {
@@ -169,6 +171,11 @@ impl<'a> Gate<'a> {
         !(is_fencing && (awaits_probe || self.holds.is_contested(target(action))))
     }
 
+    /// [CTRL-55] Agents such as fence_scsi unfence on the target itself, so they need its fencer.
+    fn may_unfence(&self, action: &Action) -> bool {
+        !(is_unfencing(action) && (self.limits.lacks_controller)(target(action)))
+    }
+
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
     /// the shutdown only after the stops of known resources.
     fn may_shut_down(&self, action: &Action) -> bool {
@@ -194,6 +201,7 @@ impl Executor for Gate<'_> {
             && may_shut_down
             && self.may_start(action)
             && self.may_fence(action)
+            && self.may_unfence(action)
             && !self.awaits_remote_node(action)
             && !self.spans_takeover(action)
             && self.jobs.allow(action, limit, graph.settings.migration_limit())
@@ -258,6 +266,10 @@ pub(crate) fn target(action: &Action) -> &str {
 /// The cluster node whose controller gets an action.
 pub(crate) fn router(action: &Action) -> &str {
     action.header.router.as_deref().unwrap_or(target(action))
+}
+
+pub(crate) fn is_unfencing(action: &Action) -> bool {
+    action.meta("stonith_action").is_some_and(|kind| kind.eq_ignore_ascii_case("on"))
 }
 
 pub(crate) fn is_no_wait(action: &Action) -> bool {
