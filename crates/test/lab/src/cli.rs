@@ -9,7 +9,7 @@ use crate::mix::Mix;
 use crate::runner::{self, Outcome, RunOptions};
 use crate::spec::{Kind, Spec};
 use crate::{
-    bench, demo, dlm, fence, hub, image, intruder, keeper, node, probe, requirements, sbd, vm,
+    bench, demo, dlm, fence, hub, image, intruder, keeper, node, probe, requirements, sbd, suite, vm,
 };
 
 const USAGE: &str = "\
@@ -27,11 +27,12 @@ lab: clusters of real nodes on this machine, in namespaces or virtual machines
   lab bench attributes --dist DIR   how fast attributes are set and seen on all nodes
   lab bench remote --dist DIR   remote nodes: connecting, memory, frozen peers and scale
   lab clean                   remove what killed labs left
-  lab image                   make the system of full nodes (done on demand, too)
+  lab image [SUITE]           make the system of full nodes (done on demand, too)
 
 options
   --name NAME                 the lab's name (up, exec, status, down, run --keep; else lab)
   --kind light|full|libvirt   namespaces only, with systemd as pid 1, or virtual machines
+  --suite SUITES              the Debian suite of full nodes: trixie, forky, sid, or n3=trixie
   --transport udpu|udp|knet   of totem; run: whatever the scenario says
   --mix MIX                   whose programs: reference, ours, n2=ours, n2:pacemaker-attrd=ours,
                               all:corosync=ours, all:tools=ours; the last that applies wins
@@ -93,6 +94,7 @@ fn mode(command: &str, args: &[String]) -> Option<Result<bool, String>> {
 struct Options {
     name: Option<String>,
     kind: Kind,
+    suites: String,
     transports: Vec<String>,
     mixes: Vec<Mix>,
     upgrade: Option<Mix>,
@@ -111,6 +113,7 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
     let mut options = Options {
         name: None,
         kind: Kind::Light,
+        suites: String::new(),
         transports: Vec::new(),
         mixes: Vec::new(),
         upgrade: None,
@@ -131,6 +134,7 @@ fn options(args: &[String], known: &[&str], most: usize) -> Result<Options, Stri
         match arg.as_str() {
             "--name" => options.name = Some(value()?),
             "--kind" => options.kind = value()?.parse()?,
+            "--suite" => options.suites = value()?,
             "--transport" => options.transports.push(transport(value()?)?),
             "--mix" => options.mixes.push(Mix::parse(&value()?)?),
             "--upgrade" => options.upgrade = Some(Mix::parse(&value()?)?),
@@ -178,12 +182,13 @@ fn absolute(path: &str) -> Result<PathBuf, String> {
 }
 
 /// The options of `up`.
-const UP: &[&str] = &["--name", "--kind", "--transport", "--mix", "--dist", "--packages"];
+const UP: &[&str] = &["--name", "--kind", "--suite", "--transport", "--mix", "--dist", "--packages"];
 
 /// The options of `run`.
 const RUN: &[&str] = &[
     "--name",
     "--kind",
+    "--suite",
     "--transport",
     "--mix",
     "--upgrade",
@@ -250,9 +255,9 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
             Ok(true)
         }
         "image" => {
-            words(args, 0)?;
+            let suite = words(args, 1)?.first().map(|name| name.parse()).transpose()?;
             requirements::check(Kind::Full)?;
-            println!("{}", image::ready()?.display());
+            println!("{}", suite.map_or_else(image::ready, image::of_suite)?.display());
             Ok(true)
         }
         "" | "help" | "--help" | "-h" => {
@@ -274,6 +279,7 @@ fn up(options: &Options) -> Result<bool, String> {
     let count = count.ok_or("lab up N [OPTIONS]: N is the number of nodes, 1 to 64")?;
     let mut spec = Spec::new(count);
     spec.kind = options.kind;
+    spec.suites = suite::assign(&options.suites, count)?;
     spec.mix = single("--mix", &options.mixes)?.unwrap_or_default();
     (spec.dist, spec.packages) = (options.dist.clone(), options.packages.clone());
     if let Some(transport) = single("--transport", &options.transports)? {
@@ -367,6 +373,7 @@ fn run(options: &Options) -> Result<bool, String> {
     }
     let mut run = RunOptions::new(client::own_program()?);
     run.kind = options.kind;
+    run.suites.clone_from(&options.suites);
     run.dist.clone_from(&options.dist);
     run.packages.clone_from(&options.packages);
     run.upgrade.clone_from(&options.upgrade);

@@ -8,6 +8,7 @@ use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::suite::Suite;
 use crate::tool;
 
 /// What debootstrap puts in, beside the minimal system.
@@ -30,6 +31,10 @@ const PACKAGES: &[&str] = &[
     "socat",
 ];
 
+/// The packages of a [`Suite`]. Each fence agent is a package of its own there.
+const SUITE_PACKAGES: &str = "corosync pacemaker pacemaker-cli-utils resource-agents \
+    fence-agents-common crmsh pcs sbd dlm-controld socat gnutls-bin libxml2-utils";
+
 /// Services that a container has no use for, or that hold its boot up.
 const MASKED: &[&str] = &[
     "systemd-networkd",
@@ -44,12 +49,27 @@ const MASKED: &[&str] = &[
 /// Services that a scenario starts itself.
 const DISABLED: &[&str] = &["corosync", "pacemaker", "corosync-qdevice", "logd"];
 
+/// Disabled in a [`Suite`] too. While it is enabled, sbd is a requirement of the cluster.
+const SUITE_DISABLED: &[&str] = &["sbd", "dlm"];
+
 /// Raised whenever the steps below change in what they make.
 const REVISION: u32 = 1;
 
 /// The root of the image; it is made if it is not there, which takes minutes.
 pub fn ready() -> Result<PathBuf, String> {
     cached(path()?, "full nodes", |root| build(root, &Sources::find()?))
+}
+
+/// Like [`ready`], for another suite from the same mirror.
+pub fn of_suite(suite: Suite) -> Result<PathBuf, String> {
+    let name = suite.codename();
+    let recipe = format!("{REVISION} {BASE} {SUITE_PACKAGES} {MASKED:?} {SUITE_DISABLED:?}");
+    let image = cache()?.join(format!("lab-image-{name}-{:016x}", hash(&recipe)));
+    cached(image, &format!("{name} nodes"), |root| {
+        bootstrap(root, name, &Sources::find()?.mirror)?;
+        with_apt(root, INSTALL, &SUITE_PACKAGES.split_whitespace().collect::<Vec<_>>())?;
+        configure(root, &[DISABLED, SUITE_DISABLED].concat())
+    })
 }
 
 /// Returns `image`, after calling `build` for it if it does not exist. `users` is for messages.
@@ -175,20 +195,26 @@ fn address(text: &str, codename: &str) -> Option<String> {
     })
 }
 
-fn build(root: &Path, sources: &Sources) -> Result<(), String> {
+const INSTALL: &str =
+    "apt-get -q update && apt-get install -y -q --no-install-recommends \"$@\" && apt-get clean";
+
+fn bootstrap(root: &Path, codename: &str, mirror: &str) -> Result<(), String> {
     let mut command = Command::new("debootstrap");
-    command.args(["--variant=minbase", &format!("--include={BASE}"), &sources.codename]);
-    command.arg(root).arg(&sources.mirror);
-    tool::finish(command)?;
+    command.args(["--variant=minbase", &format!("--include={BASE}"), codename]);
+    // All suites share this script, and debootstrap has no link to it for those newer than itself.
+    command.arg(root).args([mirror, "sid"]);
+    tool::finish(command).map(drop)
+}
+
+fn build(root: &Path, sources: &Sources) -> Result<(), String> {
+    bootstrap(root, &sources.codename, &sources.mirror)?;
     let failed = |e: std::io::Error| format!("{}: {e}", root.display());
     let _ = fs::remove_file(root.join("etc/apt/sources.list"));
     for file in &sources.files {
         fs::copy(file, root.join(file.strip_prefix("/").unwrap_or(file))).map_err(failed)?;
     }
-    let script = "apt-get -q update && \
-                  apt-get install -y -q --no-install-recommends \"$@\" && apt-get clean";
-    with_apt(root, script, PACKAGES)?;
-    configure(root)
+    with_apt(root, INSTALL, PACKAGES)?;
+    configure(root, DISABLED)
 }
 
 /// Runs a shell script inside `root`, with this machine's apt proxy and without starting services.
@@ -220,13 +246,13 @@ pub(crate) fn chroot<S: AsRef<OsStr>>(root: &Path, words: &[S]) -> Result<(), St
     tool::finish(command).map(drop)
 }
 
-fn configure(root: &Path) -> Result<(), String> {
+fn configure(root: &Path, disabled: &[&str]) -> Result<(), String> {
     let systemctl = |verb: &str, units: &[&str]| {
         let mut command = Command::new("systemctl");
         command.arg(format!("--root={}", root.display())).arg(verb).args(units);
         tool::finish(command).map(drop)
     };
-    for unit in DISABLED {
+    for unit in disabled {
         // Not every version of the packages has every unit.
         let _ = systemctl("disable", &[unit]);
     }

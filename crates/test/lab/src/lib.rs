@@ -49,6 +49,7 @@ mod runner;
 mod sbd;
 mod sight;
 mod spec;
+mod suite;
 mod tool;
 mod vm;
 
@@ -56,6 +57,7 @@ pub use client::Lab;
 pub use mix::{Mix, Stack};
 pub use runner::{Outcome, RunOptions, run_file, run_text};
 pub use spec::{Kind, Spec};
+pub use suite::Suite;
 
 /// The second octet of every lab's network: the networks are private, so all
 /// labs use the same.

@@ -13,7 +13,7 @@ use crate::cluster::{LabCluster, Watch};
 use crate::layout::MachineLock;
 use crate::mix::{self, Mix};
 use crate::spec::{Kind, Spec};
-use crate::{diagnosis, requirements};
+use crate::{diagnosis, requirements, suite};
 
 /// How scenarios are to be run.
 #[derive(Clone, Debug)]
@@ -33,6 +33,8 @@ pub struct RunOptions {
     pub packages: Option<PathBuf>,
     /// See [`Spec::initial_trees`].
     pub initial_trees: BTreeMap<u32, PathBuf>,
+    /// The Debian suites of full nodes, such as `trixie` or `n3=trixie`.
+    pub suites: String,
     /// The transport, whatever the scenario says.
     pub transport: Option<String>,
     /// Files that every node has instead of the lab's own; see [`Spec::files`].
@@ -54,6 +56,7 @@ impl RunOptions {
             dist: None,
             packages: None,
             initial_trees: BTreeMap::new(),
+            suites: String::new(),
             transport: None,
             files: Vec::new(),
             verbose: false,
@@ -157,6 +160,7 @@ fn spec(scenario: &Scenario, options: &RunOptions) -> Result<Spec, String> {
     }
     spec.files.clone_from(&options.files);
     spec.packages.clone_from(&options.packages);
+    spec.suites = suite::assign(&options.suites, spec.nodes)?;
     spec.provision()?;
     Ok(spec)
 }

@@ -13,6 +13,7 @@ use crate::client::join;
 use crate::config::Cib;
 use crate::layout::RunDir;
 use crate::mix::{self, DAEMONS, Daemon, Mix};
+use crate::suite::Suite;
 use crate::{image, vm};
 
 /// The lab allows virtual machines this much more time, because they may be emulated.
@@ -94,6 +95,10 @@ pub struct Spec {
     pub packages: Option<PathBuf>,
     /// The root of a full node's system.
     pub image: Option<PathBuf>,
+    /// Full nodes that run another Debian suite than this machine's release.
+    pub suites: BTreeMap<u32, Suite>,
+    /// The images of those nodes, which [`Spec::provision`] finds.
+    pub suite_images: BTreeMap<u32, PathBuf>,
     /// Agents (`ocf:provider:type`) whose calls are journalled.
     pub agents: Vec<String>,
     /// The cluster's configuration to begin with.
@@ -120,6 +125,8 @@ impl Spec {
             initial_trees: BTreeMap::new(),
             packages: None,
             image: None,
+            suites: BTreeMap::new(),
+            suite_images: BTreeMap::new(),
             agents: Vec::new(),
             cib: Cib { nodes, fencing: true, ..Cib::default() },
             files: Vec::new(),
@@ -168,6 +175,9 @@ impl Spec {
     /// Checks that the programs which the mixes ask for exist, and builds the image of the nodes
     /// if it is not cached.
     pub fn provision(&mut self) -> Result<(), String> {
+        if self.kind != Kind::Full && !self.suites.is_empty() {
+            return Err("--suite applies only to --kind full".into());
+        }
         if self.kind == Kind::Libvirt {
             vm::check(self)?;
             self.image = Some(vm::image::ready()?);
@@ -179,8 +189,11 @@ impl Spec {
         for mix in [Some(&self.mix), self.upgrade.as_ref()].into_iter().flatten() {
             mix::check(mix, self.nodes, self.daemons(), self.dist.as_deref())?;
         }
-        if self.kind == Kind::Full {
+        if self.kind == Kind::Full && (1..=self.nodes).any(|n| !self.suites.contains_key(&n)) {
             self.image = Some(image::ready()?);
+        }
+        for (node, suite) in &self.suites {
+            self.suite_images.insert(*node, image::of_suite(*suite)?);
         }
         Ok(())
     }
@@ -210,6 +223,11 @@ impl Spec {
         self.image.as_deref().filter(|_| self.kind.has_systemd()).unwrap_or(Path::new("/"))
     }
 
+    /// The root of one node's system.
+    pub(crate) fn base_of(&self, node: u32) -> &Path {
+        self.suite_images.get(&node).map_or(self.base(), PathBuf::as_path)
+    }
+
     /// Writes the spec into the lab's directory.
     pub(crate) fn save(&self, dir: &RunDir) -> Result<(), String> {
         let mut text = format!(
@@ -237,8 +255,12 @@ impl Spec {
                 text += &format!("{word} {}\n", path.display());
             }
         }
-        for (node, tree) in &self.initial_trees {
-            text += &format!("initial-tree {node} {}\n", tree.display());
+        for (word, paths) in
+            [("initial-tree", &self.initial_trees), ("suite-image", &self.suite_images)]
+        {
+            for (node, path) in paths {
+                text += &format!("{word} {node} {}\n", path.display());
+            }
         }
         for agent in &self.agents {
             text += &format!("agent {agent}\n");
@@ -274,11 +296,8 @@ impl Spec {
                 "mix" => spec.mix = Mix::parse(rest)?,
                 "upgrade" => spec.upgrade = Some(Mix::parse(rest)?),
                 "dist" => spec.dist = Some(rest.into()),
-                "initial-tree" => {
-                    let (node, tree) = rest.split_once(' ').unwrap_or((rest, ""));
-                    let node = node.parse().map_err(|_| format!("initial-tree {rest}"))?;
-                    spec.initial_trees.insert(node, tree.into());
-                }
+                "initial-tree" => spec.initial_trees.extend([node_and_path(rest)?]),
+                "suite-image" => spec.suite_images.extend([node_and_path(rest)?]),
                 "packages" => spec.packages = Some(rest.into()),
                 "image" => spec.image = Some(rest.into()),
                 "agent" => spec.agents.push(rest.to_string()),
@@ -287,6 +306,11 @@ impl Spec {
         }
         Ok(spec)
     }
+}
+
+fn node_and_path(text: &str) -> Result<(u32, PathBuf), String> {
+    let (node, path) = text.split_once(' ').unwrap_or((text, ""));
+    Ok((node.parse().map_err(|_| format!("\"{text}\" does not start with a node"))?, path.into()))
 }
 
 /// Numbers with commas, as [`join`] writes them.

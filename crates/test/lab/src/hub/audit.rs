@@ -118,7 +118,7 @@ impl Hub {
         let wanted = self.stack_of(node, daemon.name);
         let is = |stack: Stack| {
             let dist = self.tree_of(node);
-            let file = mix::source(daemon, stack, self.spec.base(), dist);
+            let file = mix::source(daemon, stack, self.spec.base_of(node), dist);
             file.and_then(|file| Program::read(&file)).as_ref() == Some(program)
         };
         let known = [wanted, Stack::Reference, Stack::Ours].into_iter().find(|stack| is(*stack));

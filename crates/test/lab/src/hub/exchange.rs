@@ -56,7 +56,7 @@ impl Hub {
             fs::remove_dir_all(&packages).map_err(failed)?;
         }
         prepare::programs(dist, mix, node, [&packages, &packages])?;
-        let base = self.spec.base();
+        let base = self.spec.base_of(node);
         let mut gone = Vec::new();
         for file in files(dist).map_err(failed)? {
             if packages.join(&file).symlink_metadata().is_err()

@@ -44,7 +44,6 @@ struct Owner {
 
 /// Makes all files of all nodes.
 pub(crate) fn all(dir: &RunDir, spec: &Spec) -> Result<(), String> {
-    let owner = Owner::find(spec.base())?;
     let failed = |e: io::Error| format!("cannot prepare {}: {e}", dir.path().display());
     fs::create_dir_all(dir.journals()).map_err(failed)?;
     fs::create_dir_all(dir.share().join("autostart")).map_err(failed)?;
@@ -56,7 +55,7 @@ pub(crate) fn all(dir: &RunDir, spec: &Spec) -> Result<(), String> {
     File::open("/dev/urandom").and_then(|mut f| f.read_exact(&mut key)).map_err(failed)?;
     for node in 1..=spec.nodes {
         identity(dir, spec, node).map_err(failed)?;
-        state(dir, spec, node, owner, &key).map_err(failed)?;
+        state(dir, spec, node, Owner::find(spec.base_of(node))?, &key).map_err(failed)?;
         if let Some(dist) = spec.tree_of(node, false) {
             let home = dir.node(node);
             programs(dist, &spec.mix, node, [&home.join("layer"), &home.join("upper")])?;
@@ -65,7 +64,7 @@ pub(crate) fn all(dir: &RunDir, spec: &Spec) -> Result<(), String> {
             remote_node(dir, spec, node)?;
         }
         for agent in &spec.agents {
-            agents::install(agent, spec.base(), &dir.node(node).join("layer"))?;
+            agents::install(agent, spec.base_of(node), &dir.node(node).join("layer"))?;
         }
     }
     Ok(())

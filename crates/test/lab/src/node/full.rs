@@ -70,7 +70,7 @@ pub(crate) fn mount_root(
         "lowerdir={}:{}:{},upperdir={},workdir={}",
         home.join("layer").display(),
         dir.layer().display(),
-        spec.base().display(),
+        spec.base_of(node).display(),
         home.join("upper").display(),
         work.display()
     );
