@@ -22,4 +22,8 @@ before=$(boot_id n2)
 on n1 pcs stonith fence n2
 await "the reboot of n2" has_rebooted n2 "$before"
 settle
-assert_fenced_once n2
+# n2 dies before msgwait ends, so the DC also requests fencing. The fencer merges the requests,
+# but the history lists both. Only the logs show how often the agent ran.
+runs=$(for node in n1 n3; do quietly $node cat /var/log/pacemaker/pacemaker.log; done |
+    grep -ac "Operation 'reboot' .*targeting n2 using poison returned" || true)
+[ "$runs" = 1 ] || fail "fence_sbd ran $runs times for n2"
