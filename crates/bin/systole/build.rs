@@ -16,6 +16,7 @@ use tree::Kind;
 const VARIABLES: &[&str] = &[
     "SYSTOLE_EMBED",
     "SYSTOLE_LAYOUT",
+    "SYSTOLE_INITIAL_FEATURE_SET",
     "SYSTOLE_DAEMON_DIR",
     "SYSTOLE_SYSCONFIG_DIR",
     "SYSTOLE_COROSYNC_LOG_DIR",
@@ -52,11 +53,13 @@ fn build_tree(directory: &Path, target: &Path) -> Result<(), Box<dyn Error>> {
     for source in SOURCES {
         println!("cargo::rerun-if-changed={}", root.join(source).display());
     }
-    let native = if Path::new("/etc/redhat-release").exists() { "rhel" } else { "debian" };
-    let layout = env::var("SYSTOLE_LAYOUT").unwrap_or_else(|_| native.into());
+    // Without a name, xtask chooses among the Debian layouts.
+    let rhel = Path::new("/etc/redhat-release").exists().then(|| "rhel".to_owned());
+    let layout = env::var("SYSTOLE_LAYOUT").ok().or(rhel);
     let mut cargo = Command::new(env::var("CARGO")?);
     cargo.current_dir(root).args(["run", "--locked", "--package", "xtask", "--", "dist"]);
-    cargo.args(["--layout", &layout]).arg(directory).stdout(std::io::stderr());
+    cargo.args(layout.iter().flat_map(|name| ["--layout", name]));
+    cargo.arg(directory).stdout(std::io::stderr());
     // The outer cargo holds the lock of its own target directory.
     cargo.env("CARGO_TARGET_DIR", target).env("CARGO_BUILD_BUILD_DIR", target);
     // The tree has no debug information, so generating it would only cost time.

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::FeatureSet;
+
 macro_rules! exec_statuses {
     ($($(#[$attribute:meta])+ $name:ident = $number:literal, $text:literal;)+) => {
         /// Whether an action was executed, and why not (`enum pcmk_exec_status`).
@@ -77,6 +79,19 @@ impl ExecStatus {
         match Self::from_history(number) {
             Self::Pending | Self::Unknown(_) => Self::Error,
             status => status,
+        }
+    }
+
+    /// The status as tools and alerts report it in a cluster with this feature set.
+    pub fn text_at(self, feature_set: FeatureSet) -> &'static str {
+        match self {
+            _ if !feature_set.has_pacemaker_3_wording() => self.text(),
+            Self::Pending => "Pending",
+            Self::Done => "Done",
+            Self::Timeout => "Timed out",
+            Self::NotSupported => "Unsupported",
+            Self::Unknown(_) => "Unrecognized status (bug?)",
+            _ => self.text(),
         }
     }
 

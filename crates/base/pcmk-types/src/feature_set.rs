@@ -19,10 +19,14 @@ impl FeatureSet {
     pub const LOWEST: Self = Self::new(3, 16, 1);
     /// [`Self::LOWEST`] for messages and documents.
     pub const LOWEST_TEXT: &'static str = "3.16.1";
-    /// The highest feature set that Systole implements: that of Pacemaker 2.1.9.
-    pub const HIGHEST: Self = Self::new(3, 19, 6);
-    /// [`Self::HIGHEST`] for messages and documents.
-    pub const HIGHEST_TEXT: &'static str = "3.19.6";
+    /// The feature set of Pacemaker 2.1.9. It applies where a CIB or a request names none.
+    pub const DEFAULT: Self = Self::new(3, 19, 6);
+    /// [`Self::DEFAULT`] for messages and documents.
+    pub const DEFAULT_TEXT: &'static str = "3.19.6";
+    /// The feature set of Pacemaker 3.0.0.
+    pub const PACEMAKER_3: Self = Self::new(3, 20, 0);
+    /// The highest feature set that Systole implements: that of Pacemaker 3.0.2.
+    pub const HIGHEST: Self = Self::new(3, 20, 5);
     /// The feature set that is assumed of a DC whose messages state none.
     pub const UNSTATED_DC: Self = Self::new(3, 0, 14);
 
@@ -46,6 +50,35 @@ impl FeatureSet {
         Self::parse(text.unwrap_or_default())
     }
 
+    /// Reads an administrator's choice, which must be a supported `major.minor.patch`.
+    ///
+    /// # Errors
+    /// The text has another form, or is outside the supported range.
+    pub fn parse_supported(text: &str) -> Result<Self, UnsupportedFeatureSet> {
+        let parsed = Self::parse(text);
+        let is_supported = (Self::LOWEST..=Self::HIGHEST).contains(&parsed) && parsed.parts[3] == 0;
+        if is_supported && parsed.to_string() == text {
+            Ok(parsed)
+        } else {
+            Err(UnsupportedFeatureSet(text.to_owned()))
+        }
+    }
+
+    /// Whether the CIB is edited as in Pacemaker 2.1.7 and earlier.
+    pub fn edits_leniently(self) -> bool {
+        !self.edits_strictly()
+    }
+
+    /// The release of Pacemaker that Systole reports as its own at this feature set.
+    pub fn release(self) -> &'static str {
+        const RELEASES: [(FeatureSet, &str); 3] = [
+            (FeatureSet::HIGHEST, "3.0.2"),
+            (FeatureSet::new(3, 20, 1), "3.0.1"),
+            (FeatureSet::PACEMAKER_3, "3.0.0"),
+        ];
+        RELEASES.iter().find(|(first, _)| self >= *first).map_or("2.1.9", |(_, release)| release)
+    }
+
     /// Whether a DC with this feature set lets a node join. The node needs the same major
     /// version and at least the same minor version.
     pub fn accepts_joiner(self, joiner: Self) -> bool {
@@ -53,67 +86,106 @@ impl FeatureSet {
     }
 }
 
-/// The gates, oldest first.
-impl FeatureSet {
-    /// Whether digests of documents use format 2.
-    pub fn has_digest_v2(self) -> bool {
-        self >= Self::new(3, 0, 5)
-    }
-
-    /// Whether there is a fail count for each operation instead of one for each resource.
-    pub fn has_operation_fail_counts(self) -> bool {
-        self >= Self::new(3, 0, 13)
-    }
-
-    /// Whether a DC understands the execution statuses `NotConnected` and `Invalid`.
-    pub fn has_not_connected_status(self) -> bool {
-        self >= Self::new(3, 2, 0)
-    }
-
-    /// Whether the secure digest covers all parameters that are not private, instead of only
-    /// those that the agent's metadata lists.
-    pub fn has_full_secure_digest(self) -> bool {
-        self >= Self::new(3, 16, 0)
-    }
-
-    /// Whether a node that the DC rejects can handle a join nack.
-    pub fn has_join_nack(self) -> bool {
-        self >= Self::new(3, 17, 0)
-    }
-
-    /// Whether `in_ccm` and `crmd` in `node_state` are timestamps instead of words.
-    pub fn has_node_state_timestamps(self) -> bool {
-        self >= Self::new(3, 18, 0)
-    }
-
-    /// Whether the CIB manager supports transactions.
-    pub fn has_transactions(self) -> bool {
-        self >= Self::new(3, 19, 0)
-    }
-
-    /// Whether XML is escaped as in Pacemaker 2.1.8 and later, which changes digests.
-    pub fn has_current_escaping(self) -> bool {
-        self >= Self::new(3, 19, 5)
-    }
-
-    /// Whether every node has schema 3.10.
-    pub fn has_schema_3_10(self) -> bool {
-        self >= Self::new(3, 19, 5)
-    }
-
-    /// Whether the CIB is edited as in Pacemaker 2.1.7 and earlier: increments (`x++`, `x+=5`)
-    /// are evaluated without being requested, creation merges elements that have no ID, and
-    /// names match in any case.
-    pub fn edits_leniently(self) -> bool {
-        self < Self::new(3, 19, 5)
-    }
-
-    /// Whether copying an element into the configuration raises the epoch. Pacemaker 2.1.5 raises
-    /// only `num_updates`, as `cibadmin --modify --allow-create` of a new element shows.
-    pub fn counts_copies(self) -> bool {
-        self >= Self::new(3, 19, 6)
+impl Default for FeatureSet {
+    fn default() -> Self {
+        Self::DEFAULT
     }
 }
+
+/// Defines a method for each row, which is true from that feature set on.
+macro_rules! gates {
+    ($($(#[doc = $doc:literal])+ $name:ident: ($major:literal, $minor:literal, $patch:literal),)+) => {
+        impl FeatureSet {
+            $($(#[doc = $doc])+
+            pub fn $name(self) -> bool {
+                self >= Self::new($major, $minor, $patch)
+            })+
+        }
+    };
+}
+
+// What each feature set changes, oldest first.
+gates! {
+    /// Digests of documents use format 2.
+    has_digest_v2: (3, 0, 5),
+    /// There is a fail count for each operation instead of one for each resource.
+    has_operation_fail_counts: (3, 0, 13),
+    /// A DC understands the execution statuses `NotConnected` and `Invalid`.
+    has_not_connected_status: (3, 2, 0),
+    /// The secure digest covers all parameters that are not private, instead of only those that
+    /// the agent's metadata lists.
+    has_full_secure_digest: (3, 16, 0),
+    /// A node that the DC rejects can handle a join nack.
+    has_join_nack: (3, 17, 0),
+    /// `in_ccm` and `crmd` in `node_state` are timestamps instead of words.
+    has_node_state_timestamps: (3, 18, 0),
+    /// The CIB manager supports transactions.
+    has_transactions: (3, 19, 0),
+
+    /// XML is escaped as in Pacemaker 2.1.8 and later, which changes digests.
+    has_current_escaping: (3, 19, 5),
+    /// Every node has schema 3.10.
+    has_schema_3_10: (3, 19, 5),
+    /// Increments (`x++`, `x+=5`) are evaluated only on request, creation does not merge
+    /// elements without an ID, and names are case-sensitive.
+    edits_strictly: (3, 19, 5),
+    /// Copying an element into the configuration raises the epoch. Pacemaker 2.1.5 raises only
+    /// `num_updates`, as `cibadmin --modify --allow-create` of a new element shows.
+    counts_copies: (3, 19, 6),
+
+    /// Every node has schema 4.0, and readers convert an older CIB to it in memory.
+    has_schema_4_0: (3, 20, 0),
+    /// `concurrent-fencing` defaults to true, `globally-unique` to whether `clone-node-max`
+    /// exceeds 1, and `pcmk_host_argument` to none for an agent without `port` or `plug`.
+    has_pacemaker_3_defaults: (3, 20, 0),
+    /// A rule, constraint or history entry with an invalid value is ignored as a whole, instead
+    /// of being used with a default.
+    ignores_invalid_input: (3, 20, 0),
+    /// Node attribute expressions are not evaluated for meta-attributes, and the first of an
+    /// operation's duplicate meta-attributes, or of duplicate transient attributes, applies.
+    has_uniform_meta_attributes: (3, 20, 0),
+    /// Results and policies are printed in Pacemaker 3's words, such as `Not installed`.
+    has_pacemaker_3_wording: (3, 20, 0),
+    /// Transitions are numbered from 1, and fencing actions carry no node attributes.
+    has_pacemaker_3_graph: (3, 20, 0),
+    /// A history entry without `on_node` is on another node than one that has it, and the node
+    /// attribute `probe_complete` has no effect. Only Pacemaker 1 wrote such a status section.
+    drops_pacemaker_1_status: (3, 20, 0),
+    /// `failure-timeout` is rounded to the nearest second, and to at least 1, instead of down.
+    rounds_failure_timeout: (3, 20, 0),
+    /// The rules of parameters that nothing needs are not evaluated, and so cause no recheck.
+    reads_parameters_on_demand: (3, 20, 0),
+
+    /// `fence-remote-without-quorum` exists, and is false by default.
+    protects_inquorate_remotes: (3, 20, 1),
+    /// The parents of an unmanaged resource count as active on its node even if that is offline.
+    has_active_unmanaged_parents: (3, 20, 1),
+    /// `crm_simulate` shows no capacity for the nodes of bundles.
+    hides_bundle_capacities: (3, 20, 1),
+    /// Fence agents get `nodeid` only if it is configured.
+    omits_fence_nodeid: (3, 20, 1),
+
+    /// CIB managers may lack `cib_sync_one`.
+    lacks_sync_one: (3, 20, 2),
+
+    /// Options, graphs and XML API 2.42 use the names `fencing-*` and `removed`.
+    has_fencing_names: (3, 20, 5),
+    /// The attribute writer erases the transient attributes of a lost node.
+    has_erasing_writer: (3, 20, 5),
+}
+
+/// A text that [`FeatureSet::parse_supported`] refuses.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnsupportedFeatureSet(String);
+
+impl fmt::Display for UnsupportedFeatureSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (lowest, highest) = (FeatureSet::LOWEST, FeatureSet::HIGHEST);
+        write!(f, "'{}' is not a supported feature set; use one from {lowest} to {highest}", self.0)
+    }
+}
+
+impl std::error::Error for UnsupportedFeatureSet {}
 
 impl fmt::Display for FeatureSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -132,13 +204,13 @@ mod tests {
         assert!(FeatureSet::parse("3.16.1") > FeatureSet::parse("3.9"));
         assert_eq!(FeatureSet::parse("3.19"), FeatureSet::parse("3.19.0"));
         assert!(FeatureSet::parse("3.19.0.1") > FeatureSet::new(3, 19, 0));
-        assert_eq!(FeatureSet::HIGHEST.to_string(), "3.19.6");
+        assert_eq!(FeatureSet::HIGHEST.to_string(), "3.20.5");
     }
 
     #[test]
     fn the_texts_match_the_numbers() {
         assert_eq!(FeatureSet::LOWEST.to_string(), FeatureSet::LOWEST_TEXT);
-        assert_eq!(FeatureSet::HIGHEST.to_string(), FeatureSet::HIGHEST_TEXT);
+        assert_eq!(FeatureSet::DEFAULT.to_string(), FeatureSet::DEFAULT_TEXT);
     }
 
     #[test]
@@ -185,7 +257,19 @@ mod tests {
         check(FeatureSet::has_transactions, "3.18.0", "3.19.0");
         check(FeatureSet::has_current_escaping, "3.19.4", "3.19.5");
         check(FeatureSet::has_schema_3_10, "3.19.4", "3.19.5");
-        check(|set| !set.edits_leniently(), "3.19.4", "3.19.5");
+        check(FeatureSet::edits_strictly, "3.19.4", "3.19.5");
         check(FeatureSet::counts_copies, "3.19.5", "3.19.6");
+        check(FeatureSet::has_schema_4_0, "3.19.7", "3.20.0");
+        check(FeatureSet::protects_inquorate_remotes, "3.20.0", "3.20.1");
+        check(FeatureSet::has_fencing_names, "3.20.4", "3.20.5");
+    }
+
+    #[test]
+    fn an_administrator_must_name_a_supported_feature_set() {
+        assert_eq!(FeatureSet::parse_supported("3.20.0"), Ok(FeatureSet::PACEMAKER_3));
+        for text in ["", "3.20", "3.20.0x", "3.20.0.1", "3.0.2", "3.20.6", " 3.20.0"] {
+            let refusal = FeatureSet::parse_supported(text).unwrap_err().to_string();
+            assert!(refusal.ends_with("from 3.16.1 to 3.20.5"), "{refusal}");
+        }
     }
 }

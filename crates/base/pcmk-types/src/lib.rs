@@ -26,4 +26,4 @@ pub mod score;
 pub mod version;
 
 pub use exec_status::ExecStatus;
-pub use feature_set::FeatureSet;
+pub use feature_set::{FeatureSet, UnsupportedFeatureSet};

@@ -2,6 +2,9 @@
 //!
 //! An agent can exit with any number, and the history records it, so these are plain integers.
 
+use crate::FeatureSet;
+use crate::codes::ExitCode;
+
 /// Success. For a monitor, the resource is active.
 pub const OK: i32 = 0;
 /// A generic failure.
@@ -46,5 +49,14 @@ pub fn agent_status_text(status: i32) -> &'static str {
         DEGRADED => "OCF_DEGRADED",
         DEGRADED_PROMOTED => "promoted (degraded)",
         _ => "unknown",
+    }
+}
+
+/// An exit status as tools and alerts report it in a cluster with this feature set.
+pub fn agent_status_text_at(feature_set: FeatureSet, status: i32) -> &'static str {
+    if feature_set.has_pacemaker_3_wording() {
+        ExitCode(status).text()
+    } else {
+        agent_status_text(status)
     }
 }

@@ -37,7 +37,7 @@ mod tests {
             std::fs::write(folder.join(name), "").unwrap();
         }
         // One that a later release brings is not ours to write.
-        std::fs::write(folder.join("pacemaker-4.0.rng"), "").unwrap();
+        std::fs::write(folder.join("pacemaker-4.1.rng"), "").unwrap();
         assert_eq!(newest(&folder), Ok(Version::new(3, 9)));
         std::fs::remove_dir_all(&folder).unwrap();
         assert!(newest(&folder).is_err());

@@ -3,13 +3,10 @@
 use std::process::ExitCode;
 
 use ha_xml::{Document, EditError, Form};
-use pcmk_types::FeatureSet;
+use pcmk_daemon::initial_feature_set;
 
 use crate::arguments::{Format, Output};
 
-/// The version of Pacemaker in whose place this one stands.
-pub(crate) const VERSION: &str = "2.1.9";
-const FEATURE_SET: &str = FeatureSet::HIGHEST_TEXT;
 /// Of the XML of tools.
 const API_VERSION: &str = "2.25";
 /// By their names in the reference.
@@ -19,7 +16,7 @@ const CANNOT_CREATE: u8 = 73;
 
 /// Prints what `--version` asks for.
 pub(crate) fn show_version(output: &Output) -> ExitCode {
-    emit(output, &format!("Pacemaker {VERSION} ({})\n", build()))
+    emit(output, &format!("Pacemaker {} ({})\n", initial_feature_set().release(), build()))
 }
 
 fn build() -> String {
@@ -52,7 +49,9 @@ fn emit(output: &Output, text: &str) -> ExitCode {
 
 fn text() -> String {
     let features = FEATURES.join(" ");
-    format!("Pacemaker {VERSION} (Build: {})\n Supporting v{FEATURE_SET}: {features}\n", build())
+    let feature_set = initial_feature_set();
+    let version = feature_set.release();
+    format!("Pacemaker {version} (Build: {})\n Supporting v{feature_set}: {features}\n", build())
 }
 
 fn xml(request: &str) -> Result<String, EditError> {
@@ -65,9 +64,10 @@ fn xml(request: &str) -> Result<String, EditError> {
     let head = head.strip_suffix("/>").unwrap_or(&head);
     let line = |feature: &&str| format!("      <feature>{feature}</feature>\n");
     let features: String = FEATURES.iter().map(line).collect();
-    let build = build();
+    let (build, feature_set) = (build(), initial_feature_set());
+    let version = feature_set.release();
     Ok(format!(
-        "{head}>\n  <pacemakerd version=\"{VERSION}\" build=\"{build}\" feature_set=\"{FEATURE_SET}\">\n    \
+        "{head}>\n  <pacemakerd version=\"{version}\" build=\"{build}\" feature_set=\"{feature_set}\">\n    \
          <features>\n{features}    </features>\n  </pacemakerd>\n  \
          <status code=\"0\" message=\"OK\"/>\n</pacemaker-result>\n"
     ))

@@ -88,7 +88,8 @@ fn serve(run: Run) -> ExitCode {
         for trouble in troubles {
             host::log::say("main", Level::Warning, &trouble);
         }
-        let starting = format!("Starting Pacemaker {}", features::VERSION);
+        let starting =
+            format!("Starting Pacemaker {}", pcmk_daemon::initial_feature_set().release());
         host::log::say("main", Level::Notice, &starting);
         let config = core_config(now, &environment, run, user);
         Ok(Made { setup: config.encode(), core: Supervisor::new(now, config) })

@@ -16,6 +16,7 @@ use std::time::Duration;
 use cib_client::{Channel, Client};
 use ha_xml::Document;
 use pcmk_proto::cib::{Call, CallOptions, Reply};
+use pcmk_types::FeatureSet;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
 
 use crate::print::{NO_CLUSTER, hint, print_error};
@@ -203,6 +204,21 @@ pub(crate) fn whole(tool: &'static str) -> Result<Document, (ReturnCode, String)
             Err(no_answer(ReturnCode::NO_INPUT))
         }
     }
+}
+
+/// The feature set of the local cluster or of `CIB_file`, or else that of a new CIB.
+pub(crate) fn feature_set(tool: &'static str) -> FeatureSet {
+    let stated = || {
+        let place = Place::of_environment();
+        // A remote login could prompt for a password.
+        let mut cib = CibSource::at(Some(&place).filter(|it| !it.is_remote())?, tool).ok()?;
+        cib.set_timeout(Duration::from_secs(5));
+        let options =
+            CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL).with(CallOptions::NO_CHILDREN);
+        let root = cib.call(Call { options, ..Call::new("cib_query") }).into_output()?;
+        root.root().attr("crm_feature_set").map(FeatureSet::parse)
+    };
+    stated().unwrap_or_else(crate::schemas::initial_feature_set)
 }
 
 /// The whole CIB of a place that is open, likewise.

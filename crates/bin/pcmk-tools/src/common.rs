@@ -5,15 +5,19 @@ use crate::output::{Output, Render};
 use crate::print::{print, print_error};
 use crate::xml::Element;
 use cli_help::section;
+use pcmk_types::FeatureSet;
 use pcmk_types::codes::ExitCode;
 
-/// Behaviour and options are those of this version of Pacemaker.
-pub(crate) const VERSION: &str = "2.1.9";
+/// The release of Pacemaker that the tools report as their own.
+pub(crate) fn release() -> &'static str {
+    crate::schemas::initial_feature_set().release()
+}
+
 /// What stands for the build where the reference has its commit.
 pub(crate) const BUILD: &str = env!("CARGO_PKG_VERSION");
 /// What a cluster's option `dc-version` says where the DC is of our version.
-pub(crate) fn dc_version() -> String {
-    format!("{VERSION}-{BUILD}")
+pub(crate) fn dc_version(feature_set: FeatureSet) -> String {
+    format!("{}-{BUILD}", feature_set.release())
 }
 
 const AUTHOR: &str = "the Systole project, after Pacemaker";
@@ -214,13 +218,13 @@ impl Group {
 
 /// What `--version` prints.
 pub(crate) fn version_text() -> String {
-    format!("Pacemaker {VERSION}\nWritten by {AUTHOR}\n")
+    format!("Pacemaker {}\nWritten by {AUTHOR}\n", release())
 }
 
 fn version(mut output: Output) -> ExitCode {
     output.line(version_text().trim_end());
     let build = BUILD;
-    let element = Element::new("version").with("program", "Pacemaker").with("version", VERSION);
+    let element = Element::new("version").with("program", "Pacemaker").with("version", release());
     output.element(element.with("author", AUTHOR).with("build", build).with("features", ""));
     output.finish(ExitCode::OK)
 }

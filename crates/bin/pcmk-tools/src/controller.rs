@@ -150,7 +150,7 @@ fn operation(wanted: Wanted<'_>) -> Result<Document, EditError> {
         }
     }
     let parameters = data.add_element(root, "attributes")?;
-    data.set_attr(parameters, "crm_feature_set", FeatureSet::HIGHEST_TEXT)?;
+    data.set_attr(parameters, "crm_feature_set", FeatureSet::DEFAULT_TEXT)?;
     data.set_attr(parameters, "CRM_meta_timeout", TIMEOUT_MS)?;
     Ok(data)
 }

@@ -16,6 +16,9 @@ use crate::xml::Element;
 const API_VERSION: &str = "2.25";
 /// That of Pacemaker 2.1.9, where its schema is installed.
 const NEWER_API_VERSION: &str = "2.38";
+/// That of Pacemaker 3.0.2, which a document states if it has one of these attributes.
+const NEWEST_API_VERSION: &str = "2.42";
+const NEWEST_ATTRIBUTES: [&str; 2] = ["fencing-enabled", "removed"];
 const NEWER_API: &str = "/usr/share/pacemaker/api/api-result-2.38.rng";
 
 /// Whether clients check XML output by the schema of Pacemaker 2.1.9, which has more than
@@ -251,6 +254,9 @@ impl Output {
             status = status.child(errors);
         }
         self.element(status);
+        if self.root.has_anywhere(&NEWEST_ATTRIBUTES) {
+            self.root.replace_attribute("api-version", NEWEST_API_VERSION);
+        }
         (self.render)(&self.root)
     }
 

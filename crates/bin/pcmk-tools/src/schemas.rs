@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use ha_xml::{Document, EditError};
+use ha_xml::{Document, EditError, NodeRef};
 use pcmk_types::FeatureSet;
 use schema::{VERSIONS, Validator, Version, Violation};
 
@@ -19,9 +19,18 @@ fn directory(setting: &str, default: &str) -> PathBuf {
     set.map_or_else(|| default.into(), PathBuf::from)
 }
 
-/// The newest schema that is installed: what an upgrade leads to, and what a
-/// new CIB has. Without any, the newest that we know.
-pub(crate) fn newest() -> Version {
+/// The feature set of a new CIB, and of the release that the tools report as their own.
+pub(crate) fn initial_feature_set() -> FeatureSet {
+    cib::initial_feature_set(installed())
+}
+
+/// The newest schema for this CIB, which is what an upgrade leads to.
+pub(crate) fn newest_for(cib: NodeRef<'_>) -> Version {
+    cib::usable_schema(installed(), cib)
+}
+
+/// The newest schema that is installed, which a new CIB has.
+fn installed() -> Version {
     let directories = [
         directory("schema_directory", DIRECTORY),
         directory("remote_schema_directory", REMOTE_DIRECTORY),
@@ -29,8 +38,7 @@ pub(crate) fn newest() -> Version {
     let is_there = |version: &&Version| {
         directories.iter().any(|path| path.join(format!("{}.rng", version.name())).exists())
     };
-    let newest = VERSIONS.last().copied().unwrap_or(Version::new(3, 0));
-    VERSIONS.iter().rev().find(is_there).copied().unwrap_or(newest)
+    VERSIONS.iter().rev().find(is_there).copied().unwrap_or(Version::V3_10)
 }
 
 /// What a document's own schema says of it.
@@ -48,7 +56,7 @@ pub(crate) enum Verdict {
 
 /// Judges a document by its own schema, where that is installed.
 pub(crate) fn judge(document: &Document) -> Verdict {
-    judge_up_to(document, newest())
+    judge_up_to(document, newest_for(document.root()))
 }
 
 /// Judges a document by its own schema, where that is none that is newer.
@@ -60,7 +68,7 @@ pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
         return Verdict::Unchecked;
     }
     let version = match name {
-        "pacemaker-next" => Some(newest),
+        "pacemaker-next" => Some(newest.min(Version::V3_10)),
         _ => Version::named(name).filter(|v| VERSIONS.contains(v) && *v <= newest),
     };
     match version {
@@ -79,9 +87,10 @@ pub(crate) fn judge_up_to(document: &Document, newest: Version) -> Verdict {
 pub(crate) fn empty_cib(epoch: u32, schema: Option<&str>) -> Result<Document, EditError> {
     let mut cib = Document::new("cib")?;
     let root = cib.root().id();
-    let (newest, epoch) = (newest().name(), epoch.to_string());
+    let (newest, epoch) = (installed().name(), epoch.to_string());
+    let feature_set = initial_feature_set().to_string();
     for (name, value) in [
-        ("crm_feature_set", FeatureSet::HIGHEST_TEXT),
+        ("crm_feature_set", feature_set.as_str()),
         ("validate-with", schema.unwrap_or(&newest)),
         ("epoch", &epoch),
         ("num_updates", "0"),

@@ -14,6 +14,19 @@ pub(crate) struct Element {
 }
 
 impl Element {
+    /// Whether this element or one below it has one of these attributes.
+    pub(crate) fn has_anywhere(&self, names: &[&str]) -> bool {
+        self.attributes.iter().any(|(name, _)| names.contains(&&**name))
+            || self.children.iter().any(|child| child.has_anywhere(names))
+    }
+
+    /// Changes the value of an attribute that exists.
+    pub(crate) fn replace_attribute(&mut self, name: &str, value: &str) {
+        if let Some((_, old)) = self.attributes.iter_mut().find(|(known, _)| known == name) {
+            value.clone_into(old);
+        }
+    }
+
     /// Without anything in it.
     pub(crate) fn new(name: impl Into<Cow<'static, str>>) -> Self {
         Self {

@@ -27,6 +27,7 @@ use host::Config;
 use host::privileges::{Privileges, Role};
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::Uid;
+use pcmk_types::FeatureSet;
 use sansio::Now;
 
 pub use environment::{Environment, InvalidPort};
@@ -91,7 +92,14 @@ pub fn stream_settings(environment: &Environment) -> host::StreamSettings {
 
 /// What `--version` prints: the release that daemons behave as, and ours.
 pub fn version() -> String {
-    format!("Pacemaker 2.1.9 (Systole {})\n", env!("CARGO_PKG_VERSION"))
+    let release = initial_feature_set().release();
+    format!("Pacemaker {release} (Systole {})\n", env!("CARGO_PKG_VERSION"))
+}
+
+/// The feature set of a new CIB, which the build's layout selects by installing schema 4.0.
+pub fn initial_feature_set() -> FeatureSet {
+    let has_schema = std::path::Path::new("/usr/share/pacemaker/pacemaker-4.0.rng").exists();
+    if has_schema { FeatureSet::PACEMAKER_3 } else { FeatureSet::DEFAULT }
 }
 
 /// Where to keep a flight recording: in the folder that `SYSTOLE_RECORDING` names, if any.

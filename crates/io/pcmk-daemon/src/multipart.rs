@@ -23,7 +23,7 @@ impl host::Framing for Multipart {
     fn opened(&mut self, conn: Conn, service: &str) {
         // Corosync's services have messages of their own, which pass unchanged.
         if ring_service::Service::named(service).is_none() {
-            self.connections.insert(conn, Parts::default());
+            self.connections.insert(conn, Parts::expecting(pcmk_ipc::header()));
         }
     }
 

@@ -68,7 +68,8 @@ impl Client {
         let options = crate::connect_options(user);
         let connection = BlockingClient::connect_with(service, &options)?;
         let buffer = usize::try_from(connection.max_msg_size()).unwrap_or(usize::MAX);
-        Ok(Self { connection, codec: Codec { buffer }, parts: Parts::default(), number: 0 })
+        let parts = Parts::expecting(crate::header());
+        Ok(Self { connection, codec: Codec { buffer }, parts, number: 0 })
     }
 
     /// Sends a request that nobody answers; returns its number.

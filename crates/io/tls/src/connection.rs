@@ -1,11 +1,11 @@
 //! One end of a stream, between its messages and the bytes of its socket.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use remote_frame::{Decoder, MAX_BYTES, MAX_UNAUTHENTICATED_BYTES, Message};
 
+use crate::credentials::{Method, read_user_key, read_user_keys};
 use crate::gnutls::Session;
 use crate::{Error, Security, Settings, key};
 
@@ -18,8 +18,14 @@ pub const READ_BYTES: usize = 16 << 10;
 /// How much is encrypted at a time, so that a large message does not hold up an event loop.
 const WRITE_BYTES: usize = 64 << 10;
 
-/// A handshake without certificates needs a small fraction of this.
+/// A handshake needs a small fraction of this, even with a chain of certificates.
 const MAX_HANDSHAKE_BYTES: usize = 64 << 10;
+
+/// A certificate that expires within this time draws a warning.
+const EXPIRY_WARNING_DAYS: i64 = 30;
+
+const ANONYMOUS: &str = "Anonymous TLS does not authenticate this server, so a man in the middle \
+    can read passwords; configure certificates or pre-shared keys";
 
 /// Which end of the stream this is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +44,8 @@ pub enum Role {
 pub struct Connection {
     /// None on a clear-text stream.
     session: Option<Session>,
-    key: Option<(PathBuf, usize)>,
+    /// What the administrator should check if the handshake fails.
+    advice: String,
     warnings: Vec<String>,
     is_established: bool,
     is_trusted: bool,
@@ -63,7 +70,7 @@ impl Connection {
         let limit = if is_trusted { MAX_BYTES } else { MAX_UNAUTHENTICATED_BYTES };
         let mut connection = Self {
             session: None,
-            key: None,
+            advice: String::new(),
             warnings: Vec::new(),
             is_established: security == Security::Clear,
             is_trusted,
@@ -77,14 +84,66 @@ impl Connection {
         if security == Security::Clear {
             return Ok(connection);
         }
-        let session = connection.session.insert(Session::new(role, security, settings)?);
-        if security == Security::Psk {
-            let key = key::find(&settings.key_files)?;
-            connection.key = Some((key.file, key.bytes.len()));
-            connection.warnings = key.warnings;
-            session.transport().key = Some(key.bytes);
+        let method = Method::choose(role, security, settings);
+        let session = Session::new(role, method, settings)?;
+        connection.authenticate(&session, role, method, settings)?;
+        connection.session = Some(session);
+        if settings.has_partial_certificates {
+            let warning =
+                "not using certificates, which need all of ca_file, cert_file and key_file";
+            connection.warnings.push(warning.into());
         }
         Ok(connection)
+    }
+
+    /// Gives the session its keys, and notes the warnings and the advice for this method.
+    fn authenticate(
+        &mut self,
+        session: &Session,
+        role: Role,
+        method: Method<'_>,
+        settings: &Settings,
+    ) -> Result<(), Error> {
+        const POLICY: &str = "that PCMK_tls_priorities and the system's TLS policy allow";
+        self.advice = match method {
+            Method::ClusterKey => {
+                let key = key::find(&settings.key_files)?;
+                let (file, size) = (key.file.display(), key.bytes.len());
+                self.warnings = key.warnings;
+                session.transport().key = Some(key.bytes);
+                format!(
+                    "that the key in {file} ({size} bytes) is identical on both nodes, and \
+                     {POLICY} a common cipher"
+                )
+            }
+            Method::UserKey(file) => {
+                let mut transport = session.transport();
+                match settings.user_key.as_ref().filter(|_| role == Role::Client) {
+                    Some((user, _)) => {
+                        transport.key = Some(read_user_key(file)?);
+                        transport.identity = Some(user.clone());
+                    }
+                    None => transport.user_keys = read_user_keys(file)?,
+                }
+                let server_file = settings.user_keys_file.display();
+                format!("that CIB_key_file has the key that {server_file} lists for CIB_user")
+            }
+            Method::Certificates(files) => {
+                self.warnings.extend(expiry_warning(&files.certificate, session.expires_at()));
+                format!(
+                    "that both ends use certificates, and that {} has signed them and has not \
+                     revoked them",
+                    files.authority.display()
+                )
+            }
+            Method::Anonymous => {
+                self.warnings.push(ANONYMOUS.into());
+                format!(
+                    "on both nodes {POLICY} anonymous Diffie-Hellman, or use keys or certificates on both"
+                )
+            }
+        };
+        Ok(())
     }
 
     /// What the administrator should know about the key in use.
@@ -131,7 +190,7 @@ impl Connection {
         match session.handshake() {
             Ok(false) => {}
             Ok(true) => {
-                session.transport().key = None;
+                session.transport().forget_keys();
                 self.is_established = true;
             }
             Err(code) => {
@@ -249,8 +308,18 @@ impl Connection {
     }
 
     fn handshake_error(&self, reason: String) -> Error {
-        Error::Handshake { reason, key: self.key.clone() }
+        Error::Handshake { reason, advice: self.advice.clone() }
     }
+}
+
+fn expiry_warning(file: &std::path::Path, expires_at: Option<i64>) -> Option<String> {
+    let now = i64::try_from(std::time::UNIX_EPOCH.elapsed().ok()?.as_secs()).ok()?;
+    let when = match (expires_at? - now).div_euclid(86_400) {
+        EXPIRY_WARNING_DAYS.. => return None,
+        ..0 => "has expired".to_owned(),
+        days => format!("expires in less than {} days", days + 1),
+    };
+    Some(format!("the certificate {} {when}; renew it", file.display()))
 }
 
 /// Removes bytes from the front. An empty buffer is freed, so that an idle stream stays small.

@@ -20,12 +20,26 @@ pub enum Error {
     },
     /// No key file is usable. Each file is listed with its problem.
     NoKey(Vec<(PathBuf, io::Error)>),
+    /// A file for X.509 authentication is unusable.
+    Certificate {
+        /// The file.
+        file: PathBuf,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// A file with keys for the CIB port is unusable.
+    UserKey {
+        /// The file.
+        file: PathBuf,
+        /// What is wrong with it.
+        reason: String,
+    },
     /// The peer refused the handshake, or was refused.
     Handshake {
         /// The reason that GnuTLS gives.
         reason: String,
-        /// The local key's file and size, if the stream uses a key.
-        key: Option<(PathBuf, usize)>,
+        /// What to check, which depends on the kind of authentication.
+        advice: String,
     },
     /// TLS failed on an established stream.
     Record(String),
@@ -43,7 +57,11 @@ impl Error {
     /// Classifies a failure to establish a stream.
     pub fn dial_error(&self) -> DialError {
         match self {
-            Self::Library(_) | Self::Settings { .. } | Self::NoKey(_) => DialError::Key,
+            Self::Library(_)
+            | Self::Settings { .. }
+            | Self::NoKey(_)
+            | Self::Certificate { .. }
+            | Self::UserKey { .. } => DialError::Key,
             Self::Handshake { .. } | Self::Record(_) | Self::Frame(_) => DialError::Rejected,
             Self::Closed | Self::TimedOut | Self::Io(_) => DialError::Unreachable,
         }
@@ -52,7 +70,6 @@ impl Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const POLICY: &str = "that PCMK_tls_priorities and the system's TLS policy allow";
         match self {
             Self::Library(reason) => {
                 write!(f, "cannot load GnuTLS ({reason}); install the package libgnutls30")
@@ -68,17 +85,18 @@ impl fmt::Display for Error {
                  it readable by the group haclient",
                 crate::key::list_problems(files)
             ),
-            Self::Handshake { reason, key: Some((file, size)) } => write!(
+            Self::Certificate { file, reason } => write!(
                 f,
-                "the TLS handshake failed ({reason}); check that the key in {} ({size} bytes) is \
-                 identical on both nodes, and {POLICY} a common cipher",
+                "cannot use {} for X.509 authentication ({reason}); check the settings ca_file, \
+                 cert_file, key_file and crl_file",
                 file.display()
             ),
-            Self::Handshake { reason, key: None } => write!(
-                f,
-                "the TLS handshake failed ({reason}); check on both nodes {POLICY} anonymous \
-                 Diffie-Hellman"
-            ),
+            Self::UserKey { file, reason } => {
+                write!(f, "cannot use the pre-shared keys in {} ({reason})", file.display())
+            }
+            Self::Handshake { reason, advice } => {
+                write!(f, "the TLS handshake failed ({reason}); check {advice}")
+            }
             Self::Record(reason) => write!(f, "TLS failed ({reason})"),
             Self::Frame(error) => error.fmt(f),
             Self::Closed => f.write_str("the peer closed the connection"),

@@ -4,6 +4,8 @@
 //! are those of `gnutls/gnutls.h`, and are fixed for the soname `libgnutls.so.30`.
 #![allow(unsafe_code, reason = "GnuTLS is a C library")]
 
+mod x509;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::ffi::{CStr, CString, c_char, c_int, c_uint, c_void};
 use std::io::Read;
@@ -13,16 +15,18 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use nix::errno::Errno;
 use zeroize::Zeroizing;
 
+use crate::credentials::{Method, UserKeys};
 use crate::settings::DEFAULT_DH_BITS;
-use crate::{Error, Role, Security, Settings};
+use crate::{Error, Role, Settings};
 
 const LIBRARY: &CStr = c"libgnutls.so.30";
-const IDENTITY: &CStr = c"lrmd";
+const IDENTITY: &str = "lrmd";
 
 const SERVER: c_uint = 1;
 const CLIENT: c_uint = 1 << 1;
 const NONBLOCK: c_uint = 1 << 3;
 const NO_TICKETS: c_uint = 1 << 10;
+const CRD_CERTIFICATE: c_int = 1;
 const CRD_ANON: c_int = 2;
 const CRD_PSK: c_int = 4;
 const SHUT_WR: c_int = 1;
@@ -31,6 +35,7 @@ const E_FATAL_ALERT_RECEIVED: c_int = -12;
 const E_AGAIN: c_int = -28;
 const E_INSUFFICIENT_CREDENTIALS: c_int = -32;
 const E_INVALID_REQUEST: c_int = -50;
+const E_CERTIFICATE_VERIFICATION: c_int = -348;
 
 /// A pointer to one of the library's opaque objects.
 type Handle = *mut c_void;
@@ -47,24 +52,27 @@ type PullTimeout = unsafe extern "C" fn(Handle, c_uint) -> c_int;
 type ServerKey = unsafe extern "C" fn(Handle, *const c_char, *mut Datum) -> c_int;
 type ClientKey = unsafe extern "C" fn(Handle, *mut *mut u8, *mut Datum) -> c_int;
 type Malloc = unsafe extern "C" fn(usize) -> *mut u8;
+type Free = unsafe extern "C" fn(*mut u8);
 
 /// Declares the table of functions. Each symbol is the field's name with the prefix `gnutls_`.
 macro_rules! library {
     ($($name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {
         struct Library {
             malloc: Malloc,
+            free: Free,
             $($name: unsafe extern "C" fn($($argument),*) $(-> $result)?,)*
         }
 
         fn load(file: &CStr) -> Result<Library, String> {
             // SAFETY: the names end with NUL, and each symbol is given the type that the header
-            // declares; gnutls_malloc is a variable that holds a function pointer. The library
+            // declares; gnutls_malloc and gnutls_free are variables that hold pointers. The library
             // initializes itself when loaded and is never unloaded, so the pointers stay valid.
             unsafe {
                 let handle = linked(libc::dlopen(file.as_ptr(), libc::RTLD_NOW))?;
                 let symbol = |name: &str| linked(libc::dlsym(handle, name.as_ptr().cast()));
                 Ok(Library {
                     malloc: *symbol("gnutls_malloc\0")?.cast::<Malloc>(),
+                    free: *symbol("gnutls_free\0")?.cast::<Free>(),
                     $($name: std::mem::transmute::<
                         Handle,
                         unsafe extern "C" fn($($argument),*) $(-> $result)?,
@@ -113,6 +121,23 @@ library! {
     anon_free_server_credentials(Handle);
     anon_set_server_dh_params(Handle, Handle);
     anon_set_server_known_dh_params(Handle, c_int) -> c_int;
+    certificate_allocate_credentials(*mut Handle) -> c_int;
+    certificate_free_credentials(Handle);
+    certificate_get_crt_raw(Handle, c_uint, c_uint, *mut Datum) -> c_int;
+    certificate_server_set_request(Handle, c_int);
+    certificate_set_known_dh_params(Handle, c_int) -> c_int;
+    certificate_set_x509_crl_file(Handle, *const c_char, c_int) -> c_int;
+    certificate_set_x509_key_file2(
+        Handle, *const c_char, *const c_char, c_int, *const c_char, c_uint
+    ) -> c_int;
+    certificate_set_x509_trust_file(Handle, *const c_char, c_int) -> c_int;
+    certificate_verification_status_print(c_uint, c_int, *mut Datum, c_uint) -> c_int;
+    session_get_verify_cert_status(Handle) -> c_uint;
+    session_set_verify_cert(Handle, *const c_char, c_uint);
+    x509_crt_init(*mut Handle) -> c_int;
+    x509_crt_deinit(Handle);
+    x509_crt_import(Handle, *const Datum, c_int) -> c_int;
+    x509_crt_get_expiration_time(Handle) -> libc::time_t;
 }
 
 static LOADED: OnceLock<Library> = OnceLock::new();
@@ -163,6 +188,17 @@ pub(crate) struct Transport {
     pub(crate) outgoing: Vec<u8>,
     /// The pre-shared key, until the handshake is complete.
     pub(crate) key: Option<Zeroizing<Vec<u8>>>,
+    /// The name under which a client presents that key, if it is not the cluster's.
+    pub(crate) identity: Option<String>,
+    /// A server's keys by identity, instead of `key`.
+    pub(crate) user_keys: UserKeys,
+}
+
+impl Transport {
+    pub(crate) fn forget_keys(&mut self) {
+        self.key = None;
+        self.user_keys.clear();
+    }
 }
 
 /// One end of a TLS connection.
@@ -172,6 +208,8 @@ pub(crate) struct Session {
     /// The credentials and the function that frees them. They must outlive `handle`.
     credentials: Option<(Handle, unsafe extern "C" fn(Handle))>,
     credentials_type: c_int,
+    /// When the local certificate expires, in seconds since 1970.
+    expires_at: Option<i64>,
     /// The library holds a pointer to this, which an `Arc` keeps valid when the session moves.
     transport: Arc<Mutex<Transport>>,
 }
@@ -182,23 +220,34 @@ unsafe impl Send for Session {}
 
 impl Session {
     /// This may block: it loads the library, and may generate Diffie-Hellman parameters.
-    pub(crate) fn new(role: Role, security: Security, settings: &Settings) -> Result<Self, Error> {
+    pub(crate) fn new(role: Role, method: Method<'_>, settings: &Settings) -> Result<Self, Error> {
         let mut session = Self {
             library: library()?,
             handle: null_mut(),
             credentials: None,
-            credentials_type: if security == Security::Psk { CRD_PSK } else { CRD_ANON },
+            credentials_type: match method {
+                Method::Certificates(_) => CRD_CERTIFICATE,
+                Method::ClusterKey | Method::UserKey(_) => CRD_PSK,
+                Method::Anonymous => CRD_ANON,
+            },
+            expires_at: None,
             transport: Arc::default(),
         };
-        let priorities = settings.priority_string(security);
-        let ready = session.init(role, &priorities).and_then(|()| match role {
-            Role::Client => session.set_client_credentials(settings.dh_min_bits),
-            Role::Server => session.set_server_credentials(settings.server_dh_bits()),
+        let priorities = format!("{}{}", settings.priorities, method.key_exchanges());
+        let ready = session.init(role, &priorities).and_then(|()| match (method, role) {
+            (Method::Certificates(_), _) => Ok(()),
+            (_, Role::Client) => session.set_client_credentials(settings.dh_min_bits),
+            (_, Role::Server) => session.set_server_credentials(settings.server_dh_bits()),
         });
-        match ready {
-            Ok(()) => Ok(session),
-            Err(code) => Err(Error::Settings { priorities, reason: session.describe(code) }),
+        ready.map_err(|code| Error::Settings { priorities, reason: session.describe(code) })?;
+        if let Method::Certificates(files) = method {
+            session.expires_at = session.set_certificates(role, files)?;
         }
+        Ok(session)
+    }
+
+    pub(crate) fn expires_at(&self) -> Option<i64> {
+        self.expires_at
     }
 
     pub(crate) fn transport(&self) -> MutexGuard<'_, Transport> {
@@ -249,6 +298,11 @@ impl Session {
 
     pub(crate) fn describe(&self, code: Code) -> String {
         let library = self.library;
+        if code.0 == E_CERTIFICATE_VERIFICATION
+            && let Some(reason) = self.verification_failure()
+        {
+            return reason;
+        }
         // SAFETY: both functions return null or a static string, and only an initialized session
         // can have received an alert.
         unsafe {
@@ -413,27 +467,31 @@ unsafe extern "C" fn pull_timeout(transport: Handle, _timeout_ms: c_uint) -> c_i
     c_int::from(!unsafe { lock(transport) }.incoming.is_empty())
 }
 
-/// Supplies the key whatever identity the client names, as upstream does.
-unsafe extern "C" fn server_key(session: Handle, _name: *const c_char, key: *mut Datum) -> c_int {
+/// Supplies a user's key, or the cluster's key whatever identity the client names.
+unsafe extern "C" fn server_key(session: Handle, name: *const c_char, key: *mut Datum) -> c_int {
     let Some(library) = LOADED.get() else { return -1 };
     // SAFETY: the library passes a session that `Session::init` set up.
     let transport = unsafe { lock((library.transport_get_ptr)(session)) };
-    let Some(copy) = transport.key.as_ref().and_then(|key| copy_for(library, key)) else {
-        return -1;
-    };
+    // SAFETY: the library passes the identity as a C string.
+    let name = (!name.is_null()).then(|| unsafe { CStr::from_ptr(name) }.to_str().ok()).flatten();
+    let found = transport.key.as_ref().or_else(|| transport.user_keys.get(name?));
+    let Some(copy) = found.and_then(|key| copy_for(library, key)) else { return -1 };
     // SAFETY: the library passes a datum to fill in, and then wipes and frees its data.
     unsafe { key.write(copy) };
     0
 }
 
 unsafe extern "C" fn client_key(session: Handle, name: *mut *mut u8, key: *mut Datum) -> c_int {
-    let identity = LOADED.get().and_then(|library| copy_for(library, IDENTITY.to_bytes_with_nul()));
-    let Some(identity) = identity else { return -1 };
+    let Some(library) = LOADED.get() else { return -1 };
+    // SAFETY: the library passes a session that `Session::init` set up.
+    let identity = unsafe { lock((library.transport_get_ptr)(session)) }.identity.clone();
+    let identity = format!("{}\0", identity.as_deref().unwrap_or(IDENTITY));
+    let Some(identity) = copy_for(library, identity.as_bytes()) else { return -1 };
     // SAFETY: the library passes a place for the name, which it frees, and the other arguments
     // are those of the server's callback.
     unsafe {
         name.write(identity.data);
-        server_key(session, IDENTITY.as_ptr(), key)
+        server_key(session, std::ptr::null(), key)
     }
 }
 

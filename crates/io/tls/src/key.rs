@@ -44,7 +44,7 @@ pub(crate) fn list_problems(files: &[(PathBuf, io::Error)]) -> String {
     problems.collect::<Vec<_>>().join(", ")
 }
 
-fn read(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
+pub(crate) fn read(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     // Without O_NONBLOCK, opening a named pipe would hang.
     let mut file = OpenOptions::new().read(true).custom_flags(libc::O_NONBLOCK).open(path)?;
     let metadata = file.metadata()?;

@@ -9,6 +9,7 @@
 
 mod client;
 mod connection;
+mod credentials;
 mod error;
 mod gnutls;
 mod key;
@@ -21,4 +22,4 @@ pub use connection::{Connection, HANDSHAKE_TIMEOUT, READ_BYTES, Role};
 pub use error::Error;
 pub use remote_frame::{FrameError, Message};
 pub use sansio::edge::Security;
-pub use settings::Settings;
+pub use settings::{Certificates, Settings};

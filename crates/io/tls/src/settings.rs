@@ -2,18 +2,39 @@
 
 use std::path::PathBuf;
 
-use sansio::edge::Security;
-
 /// The size of a server's Diffie-Hellman prime unless the settings demand another.
 pub(crate) const DEFAULT_DH_BITS: u32 = 2048;
 
 const KEY_FILES: [&str; 2] = ["/etc/pacemaker/authkey", "/etc/corosync/authkey"];
+
+const USER_KEYS_FILE: &str = "/etc/pacemaker/cib-credentials";
+
+/// The PEM files for X.509 authentication.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Certificates {
+    /// `PCMK_ca_file`: the authority that must have signed the peer's certificate.
+    pub authority: PathBuf,
+    /// `PCMK_cert_file`: the local certificate.
+    pub certificate: PathBuf,
+    /// `PCMK_key_file`: its private key, without a passphrase.
+    pub key: PathBuf,
+    /// `PCMK_crl_file`: the certificates that the authority has revoked.
+    pub revoked: Option<PathBuf>,
+}
 
 /// Where the key is and which algorithms may be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// The key files in order of preference. The first usable one is taken.
     pub key_files: Vec<PathBuf>,
+    /// With these, both ends authenticate by certificates instead of keys.
+    pub certificates: Option<Certificates>,
+    /// Whether some, but not all, of the files that certificates need are set.
+    pub has_partial_certificates: bool,
+    /// The server's keys for the users of the CIB port. Without the file, TLS is anonymous there.
+    pub user_keys_file: PathBuf,
+    /// A CIB client's user name, and the file with its key.
+    pub user_key: Option<(String, PathBuf)>,
     /// `PCMK_tls_priorities`: the GnuTLS priority string, before the key exchanges are appended.
     pub priorities: String,
     /// `PCMK_dh_min_bits`: the smallest prime that a client accepts and a server offers.
@@ -37,7 +58,22 @@ impl Settings {
         let configured = option("authkey_location").map(PathBuf::from);
         let defaults = KEY_FILES.map(PathBuf::from).into_iter();
         let fallbacks = defaults.filter(|path| Some(path) != configured.as_ref());
+        let file = |name| option(name).map(PathBuf::from);
+        let certificates = || {
+            let (authority, certificate) = (file("ca_file")?, file("cert_file")?);
+            Some(Certificates {
+                authority,
+                certificate,
+                key: file("key_file")?,
+                revoked: file("crl_file"),
+            })
+        };
         Self {
+            certificates: certificates(),
+            has_partial_certificates: certificates().is_none()
+                && ["ca_file", "cert_file", "crl_file"].into_iter().any(|it| file(it).is_some()),
+            user_keys_file: USER_KEYS_FILE.into(),
+            user_key: None,
             key_files: configured.iter().cloned().chain(fallbacks).collect(),
             priorities: option("tls_priorities").unwrap_or_else(|| "NORMAL".into()),
             dh_min_bits: bits("dh_min_bits"),
@@ -45,9 +81,16 @@ impl Settings {
         }
     }
 
-    pub(crate) fn priority_string(&self, security: Security) -> String {
-        let exchanges = if security == Security::Psk { "+DHE-PSK:+PSK" } else { "+ANON-DH" };
-        format!("{}:{exchanges}", self.priorities)
+    /// The settings of a tool that connects to the CIB port as `user`. `variable` reads the
+    /// environment, in which the files may also have the prefix `CIB_`.
+    pub fn of_cib_client(user: &str, variable: impl Fn(&str) -> Option<String>) -> Self {
+        let variable = |name: String| variable(&name).filter(|value| !value.is_empty());
+        let mut settings = Self::from_options(|name| {
+            let own = || name.ends_with("_file").then(|| variable(format!("CIB_{name}")))?;
+            variable(format!("PCMK_{name}")).or_else(own)
+        });
+        settings.user_key = variable("CIB_key_file".into()).map(|it| (user.to_owned(), it.into()));
+        settings
     }
 
     /// The size of a server's prime. A maximum below the minimum is ignored, as upstream does.

@@ -7,6 +7,8 @@ use sansio::edge::DialError;
 
 use super::*;
 
+mod authentication;
+
 const TLS_1_2: &str = "NORMAL:-VERS-TLS1.3";
 
 /// A key file that is removed on drop.
@@ -199,7 +201,7 @@ fn settings_follow_upstream() {
     assert_eq!(files(""), [pacemaker, corosync].map(PathBuf::from));
     assert_eq!(files("/key"), ["/key", pacemaker, corosync].map(PathBuf::from));
     assert_eq!(files(corosync), [corosync, pacemaker].map(PathBuf::from));
-    assert_eq!(of(&[]).priority_string(Security::Anonymous), "NORMAL:+ANON-DH");
+    assert_eq!(of(&[]).priorities, "NORMAL");
     let bits = |min, max| of(&[("dh_min_bits", min), ("dh_max_bits", max)]).server_dh_bits();
     let sizes = [bits("", "x"), bits("3072", "0"), bits("0", "1024"), bits("1536", "1024")];
     assert_eq!(sizes, [2048, 3072, 1024, 2048]);

@@ -9,7 +9,8 @@ use crate::mix::Mix;
 use crate::runner::{self, Outcome, RunOptions};
 use crate::spec::{Kind, Spec};
 use crate::{
-    bench, demo, dlm, fence, hub, image, intruder, keeper, node, probe, requirements, sbd, suite, vm,
+    bench, demo, dlm, fence, hub, image, intruder, keeper, node, probe, requirements, sbd, suite,
+    vm,
 };
 
 const USAGE: &str = "\
@@ -182,7 +183,8 @@ fn absolute(path: &str) -> Result<PathBuf, String> {
 }
 
 /// The options of `up`.
-const UP: &[&str] = &["--name", "--kind", "--suite", "--transport", "--mix", "--dist", "--packages"];
+const UP: &[&str] =
+    &["--name", "--kind", "--suite", "--transport", "--mix", "--dist", "--packages"];
 
 /// The options of `run`.
 const RUN: &[&str] = &[

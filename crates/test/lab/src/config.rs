@@ -7,6 +7,7 @@ use scenario::{Cloned, Resource};
 
 use crate::NET;
 use crate::spec::Spec;
+use crate::suite::Suite;
 
 /// The token timeout: short, so that a lost node is seen in seconds.
 const TOKEN: Duration = Duration::from_secs(1);
@@ -141,13 +142,17 @@ pub struct Cib {
     pub groups: Vec<(String, Vec<String>)>,
     /// Resources that run on every node.
     pub clones: Vec<Cloned>,
+    /// The oldest suite among the nodes, unless some have Pacemaker 2.
+    pub suite: Option<Suite>,
 }
 
 impl fmt::Display for Cib {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (feature_set, schema) =
+            self.suite.map_or(("3.16.1", "3.9"), |suite| (suite.feature_set(), "4.0"));
         writeln!(
             f,
-            "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" admin_epoch=\"0\">"
+            "<cib crm_feature_set=\"{feature_set}\" validate-with=\"pacemaker-{schema}\" epoch=\"1\" num_updates=\"0\" admin_epoch=\"0\">"
         )?;
         write!(
             f,

@@ -67,6 +67,13 @@ pub fn of_suite(suite: Suite) -> Result<PathBuf, String> {
     let image = cache()?.join(format!("lab-image-{name}-{:016x}", hash(&recipe)));
     cached(image, &format!("{name} nodes"), |root| {
         bootstrap(root, name, &Sources::find()?.mirror)?;
+        if suite != Suite::Trixie {
+            // The index of testing and unstable expires within days, and the mirror may be a
+            // snapshot. apt still checks its signature.
+            let setting = root.join("etc/apt/apt.conf.d/90snapshot");
+            let written = fs::write(&setting, "Acquire::Check-Valid-Until \"false\";\n");
+            written.map_err(|e| format!("{}: {e}", setting.display()))?;
+        }
         with_apt(root, INSTALL, &SUITE_PACKAGES.split_whitespace().collect::<Vec<_>>())?;
         configure(root, &[DISABLED, SUITE_DISABLED].concat())
     })

@@ -192,6 +192,7 @@ impl Spec {
         if self.kind == Kind::Full && (1..=self.nodes).any(|n| !self.suites.contains_key(&n)) {
             self.image = Some(image::ready()?);
         }
+        self.cib.suite = (1..=self.nodes).map(|n| self.suites.get(&n).copied()).min().flatten();
         for (node, suite) in &self.suites {
             self.suite_images.insert(*node, image::of_suite(*suite)?);
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 /// A suite of Debian that has Pacemaker 3.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Suite {
     /// Debian 13, with Pacemaker 3.0.0.
     Trixie,
@@ -21,6 +21,15 @@ impl Suite {
             Suite::Trixie => "trixie",
             Suite::Forky => "forky",
             Suite::Sid => "sid",
+        }
+    }
+
+    /// The lowest feature set that the suite's Pacemaker can have.
+    pub fn feature_set(self) -> &'static str {
+        match self {
+            Suite::Trixie => "3.20.0",
+            Suite::Forky => "3.20.1",
+            Suite::Sid => "3.20.5",
         }
     }
 

@@ -44,7 +44,7 @@ pub(crate) const TICKET: &str = "site";
 impl Default for Shape {
     fn default() -> Self {
         Self {
-            level: FeatureSet::HIGHEST,
+            level: FeatureSet::DEFAULT,
             limits: Vec::new(),
             options: vec![("dc-deadtime".into(), "2s".into())],
             parts: Vec::new(),
@@ -71,7 +71,7 @@ impl Shape {
             FeatureSet::LOWEST,
             FeatureSet::new(3, 17, 4),
             FeatureSet::new(3, 19, 0),
-            FeatureSet::HIGHEST,
+            FeatureSet::DEFAULT,
             FeatureSet::HIGHEST,
         ];
         let level = rng.pick(&levels).copied().unwrap_or(FeatureSet::HIGHEST);

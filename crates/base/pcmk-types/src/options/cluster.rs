@@ -134,6 +134,12 @@ cluster_options! {
         "Whether resources are probed on nodes where their state is unknown",
         "If false, the cluster does not detect a resource that is already active on a joining \
          node, and can start it a second time."),
+    FENCE_REMOTE_WITHOUT_QUORUM: Scheduler =
+        OptionSpec::new("fence-remote-without-quorum", Boolean, Some("false"),
+        "Whether a partition without quorum always fences its remote nodes when needed",
+        "If false, it fences a remote node only if every node that may host the connection is in \
+         the partition. Otherwise the partition with quorum may be using the remote node.")
+        .used(Usage::Advanced),
     STONITH_ENABLED: Scheduler =
         OptionSpec::new("stonith-enabled", Boolean, Some("true"),
         "Whether the cluster fences failed nodes",

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{OptionSpec, Usage, ValueType, cluster, fencing};
+use crate::FeatureSet;
 
 /// A daemon that has options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +23,8 @@ impl Daemon {
     pub fn options(self) -> impl Iterator<Item = &'static OptionSpec> {
         let is_fencer = self == Self::Fencer;
         let table = if is_fencer { fencing::ALL } else { cluster::ALL };
-        table.iter().filter(move |option| is_fencer || option.owner == Some(self))
+        let existing = table.iter().filter(|option| option.at(FeatureSet::DEFAULT).is_some());
+        existing.filter(move |option| is_fencer || option.owner == Some(self))
     }
 
     /// The XML that the daemon prints for the argument `metadata`.

@@ -2,15 +2,18 @@
 //!
 //! Daemons take names, defaults and allowed values from these tables. The daemons' `metadata`
 //! and the tools' `--list-options` are generated from them. Names, types, values, defaults and
-//! the order are those of Pacemaker 2.1.9, because pcs and crmsh read them.
+//! the order are those of Pacemaker 2.1.9, because pcs and crmsh read them. [`OptionSpec::at`]
+//! applies what Pacemaker 3 changed.
 
 pub mod cluster;
 pub mod fencing;
 mod metadata;
 pub mod primitive;
+mod revisions;
 mod value;
 
 pub use metadata::Daemon;
+pub use revisions::{IgnoredOption, resolve_names};
 pub use value::parse_fraction;
 
 /// The definition of one option.

@@ -12,9 +12,9 @@ use super::{Channel, Frame};
 pub enum Security {
     /// Plain TCP.
     Clear,
-    /// TLS with the cluster's pre-shared key, which authenticates both ends.
+    /// TLS that authenticates both ends, by certificates if configured or the cluster's key.
     Psk,
-    /// TLS with anonymous Diffie-Hellman, which authenticates neither end.
+    /// TLS for remote CIB access. Without certificates or users' keys, it authenticates no end.
     Anonymous,
 }
 

@@ -68,8 +68,9 @@ impl FileCib {
             print_error(&format!("{tool}: {why}\n"));
             invalid
         })?;
+        let newest = schemas::newest_for(document.root());
         let mut cib = Cib::new(document);
-        if let Err(outcome) = cib.validate(schemas::newest()) {
+        if let Err(outcome) = cib.validate(newest) {
             tell(tool, path, &outcome);
             return Err(invalid);
         }
@@ -115,6 +116,8 @@ impl FileCib {
         let options = CallOptions::NO_MTIME.with(CallOptions::SCOPE_LOCAL);
         let groups = call.user.map(users::groups).unwrap_or_default();
         let budget = Cell::new(XPATH_STEPS);
+        let replacement = of_section(call).filter(|input| input.is("cib"));
+        let newest_schema = schemas::newest_for(self.cib.document().root());
         let call = cib::Call {
             budget: Some(&budget),
             groups: &groups,
@@ -122,9 +125,10 @@ impl FileCib {
             input: of_section(call),
             options: call.options.with(options),
             user: call.user,
-            level: self.cib.level().unwrap_or(FeatureSet::HIGHEST),
+            level: self.cib.level().unwrap_or_default(),
             limit: Some(FeatureSet::HIGHEST),
-            newest_schema: schemas::newest(),
+            newest_schema: replacement
+                .map_or(newest_schema, |it| schemas::newest_for(it).max(newest_schema)),
             ..cib::Call::new(operation)
         };
         self.cib.perform(&call)

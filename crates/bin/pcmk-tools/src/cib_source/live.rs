@@ -38,7 +38,7 @@ pub(super) fn write(path: &Path, document: &Document) -> Result<(), Refusal> {
     folder.archive(path).map_err(failed(ReturnCode::CIB_BACKUP))?;
     let document = settled(document).map_err(|why| (ReturnCode::CIB_SAVE.legacy(), why))?;
     let level =
-        document.root().attr("crm_feature_set").map_or(FeatureSet::HIGHEST, FeatureSet::parse);
+        document.root().attr("crm_feature_set").map_or(FeatureSet::DEFAULT, FeatureSet::parse);
     let digest = digest::v1(document.root(), Escaping::of(level));
     // The peers' escapes may lose what is in values; their digest is over the tree.
     let text = document.to_text(Form::FORMATTED);
@@ -80,7 +80,7 @@ fn check(path: &Path) -> Result<(), Refusal> {
         Err(why) => return Err(modified(format!("cannot read its .sig file: {why}"))),
     };
     let found = crate::input::file(path).map_err(modified)?;
-    let level = found.root().attr("crm_feature_set").map_or(FeatureSet::HIGHEST, FeatureSet::parse);
+    let level = found.root().attr("crm_feature_set").map_or(FeatureSet::DEFAULT, FeatureSet::parse);
     let digest = digest::v1(found.root(), Escaping::of(level));
     if expected.get(..DIGEST_LEN).is_some_and(|it| it.eq_ignore_ascii_case(digest.as_bytes())) {
         return Ok(());

@@ -91,12 +91,13 @@ fn read_server(
         Some(value) => parse_boolean(&value).ok_or(RemoteFailure::Encrypted(value))?,
         None => true,
     };
-    let tls = || TlsSettings::from_options(|name| variable(&format!("PCMK_{name}")));
+    let user = variable("CIB_user").unwrap_or_else(|| "hacluster".into());
+    let tls = || TlsSettings::of_cib_client(&user, &variable);
     Ok(RemoteServer {
         host: variable("CIB_server").unwrap_or_else(|| "localhost".into()),
         port,
         tls: is_encrypted.then(tls),
-        user: variable("CIB_user").unwrap_or_else(|| "hacluster".into()),
+        user,
         password: variable("CIB_passwd").or_else(prompt).ok_or(RemoteFailure::NoPassword)?,
     })
 }

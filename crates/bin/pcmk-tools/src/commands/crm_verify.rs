@@ -219,7 +219,11 @@ fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -
                 why.feature_set,
                 FeatureSet::HIGHEST
             );
-            findings.error("cluster_status", text);
+            // Without -V, this would look like a configuration error.
+            match findings.verbosity {
+                0 if !findings.output.is_xml() => findings.say(&format!("crm_verify: {why}")),
+                _ => findings.error("cluster_status", text),
+            }
             return Found::Errors;
         }
     };
@@ -267,11 +271,13 @@ fn judge(cib: &Document, file: Option<&str>, findings: &mut Findings<'_>) -> boo
             return true;
         }
         Verdict::UnknownSchema(name) => {
-            let newest = schemas::newest().name();
-            findings.say(&format!(
-                "crm_verify: the schema '{name}' is not installed; the newest installed schema is \
-                 {newest}"
-            ));
+            let newest = schemas::newest_for(cib.root()).name();
+            let why = cib::too_new(cib.root()).unwrap_or_else(|| {
+                format!(
+                    "the schema '{name}' is not installed; the newest installed schema is {newest}"
+                )
+            });
+            findings.say(&format!("crm_verify: {why}"));
         }
         Verdict::Invalid(violations) => {
             for violation in &violations {
@@ -300,7 +306,7 @@ fn can_be_used(cib: &mut Document, findings: &mut Findings<'_>) -> bool {
     if cib.root().attr("validate-with").is_none() {
         return true;
     }
-    let newest = schemas::newest();
+    let newest = schemas::newest_for(cib.root());
     let upgraded = schema::upgrade(cib, newest);
     let to = match &upgraded {
         Ok(upgraded) => upgraded.to,

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ha_time::{Here, Style, Time};
 use ha_xml::NodeRef;
+use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::interval::interval_ms;
 
@@ -25,7 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// Ours alone. Where it was never called, nodes of an older release can join and take over.
 const RAISE: &str = "raise-feature-set";
 const RAISE_HELP: &str =
-    "Raise the cluster's feature set to that of this release; this cannot be undone";
+    "Raise the cluster's feature set to VERSION (default: 3.19.6); this cannot be undone";
 
 const COMMANDS: Group = Group {
     help: "help-command",
@@ -43,7 +44,7 @@ const COMMANDS: Group = Group {
         )
         .takes("[TYPES]"),
         Opt::new("health", 'H', ""),
-        Opt::long_only(RAISE, RAISE_HELP),
+        Opt::long_only(RAISE, RAISE_HELP).takes("[VERSION]"),
     ],
 };
 
@@ -120,7 +121,16 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         "status" => asker.status(value, &mut output),
         "dc_lookup" => asker.dc(&mut output),
         "pacemakerd" => asker.launcher(given.value("ipc-name").unwrap_or(NAME), &mut output),
-        RAISE => asker.raise(&mut output),
+        RAISE => {
+            match Some(value.as_str()).filter(|it| !it.is_empty()).map(FeatureSet::parse_supported)
+            {
+                Some(Err(why)) => {
+                    output.error(&format!("error: {why}"));
+                    return output.finish(ExitCode::USAGE);
+                }
+                wanted => asker.raise(wanted.and_then(Result::ok), &mut output),
+            }
+        }
         _ => asker.nodes(value, given.has("bash-export"), &mut output),
     };
     let code = match done {
@@ -177,12 +187,19 @@ impl Asker {
     }
 
     /// After a rolling upgrade: what the older release did not know is used from now on.
-    fn raise(&self, output: &mut Output) -> Result<(), ReturnCode> {
-        let answer = ask(NAME, Whom::Dc, "raise_feature_set", &[], self.timeout);
+    fn raise(&self, wanted: Option<FeatureSet>, output: &mut Output) -> Result<(), ReturnCode> {
+        // A DC of the first release would ignore a level, so that request has a name of its own.
+        let answer = match wanted.map(|wanted| wanted.to_string()) {
+            None => ask(NAME, Whom::Dc, "raise_feature_set", &[], self.timeout),
+            Some(level) => {
+                ask(NAME, Whom::Dc, "raise_feature_set_to", &[("level", &level)], self.timeout)
+            }
+        };
         let answer = answer.map_err(|silence| {
             let code = said(&silence, output);
             output.error(
-                "The DC must run Systole to raise the feature set; find it with crmadmin -D",
+                "The DC must run a release of Systole that has this feature set; find it with \
+                 crmadmin -D",
             );
             code
         })?;

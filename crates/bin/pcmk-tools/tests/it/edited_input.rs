@@ -7,14 +7,14 @@ use compare::based::{Mode, Setup};
 use crate::beside::{Did, Place, Side, words};
 use crate::crm_attribute::CIB;
 
-fn place(cib: &str) -> Place {
+pub(crate) fn place(cib: &str) -> Place {
     let mut place = Place::new(Side::Ours);
     place.put("cib.xml", cib);
     place.set("CIB_file", "cib.xml");
     place
 }
 
-fn run(place: &Place, line: &str, input: &str) -> Did {
+pub(crate) fn run(place: &Place, line: &str, input: &str) -> Did {
     let words = words(line);
     place.run(&words[0], &words[1..], input)
 }

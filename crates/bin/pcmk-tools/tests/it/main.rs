@@ -21,6 +21,7 @@ mod help;
 mod iso8601;
 mod journal;
 mod live;
+mod pacemaker3;
 mod restart;
 mod settles;
 mod status;

@@ -1,7 +1,8 @@
 //! What happened, and what follows from it for alert agents.
 
 use pcmk_types::ExecStatus;
-use pcmk_types::ocf::agent_status_text;
+use pcmk_types::FeatureSet;
+use pcmk_types::ocf::agent_status_text_at;
 
 use crate::timestamp::{Moment, format};
 use crate::unpack::{Alert, Attributes};
@@ -68,6 +69,8 @@ pub struct ResourceResult<'a> {
     pub exec_time_ms: u32,
     /// How long it might have run, in milliseconds.
     pub timeout_ms: u32,
+    /// The cluster's feature set, which selects the wording.
+    pub feature_set: FeatureSet,
 }
 
 /// An alert agent that is to be run.
@@ -194,8 +197,8 @@ impl ResourceResult<'_> {
         let is_untold = self.status == ExecStatus::Timeout && self.exec_time_ms == 0;
         let exec_time_ms = if is_untold { self.timeout_ms } else { self.exec_time_ms };
         let description = match self.status {
-            ExecStatus::Done => agent_status_text(self.exit).to_owned(),
-            status => status.to_string(),
+            ExecStatus::Done => agent_status_text_at(self.feature_set, self.exit).to_owned(),
+            status => status.text_at(self.feature_set).to_owned(),
         };
         vec![
             ("node", self.node.to_owned()),
@@ -240,6 +243,7 @@ mod tests {
     }
 
     const START: ResourceResult<'_> = ResourceResult {
+        feature_set: FeatureSet::DEFAULT,
         node: "n1",
         rsc: "web",
         action: "start",

@@ -97,7 +97,7 @@ impl Attrs {
             cluster,
             clients: Clients::new(config.codec, config.cluster_uid, config.seed),
             own: None,
-            level: config.feature_limit,
+            level: config.feature_limit.min(FeatureSet::DEFAULT),
             table: Table::default(),
             delays: Delays::default(),
             writer: Writer::default(),

@@ -27,6 +27,7 @@ mod clients;
 mod config;
 mod daemon;
 mod delays;
+mod erase;
 mod failures;
 mod increment;
 mod message;

@@ -49,16 +49,8 @@ impl Attrs {
     /// Nobody remembers this node's attributes of an earlier life, so the CIB shall not
     /// either. The DC does it when a node leaves; this one may have been too quick.
     pub(crate) fn forget_former_life(&mut self, now: Now) {
-        let name = self.own_name();
-        let quote = if name.contains('\'') { '"' } else { '\'' };
-        let all = format!("//node_state[@uname={quote}{name}{quote}]/transient_attributes");
-        let call = Call {
-            section: Some(&all),
-            options: CallOptions::XPATH,
-            ..Call::new(Operation::Delete)
-        };
-        // Its end is of no use: the next write mends what is wrong.
-        let _ = self.cib.call(now, call);
+        let test = format!("@uname={}", crate::erase::quoted(self.own_name()));
+        self.erase(now, &test, CallOptions::XPATH);
     }
 
     /// Asks for the head of the CIB, which says the level.
@@ -89,6 +81,9 @@ impl Attrs {
         }
         if notice.reports_replacement(ALERTS) || patch.is_some_and(touches_alerts) {
             self.ask_alerts(now);
+        }
+        if let Some(patch) = patch {
+            self.erase_after_patch(now, patch);
         }
         if self.leaving || self.requesting_shutdown || !self.writer.is_us() {
             return;

@@ -118,7 +118,7 @@ impl Attrs {
             }
             Some("sync-response") => self.hear_values(now, from, message),
             Some("clear-failure") => self.clear_failures(now, from, message),
-            Some("peer-remove") => self.remove_peer(from, message),
+            Some("peer-remove") => self.remove_peer(now, from, message),
             Some("confirm") => {
                 if let Some(call) = number(message.attr("call-id")) {
                     self.confirmed(call, from);
@@ -258,11 +258,12 @@ impl Attrs {
         self.table.attributes.keys().filter(|name| failures.has(name)).cloned().collect()
     }
 
-    fn remove_peer(&mut self, from: &str, message: &Message) {
+    fn remove_peer(&mut self, now: Now, from: &str, message: &Message) {
         let Some(host) = message.attr("attr_host") else { return };
         // Older ones do not say whether the node shall be forgotten: it shall.
         let forget = message.attr("reap").is_none_or(|text| is_on(Some(text)));
         self.forget_values(host, from);
+        self.erase_removed(now, host);
         if forget {
             let host = host.to_owned();
             self.cluster.with_peers(|peers| peers.purge(0, Some(&host)));
@@ -289,6 +290,7 @@ impl Attrs {
                 }
                 let Some(name) = peer.name else { return };
                 self.forget_values(&name, "loss");
+                self.erase_if_left(now, &name);
                 if !peer.remote {
                     self.peer_gone(now, &name);
                 }

@@ -3,6 +3,7 @@
 
 mod access;
 mod cluster;
+mod erasure;
 mod logs;
 mod requests;
 mod restarts;

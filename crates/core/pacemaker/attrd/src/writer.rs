@@ -84,6 +84,7 @@ impl Attrs {
         self.log(Level::Notice, text);
         self.writer.name = Some(self.own_name().to_owned());
         self.tell_all_values(now, Destination::All);
+        self.erase_all_that_left(now);
         self.write_all(now, false);
     }
 

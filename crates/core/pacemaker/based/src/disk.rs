@@ -13,6 +13,7 @@ use cib_store::{Change, Durability, Fault, Input, Output as Wanted, Started, Sto
 use ha_xml::{Document, Form};
 use sansio::edge::{self, Conn, FilesId, Level, Output};
 use sansio::{Core, Mono, Now, mutant};
+use schema::Version;
 
 use crate::config::Config;
 use crate::daemon::exit;
@@ -23,6 +24,8 @@ use crate::{Based, level};
 
 /// `cib_rc` of all operations on a CIB that the schema refuses.
 const SCHEMA_VALIDATION: i32 = -203;
+/// The exit status after which pacemakerd does not respawn the daemon.
+const STAY_DOWN: u8 = 100;
 const EIO: i32 = 5;
 
 /// Where the CIB's files are, and what is done with them.
@@ -91,7 +94,8 @@ pub(crate) struct Disk {
 impl Disk {
     pub(crate) fn new(config: &Config) -> Self {
         let empty = level::of_new_cib(config.newest_schema, config.feature_limit);
-        let empty = Cib::empty(empty, config.newest_schema, 0);
+        let newest = if empty.has_schema_4_0() { Version::V4_0 } else { Version::V3_10 };
+        let empty = Cib::empty(empty, config.newest_schema.min(newest), 0);
         let Files { folder, writes, keep_status, random } = config.files.clone();
         let nothing = empty.document().to_text(Form::UNFORMATTED);
         let store = Store::new(cib_store::Config { folder, writes, keep_status, nothing, random });
@@ -195,7 +199,14 @@ impl Based {
     /// The files are read: the CIB is judged, and the daemon begins.
     fn take_up(&mut self, now: Now, started: Started) {
         let mut cib = Cib::new(started.cib);
-        let refusal = cib.validate(self.newest_schema).err();
+        if let Some(why) = cib::too_new(cib.document().root()) {
+            // The store writes nothing before it has a verdict.
+            let advice = "Its files are unchanged. Install a newer release on this node";
+            self.log(Level::Critical, format!("{why}. {advice}"));
+            return self.out.push(Output::Exit { code: STAY_DOWN });
+        }
+        let newest = cib::usable_schema(self.newest_schema, cib.document().root());
+        let refusal = cib.validate(newest).err();
         let valid = refusal.is_none();
         if let Some(reason) = refusal.and_then(|outcome| outcome.reason) {
             self.log(Level::Error, format!("CIB does not validate: {reason}"));

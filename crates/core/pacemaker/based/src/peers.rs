@@ -3,6 +3,7 @@
 use cib::{CallOptions, Operation};
 use cpg_client::SendError;
 use messages::{Destination, Kind, Received};
+use pcmk_types::FeatureSet;
 use sansio::edge::{Conn, Level};
 use sansio::{Now, mutant};
 
@@ -210,13 +211,13 @@ impl Based {
     fn pong(&mut self, now: Now, request: &Request) {
         let (level, late) = (self.level(), mutant::active("BASED-2/weaken"));
         let pong = self.ping.answered(request.root(), &self.cib, level, late);
-        let Pong::Differs { text, is_newer } = pong else { return };
+        let Pong::Differs { text, is_newer, feature_set } = pong else { return };
         self.log(Level::Notice, text);
         if mutant::active("BASED-2/remove") {
             return;
         }
         match request.attr("src") {
-            Some(host) if is_newer => self.ask_for_his(now, host),
+            Some(host) if is_newer => self.request_cib(now, host, feature_set),
             host => drop(self.send_all(now, request, host)),
         }
     }
@@ -277,18 +278,23 @@ impl Based {
         }
     }
 
-    /// Asks one node for its whole CIB; only the message's address names him, as an
-    /// answer keeps what the request says.
-    fn ask_for_his(&mut self, now: Now, host: &str) {
+    /// Requests the whole CIB of one node, which reports this feature set.
+    fn request_cib(&mut self, now: Now, host: &str, feature_set: FeatureSet) {
         self.log(
             Level::Notice,
             format!("Requesting the CIB from {host}, which has a newer version"),
         );
         let own = self.own.clone();
-        let ask = Element::new("sync-me")
-            .with("t", "cib")
-            .with("cib_op", "cib_sync_one")
-            .with("cib_delegated_from", own.as_str());
+        let ask = Element::new("sync-me").with("t", "cib");
+        let ask = if feature_set.lacks_sync_one() {
+            // The peer sends its CIB to all nodes, as it does in a join.
+            let options = CallOptions::DISCARD_REPLY.0.to_string();
+            ask.with("cib_op", "cib_sync").with("cib_host", host).with("cib_callopt", &*options)
+        } else {
+            // The answer would keep a `cib_host`, so only the message's address names the peer.
+            ask.with("cib_op", "cib_sync_one")
+        };
+        let ask = ask.with("cib_delegated_from", own.as_str());
         self.send_to(now, host, ask.empty().as_bytes());
     }
 

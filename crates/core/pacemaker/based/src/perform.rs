@@ -191,7 +191,7 @@ impl Based {
             limit: Some(self.feature_limit),
             newest_schema: self.schema_for(request, operation, input),
             schema_max: request.attr("cib_schema_max").and_then(Version::named),
-            digest: digest.zip(request.attr("crm_feature_set").or(Some(FeatureSet::HIGHEST_TEXT))),
+            digest: digest.zip(request.attr("crm_feature_set").or(Some(FeatureSet::DEFAULT_TEXT))),
             counts: !request.is_update() && !options.has(CallOptions::INHIBIT_BROADCAST),
             admitted: true,
             ..Call::new(operation)
@@ -213,9 +213,14 @@ impl Based {
         let named = self.cib.document().root().attr("validate-with").and_then(Version::named);
         let is_decided = request.is_update() || request.attr("cib_schema_max").is_some();
         if is_decided || named.is_some_and(|named| named > of_level) {
-            return self.newest_schema;
+            let of_input = whole.map(|cib| cib::usable_schema(self.newest_schema, cib));
+            return self.usable_schema().max(of_input.unwrap_or(Version::new(1, 0)));
         }
-        of_level.min(self.newest_schema)
+        if of_level == Version::V4_0 { of_level } else { of_level.min(self.newest_schema) }
+    }
+
+    fn usable_schema(&self) -> Version {
+        cib::usable_schema(self.newest_schema, self.cib.document().root())
     }
 
     /// Performs a change and tells those who want to know.
@@ -355,7 +360,7 @@ impl Based {
         let before = self.before();
         let mut outcome = self.run(now, request, Operation::ApplyPatch, input);
         if outcome.code.0 == rc::DIFF_RESYNC {
-            if self.primary {
+            if self.primary || self.level().lacks_sync_one() {
                 outcome.code = LegacyCode(rc::DIFF_FAILED);
             } else {
                 self.ask_for_all(now);
@@ -423,7 +428,7 @@ impl Based {
         let Some(after) = Version::named(version.trim_end_matches(".rng")) else {
             return Done::code(rc::EPROTO);
         };
-        match newer_schemas(after, self.newest_schema) {
+        match newer_schemas(after, self.usable_schema()) {
             Some(answer) => Done::with_text(answer),
             None => Done::code(rc::EPROTO),
         }

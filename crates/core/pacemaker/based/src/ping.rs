@@ -31,6 +31,8 @@ pub(crate) enum Pong {
         text: String,
         /// Theirs has the higher version: it would refuse ours.
         is_newer: bool,
+        /// The feature set that the peer reports.
+        feature_set: FeatureSet,
     },
 }
 
@@ -78,8 +80,8 @@ impl Ping {
         if number != Some(self.number) {
             return Pong::Same;
         }
-        let theirs = pong.attr("crm_feature_set").map_or(level, FeatureSet::parse);
-        let own = self.digest(cib, theirs);
+        let feature_set = pong.attr("crm_feature_set").map_or(level, FeatureSet::parse);
+        let own = self.digest(cib, feature_set);
         if own.eq_ignore_ascii_case(digest) {
             return Pong::Same;
         }
@@ -88,7 +90,7 @@ impl Ping {
         let [ours_text, theirs_text] = [&ours, &theirs].map(|version| version.join("."));
         let text =
             format!("Local CIB {ours_text}.{own} differs from {host}: {theirs_text}.{digest}");
-        Pong::Differs { text, is_newer: numbers(&theirs) > numbers(&ours) }
+        Pong::Differs { text, is_newer: numbers(&theirs) > numbers(&ours), feature_set }
     }
 
     fn digest(&mut self, cib: &Cib, level: FeatureSet) -> String {

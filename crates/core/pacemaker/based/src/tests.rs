@@ -6,6 +6,7 @@ mod disk;
 mod hostile;
 mod kit;
 mod logs;
+mod newer;
 mod peers;
 mod remote;
 

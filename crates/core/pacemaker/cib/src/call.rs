@@ -259,9 +259,9 @@ impl Call<'_> {
             origin: None,
             client: None,
             stamp: "",
-            level: FeatureSet::HIGHEST,
+            level: FeatureSet::DEFAULT,
             limit: None,
-            newest_schema: schema::VERSIONS[schema::VERSIONS.len() - 1],
+            newest_schema: Version::V3_10,
             schema_max: None,
             digest: None,
             counts: true,
@@ -281,7 +281,7 @@ impl Call<'_> {
         let bits = request.attr("cib_callopt").and_then(pcmk_types::number::clipped_integer);
         let options = CallOptions(bits.and_then(|bits| u32::try_from(bits).ok()).unwrap_or(0));
         let digest = request.attr("digest");
-        let set = request.attr("crm_feature_set").unwrap_or(FeatureSet::HIGHEST_TEXT);
+        let set = request.attr("crm_feature_set").unwrap_or(FeatureSet::DEFAULT_TEXT);
         Some(Call {
             operation,
             section: request.attr("cib_section"),

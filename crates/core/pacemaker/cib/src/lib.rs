@@ -51,7 +51,7 @@ mod version;
 pub use call::{Call, CallOptions, Operation, Outcome, Refresh};
 pub use document::Cib;
 pub use ha_xml::patchset::Version;
-pub use schemas::newest_schema;
+pub use schemas::{initial_feature_set, newest_schema, too_new, usable_schema};
 pub use score::expand_itself as increment_from_zero;
 
 #[cfg(test)]

@@ -1,11 +1,51 @@
 //! The schemas that a feature set allows.
 
+use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
-use schema::{VERSIONS, Version};
+use schema::Version;
 
 /// The newest schema that every node with this feature set has.
 pub fn newest_schema(feature_set: FeatureSet) -> Version {
-    if feature_set.has_schema_3_10() { VERSIONS[VERSIONS.len() - 1] } else { Version::new(3, 9) }
+    if feature_set.has_schema_4_0() {
+        Version::V4_0
+    } else if feature_set.has_schema_3_10() {
+        Version::V3_10
+    } else {
+        Version::new(3, 9)
+    }
+}
+
+/// The newest schema that a node uses for a CIB, given the newest one in its schema directory.
+///
+/// Schema 4.0 depends on the CIB alone. A node beside Pacemaker 2's libraries must not have its
+/// file, because they would then require it of every CIB.
+pub fn usable_schema(installed: Version, cib: NodeRef<'_>) -> Version {
+    let feature_set = FeatureSet::parse_or_zero(cib.attr("crm_feature_set"));
+    let named = cib.attr("validate-with").and_then(Version::named);
+    if feature_set.has_schema_4_0() || named == Some(Version::V4_0) {
+        Version::V4_0
+    } else {
+        installed.min(Version::V3_10)
+    }
+}
+
+/// Describes what makes a CIB newer than Systole supports, if anything does.
+pub fn too_new(cib: NodeRef<'_>) -> Option<String> {
+    let feature_set = FeatureSet::parse_or_zero(cib.attr("crm_feature_set"));
+    let schema = cib.attr("validate-with").and_then(Version::named);
+    let (what, limit) = match schema.filter(|schema| *schema > Version::V4_0) {
+        Some(schema) => (format!("schema {schema}"), Version::V4_0.to_string()),
+        None if feature_set <= FeatureSet::HIGHEST => return None,
+        None => (format!("feature set {feature_set}"), FeatureSet::HIGHEST.to_string()),
+    };
+    Some(format!(
+        "The CIB has {what}, which is newer than this release of Systole supports ({limit})"
+    ))
+}
+
+/// The feature set of a new CIB. The build's layout selects it through the newest installed schema.
+pub fn initial_feature_set(installed: Version) -> FeatureSet {
+    if installed >= Version::V4_0 { FeatureSet::PACEMAKER_3 } else { FeatureSet::DEFAULT }
 }
 
 #[cfg(test)]
@@ -17,5 +57,7 @@ mod tests {
         assert_eq!(newest_schema(FeatureSet::LOWEST), Version::new(3, 9));
         assert_eq!(newest_schema(FeatureSet::parse("3.19.0")), Version::new(3, 9));
         assert_eq!(newest_schema(FeatureSet::parse("3.19.5")), Version::new(3, 10));
+        assert_eq!(newest_schema(FeatureSet::parse("3.19.7")), Version::V3_10);
+        assert_eq!(newest_schema(FeatureSet::PACEMAKER_3), Version::V4_0);
     }
 }

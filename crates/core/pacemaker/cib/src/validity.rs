@@ -50,7 +50,7 @@ impl Validity {
             }
             Some(name) if schema::disables_validation(name) => return Ok(Judged::Anew(Self(None))),
             // Pacemaker's schema for features under development extends its newest one.
-            Some("pacemaker-next") => newest,
+            Some("pacemaker-next") => newest.min(Version::V3_10),
             Some(name) => {
                 let known = Version::named(name).filter(|v| VERSIONS.contains(v) && *v <= newest);
                 known.ok_or_else(|| unknown(name, newest))?
@@ -87,7 +87,13 @@ impl Validity {
 
 fn unknown(name: &str, newest: Version) -> Refusal {
     let shown: String = name.chars().take(60).collect();
-    let what = format!("unknown schema {shown:?}; the newest supported is {newest}");
+    let what = match Version::named(name) {
+        Some(Version::V4_0) => format!("schema {shown:?} needs feature set 3.20.0 or higher"),
+        Some(version) if version > Version::V4_0 => {
+            format!("schema {shown:?} is newer than this release of Systole supports (4.0)")
+        }
+        _ => format!("unknown schema {shown:?}; the newest supported is {newest}"),
+    };
     Refusal::new(ReturnCode::SCHEMA_VALIDATION, what)
 }
 

@@ -33,20 +33,24 @@ pub(crate) struct Fsm {
     feature_set: FeatureSet,
     /// The feature set in the DC's messages.
     dc_feature_set: FeatureSet,
+    /// The feature set before the current join offer changed it.
+    settled_feature_set: FeatureSet,
     /// The highest feature set that this node supports.
     max_feature_set: FeatureSet,
 }
 
 impl Fsm {
     pub(crate) fn new(max_feature_set: FeatureSet) -> Self {
+        let feature_set = max_feature_set.min(FeatureSet::DEFAULT);
         Self {
             state: State::Starting,
             signals: VecDeque::new(),
             is_dc: false,
             dc: None,
             is_shutting_down: false,
-            feature_set: max_feature_set,
-            dc_feature_set: max_feature_set,
+            feature_set,
+            dc_feature_set: feature_set,
+            settled_feature_set: feature_set,
             max_feature_set,
         }
     }
@@ -162,6 +166,15 @@ impl Fsm {
     /// Adopts the cluster's feature set, as far as this node supports it.
     pub(crate) fn set_feature_set(&mut self, feature_set: FeatureSet) {
         self.feature_set = feature_set.clamp(FeatureSet::LOWEST, self.max_feature_set);
+    }
+
+    pub(crate) fn settled_feature_set(&self) -> FeatureSet {
+        self.settled_feature_set
+    }
+
+    /// Records that the CIB has the current feature set.
+    pub(crate) fn settle_feature_set(&mut self) {
+        self.settled_feature_set = self.feature_set;
     }
 
     /// The feature set that decides the format of the status section.

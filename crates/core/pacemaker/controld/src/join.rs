@@ -21,6 +21,8 @@ use crate::xml::{add, element, set_root};
 
 /// Systole's addition to a join request: the highest feature set that the node supports.
 pub(crate) const FEATURE_LIMIT: &str = "feature_limit";
+/// In a join request: the feature set that the node's CIB had, if the DC has offered a lower one.
+pub(crate) const FORMER_FEATURE_SET: &str = "former_feature_set";
 
 #[derive(Debug, Default)]
 pub(crate) struct JoinState {
@@ -90,7 +92,10 @@ impl MemberJoin<'_> {
         let max = self.fsm.max_feature_set();
         if !theirs.accepts_joiner(max) {
             let theirs = offer.attr("crm_feature_set").map_or(theirs.to_string(), str::to_owned);
-            let text = format!("Local feature set ({max}) is incompatible with DC's ({theirs})");
+            let text = format!(
+                "Local feature set ({max}) is incompatible with DC's ({theirs}): the cluster is \
+                 newer than this node supports, so upgrade the node"
+            );
             self.rt.log(Level::Error, text);
             return self.rt.exit(Exit::Fatal);
         }
@@ -125,12 +130,16 @@ impl MemberJoin<'_> {
         let Some(dc) = self.fsm.dc().map(str::to_owned) else { return };
         let mut tuple = element("generation_tuple", &[]);
         cib.attrs().for_each(|attr| set_root(&mut tuple, attr.name, attr.value));
-        let request = self
+        let mut request = self
             .message("join_request", Some(&dc))
             .with_data(tuple.root())
             .with("join_id", round)
             .with("crm_feature_set", &self.fsm.feature_set().to_string())
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string());
+        let former = self.fsm.settled_feature_set();
+        if former.has_schema_4_0() && former > self.fsm.feature_set() {
+            request = request.with(FORMER_FEATURE_SET, &former.to_string());
+        }
         self.rt.log(Level::Debug, format!("Respond to join offer join-{round} from {dc}"));
         self.nodes.send(self.rt, &dc, &request);
     }
@@ -150,6 +159,7 @@ impl MemberJoin<'_> {
         if !self.accept_dc(result) {
             return false;
         }
+        self.fsm.settle_feature_set();
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());
         self.attrd.set(self.rt, name, "#feature-set", Some(&feature_set));
         let Some(state) = local_state(self.fsm, self.nodes, self.executors) else {

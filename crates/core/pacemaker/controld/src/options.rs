@@ -9,7 +9,8 @@ use alerts::Alert;
 use cib::CallOptions;
 use ha_time::{Here, Time};
 use ha_xml::NodeRef;
-use pcmk_types::options::cluster as spec;
+use pcmk_types::FeatureSet;
+use pcmk_types::options::{cluster as spec, resolve_names};
 use rules::{Facts, Findings, Sets};
 use sansio::Now;
 use sansio::edge::Level;
@@ -59,6 +60,8 @@ pub(crate) struct Options {
     invalid: Vec<String>,
     /// For each option, the IDs of its set and of its `nvpair`.
     places: BTreeMap<String, (String, String)>,
+    /// The feature set with which the options were read.
+    feature_set: FeatureSet,
 }
 
 impl Default for Options {
@@ -94,15 +97,18 @@ impl Options {
             watchdog_timeout: read.watchdog_timeout(),
             invalid: read.into_warnings(),
             places,
+            feature_set: FeatureSet::DEFAULT,
         }
     }
 
     /// Reads `crm_config`.
-    pub(crate) fn read(section: NodeRef<'_>, now: Now) -> Self {
-        let time = local_time(now);
+    pub(crate) fn read(section: NodeRef<'_>, now: Now, feature_set: FeatureSet) -> Self {
+        let facts = Facts { feature_set, ..Facts::at(local_time(now)) };
         let mut values: BTreeMap<String, String> = BTreeMap::new();
         let sets = Sets::new("cluster_property_set").first(BOOTSTRAP);
-        sets.unpack(section, &Facts::at(time), &mut Findings::default(), &mut values);
+        sets.unpack(section, &facts, &mut Findings::default(), &mut values);
+        let (renamed, ignored) = resolve_names(feature_set, |name| values.get(name).cloned());
+        values.extend(renamed.into_iter().map(|(name, value)| (name.to_owned(), value)));
         let mut places = BTreeMap::new();
         for set in section.elements().filter(|set| set.is("cluster_property_set")) {
             for pair in set.elements().filter(|pair| pair.is("nvpair")) {
@@ -117,7 +123,9 @@ impl Options {
                 }
             }
         }
-        Self::of(&values, places)
+        let mut options = Self { feature_set, ..Self::of(&values, places) };
+        options.invalid.extend(ignored.iter().map(ToString::to_string));
+        options
     }
 }
 
@@ -132,9 +140,22 @@ impl Options {
         cib.send(rt, request, Purpose::Options);
     }
 
+    /// Queries the options again if they can mean something else at a new feature set.
+    pub(crate) fn follow(&mut self, rt: &mut Runtime, cib: &mut CibLink, feature_set: FeatureSet) {
+        let before = std::mem::replace(&mut self.feature_set, feature_set);
+        if before != feature_set && before.max(feature_set).has_schema_4_0() {
+            Self::query(rt, cib);
+        }
+    }
+
     /// Takes the values from the reply to [`Options::query`], and returns the alerts. If the
     /// query failed, the controller exits.
-    pub(crate) fn reload(&mut self, rt: &mut Runtime, reply: &CibReply) -> Option<Vec<Alert>> {
+    pub(crate) fn reload(
+        &mut self,
+        rt: &mut Runtime,
+        reply: &CibReply,
+        feature_set: FeatureSet,
+    ) -> Option<Vec<Alert>> {
         let find = |name: &str| {
             let root = reply.output()?;
             if root.is(name) { Some(root) } else { root.child(name) }
@@ -148,8 +169,9 @@ impl Options {
             rt.fail(Level::Error, text);
             return None;
         };
-        let mut options = Self::read(section, rt.now());
-        let (facts, mut findings) = (Facts::at(local_time(rt.now())), Findings::default());
+        let mut options = Self::read(section, rt.now(), feature_set);
+        let facts = Facts { feature_set, ..Facts::at(local_time(rt.now())) };
+        let mut findings = Findings::default();
         let alerts = find("alerts").map(|list| alerts::unpack(list, &facts, &mut findings));
         options.invalid.extend(findings.complaints.into_iter().map(|complaint| complaint.text));
         for warning in options.invalid.iter().filter(|warning| !self.invalid.contains(warning)) {
@@ -233,7 +255,7 @@ mod tests {
                 </cluster_property_set></crm_config>"#,
         )
         .expect("XML");
-        let options = Options::read(section.root(), Now::default());
+        let options = Options::read(section.root(), Now::default(), FeatureSet::DEFAULT);
         assert_eq!(options.dc_deadtime, Duration::from_secs(3));
         assert_eq!(options.transition_delay, Duration::from_secs(2));
         assert_eq!(options.recheck_interval, Duration::from_secs(900));

@@ -28,7 +28,7 @@ mod parts;
 pub use ack::acknowledgement;
 pub use clients::{Client, Clients, Users};
 pub use codec::{BUFFER_DEFAULT, BUFFER_MIN, Codec, Flags, IpcError, Text, uncompressed};
-pub use parts::{Parts, is_marked};
+pub use parts::{Header, Parts, is_marked};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &["IPC-1/remove", "IPC-1/weaken"];

@@ -3,6 +3,7 @@
 
 use agent_metadata::fence::Definition;
 use ha_xml::{Document, NodeRef};
+use pcmk_types::FeatureSet;
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
 use pcmk_types::score::readable_score;
 use sansio::{Cancel, Job};
@@ -50,6 +51,8 @@ pub struct Configured {
     pub nodes: Nodes,
     /// Devices that this node must not use, and why.
     pub refused: Vec<String>,
+    /// The feature set whose defaults apply to devices.
+    pub feature_set: FeatureSet,
 }
 
 impl Job for Reading {
@@ -69,6 +72,7 @@ impl Job for Reading {
             levels: levels(self.cib.root()),
             watchdog_ms: self.watchdog_ms(&cluster),
             nodes: nodes(self.cib.root()),
+            feature_set: cluster.feature_set,
             ..Configured::default()
         };
         for rsc in cluster.top.clone() {

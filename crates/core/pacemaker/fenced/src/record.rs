@@ -8,6 +8,7 @@
 use agent_metadata::fence::Definition;
 use crm_ipc::Codec;
 use ha_xml::{Document, Form, NodeId, NodeRef};
+use pcmk_types::FeatureSet;
 use sansio::edge::{self, Frame, Input, Output, Spawn};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets, setup};
 use wire::{Malformed, Reader, Writer};
@@ -205,7 +206,7 @@ fn some(w: &mut Writer, text: Option<&String>) {
 }
 
 fn write_configured(w: &mut Writer, configured: &Configured) {
-    let Configured { devices, levels, watchdog_ms, nodes, refused } = configured;
+    let Configured { devices, levels, watchdog_ms, nodes, refused, feature_set } = configured;
     count(w, devices.len());
     for device in devices {
         w.text(&device.id).text(&device.agent).u8(device.unfences.into());
@@ -236,6 +237,9 @@ fn write_configured(w: &mut Writer, configured: &Configured) {
         pairs(w, attributes.iter().map(|(name, value)| (name, value)));
     }
     texts(w, refused.iter());
+    if *feature_set != FeatureSet::DEFAULT {
+        w.text(&feature_set.to_string());
+    }
 }
 
 fn text(r: &mut Reader<'_>) -> Result<String, Malformed> {
@@ -279,8 +283,12 @@ fn read_configured(r: &mut Reader<'_>) -> Result<Configured, Malformed> {
     let names = several(r, |r| Ok((r.u32("a node")?, text(r)?)))?;
     let attributes = several(r, |r| Ok((text(r)?, several(r, pair)?)))?;
     let refused = several(r, text)?;
+    // The default is not written, so that recordings of the first format read the same.
+    let feature_set =
+        if r.remaining() > 0 { FeatureSet::parse(&text(r)?) } else { FeatureSet::DEFAULT };
     r.end()?;
-    Ok(Configured { devices, levels, watchdog_ms, nodes: Nodes { names, attributes }, refused })
+    let nodes = Nodes { names, attributes };
+    Ok(Configured { devices, levels, watchdog_ms, nodes, refused, feature_set })
 }
 
 #[cfg(test)]
@@ -393,6 +401,7 @@ mod tests {
                 level(Some(Whom::Attribute(text("rack"), text("7")))),
             ],
             watchdog_ms: 10_000,
+            feature_set: FeatureSet::HIGHEST,
             nodes: Nodes {
                 names: BTreeMap::from([(1, text("n1"))]),
                 attributes: BTreeMap::from([(text("n1"), vec![(text("rack"), text("7"))])]),

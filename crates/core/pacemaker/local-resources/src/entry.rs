@@ -71,7 +71,7 @@ impl Writer<'_> {
         reason: Option<&str>,
     ) {
         let level =
-            op.parameters.get("crm_feature_set").map_or(FeatureSet::HIGHEST_TEXT, String::as_str);
+            op.parameters.get("crm_feature_set").map_or(FeatureSet::DEFAULT_TEXT, String::as_str);
         let key =
             op.key.clone().unwrap_or_else(|| unplanned_transition_key(op.call, op.expected()));
         let status = op.status.unwrap_or(ExecStatus::Pending);

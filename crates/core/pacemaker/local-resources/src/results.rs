@@ -182,6 +182,7 @@ impl LocalResources {
             status: op.status.unwrap_or_default(),
             exec_time_ms: amount(op.exec_ms),
             timeout_ms: amount(op.timeout_ms),
+            feature_set: FeatureSet::parse(&self.standing.dc_level),
         };
         self.tell_of(now, &Event::Resource(result));
     }

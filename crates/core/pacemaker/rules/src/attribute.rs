@@ -32,6 +32,13 @@ const COMPARISONS: [(&str, Comparison); 8] = [
     ("gte", Comparison::GreaterOrEqual),
 ];
 
+const TYPES: [(&str, Type); 4] = [
+    ("string", Type::Text),
+    ("integer", Type::Integer),
+    ("number", Type::Number),
+    ("version", Type::Version),
+];
+
 pub(crate) fn expression(
     element: NodeRef<'_>,
     facts: &Facts<'_>,
@@ -46,7 +53,7 @@ pub(crate) fn expression(
     };
     // As an undefined attribute it would pass "ne", and a ban that Pacemaker 2.1.5 never
     // applied would stop the resource on every node.
-    if attribute == "#role" {
+    if attribute == "#role" && !facts.feature_set.ignores_invalid_input() {
         findings.warn(format!(
             "Treating expression {id} as not passing because #role is not supported (set the \
              role of the location constraint or its rule instead)"
@@ -58,6 +65,12 @@ pub(crate) fn expression(
     let Some(comparison) = comparison(element, id, findings) else {
         return ReturnCode::UNPACK_ERROR;
     };
+    if facts.feature_set.ignores_invalid_input()
+        && let Some(defect) = defect(element, comparison)
+    {
+        findings.error(format!("Treating expression {id} as not passing because {defect}"));
+        return ReturnCode::UNPACK_ERROR;
+    }
     let actual = facts.node.and_then(|node| node.value(attribute));
     // An empty value matches an empty attribute as well as a missing one.
     let both_empty = actual == Some("") && element.attr("value") == Some("");
@@ -65,6 +78,23 @@ pub(crate) fn expression(
     let reference = if both_empty { actual } else { reference };
     let by = type_of(element, comparison, actual, reference, id, findings);
     holds(comparison, actual, reference, by)
+}
+
+/// What is wrong with an expression that older feature sets evaluate with a warning.
+fn defect(element: NodeRef<'_>, comparison: Comparison) -> Option<String> {
+    let invalid = |name: &str, valid: &[&str]| {
+        let value = element.attr(name)?;
+        let is_valid = valid.iter().any(|word| value.eq_ignore_ascii_case(word));
+        (!is_valid).then(|| format!("'{value}' is not a valid {name}"))
+    };
+    let takes_value = !matches!(comparison, Comparison::Defined | Comparison::NotDefined);
+    let value = (takes_value != element.attr("value").is_some()).then(|| {
+        let needs = if takes_value { "requires a" } else { "takes no" };
+        format!("operation {} {needs} value", element.attr("operation").unwrap_or_default())
+    });
+    invalid("value-source", &["literal", "param", "meta"])
+        .or(value)
+        .or_else(|| invalid("type", &TYPES.map(|(name, _)| name)))
 }
 
 fn id_for_complaints<'d>(element: NodeRef<'d>, findings: &mut Findings) -> &'d str {
@@ -94,8 +124,8 @@ fn comparison(element: NodeRef<'_>, id: &str, findings: &mut Findings) -> Option
     known
 }
 
-/// The value to compare with, from where `value-source` says. An empty one
-/// counts as none.
+/// The value to compare with, from where `value-source` says. Before
+/// Pacemaker 3, an empty one counts as none.
 fn reference<'a>(
     element: NodeRef<'a>,
     comparison: Comparison,
@@ -128,7 +158,8 @@ fn reference<'a>(
         None if !unused => findings.warn(format!("expression {id} has no value")),
         _ => {}
     }
-    let value = value.filter(|value| !value.is_empty())?;
+    let keeps_empty = facts.feature_set.ignores_invalid_input();
+    let value = value.filter(|value| keeps_empty || !value.is_empty())?;
     match table {
         None => Some(value),
         Some(table) => table.and_then(|table| table.value(value)),
@@ -164,12 +195,6 @@ fn type_of(
             | Comparison::NotEqual => Type::Text,
         };
     };
-    const TYPES: [(&str, Type); 4] = [
-        ("string", Type::Text),
-        ("integer", Type::Integer),
-        ("number", Type::Number),
-        ("version", Type::Version),
-    ];
     let known = TYPES.iter().find(|(known, _)| name.eq_ignore_ascii_case(known));
     known.map_or_else(
         || {

@@ -26,8 +26,8 @@ pub(crate) fn expression(
     };
     let operation = element.attr("operation").unwrap_or("in_range");
     let is = |name: &str| operation.eq_ignore_ascii_case(name);
-    let mut expression = Expression { element, id, facts, findings };
-    if is("in_range") {
+    let mut expression = Expression { element, id, facts, findings, is_rejected: false };
+    let result = if is("in_range") {
         expression.in_range()
     } else if is("date_spec") {
         expression.date_spec()
@@ -37,7 +37,8 @@ pub(crate) fn expression(
         expression.earlier()
     } else {
         expression.not_passing(&format!("'{operation}' is not a valid operation"))
-    }
+    };
+    if expression.is_rejected { ReturnCode::UNDETERMINED } else { result }
 }
 
 struct Expression<'d, 'f> {
@@ -45,6 +46,8 @@ struct Expression<'d, 'f> {
     id: &'d str,
     facts: &'f Facts<'f>,
     findings: &'f mut Findings,
+    /// A part is invalid, and the feature set does not allow skipping it.
+    is_rejected: bool,
 }
 
 impl Expression<'_, '_> {
@@ -58,6 +61,9 @@ impl Expression<'_, '_> {
             let duration = self.element.child("duration");
             let both = start.zip(duration);
             end = both.map(|(start, duration)| self.after(start, duration));
+        }
+        if self.is_rejected {
+            return ReturnCode::UNDETERMINED;
         }
         let now = self.facts.now;
         if let Some(start) = start.filter(|start| now.compare(*start) == Ordering::Less) {
@@ -103,15 +109,22 @@ impl Expression<'_, '_> {
     /// Each part of the date that is given must lie in its range.
     fn spec(&mut self, spec: NodeRef<'_>) -> ReturnCode {
         let id = self.id_of(spec, "date_spec");
-        if spec.attr("moon").is_some() {
+        let has_moon = !self.facts.feature_set.has_schema_4_0();
+        if has_moon && spec.attr("moon").is_some() {
             self.findings.warn(format!(
                 "Support for 'moon' in date_spec elements (such as {id}) is deprecated and will \
                  be removed in a future release of Pacemaker"
             ));
         }
         for (name, value) in parts_of(self.facts.now) {
-            let Some(text) = spec.attr(name) else { continue };
+            let Some(text) = spec.attr(name).filter(|_| has_moon || name != "moon") else {
+                continue;
+            };
             let Some((low, high)) = range(text) else {
+                if self.facts.feature_set.ignores_invalid_input() {
+                    self.reject(&format!("'{text}' is not a valid range of {name}"), String::new());
+                    break;
+                }
                 self.findings.error(format!(
                     "Ignoring date_spec {id} attribute {name} because '{text}' is not a valid range"
                 ));
@@ -152,8 +165,9 @@ impl Expression<'_, '_> {
                 Some(_) => "Numerical result out of range",
                 None => "Unable to parse CIB XML",
             };
-            self.findings
-                .warn(format!("Ignoring {name} in duration {id} because it is invalid: {why}"));
+            let workaround =
+                format!("Ignoring {name} in duration {id} because it is invalid: {why}");
+            self.reject(&format!("{name} in duration {id} is invalid"), workaround);
         }
         end
     }
@@ -162,8 +176,8 @@ impl Expression<'_, '_> {
         match element.xml_id() {
             Some(id) if !id.is_empty() => id,
             _ => {
-                self.findings
-                    .warn(format!("{name} subelement of date_expression {} has no id", self.id));
+                let warning = format!("{name} subelement of date_expression {} has no id", self.id);
+                self.reject(&format!("its {name} has no id"), warning);
                 "without ID"
             }
         }
@@ -173,10 +187,9 @@ impl Expression<'_, '_> {
         let text = self.element.attr(name)?;
         let time = Time::parse(text, self.facts.here).ok();
         if time.is_none() {
-            self.findings.warn(format!(
-                "Ignoring {name} in date_expression {} because it is invalid",
-                self.id
-            ));
+            let workaround =
+                format!("Ignoring {name} in date_expression {} because it is invalid", self.id);
+            self.reject(&format!("{name} is invalid"), workaround);
         }
         time
     }
@@ -191,6 +204,10 @@ impl Expression<'_, '_> {
             self.not_passing(&format!("{name} is invalid"));
         }
         time
+    }
+
+    fn reject(&mut self, defect: &str, workaround: String) {
+        self.is_rejected |= self.findings.rejects(self.facts, self.element, defect, workaround);
     }
 
     fn not_passing(&mut self, why: &str) -> ReturnCode {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ha_time::{Here, Time};
+use pcmk_types::FeatureSet;
 
 /// Names with values.
 pub trait Values {
@@ -59,6 +60,8 @@ pub struct Facts<'a> {
     pub interval_ms: u32,
     /// What a constraint's pattern matched.
     pub matched: Option<Match<'a>>,
+    /// The cluster's feature set, which decides whether an invalid part is skipped or fails.
+    pub feature_set: FeatureSet,
 }
 
 impl Facts<'_> {
@@ -76,6 +79,7 @@ impl Facts<'_> {
             operation: None,
             interval_ms: 0,
             matched: None,
+            feature_set: FeatureSet::DEFAULT,
         }
     }
 }

@@ -3,6 +3,9 @@
 use std::cmp::Ordering;
 
 use ha_time::Time;
+use ha_xml::NodeRef;
+
+use crate::Facts;
 
 /// How bad a complaint is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +44,25 @@ impl Findings {
 
     pub(crate) fn warn(&mut self, text: String) {
         self.complain(Severity::Warning, text);
+    }
+
+    /// Reports a defect that older feature sets work around, and returns whether the condition
+    /// must fail instead. `workaround` is the warning of those feature sets.
+    pub(crate) fn rejects(
+        &mut self,
+        facts: &Facts<'_>,
+        condition: NodeRef<'_>,
+        defect: &str,
+        workaround: String,
+    ) -> bool {
+        let is_strict = facts.feature_set.ignores_invalid_input();
+        if is_strict {
+            let (kind, id) = (condition.name(), condition.xml_id().unwrap_or("without id"));
+            self.error(format!("Treating {kind} {id} as not passing because {defect}"));
+        } else {
+            self.warn(workaround);
+        }
+        is_strict
     }
 
     pub(crate) fn error(&mut self, text: String) {

@@ -17,7 +17,8 @@ pub fn evaluate_all(element: NodeRef<'_>, facts: &Facts<'_>, findings: &mut Find
     if rules.peek().is_none() {
         return true;
     }
-    for (index, rule) in rules.enumerate() {
+    let count = if facts.feature_set.has_schema_4_0() { 1 } else { usize::MAX };
+    for (index, rule) in rules.take(count).enumerate() {
         if index == 1 {
             findings.warn(
                 "Support for multiple top-level rules is deprecated (replace with a single rule \
@@ -63,6 +64,9 @@ impl Judge<'_> {
         let Some(rule) = reference::resolve(rule, self.findings) else {
             return ReturnCode::UNPACK_ERROR;
         };
+        if self.rejects_missing_id(rule) {
+            return ReturnCode::UNPACK_ERROR;
+        }
         let id = match rule.xml_id() {
             Some(id) if !id.is_empty() => id,
             _ => {
@@ -70,7 +74,7 @@ impl Judge<'_> {
                 "without ID"
             }
         };
-        let any = self.is_or(rule, id);
+        let Some(any) = self.is_or(rule, id) else { return ReturnCode::UNPACK_ERROR };
         let mut result = if any { ReturnCode::OP_UNSATISFIED } else { ReturnCode::OK };
         let mut empty = true;
         for condition in rule.elements() {
@@ -83,19 +87,34 @@ impl Judge<'_> {
         }
         if empty {
             self.findings.warn(format!("Ignoring rule {id} because it contains no conditions"));
+            if self.facts.feature_set.ignores_invalid_input() {
+                return ReturnCode::OK;
+            }
         }
         result
     }
 
-    fn is_or(&mut self, rule: NodeRef<'_>, id: &str) -> bool {
+    /// `None` if the operator makes the rule fail.
+    fn is_or(&mut self, rule: NodeRef<'_>, id: &str) -> Option<bool> {
         let combine = rule.attr("boolean-op").unwrap_or("and");
         let any = combine.eq_ignore_ascii_case("or");
-        if !any && !combine.eq_ignore_ascii_case("and") {
-            self.findings.warn(format!(
-                "Rule {id} has invalid boolean-op value '{combine}', using default 'and'"
-            ));
+        if any || combine.eq_ignore_ascii_case("and") {
+            return Some(any);
         }
-        any
+        let defect = format!("'{combine}' is not a valid boolean-op");
+        let workaround =
+            format!("Rule {id} has invalid boolean-op value '{combine}', using default 'and'");
+        (!self.findings.rejects(self.facts, rule, &defect, workaround)).then_some(false)
+    }
+
+    /// Older feature sets only warn about a missing ID, when they evaluate the element.
+    fn rejects_missing_id(&mut self, element: NodeRef<'_>) -> bool {
+        let is_rejected = self.facts.feature_set.ignores_invalid_input()
+            && element.xml_id().is_none_or(str::is_empty);
+        if is_rejected {
+            self.findings.error(format!("Treating {} without id as not passing", element.name()));
+        }
+        is_rejected
     }
 
     fn condition(&mut self, condition: NodeRef<'_>, rule: &str, depth: u32) -> ReturnCode {
@@ -109,6 +128,7 @@ impl Judge<'_> {
         }
         match condition.name() {
             "rule" => self.rule(condition, depth + 1),
+            _ if self.rejects_missing_id(condition) => ReturnCode::UNPACK_ERROR,
             "expression" => attribute::expression(condition, self.facts, self.findings),
             "date_expression" => match date::expression(condition, self.facts, self.findings) {
                 ReturnCode::WITHIN_RANGE => ReturnCode::OK,

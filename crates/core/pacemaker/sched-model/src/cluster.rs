@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ha_xml::Document;
+use pcmk_types::FeatureSet;
 use pcmk_types::score::add_scores;
 
 use crate::action::Actions;
@@ -54,8 +55,8 @@ pub struct Cluster {
     pub now: i64,
     /// How far local time is east of UTC, in seconds.
     pub utc_offset_s: i32,
-    /// The feature set that actions are written with.
-    pub feature_set: Arc<str>,
+    /// The feature set whose behaviour applies, and that actions are written with.
+    pub feature_set: FeatureSet,
     /// What is wrong with the configuration, and worth telling of the cluster.
     pub reports: Reports,
     /// The options.
@@ -201,7 +202,16 @@ impl Cluster {
         }
         self.options.fencing
             && self.options.have_fencing
-            && (self.quorate || self.options.no_quorum == NoQuorum::Ignore || self[node].online)
+            && (self.quorate
+                || self.options.no_quorum == NoQuorum::Ignore
+                || (self[node].online && !self.may_belong_to_other_partition(node)))
+    }
+
+    /// Whether a remote node is spared because an offline node may host its connection.
+    fn may_belong_to_other_partition(&self, node: NodeIdx) -> bool {
+        let connection =
+            self[node].connection.filter(|_| !self.options.fence_remote_without_quorum);
+        connection.is_some_and(|rsc| self[rsc].allowed.iter().any(|(host, _)| !self[host].online))
     }
 
     /// A node's attribute; of a guest's host where the target says so.
@@ -240,6 +250,7 @@ impl Cluster {
             utc_offset_s: self.utc_offset_s,
             reports: Some(&self.reports),
             due: Some(&self.due),
+            feature_set: self.feature_set,
             ..Default::default()
         }
     }

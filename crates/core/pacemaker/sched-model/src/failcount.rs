@@ -123,7 +123,9 @@ impl Cluster {
         let name = resource.history_name.as_deref().unwrap_or(&resource.id);
         let name = if unique { name } else { clone_strip(name) };
         let feature_set = self.document.root().attr("crm_feature_set");
-        let legacy = !FeatureSet::parse_or_zero(feature_set).has_operation_fail_counts();
+        // Pacemaker 3 no longer knows the older form.
+        let legacy = !FeatureSet::parse_or_zero(feature_set).has_operation_fail_counts()
+            && !self.feature_set.has_schema_4_0();
         let colours = &self.options.colours;
         let counts = counted(attrs, "fail-count", name, unique, legacy);
         let count = counts.filter_map(|value| parse_score_with(value, colours)).fold(0, add_scores);

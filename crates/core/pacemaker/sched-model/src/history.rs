@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::FeatureSet;
 use pcmk_types::key::{key_of_magic, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
 
@@ -186,6 +187,7 @@ pub struct Histories {
     pub states: Vec<NodeState>,
     /// Made for the first who asks: most clusters have no migration to look into.
     by_name: OnceCell<ByName>,
+    feature_set: FeatureSet,
 }
 
 impl std::ops::Index<EntryId> for Histories {
@@ -244,6 +246,7 @@ impl Histories {
         let (a, b) = (&self[one], &self[two]);
         let same_node = match (a.on_node(), b.on_node()) {
             (Some(x), Some(y)) => x.eq_ignore_ascii_case(y),
+            (x, y) if self.feature_set.drops_pacemaker_1_status() => x == y,
             _ => same_node,
         };
         if same_node && a.id() == b.id() {
@@ -323,8 +326,8 @@ fn compare_transitions(a: &Entry, b: &Entry) -> Ordering {
 }
 
 /// Reads the status section.
-pub fn read(document: &Arc<Document>) -> Histories {
-    let mut histories = Histories::default();
+pub fn read(document: &Arc<Document>, feature_set: FeatureSet) -> Histories {
+    let mut histories = Histories { feature_set, ..Histories::default() };
     let Some(status) = document.root().child("status") else { return histories };
     for state in status.elements().filter(|n| n.is("node_state")) {
         let resources = state

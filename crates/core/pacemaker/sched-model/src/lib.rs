@@ -48,4 +48,4 @@ pub use ids::{ActionIdx, NodeIdx, RscIdx};
 pub use report::{Report, Reports};
 pub use resource::Resource;
 pub use role::Role;
-pub use unpack::{TooNew, View};
+pub use unpack::{TooNew, View, feature_set_of};

@@ -169,14 +169,17 @@ impl Cluster {
         let agent = def
             .class()
             .map(|class| (class, def.attr("provider"), def.attr("type").unwrap_or_default()));
+        let is_uniform = self.feature_set.has_uniform_meta_attributes();
         let facts = Facts {
-            node: self.attrs_of(node),
+            node: self.attrs_of(node).filter(|_| !is_uniform),
             agent,
             op: Some((task, interval_ms)),
             ..self.facts()
         };
         let mut meta = Attrs::new();
-        self.op_defaults.fill(&mut meta, &facts);
+        if !is_uniform {
+            self.op_defaults.fill(&mut meta, &facts);
+        }
         if is_probe
             && let Some(monitor) = def.most_frequent_monitor()
             && let Some(timeout) = monitor.attr("timeout")
@@ -184,10 +187,19 @@ impl Cluster {
             put(&mut meta, "timeout", timeout);
         }
         if let Some(config) = config {
-            config.meta.overwrite(&mut meta, &facts);
+            if is_uniform {
+                let mut own = Attrs::new();
+                config.meta.fill(&mut own, &facts);
+                meta.append(&mut own);
+            } else {
+                config.meta.overwrite(&mut meta, &facts);
+            }
             for (name, value) in &config.attrs {
                 meta.insert(Arc::clone(name), Arc::clone(value));
             }
+        }
+        if is_uniform {
+            self.op_defaults.fill(&mut meta, &facts);
         }
         meta.remove("id");
         if interval_ms > 0 {
@@ -337,7 +349,8 @@ impl Cluster {
             OnFail::ResetRemote if self[rsc].remote_reconnect_ms != 0 => Role::Stopped,
             _ => Role::Unknown,
         };
-        if let Some(word) = value(meta, "role_after_failure") {
+        let word = value(meta, "role_after_failure");
+        if let Some(word) = word.filter(|_| !self.feature_set.has_schema_4_0()) {
             const PLACE: &str = "pcmk__role_after_failure";
             self.reports.once(Once::RoleAfterFailure, PLACE, || {
                 "Support for role_after_failure is deprecated and will be removed in a future \

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::integer;
-use pcmk_types::options::{OptionSpec, cluster};
+use pcmk_types::options::{OptionSpec, cluster, resolve_names};
 use pcmk_types::score::{Colours, INFINITY};
 
 use crate::attributes::{AttrSets, Attrs, value};
@@ -59,6 +59,8 @@ pub struct Options {
     pub fence_action: Arc<str>,
     /// Several nodes may be fenced at a time.
     pub concurrent_fencing: bool,
+    /// A partition without quorum fences its remote nodes even if others may host them.
+    pub fence_remote_without_quorum: bool,
     /// The delay of fencing what is worth more, in seconds.
     pub priority_fencing_delay: i64,
     /// Everything is stopped.
@@ -119,11 +121,21 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         let sets = AttrSets::read(document, section, "cluster_property_set");
         sets.fill_first(&mut all, facts, Some("cib-bootstrap-options"));
     }
+    let feature_set = facts.feature_set;
+    let (renamed, ignored) = resolve_names(feature_set, |name| all.get(name).cloned());
+    all.extend(renamed.into_iter().map(|(name, value)| (name.into(), value)));
     if let Some(reports) = facts.reports {
-        validity::keep_valid(&mut all, reports);
+        for option in ignored {
+            reports.tolerated_warning("unpack_config", option.to_string());
+        }
+        validity::keep_valid(&mut all, feature_set, reports);
         validity::complain(document, &all, reports);
+        validity::warn_of_deprecated(&all, feature_set, reports);
     }
-    let flag = |option: &OptionSpec| option.boolean(configured(&all, option));
+    let if_known = |option: &OptionSpec| {
+        option.at(feature_set).map(|current| current.boolean(configured(&all, option)))
+    };
+    let flag = |option: &OptionSpec| if_known(option).unwrap_or(false);
     let seconds =
         |option: &OptionSpec| i64::from(option.interval_ms(configured(&all, option)) / 1000);
     let score = |option: &OptionSpec| option.score(configured(&all, option));
@@ -140,6 +152,8 @@ pub fn read(document: &Arc<Document>, facts: &Facts<'_>) -> Options {
         fencing,
         fence_action: fence_action.into(),
         concurrent_fencing: flag(&cluster::CONCURRENT_FENCING),
+        fence_remote_without_quorum: if_known(&cluster::FENCE_REMOTE_WITHOUT_QUORUM)
+            .unwrap_or(true),
         priority_fencing_delay: seconds(&cluster::PRIORITY_FENCING_DELAY),
         stop_all: flag(&cluster::STOP_ALL_RESOURCES),
         symmetric: flag(&cluster::SYMMETRIC_CLUSTER),

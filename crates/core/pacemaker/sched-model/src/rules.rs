@@ -4,6 +4,7 @@ use std::cell::Cell;
 
 use ha_time::{Here, Time};
 use ha_xml::NodeRef;
+use pcmk_types::FeatureSet;
 use rules::{Findings, Match, Values};
 
 use crate::attributes::{Attrs, value};
@@ -35,6 +36,8 @@ pub struct Facts<'a> {
     pub op: Option<(&'a str, u32)>,
     /// What a pattern of resources matched.
     pub matched: Option<Match<'a>>,
+    /// The feature set whose behaviour applies.
+    pub feature_set: FeatureSet,
 }
 
 /// Attributes as the rules ask for them.
@@ -71,6 +74,7 @@ fn judged(facts: &Facts<'_>, judge: impl FnOnce(&rules::Facts<'_>, &mut Findings
         operation: facts.op.map(|(name, _)| name),
         interval_ms: facts.op.map_or(0, |(_, interval_ms)| interval_ms),
         matched: facts.matched,
+        feature_set: facts.feature_set,
         ..rules::Facts::at(Time::at(Here { epoch_s: facts.now, utc_offset_s: facts.utc_offset_s }))
     };
     let mut findings = Findings::default();

@@ -2,7 +2,6 @@
 
 use ha_xml::{Document, EditError, Form, NodeRef, digest};
 use pcmk_types::FeatureSet;
-use pcmk_types::version::compare_versions;
 use sansio::edge::Level;
 use sansio::{Cancel, Job};
 use sched_model::report::{Kind, Report, Reports};
@@ -144,7 +143,9 @@ impl Calculation {
             _ => Some(series.path(self.next[series.at()])),
         };
         let mut log = lines(&found);
-        log.extend(self.conclusion(&verdict, same, max));
+        let number =
+            if found.counted { self.number(level_of(cib.root())) } else { self.transition };
+        log.extend(Self::conclusion(&verdict, number, same, max));
         let keep = (max != 0 && !same).then(|| {
             let root = cib.root().id();
             // A CIB of a permitted size has room for it.
@@ -168,7 +169,7 @@ impl Calculation {
     }
 
     /// The sentences by which a transition is found again in logs.
-    fn conclusion(&self, verdict: &Verdict, same: bool, max: i32) -> Vec<(Level, String)> {
+    fn conclusion(verdict: &Verdict, number: u32, same: bool, max: i32) -> Vec<(Level, String)> {
         let (level, how) = if verdict.errors || verdict.config_errors {
             (Level::Error, " (with errors)")
         } else if verdict.warnings || verdict.config_warnings {
@@ -178,8 +179,7 @@ impl Calculation {
         };
         let place = verdict.file.as_ref().map(|file| format!(", saving inputs in {file}"));
         let place = place.unwrap_or_default();
-        let mut lines =
-            vec![(level, format!("Calculated transition {}{how}{place}", self.transition))];
+        let mut lines = vec![(level, format!("Calculated transition {number}{how}{place}"))];
         if verdict.config_errors {
             let text = "Configuration errors found during scheduler processing,  please run \
                         \"crm_verify -L\" to identify issues";
@@ -195,10 +195,15 @@ impl Calculation {
         lines
     }
 
+    /// The transition's number in the graph. Pacemaker 3's controller takes 0 for "none".
+    fn number(&self, feature_set: FeatureSet) -> u32 {
+        self.transition.saturating_add(feature_set.has_pacemaker_3_graph().into())
+    }
+
     fn plan(&self, cib: &Document) -> Result<Found, EditError> {
         let reports = Reports::after(self.said);
         let level = level_of(cib.root());
-        let mut reply = Reply::to(self.request.root(), &level)?;
+        let mut reply = Reply::to(self.request.root(), &level.to_string())?;
         let mut cib = cib.snapshot();
         let usable = make_usable(&mut cib, &reports);
         let view = View {
@@ -209,6 +214,7 @@ impl Calculation {
             without_status: false,
             patterns: Some(self.patterns),
             with_info: true,
+            feature_set: None,
         };
         let cluster = match usable.then(|| Cluster::unpack_at(&cib, view)) {
             Some(Ok(cluster)) => cluster,
@@ -227,7 +233,7 @@ impl Calculation {
         };
         let mut all = reports.list();
         let mut cluster = cluster;
-        cluster.feature_set = level.as_str().into();
+        cluster.feature_set = level;
         log_resources(&cluster);
         let mut plan = Plan::make(cluster, Telling::default());
         let actions = told(&mut plan);
@@ -235,7 +241,7 @@ impl Calculation {
         plan.graph().write_into(document, place)?;
         let graph = document.node(place).child("transition_graph").map(NodeRef::id);
         if let Some(graph) = graph {
-            document.set_attr(graph, "transition_id", &self.transition.to_string())?;
+            document.set_attr(graph, "transition_id", &self.number(level).to_string())?;
         }
         let cluster = plan.cluster();
         all.extend(cluster.reports.list());
@@ -265,16 +271,9 @@ pub(crate) fn input(request: NodeRef<'_>) -> Option<NodeRef<'_>> {
 }
 
 /// The feature set that the cluster has, within what is spoken here.
-fn level_of(cib: NodeRef<'_>) -> String {
-    let theirs = cib.attr("crm_feature_set").unwrap_or(FeatureSet::HIGHEST_TEXT);
-    let below = |one: &str, two: &str| compare_versions(one, two).is_lt();
-    if below(theirs, FeatureSet::LOWEST_TEXT) {
-        FeatureSet::LOWEST_TEXT.into()
-    } else if below(FeatureSet::HIGHEST_TEXT, theirs) {
-        FeatureSet::HIGHEST_TEXT.into()
-    } else {
-        theirs.into()
-    }
+fn level_of(cib: NodeRef<'_>) -> FeatureSet {
+    let stated = cib.attr("crm_feature_set").map(FeatureSet::parse);
+    stated.unwrap_or_default().clamp(FeatureSet::LOWEST, FeatureSet::HIGHEST)
 }
 
 /// Brings an old CIB to the language of today, where it is too old; says whether it can
@@ -290,7 +289,7 @@ fn make_usable(cib: &mut Document, reports: &Reports) -> bool {
     if is_other || version.is_some_and(|version| version >= OLDEST_USABLE) {
         return true;
     }
-    let newest = schema::VERSIONS.last().copied().unwrap_or(OLDEST_USABLE);
+    let newest = Version::V3_10;
     let claimed = named.as_deref().unwrap_or("no");
     let oldest = OLDEST_USABLE.name();
     let unnamed = named.is_none().then(|| cib.snapshot());

@@ -288,7 +288,7 @@ impl Schedulerd {
         });
         self.before = None;
         let verdict = Verdict { file, errors: true, ..Verdict::default() };
-        let reply = Reply::to(request.root(), FeatureSet::HIGHEST_TEXT).and_then(|mut reply| {
+        let reply = Reply::to(request.root(), FeatureSet::DEFAULT_TEXT).and_then(|mut reply| {
             reply.empty_graph()?;
             reply.text(&verdict)
         });

@@ -16,6 +16,8 @@ pub(crate) enum Datatype {
     Count,
     /// An integer from 1.
     Positive,
+    /// An integer from 1 to 9.
+    FencingLevel,
     /// What `validate-with` may say.
     SchemaName,
     /// Names of devices, with commas between.
@@ -33,6 +35,7 @@ impl Datatype {
             "integer" => Self::Integer,
             "count" => Self::Count,
             "positive" => Self::Positive,
+            "fencing-level" => Self::FencingLevel,
             "schema-name" => Self::SchemaName,
             "device-list" => Self::DeviceList,
             "digits-and-dashes" => Self::DigitsAndDashes,
@@ -50,6 +53,10 @@ impl Datatype {
             Self::Integer => Integer::of(collapsed).is_some(),
             Self::Count => Integer::of(collapsed).is_some_and(|i| i.is_zero || !i.is_negative),
             Self::Positive => Integer::of(collapsed).is_some_and(|i| !i.is_zero && !i.is_negative),
+            Self::FencingLevel => {
+                let digits = collapsed.trim_start_matches(['+', '0']);
+                Self::Positive.admits(collapsed) && digits.len() == 1
+            }
             Self::SchemaName => {
                 OTHER_NAMES.contains(&collapsed) || VERSIONS.iter().any(|v| v.name() == collapsed)
             }
@@ -69,6 +76,7 @@ impl Datatype {
             Self::Integer => "an integer",
             Self::Count => "a non-negative integer",
             Self::Positive => "a positive integer",
+            Self::FencingLevel => "an integer from 1 to 9",
             Self::SchemaName => "a known schema name",
             Self::DeviceList => "a comma-separated list of device names",
             Self::DigitsAndDashes => "a port, or a range of ports",

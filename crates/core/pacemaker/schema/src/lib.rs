@@ -23,6 +23,6 @@ mod validate;
 mod version;
 
 pub use rng::{files, rng, versions_rng};
-pub use upgrade::{UpgradeError, Upgraded, upgrade};
+pub use upgrade::{UpgradeError, Upgraded, upgrade, without_legacy_syntax};
 pub use validate::{MOST_VIOLATIONS, Names, NamesChange, Rule, Validator, Violation};
 pub use version::{NoVersion, OTHER_NAMES, VERSIONS, Version, disables_validation};

@@ -36,8 +36,7 @@ pub fn rng(version: Version) -> String {
 /// The file `versions.rng`: the attributes of a document that carry its
 /// version, with the names of all schemas.
 pub fn versions_rng() -> String {
-    let newest = VERSIONS[VERSIONS.len() - 1];
-    let versions = &language(newest)["versions"];
+    let versions = &language(Version::V3_10)["versions"];
     let mut writer = Writer::begin();
     writer.open("start", &[]);
     writer.pattern(versions);
@@ -46,11 +45,11 @@ pub fn versions_rng() -> String {
 }
 
 /// All files that belong below the schema directory, by name: one for each
-/// version, `pacemaker.rng` for the newest, and `versions.rng`.
+/// version, `pacemaker.rng` for the newest of Pacemaker 2, and `versions.rng`.
 pub fn files() -> Vec<(String, String)> {
     let mut files: Vec<_> =
         VERSIONS.iter().map(|v| (format!("{}.rng", v.name()), rng(*v))).collect();
-    files.push(("pacemaker.rng".into(), rng(VERSIONS[VERSIONS.len() - 1])));
+    files.push(("pacemaker.rng".into(), rng(Version::V3_10)));
     files.push(("versions.rng".into(), versions_rng()));
     files
 }
@@ -182,6 +181,9 @@ impl Writer {
             Datatype::Integer => self.empty("data", &[("type", "integer")]),
             Datatype::Count => self.empty("data", &[("type", "nonNegativeInteger")]),
             Datatype::Positive => self.empty("data", &[("type", "positiveInteger")]),
+            Datatype::FencingLevel => {
+                self.restricted("positiveInteger", "maxInclusive", "9");
+            }
             Datatype::DeviceList => self.matching("[A-Za-z0-9._\\-]+(,[A-Za-z0-9._\\-]+)*"),
             Datatype::DigitsAndDashes => self.matching("[0-9\\-]+"),
             Datatype::SchemaName => {
@@ -193,9 +195,13 @@ impl Writer {
     }
 
     fn matching(&mut self, pattern: &str) {
-        self.open("data", &[("type", "string")]);
+        self.restricted("string", "pattern", pattern);
+    }
+
+    fn restricted(&mut self, datatype: &str, facet: &str, value: &str) {
+        self.open("data", &[("type", datatype)]);
         self.indent();
-        let _ = writeln!(self.text, "<param name=\"pattern\">{pattern}</param>");
+        let _ = writeln!(self.text, "<param name=\"{facet}\">{value}</param>");
         self.close("data");
     }
 

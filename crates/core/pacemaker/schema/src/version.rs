@@ -13,6 +13,11 @@ pub struct Version {
 }
 
 impl Version {
+    /// The newest schema of Pacemaker 2.
+    pub const V3_10: Self = Self::new(3, 10);
+    /// The schema of Pacemaker 3.
+    pub const V4_0: Self = Self::new(4, 0);
+
     /// A version.
     pub const fn new(major: u8, minor: u8) -> Self {
         Self { major, minor }
@@ -59,8 +64,8 @@ impl FromStr for Version {
 }
 
 /// All versions that there are, oldest first. There never was a 1.1.
-pub const VERSIONS: [Version; 25] = {
-    let mut all = [Version::new(1, 0); 25];
+pub const VERSIONS: [Version; 26] = {
+    let mut all = [Version::new(1, 0); 26];
     all[1] = Version::new(1, 2);
     all[2] = Version::new(1, 3);
     let mut minor = 0;
@@ -69,6 +74,7 @@ pub const VERSIONS: [Version; 25] = {
         all[14 + minor as usize] = Version::new(3, minor);
         minor += 1;
     }
+    all[25] = Version::V4_0;
     all
 };
 
@@ -104,6 +110,6 @@ mod tests {
         let names: Vec<_> = VERSIONS.iter().map(ToString::to_string).collect();
         assert_eq!(names[..4], ["1.0", "1.2", "1.3", "2.0"]);
         assert_eq!(names[13..15], ["2.10", "3.0"]);
-        assert_eq!(names.last().map(String::as_str), Some("3.10"));
+        assert_eq!(names.last().map(String::as_str), Some("4.0"));
     }
 }

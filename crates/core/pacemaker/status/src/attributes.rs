@@ -173,6 +173,7 @@ pub fn failure_list_xml(
             Element::new("resource_history")
                 .with("id", failure.name)
                 .flag("orphan", false)
+                .given("removed", crate::xml::removed(cluster, false))
                 .with("migration-threshold", failure.threshold.to_string())
                 .with("fail-count", failure.count.to_string())
                 .given("last-failure", failure.last)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pcmk_types::ocf::agent_status_text;
+use pcmk_types::ocf::agent_status_text_at;
 use sched_model::cluster::Whence;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
@@ -185,7 +185,9 @@ impl<'a> Instances<'a> {
         let disabled = self.configured_role() == Role::Stopped;
         let status =
             |node: NodeIdx| match primitive::failed_probe(self.cluster, self.rsc, Some(node)) {
-                Some(status) => format!("Stopped ({})", agent_status_text(status)),
+                Some(status) => {
+                    format!("Stopped ({})", agent_status_text_at(self.cluster.feature_set, status))
+                }
                 None if disabled => "Stopped (disabled)".to_string(),
                 None => "Stopped".to_string(),
             };

@@ -4,7 +4,7 @@ use ha_xml::NodeRef;
 use pcmk_types::ExecStatus;
 use pcmk_types::interval::readable_interval;
 use pcmk_types::key::parse_op_key;
-use pcmk_types::ocf::agent_status_text;
+use pcmk_types::ocf::agent_status_text_at;
 use sched_model::Cluster;
 use sched_model::history::FailedOp;
 
@@ -37,9 +37,9 @@ fn line(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> 
         "{} on {} '{}' ({rc}): call={}, status='{}'",
         entry.history_key().unwrap_or("unknown operation"),
         failed.node,
-        agent_status_text(rc),
+        agent_status_text_at(cluster.feature_set, rc),
         entry.call_id_text().unwrap_or("unknown"),
-        entry.status.unwrap_or(ExecStatus::Done).text(),
+        entry.status.unwrap_or(ExecStatus::Done).text_at(cluster.feature_set),
     );
     if let Some(why) = entry.exit_reason().filter(|why| !why.is_empty()) {
         text.push_str(&format!(", exitreason='{why}'"));
@@ -80,11 +80,17 @@ fn sentence(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String)
     let reason = entry.exit_reason().filter(|why| !why.is_empty());
     let status = entry.status.unwrap_or(ExecStatus::Done);
     if status == ExecStatus::Done {
-        text.push_str(&format!(" returned '{}'", agent_status_text(entry.rc.unwrap_or(0))));
+        text.push_str(&format!(
+            " returned '{}'",
+            agent_status_text_at(cluster.feature_set, entry.rc.unwrap_or(0))
+        ));
         text.extend(reason.map(|why| format!(" ({why})")));
     } else {
         let why = reason.map(|why| format!(": {why}")).unwrap_or_default();
-        text.push_str(&format!(" could not be executed ({}{why})", status.text()));
+        text.push_str(&format!(
+            " could not be executed ({}{why})",
+            status.text_at(cluster.feature_set)
+        ));
     }
     text.extend(entry.last_change.map(|when| format!(" at {}", local(when))));
     let ran = times(cluster, failed).ran.and_then(pcmk_types::number::integer);
@@ -115,11 +121,11 @@ fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) 
     let element = Element::new("failure")
         .given(name, entry.history_key())
         .with("node", &*failed.node)
-        .with("exitstatus", agent_status_text(rc))
+        .with("exitstatus", agent_status_text_at(cluster.feature_set, rc))
         .with("exitreason", entry.exit_reason().unwrap_or("none"))
         .with("exitcode", rc.to_string())
         .given("call", entry.call_id_text())
-        .with("status", entry.status.unwrap_or(ExecStatus::Done).text());
+        .with("status", entry.status.unwrap_or(ExecStatus::Done).text_at(cluster.feature_set));
     let Some(when) = entry.last_change.filter(|when| *when > 0) else { return element };
     let times = times(cluster, failed);
     element

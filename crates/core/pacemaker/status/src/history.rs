@@ -1,7 +1,7 @@
 //! What was done with resources, node by node.
 
 use ha_xml::NodeRef;
-use pcmk_types::ocf::agent_status_text;
+use pcmk_types::ocf::agent_status_text_at;
 use sched_model::failcount::{Counting, Failures};
 use sched_model::sort::merge_sort;
 use sched_model::{Cluster, NodeIdx, RscIdx};
@@ -24,6 +24,7 @@ struct Operation {
     task: String,
     interval: Option<String>,
     rc: i32,
+    rc_text: &'static str,
     last_change: Option<i64>,
     ran: Option<String>,
     queued: Option<String>,
@@ -75,7 +76,7 @@ impl Report<'_> {
                 text.push_str(&format!(" {name}=\"{time}ms\""));
             }
         }
-        text.push_str(&format!(" rc={} ({})", one.rc, agent_status_text(one.rc)));
+        text.push_str(&format!(" rc={} ({})", one.rc, one.rc_text));
         text
     }
 
@@ -91,6 +92,7 @@ impl Report<'_> {
                 Element::new("resource_history")
                     .with("id", resource.shown_id())
                     .flag("orphan", false)
+                    .given("removed", crate::xml::removed(cluster, false))
                     .with("migration-threshold", resource.migration_threshold.to_string())
                     .given("fail-count", count)
                     .given("last-failure", last)
@@ -109,7 +111,7 @@ impl Report<'_> {
             .given("call", one.call)
             .with("task", one.task)
             .with("rc", one.rc.to_string())
-            .with("rc_text", agent_status_text(one.rc))
+            .with("rc_text", one.rc_text)
             .given("interval", milliseconds(one.interval));
         if !self.timing {
             return element;
@@ -159,8 +161,9 @@ fn operations(
     let entries = cluster.histories.states[state].resources[place].entries();
     let elements = history.elements().filter(|entry| entry.is("lrm_rsc_op"));
     let told = entries.zip(elements);
-    let told: Vec<_> =
-        told.filter_map(|(entry, element)| Some((entry, Operation::read(element)?))).collect();
+    let told: Vec<_> = told
+        .filter_map(|(entry, element)| Some((entry, Operation::read(cluster, element)?)))
+        .collect();
     let places: Vec<usize> = (0..told.len()).collect();
     let order =
         merge_sort(&places, &mut |a, b| cluster.histories.compare(told[a].0, told[b].0, true));
@@ -169,7 +172,7 @@ fn operations(
 }
 
 impl Operation {
-    fn read(entry: NodeRef<'_>) -> Option<Self> {
+    fn read(cluster: &Cluster, entry: NodeRef<'_>) -> Option<Self> {
         let own = |name| entry.attr(name).map(str::to_owned);
         let interval = entry.attr("interval").filter(|interval| *interval != "0");
         let task = entry.attr("operation").unwrap_or("(null)");
@@ -185,6 +188,7 @@ impl Operation {
             task: task.to_owned(),
             interval: interval.map(str::to_owned),
             rc,
+            rc_text: agent_status_text_at(cluster.feature_set, rc),
             last_change: when.filter(|when| *when > 0),
             ran: own("exec-time"),
             queued: own("queue-time"),

@@ -75,6 +75,11 @@ pub struct Show {
 }
 
 impl Show {
+    /// API version 2.42, which the feature set can require, includes the changes of 2.38.
+    pub(crate) fn has_newer_api(&self, cluster: &sched_model::Cluster) -> bool {
+        self.newer_api || cluster.feature_set.has_fencing_names()
+    }
+
     /// As `crm_simulate` shows it.
     pub const SIMULATION: Self = Self {
         inactive: true,

@@ -1,6 +1,6 @@
 //! What is said of one primitive.
 
-use pcmk_types::ocf::agent_status_text;
+use pcmk_types::ocf::agent_status_text_at;
 use sched_model::role::has_provider;
 use sched_model::{Cluster, NodeIdx, Resource, Role, RscFlags, RscIdx};
 
@@ -72,7 +72,7 @@ pub(crate) fn describe(
     if shown_role(cluster, rsc) == Role::Stopped
         && let Some(status) = failed_probe(cluster, rsc, node)
     {
-        text.push_str(&format!(" ({}) ", agent_status_text(status)));
+        text.push_str(&format!(" ({}) ", agent_status_text_at(cluster.feature_set, status)));
     }
     let flags = flags(cluster, rsc, node, show);
     if !flags.is_empty() {

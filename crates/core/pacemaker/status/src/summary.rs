@@ -142,7 +142,8 @@ impl Report<'_> {
         let has = |section| self.sections.any(section);
         let mut elements = Vec::new();
         if has(Sections::STACK) {
-            let state = self.launcher.filter(|_| self.show.newer_api).map(Launcher::name);
+            let state =
+                self.launcher.filter(|_| self.show.has_newer_api(cluster)).map(Launcher::name);
             let stack = Element::new("stack").with("type", facts.stack);
             elements.push(stack.given("pacemakerd-state", state));
         }
@@ -150,7 +151,7 @@ impl Report<'_> {
             elements.push(coordinator_xml(cluster, &facts));
         }
         if has(Sections::TIMES) {
-            let here = self.here.filter(|_| self.show.newer_api);
+            let here = self.here.filter(|_| self.show.has_newer_api(cluster));
             let updated = Element::new("last_update").with("time", (self.clock.ctime)(self.now));
             elements.push(updated.given("origin", here));
             let [time, user, client, origin] = facts.changed.map(Option::unwrap_or_default);
@@ -227,12 +228,14 @@ fn counts_xml(cluster: &Cluster, (disabled, blocked, all): (usize, usize, usize)
 fn options(cluster: &Cluster, for_html: bool) -> Vec<Entry> {
     let options = &cluster.options;
     let fencing = if options.fencing { "enabled" } else { "disabled" };
+    let has_new_wording = cluster.feature_set.has_pacemaker_3_wording();
     let symmetric = if options.symmetric { "symmetric" } else { "asymmetric" };
     let policy = match options.no_quorum {
         NoQuorum::Freeze => "Freeze resources",
         NoQuorum::Stop => "Stop ALL resources",
         NoQuorum::Demote => "Demote promotable resources and stop all other resources",
         NoQuorum::Ignore => "Ignore",
+        NoQuorum::Fence if has_new_wording => "Fence nodes in partition",
         NoQuorum::Fence => "Suicide",
     };
     let mut entries = vec![
@@ -263,18 +266,30 @@ fn options_xml(cluster: &Cluster) -> Element {
         NoQuorum::Stop => "stop",
         NoQuorum::Demote => "demote",
         NoQuorum::Ignore => "ignore",
+        NoQuorum::Fence if cluster.feature_set.has_pacemaker_3_wording() => "fence",
         NoQuorum::Fence => "suicide",
     };
     let timeout = options.raw_if_valid(&STONITH_TIMEOUT);
     let timeout = pcmk_types::interval::interval_ms_or_zero(Some(timeout));
+    let is_renamed = cluster.feature_set.has_fencing_names();
+    let pair = |is_here: bool| {
+        let value = |value: String| is_here.then_some(value);
+        (value(options.fencing.to_string()), value(timeout.to_string()))
+    };
+    // API 2.42 moves the old names to the end.
+    let (old, new) = (pair(!is_renamed), pair(is_renamed));
     Element::new("cluster_options")
-        .flag("stonith-enabled", options.fencing)
+        .given("fencing-enabled", new.0.clone())
+        .given("fencing-timeout-ms", new.1.clone())
+        .given("stonith-enabled", old.0)
         .flag("symmetric-cluster", options.symmetric)
         .with("no-quorum-policy", policy)
         .flag("maintenance-mode", options.maintenance)
         .flag("stop-all-resources", options.stop_all)
-        .with("stonith-timeout-ms", timeout.to_string())
+        .given("stonith-timeout-ms", old.1)
         .with("priority-fencing-delay-ms", (options.priority_fencing_delay * 1000).to_string())
+        .given("stonith-enabled", new.0)
+        .given("stonith-timeout-ms", new.1)
 }
 
 /// What is told in large letters where nothing is managed; a blank line first.

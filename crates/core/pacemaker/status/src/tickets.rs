@@ -67,7 +67,7 @@ impl Report<'_> {
                 .flag("standby", ticket.standby)
                 .given("last-granted", granted);
             let known = ["last-granted", "expires", "standby", "id", "status"];
-            if self.show.newer_api {
+            if self.show.has_newer_api(cluster) {
                 let more = told.attributes.iter().filter(|(name, _)| !known.contains(name));
                 let more = more.map(|(name, value)| (name.to_owned().into(), value.clone()));
                 element.attributes.extend(more);

@@ -44,8 +44,8 @@ fn description(resource: &Resource, show: Show) -> Option<&str> {
 }
 
 /// Schema 2.25 has no such attribute, and pcs refuses output that does not validate.
-fn maintenance(resource: &Resource, show: Show) -> Option<String> {
-    show.newer_api.then(|| resource.is(RscFlags::MAINTENANCE).to_string())
+fn maintenance(cluster: &Cluster, resource: &Resource, show: Show) -> Option<String> {
+    show.has_newer_api(cluster).then(|| resource.is(RscFlags::MAINTENANCE).to_string())
 }
 
 fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
@@ -63,8 +63,9 @@ fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
         .given("target_role", resource.meta("target-role"))
         .flag("active", cluster.is_active(rsc, true))
         .flag("orphaned", resource.is(RscFlags::REMOVED))
+        .given("removed", removed(cluster, resource.is(RscFlags::REMOVED)))
         .flag("blocked", resource.is(RscFlags::BLOCKED))
-        .given("maintenance", maintenance(resource, show))
+        .given("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("failed", resource.is(RscFlags::FAILED))
         .flag("failure_ignored", resource.is(RscFlags::IGNORE_FAILURE))
@@ -86,11 +87,12 @@ fn group_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<
     let members = resources::shown_members(cluster, rsc, only, show);
     let first = members.first()?;
     // Pacemaker 2.1.9 counts from the first member that is shown, 2.1.5 counts all members.
-    let counted = resource.children.iter().skip_while(|child| show.newer_api && *child != first);
+    let counted =
+        resource.children.iter().skip_while(|child| show.has_newer_api(cluster) && *child != first);
     let element = Element::new("group")
         .with("id", &*resource.id)
         .with("number_resources", counted.count().to_string())
-        .given("maintenance", maintenance(resource, show))
+        .given("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("disabled", cluster.is_disabled(rsc))
         .given("description", description(resource, show));
@@ -107,7 +109,7 @@ fn clone_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<
         .with("id", &*resource.id)
         .flag("multi_state", resource.is(RscFlags::PROMOTABLE))
         .flag("unique", resource.is(RscFlags::UNIQUE))
-        .given("maintenance", maintenance(resource, show))
+        .given("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("disabled", cluster.is_disabled(rsc))
         .flag("failed", resource.is(RscFlags::FAILED))
@@ -128,7 +130,7 @@ fn bundle_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option
         .with("type", configured.agent.name())
         .given("image", configured.image.as_deref())
         .flag("unique", resource.is(RscFlags::UNIQUE))
-        .given("maintenance", maintenance(resource, show))
+        .given("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("failed", resource.is(RscFlags::FAILED))
         .given("description", description(resource, show));
@@ -138,4 +140,9 @@ fn bundle_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option
         Element::new("replica").with("id", replica.offset.to_string()).containing(parts)
     });
     (!replicas.is_empty()).then(|| element.containing(inside))
+}
+
+/// The value of `removed`, which XML API 2.42 has beside the older `orphan` and `orphaned`.
+pub(crate) fn removed(cluster: &Cluster, is_removed: bool) -> Option<String> {
+    cluster.feature_set.has_fencing_names().then(|| is_removed.to_string())
 }

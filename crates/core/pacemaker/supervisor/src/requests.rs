@@ -162,7 +162,7 @@ fn reply(
     let head = [
         ("origin", Some(by)),
         ("t", Some("crmd")),
-        ("version", Some(FeatureSet::HIGHEST_TEXT)),
+        ("version", Some(FeatureSet::DEFAULT_TEXT)),
         ("subt", Some("response")),
         ("reference", request.attr("reference")),
         ("crm_task", request.attr("crm_task")),

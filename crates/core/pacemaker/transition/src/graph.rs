@@ -27,6 +27,8 @@ pub struct Settings {
     pub cluster_delay: Text,
     /// Option `stonith-timeout`.
     pub stonith_timeout: Option<Text>,
+    /// Whether that option is written as `fencing-timeout`.
+    pub has_fencing_names: bool,
     /// The fail count after a failed stop.
     pub failed_stop_offset: Option<Text>,
     /// The fail count after a failed start.

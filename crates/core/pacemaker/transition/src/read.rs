@@ -82,7 +82,10 @@ impl Texts {
             cluster_delay: self
                 .attr(element, "cluster-delay")
                 .ok_or_else(|| missing("cluster-delay"))?,
-            stonith_timeout: self.attr(element, "stonith-timeout"),
+            stonith_timeout: self
+                .attr(element, "fencing-timeout")
+                .or_else(|| self.attr(element, "stonith-timeout")),
+            has_fencing_names: element.attr("fencing-timeout").is_some(),
             failed_stop_offset: self.attr(element, "failed-stop-offset"),
             failed_start_offset: self.attr(element, "failed-start-offset"),
             batch_limit: self.attr(element, "batch-limit"),

@@ -74,7 +74,9 @@ impl Writer<'_, '_> {
 
     fn settings(&mut self, element: NodeId, settings: &Settings) -> Result<(), EditError> {
         self.set(element, "cluster-delay", &settings.cluster_delay)?;
-        self.set_given(element, "stonith-timeout", settings.stonith_timeout.as_ref())?;
+        let timeout =
+            if settings.has_fencing_names { "fencing-timeout" } else { "stonith-timeout" };
+        self.set_given(element, timeout, settings.stonith_timeout.as_ref())?;
         self.set_given(element, "failed-stop-offset", settings.failed_stop_offset.as_ref())?;
         self.set_given(element, "failed-start-offset", settings.failed_start_offset.as_ref())?;
         self.set_given(element, "batch-limit", settings.batch_limit.as_ref())?;

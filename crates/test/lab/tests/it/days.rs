@@ -4,8 +4,8 @@
 //!
 //! `tests/live/pcs.txt` and `crm.txt` have the lines.
 
-use lab::Kind;
 use lab::layout::MachineLock;
+use lab::{Kind, Suite};
 
 use crate::site::{Did, PATH, Site, difference};
 use crate::support::require;
@@ -33,30 +33,42 @@ struct Line {
 
 #[test]
 fn a_day_with_pcs_on_a_cluster() {
-    same_day(PCS, On::Cluster, &["ours", OUR_TOOLS]);
+    same_day(PCS, None, On::Cluster, &["ours", OUR_TOOLS]);
 }
 
 #[test]
 fn a_day_with_crmsh_on_a_cluster() {
-    same_day(CRM, On::Cluster, &[OUR_TOOLS, "ours"]);
+    same_day(CRM, None, On::Cluster, &[OUR_TOOLS, "ours"]);
 }
 
 #[test]
 fn a_day_with_pcs_on_a_file() {
-    same_day(PCS, On::File, &[OUR_TOOLS]);
+    same_day(PCS, None, On::File, &[OUR_TOOLS]);
 }
 
 #[test]
 fn a_day_with_crmsh_on_a_file() {
-    same_day(CRM, On::File, &[OUR_TOOLS]);
+    same_day(CRM, None, On::File, &[OUR_TOOLS]);
+}
+
+#[test]
+#[ignore = "long: runs pcs 0.12 on both stacks"]
+fn full_day_with_pcs_on_debian_13() {
+    same_day(PCS, Some(Suite::Trixie), On::Cluster, &["ours"]);
+}
+
+#[test]
+#[ignore = "long: runs crmsh 5 on both stacks"]
+fn full_day_with_crmsh_on_debian_13() {
+    same_day(CRM, Some(Suite::Trixie), On::Cluster, &["ours"]);
 }
 
 /// Plays the day on Debian's programs, then on each of the mixes.
-fn same_day(day: &'static str, on: On, mixes: &[&str]) {
+fn same_day(day: &'static str, suite: Option<Suite>, on: On, mixes: &[&str]) {
     require(Kind::Light);
     let _machine = MachineLock::acquire().unwrap();
     let lines = lines(day, on);
-    let theirs = play("reference", &lines, on);
+    let theirs = play("reference", suite, &lines, on);
     let mut found = Vec::new();
     for (line, did) in lines.iter().zip(&theirs) {
         if line.is_refused == (did[0] == "Some(0)") {
@@ -64,7 +76,7 @@ fn same_day(day: &'static str, on: On, mixes: &[&str]) {
         }
     }
     for mix in mixes {
-        let both = theirs.iter().zip(play(mix, &lines, on));
+        let both = theirs.iter().zip(play(mix, suite, &lines, on));
         for (line, (theirs, ours)) in lines.iter().zip(both) {
             found.extend(difference(&format!("{} on {mix}", line.command), theirs, &ours));
         }
@@ -82,8 +94,8 @@ fn lines(day: &'static str, on: On) -> Vec<Line> {
     lines.map(line).collect()
 }
 
-fn play(mix: &str, lines: &[Line], on: On) -> Vec<Did> {
-    let site = Site::start(mix);
+fn play(mix: &str, suite: Option<Suite>, lines: &[Line], on: On) -> Vec<Did> {
+    let site = Site::start_on(mix, suite);
     site.print("cibadmin -C -o constraints -X '<rsc_location id=\"f\" rsc=\"fencing\" node=\"n3\" score=\"9\"/>'");
     site.rest();
     site.print("cibadmin --query >/tmp/day.xml");

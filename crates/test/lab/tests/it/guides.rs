@@ -97,20 +97,23 @@ fn full_nodes_follow_the_migration_guide() {
 #[test]
 #[ignore = "long: migrates three nodes with systemd and rolls them back"]
 fn full_nodes_with_the_defaults_of_pcs_migrate_and_roll_back() {
-    migrate_cluster_made_by_pcs(1, |node| format!("n{node}"));
+    migrate_cluster_made_by_pcs(Spec::new(3), 1, |node| format!("n{node}"));
 }
 
 #[test]
 #[ignore = "long: migrates three nodes with systemd and rolls them back"]
 fn full_nodes_with_two_knet_links_migrate_and_roll_back() {
-    migrate_cluster_made_by_pcs(2, |node| {
+    migrate_cluster_made_by_pcs(Spec::new(3), 2, |node| {
         format!("n{node} addr=10.{NET}.0.{node} addr=10.{NET}.1.{node}")
     });
 }
 
 /// `argument` returns the words of `pcs cluster setup` for one node.
-fn migrate_cluster_made_by_pcs(links: usize, argument: fn(u32) -> String) {
-    let mut spec = Spec::new(3);
+pub(crate) fn migrate_cluster_made_by_pcs(
+    mut spec: Spec,
+    links: usize,
+    argument: fn(u32) -> String,
+) {
     spec.agents = vec![ADDRESS_AGENT.into()];
     let cluster = Cluster::boot(spec);
     for node in NODES {

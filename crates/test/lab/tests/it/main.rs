@@ -11,6 +11,7 @@ mod clocks;
 mod companions;
 mod console;
 mod days;
+mod debian13;
 mod disks;
 mod dlm;
 mod executor;

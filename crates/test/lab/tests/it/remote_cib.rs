@@ -215,7 +215,7 @@ fn a_client_that_does_not_read_is_dropped() {
 #[test]
 fn the_tls_port_follows_the_systems_policy() {
     let site = Site::start("ours", "");
-    site.wait_for_log("remote-tls-port=9999.*does not authenticate this server");
+    site.wait_for_log("remote-tls-port=9999.*encrypted with TLS");
     let suites = site.server("gnutls-cli --list --priority NORMAL:+ANON-DH");
     let query = "unset CIB_encrypted; CIB_port=9999 cibadmin -Q";
     if suites.contains("TLS_DH_ANON") {

@@ -3,7 +3,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use lab::{Lab, Mix, Spec};
+use lab::{Kind, Lab, Mix, Spec, Suite};
 
 use crate::support::{program, tree, tree_in_nodes, wait_for};
 
@@ -24,9 +24,18 @@ pub(crate) struct Site {
 impl Site {
     /// Three nodes with these programs, all online.
     pub(crate) fn start(mix: &str) -> Self {
+        Self::start_on(mix, None)
+    }
+
+    /// Like [`Site::start`]. With a suite, they are full nodes.
+    pub(crate) fn start_on(mix: &str, suite: Option<Suite>) -> Self {
         let mut spec = Spec::new(3);
         spec.mix = Mix::parse(mix).unwrap();
         spec.dist = Some(tree());
+        if let Some(suite) = suite {
+            (spec.kind, spec.suites) = (Kind::Full, suite.on_all(3));
+            spec.provision().unwrap();
+        }
         let lab = Lab::start(program(), None, spec).unwrap();
         let ours = format!("{0}/usr/sbin:{0}/usr/bin:{PATH}", tree_in_nodes(&lab));
         lab.start_stack(&[1, 2, 3]).unwrap();

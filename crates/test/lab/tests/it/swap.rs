@@ -46,6 +46,6 @@ fn ours(nodes: u32, daemons: &[&str]) -> String {
     (1..=nodes).flat_map(on).collect::<Vec<_>>().join(",")
 }
 
-fn debians(daemon: &str) -> String {
+pub(crate) fn debians(daemon: &str) -> String {
     format!("ours,all:{daemon}=reference")
 }

@@ -5,11 +5,21 @@
 set -eu
 mkdir -p "$1"
 cd "$1"
-status=$2/var/lib/dpkg/status
+image=$2
 shift 2
-{
+apt_get() {
+    if [ "$(cut -d . -f 1 "$image/etc/debian_version")" != "$(cut -d . -f 1 /etc/debian_version)" ]; then
+        # The image of another suite has its own package index.
+        set -- -o Dir::Etc::sourcelist="$image/etc/apt/sources.list" -o Dir::Etc::sourceparts=- \
+            -o Dir::State::lists="$image/var/lib/apt/lists" -o Dir::Cache::pkgcache= \
+            -o Dir::Cache::srcpkgcache= "$@"
+    fi
+    apt-get -o Dir::State::status="$image/var/lib/dpkg/status" "$@"
+}
+packages=$({
     printf '%s\n' "$@"
-    apt-get --simulate --no-install-recommends -o Dir::State::status="$status" install "$@" |
-        awk '$1 == "Inst" { print $2 }'
-} | sort -u | xargs apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User=root download
+    apt_get --simulate --no-install-recommends install "$@" | awk '$1 == "Inst" { print $2 }'
+} | sort -u)
+# shellcheck disable=SC2086
+apt_get -qq -o Acquire::Retries=3 -o APT::Sandbox::User=root download $packages
 dpkg-scanpackages . >Packages

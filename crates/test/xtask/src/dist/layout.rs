@@ -1,4 +1,4 @@
-//! The directories that differ between distributions.
+//! What differs between distributions: directories, and the feature set of a new CIB.
 //!
 //! The table and the repository's text files use Debian's paths. For another layout, the
 //! programs are compiled with its directories, and [`Layout::relocate`] converts a finished tree.
@@ -22,15 +22,41 @@ const DEBIAN: [&str; 4] = ["/usr/lib/pacemaker", "/etc/default", "/var/log/coros
 const RHEL: [&str; 4] =
     ["/usr/libexec/pacemaker", "/etc/sysconfig", "/var/log/cluster", "/var/run"];
 
+/// Overrides a layout's feature set for a new CIB.
+const FEATURE_SET_VARIABLE: &str = "SYSTOLE_INITIAL_FEATURE_SET";
+
+/// Where the table has schema 4.0, and where the programs look for it. They start a new CIB at
+/// feature set 3.20.0 if it is there, and at 3.19.6 otherwise.
+const SCHEMA_4: [&str; 2] =
+    ["/usr/share/systole/pacemaker-4.0.rng", "/usr/share/pacemaker/pacemaker-4.0.rng"];
+
 /// Where a build expects its files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Layout {
     /// Pacemaker's daemons, the environment files, Corosync's log and libqb's sockets.
     directories: [String; 4],
+    /// Whether the distribution has Pacemaker 3.
+    is_for_pacemaker_3: bool,
 }
 
 impl Layout {
-    /// The layout `debian` or `rhel`, with the overrides of the environment.
+    /// The name of the Debian layout that suits this machine.
+    pub(crate) fn native_debian() -> &'static str {
+        let version = fs::read_to_string("/etc/debian_version").unwrap_or_default();
+        // Testing, unstable and their derivatives have a name instead of a number.
+        let major = version.split('.').next().and_then(|major| major.parse::<u32>().ok());
+        let is_newer =
+            major.map_or(!version.is_empty() && !version.contains("bookworm"), |n| n > 12);
+        if is_newer { "debian13" } else { "debian" }
+    }
+
+    /// Removes `--layout NAME` from the arguments, and returns the name.
+    pub(crate) fn take_name(args: &mut Vec<String>) -> Option<String> {
+        let at = args.windows(2).position(|pair| pair[0] == "--layout")?;
+        args.drain(at..at + 2).next_back()
+    }
+
+    /// The layout `debian` (12), `debian13` or `rhel`, with the overrides of the environment.
     ///
     /// # Errors
     /// When the name is unknown, or a variable is not a plain absolute path.
@@ -40,9 +66,13 @@ impl Layout {
 
     fn with_overrides(name: &str, get: impl Fn(&str) -> Option<String>) -> Result<Self, Failure> {
         let mut directories = match name {
-            "debian" => DEBIAN.map(str::to_owned),
+            "debian" | "debian13" => DEBIAN.map(str::to_owned),
             "rhel" => RHEL.map(str::to_owned),
-            _ => return Err(Failure(format!("unknown layout {name:?}; use debian or rhel"))),
+            _ => {
+                return Err(Failure(format!(
+                    "unknown layout {name:?}; use debian, debian13 or rhel"
+                )));
+            }
         };
         for (directory, variable) in directories.iter_mut().zip(VARIABLES) {
             let Some(value) = get(variable) else { continue };
@@ -56,7 +86,21 @@ impl Layout {
             }
             trimmed.clone_into(directory);
         }
-        Ok(Self { directories })
+        let is_for_pacemaker_3 = match get(FEATURE_SET_VARIABLE).as_deref() {
+            None => name == "debian13",
+            Some("3.19.6") => false,
+            Some("3.20.0") => true,
+            Some(other) => {
+                return Err(Failure(format!(
+                    "{FEATURE_SET_VARIABLE}={other}: use 3.19.6 or 3.20.0"
+                )));
+            }
+        };
+        Ok(Self { directories, is_for_pacemaker_3 })
+    }
+
+    pub(crate) fn is_for_pacemaker_3(&self) -> bool {
+        self.is_for_pacemaker_3
     }
 
     pub(crate) fn daemon_directory(&self) -> &str {
@@ -78,6 +122,8 @@ impl Layout {
     /// Converts a path of the table, or a text that mentions such paths.
     pub(crate) fn convert(&self, text: &str) -> String {
         let text = self.moves().fold(text.to_owned(), |text, (from, to)| text.replace(from, to));
+        let [apart, installed] = SCHEMA_4;
+        let text = if self.is_for_pacemaker_3 { text.replace(apart, installed) } else { text };
         // systemd creates a log directory only below /var/log.
         let logs = self.directories[2].strip_prefix("/var/log/").unwrap_or_default();
         text.replace("\nLogsDirectory=corosync\n", &format!("\nLogsDirectory={logs}\n"))
@@ -104,6 +150,11 @@ impl Layout {
                 fs::rename(entry.path(), to.join(entry.file_name()))?;
             }
             fs::remove_dir(from)?;
+        }
+        if self.is_for_pacemaker_3 {
+            let [apart, installed] = SCHEMA_4.map(|path| within(tree, path));
+            fs::copy(&apart, installed.with_file_name("pacemaker.rng"))?;
+            fs::rename(apart, installed)?;
         }
         Ok(())
     }

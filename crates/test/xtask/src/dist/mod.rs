@@ -75,9 +75,8 @@ impl Profile {
 /// When something does not build, cannot be written, or differs from the table.
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     let mut args = args.to_vec();
-    let named = args.windows(2).position(|pair| pair[0] == "--layout");
-    let name = named.and_then(|at| args.drain(at..at + 2).next_back());
-    let layout = Layout::named(name.as_deref().unwrap_or("debian"))?;
+    let name = Layout::take_name(&mut args);
+    let layout = Layout::named(name.as_deref().unwrap_or(Layout::native_debian()))?;
     let write = |profile: Profile, tree: &Path| {
         build_for(workspace, profile, &layout, &[])?;
         lay_out(workspace, profile, tree)?;
@@ -103,7 +102,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
             Ok(())
         }
         _ => Err(Failure::new(
-            "usage: cargo xtask dist [--debug] [--layout debian|rhel] DIR | cargo xtask dist --check DIR",
+            "usage: cargo xtask dist [--debug] [--layout debian|debian13|rhel] DIR | cargo xtask dist --check DIR",
         )),
     }
 }

@@ -323,8 +323,11 @@ const FILES: &[Entry] = &[
     // Packages and `systole install` move these to /usr/share/pacemaker. In the tree they are
     // apart, because a copy of it must not overwrite upstream's complete stylesheets.
     folder("/usr/share/systole"),
+    // Only a layout for Pacemaker 3 moves this. Pacemaker 2's libraries would require it of a CIB.
+    schema("/usr/share/systole/pacemaker-4.0.rng", "pacemaker-4.0.rng"),
     file("/usr/share/systole/upgrade-1.3.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-2.10.xsl", "packaging/upgrade.xsl"),
+    file("/usr/share/systole/upgrade-3.10-0.xsl", "packaging/upgrade-3.10.xsl"),
     folder("/var"),
     folder("/var/lib"),
     folder("/var/lib/corosync"),

@@ -170,7 +170,8 @@ fn every_page_source_is_installed() {
 fn schema_files_keep_their_names() {
     for entry in TABLE.iter() {
         if let Source::Schema(name) = entry.source {
-            assert_eq!(entry.path, format!("/usr/share/pacemaker/{name}"));
+            let directory = if name == "pacemaker-4.0.rng" { "systole" } else { "pacemaker" };
+            assert_eq!(entry.path, format!("/usr/share/{directory}/{name}"));
         }
     }
 }

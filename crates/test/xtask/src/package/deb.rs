@@ -9,7 +9,8 @@ use crate::run::{Failure, capture, run as run_program};
 
 /// Writes the packages into the job's work directory.
 pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
-    let contents = split::stage(job, place)?;
+    let is_debian_13 = job.layout.is_for_pacemaker_3();
+    let contents = split::stage(job, |package, path| place(package, path, is_debian_13))?;
     let source = job.work.join("source");
     fs::create_dir(&source)?;
     fs::rename(job.work.join("stage"), source.join("stage"))?;
@@ -22,6 +23,14 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
             fs::copy(shared, debian.join(format!("{package}.{script}")))?;
         }
     }
+    if is_debian_13 {
+        // These are the versions of the packages that Systole's replace.
+        let control = fs::read_to_string(debian.join("control"))?;
+        fs::write(
+            debian.join("control"),
+            control.replace("2.1.9", "3.0.0").replace("3.1.7", "3.1.9"),
+        )?;
+    }
     fs::write(debian.join("changelog"), changelog(job)?)?;
     let mut build = Command::new("dpkg-buildpackage");
     build.current_dir(&source).args(["--build=binary", "--no-sign", "--no-check-builddeps"]);
@@ -33,14 +42,14 @@ pub(super) fn pack(job: &Job<'_>) -> Result<(), Failure> {
 }
 
 /// Where Debian's packages differ from the table.
-fn place(package: &'static str, path: &str) -> (&'static str, String) {
+fn place(package: &'static str, path: &str, is_debian_13: bool) -> (&'static str, String) {
     let package = if package == split::SCHEMAS { split::CLI } else { package };
     let path = if path.ends_with(".example") {
         format!("/usr/share/doc/{package}/examples/corosync.conf")
     } else if path.starts_with("/etc/") && !path.ends_with(".d") {
         // postinst copies these templates.
         format!("/usr/share/systole{path}")
-    } else if path.starts_with("/usr/lib/systemd/") {
+    } else if path.starts_with("/usr/lib/systemd/") && !is_debian_13 {
         // Debian 12 has its units here, and dpkg must see one path for each file.
         path.replacen("/usr", "", 1)
     } else {
@@ -55,8 +64,9 @@ fn changelog(job: &Job<'_>) -> Result<String, Failure> {
     let control = fs::read_to_string(job.workspace.root.join("packaging/debian/control"))?;
     let maintainer = control.lines().find_map(|line| line.strip_prefix("Maintainer: "));
     let maintainer = maintainer.ok_or_else(|| Failure::new("debian/control has no Maintainer"))?;
+    let suffix = if job.layout.is_for_pacemaker_3() { "+deb13" } else { "" };
     Ok(format!(
-        "systole ({}) unstable; urgency=medium\n\n  * Build from source.\n\n -- {maintainer}  {date}",
+        "systole ({}{suffix}) unstable; urgency=medium\n\n  * Build from source.\n\n -- {maintainer}  {date}",
         job.version
     ))
 }

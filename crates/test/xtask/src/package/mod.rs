@@ -15,7 +15,7 @@ use crate::dist::{self, Layout, Profile};
 use crate::run::{Failure, find_program};
 use crate::workspace::Workspace;
 
-pub(crate) const ARGUMENTS: &str = "deb|rpm [--debug] DIR";
+pub(crate) const ARGUMENTS: &str = "deb|rpm [--debug] [--layout NAME] DIR";
 
 /// A package format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,19 +47,22 @@ struct Job<'a> {
     timestamp: String,
 }
 
-/// `cargo xtask package deb|rpm [--debug] DIR`
+/// `cargo xtask package deb|rpm [--debug] [--layout NAME] DIR`
 ///
 /// # Errors
 /// As [`build`].
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure> {
     let usage = || Failure(format!("usage: cargo xtask package {ARGUMENTS}"));
-    let (format, profile, directory) = match args {
+    let mut args = args.to_vec();
+    let layout = Layout::take_name(&mut args);
+    let (format, profile, directory) = match args.as_slice() {
         [format, flag, directory] if flag == "--debug" => (format, Profile::Dev, directory),
         [format, directory] if !directory.starts_with('-') => (format, Profile::Release, directory),
         _ => return Err(usage()),
     };
     let format = [Format::Deb, Format::Rpm].into_iter().find(|known| known.extension() == format);
-    for file in build(workspace, format.ok_or_else(usage)?, profile, Path::new(directory))? {
+    let format = format.ok_or_else(usage)?;
+    for file in build_for(workspace, format, profile, layout.as_deref(), Path::new(directory))? {
         println!("{}", file.display());
     }
     Ok(())
@@ -69,6 +72,13 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 pub(crate) fn build_for_tests(workspace: &Workspace, format: Format) -> Result<PathBuf, Failure> {
     let directory = workspace.target().join(format!("{}s-dev", format.extension()));
     build(workspace, format, Profile::Dev, &directory)?;
+    Ok(directory)
+}
+
+/// Like [`build_for_tests`], for Debian 13.
+pub(crate) fn build_debian_13_for_tests(workspace: &Workspace) -> Result<PathBuf, Failure> {
+    let directory = workspace.target().join("debs13-dev");
+    build_for(workspace, Format::Deb, Profile::Dev, Some("debian13"), &directory)?;
     Ok(directory)
 }
 
@@ -82,8 +92,19 @@ pub(crate) fn build(
     profile: Profile,
     destination: &Path,
 ) -> Result<Vec<PathBuf>, Failure> {
-    let (tool, package, layout) = match format {
-        Format::Deb => ("dh", "debhelper", "debian"),
+    build_for(workspace, format, profile, None, destination)
+}
+
+/// [`build`], with another layout than the format's usual one.
+fn build_for(
+    workspace: &Workspace,
+    format: Format,
+    profile: Profile,
+    layout: Option<&str>,
+    destination: &Path,
+) -> Result<Vec<PathBuf>, Failure> {
+    let (tool, package, usual_layout) = match format {
+        Format::Deb => ("dh", "debhelper", Layout::native_debian()),
         Format::Rpm => ("rpmbuild", "rpm (rpm-build on RHEL)", "rhel"),
     };
     if find_program(tool).is_none() {
@@ -93,7 +114,7 @@ pub(crate) fn build(
         .map_err(|error| Failure(format!("{}: {error}", destination.display())))?;
     let work = workspace.target().join("package").join(format.extension());
     dist::remove(&work)?;
-    let (layout, tree) = (Layout::named(layout)?, work.join("tree"));
+    let (layout, tree) = (Layout::named(layout.unwrap_or(usual_layout))?, work.join("tree"));
     dist::build_for(workspace, profile, &layout, &[])?;
     dist::lay_out(workspace, profile, &tree)?;
     let (version, timestamp) = version(workspace);

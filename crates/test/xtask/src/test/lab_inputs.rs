@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::catalog::TestCase;
 use super::released;
 use super::report::Results;
-use crate::package::{Format, build_for_tests};
+use crate::package::{Format, build_debian_13_for_tests, build_for_tests};
 use crate::run::{Failure, capture, run as run_program};
 use crate::workspace::Workspace;
 
@@ -20,6 +20,7 @@ const INPUTS: &[(&str, &[&str], Builder)] = &[
     ("SYSTOLE_PACKAGES", &["guides::", "debs_", "libvirt::"], |workspace| {
         build_for_tests(workspace, Format::Deb)
     }),
+    ("SYSTOLE_DEBIAN13_PACKAGES", &["debian13::packages_"], build_debian_13_for_tests),
 ];
 
 /// Builds what the tests need and returns the variables. A test whose input does not build

@@ -34,7 +34,7 @@ fn act(asked: &Asked) -> Result<ExitCode, ExitCode> {
             return Ok(ExitCode::OK);
         }
         Asked::Version { extended: true } => {
-            print(&format!("Pacemaker {} (Build: {}):\n", common::VERSION, common::BUILD));
+            print(&format!("Pacemaker {} (Build: {}):\n", common::release(), common::BUILD));
             return Ok(ExitCode::OK);
         }
         Asked::Empty(schema) => {
@@ -203,7 +203,8 @@ fn tell_unchanged() -> ExitCode {
 fn tell_upgrade(reply: Reply) {
     let (code, cib) = (reply.code, reply.into_output());
     let Some(mut cib) = cib.filter(|_| code == LegacyCode(0)) else { return };
-    if let Err(why) = schema::upgrade(&mut cib, schemas::newest()) {
+    let newest = schemas::newest_for(cib.root());
+    if let Err(why) = schema::upgrade(&mut cib, newest) {
         print_error(&format!("cibadmin: {why}\n"));
     }
 }

@@ -6,7 +6,9 @@
 mod transient;
 
 use pcmk_proto::cib::CallOptions;
+use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::options::resolve_names;
 use posix_regex::Regex;
 
 use crate::arguments::{Opt, Parsed};
@@ -17,7 +19,7 @@ use crate::daemons;
 use crate::nodes;
 use crate::option_lists::{self, Topic};
 use crate::output::Output;
-use crate::print::hint;
+use crate::print::{hint, print_error};
 use crate::xml::Element;
 
 const SELECTIONS: Group = Group {
@@ -290,7 +292,12 @@ fn act(asked: &Asked, output: &mut Output) -> Result<(), End> {
             let what = format!("Invalid --list-options value '{topic}'. Allowed values: cluster");
             return Err((ExitCode::USAGE, what));
         }
-        option_lists::show(Topic::Cluster, asked.all, output);
+        option_lists::show(
+            Topic::Cluster,
+            crate::cib_source::feature_set("crm_attribute"),
+            asked.all,
+            output,
+        );
         return Ok(());
     }
     let mut cib = CibSource::open("crm_attribute").map_err(|code| {
@@ -312,7 +319,24 @@ fn act(asked: &Asked, output: &mut Output) -> Result<(), End> {
     };
     let written = cib.finish();
     done.map_err(|code| (code.exit(), why(code)))?;
-    written.map_err(|code| (code.modern().exit(), String::new()))
+    written.map_err(|code| (code.modern().exit(), String::new()))?;
+    warn_if_ignored(asked);
+    Ok(())
+}
+
+/// Warns of a cluster option that was set but needs a higher feature set than the cluster's.
+fn warn_if_ignored(asked: &Asked) {
+    if !matches!(asked.action, Action::Update(_)) || asked.section() != "crm_config" {
+        return;
+    }
+    let is_set = |name: &str| (asked.name.as_deref() == Some(name)).then_some(());
+    let ignored_at = |feature_set| resolve_names(feature_set, is_set).1;
+    // Only a newer name is worth a query for the feature set.
+    if !ignored_at(FeatureSet::LOWEST).is_empty() {
+        for option in ignored_at(crate::cib_source::feature_set("crm_attribute")) {
+            print_error(&format!("crm_attribute: warning: {option}\n"));
+        }
+    }
 }
 
 fn why(code: ReturnCode) -> String {

@@ -20,7 +20,7 @@ use status::{Entry, Launcher};
 
 use crate::arguments::Parsed;
 use crate::cib_source::{self, CibSource, Place};
-use crate::common::{Tool, VERSION, request};
+use crate::common::{Tool, release, request};
 use crate::output::{self, Output, Target};
 use crate::print::{print, print_error};
 use crate::times::with_offset;
@@ -95,7 +95,7 @@ fn refuse(
     let format = given.value("output-as").filter(|_| why.starts_with("--"));
     let told = format!("crm_mon: {why}");
     if format.is_none() && given.has("as-xml") && why.starts_with("--") {
-        print(&Element::new("crm_mon").with("version", VERSION).print(0));
+        print(&Element::new("crm_mon").with("version", release()).print(0));
         print_error(&format!("{}\n", code.text()));
         return code;
     }
@@ -215,7 +215,7 @@ impl Screen {
         if self.format == Format::OldXml {
             // This format has no element for errors.
             errors.iter().for_each(|why| print_error(&format!("{why}\n")));
-            let root = Element::new("crm_mon").with("version", VERSION);
+            let root = Element::new("crm_mon").with("version", release());
             return self.write(&root.containing(elements).print(0), code);
         }
         let mut output = Output::new(output::Format::Xml, Target::Standard, self.request.clone());

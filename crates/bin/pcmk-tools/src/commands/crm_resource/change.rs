@@ -181,7 +181,7 @@ impl Update<'_> {
                 let set = wanted.set.map_or_else(|| format!("{id}-{kind}"), str::to_owned);
                 let pair =
                     wanted.id.map_or_else(|| format!("{set}-{}", wanted.name), str::to_owned);
-                let element = self.scene.cluster[rsc].def.element.to_string();
+                let element = self.scene.stored_element(rsc).to_owned();
                 let input =
                     new_set((&element, &id), (kind, &set), &pair, (wanted.name, self.value));
                 (pair, Some(set), input)
@@ -193,7 +193,7 @@ impl Update<'_> {
         self.scene.change("cib_modify", RESOURCES, input.root())?;
         let resource = &self.scene.cluster[rsc];
         self.done.push(Set {
-            element: resource.def.element.to_string(),
+            element: self.scene.stored_element(rsc).to_owned(),
             rsc: resource.id.to_string(),
             asked: id,
             kind,
@@ -524,10 +524,7 @@ pub(super) fn delete_resource(scene: &mut Scene, asked: &Asked) -> Result<ExitCo
 /// success for a delete that matches nothing.
 fn check_deletable(scene: &Scene, element: &str, id: &str) -> Result<(), End> {
     let own_id = &*scene.cluster[scene.resource()?].def.id;
-    let configuration = scene.cluster.document.root().child("configuration");
-    let resources = configuration.and_then(|all| all.child(RESOURCES));
-    let mut elements = resources.into_iter().flat_map(NodeRef::descendants);
-    match elements.find(|one| one.is_element() && one.attr("id") == Some(own_id)) {
+    match scene.stored_definition(own_id) {
         Some(found) if own_id != id || !found.is(element) => {
             let name = found.name();
             let why = format!("There is no {element} '{id}'; use -t {name} -r {own_id}");

@@ -4,15 +4,16 @@ use std::time::Duration;
 
 use agent_metadata::standard::{Action, Agent, Outcome, SECRET, Standard, ended};
 use local_agents::{Run, places, run};
+use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
-use pcmk_types::ocf::{self, agent_status_text};
-use pcmk_types::{ExecStatus, FeatureSet};
+use pcmk_types::ocf::{self, agent_status_text_at};
 use sansio::edge::{ChildEvent, Said};
 
 use super::installed;
 use super::options::{Asked, Given};
 use crate::output::{Format, Output};
 use crate::print::print_error;
+use crate::schemas::initial_feature_set;
 use crate::xml::Element;
 
 /// The resource's name, as it has none.
@@ -89,7 +90,7 @@ fn act(wanted: &Wanted<'_>, format: Format, standard: Standard, name: &str) -> D
     };
     let mut parameters = wanted.parameters.to_vec();
     super::options::set(&mut parameters, "CRM_meta_timeout", &timeout_ms.to_string());
-    super::options::set(&mut parameters, "crm_feature_set", FeatureSet::HIGHEST_TEXT);
+    super::options::set(&mut parameters, "crm_feature_set", &initial_feature_set().to_string());
     for (name, value) in wanted.overrides {
         super::options::set(&mut parameters, name, value);
     }
@@ -203,10 +204,14 @@ fn line(shown: &str, of: &str, outcome: &Outcome) -> String {
     let reason = outcome.reason.as_ref().map(|text| format!(": {text}")).unwrap_or_default();
     match outcome.status {
         ExecStatus::Done => {
-            let (exit, text) = (outcome.exit, agent_status_text(outcome.exit));
+            let (exit, text) =
+                (outcome.exit, agent_status_text_at(initial_feature_set(), outcome.exit));
             format!("Operation {shown} ({of}) returned {exit} ({text}{reason})")
         }
-        status => format!("Operation {shown} ({of}) could not be executed ({status}{reason})"),
+        status => {
+            let status = status.text_at(initial_feature_set());
+            format!("Operation {shown} ({of}) could not be executed ({status}{reason})")
+        }
     }
 }
 
@@ -221,9 +226,9 @@ fn overrides(given: &[(String, String)], rsc: Option<&str>) -> Element {
 fn status(outcome: &Outcome) -> Element {
     let element = Element::new("agent-status")
         .with("code", outcome.exit.to_string())
-        .with("message", agent_status_text(outcome.exit))
+        .with("message", agent_status_text_at(initial_feature_set(), outcome.exit))
         .with("execution_code", outcome.status.number().to_string())
-        .with("execution_message", outcome.status.to_string());
+        .with("execution_message", outcome.status.text_at(initial_feature_set()));
     match &outcome.reason {
         Some(reason) => element.with("reason", reason.as_str()),
         None => element,

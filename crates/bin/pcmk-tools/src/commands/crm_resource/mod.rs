@@ -213,7 +213,12 @@ fn act(
 ) -> Result<ExitCode, End> {
     match (&asked.command, &asked.given) {
         (Command::Options(topic), _) => {
-            crate::option_lists::show(*topic, asked.all, output);
+            crate::option_lists::show(
+                *topic,
+                crate::schemas::initial_feature_set(),
+                asked.all,
+                output,
+            );
             Ok(ExitCode::OK)
         }
         (Command::Standards, _) => list::standards(output),

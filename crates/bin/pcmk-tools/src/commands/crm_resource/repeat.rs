@@ -48,7 +48,9 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
         })?;
         let mut left = at_work(document.root());
         let cluster = read(document)?;
-        if !warned && cluster.options.raw(&DC_VERSION) != crate::common::dc_version() {
+        if !warned
+            && cluster.options.raw(&DC_VERSION) != crate::common::dc_version(cluster.feature_set)
+        {
             output.info("warning: wait option may not work properly in mixed-version cluster");
             warned = true;
         }

@@ -20,9 +20,24 @@ pub(super) struct Scene {
     pub(super) cluster: Cluster,
     pub(super) rsc: Option<RscIdx>,
     pub(super) node: Option<NodeIdx>,
+    /// The CIB as it is stored. The cluster may have been read from a converted copy.
+    stored: Document,
 }
 
 impl Scene {
+    /// The name of the element that defines a resource in the stored CIB, such as `master` for
+    /// one that the scheduler reads as `clone`.
+    pub(super) fn stored_element(&self, rsc: RscIdx) -> &str {
+        let def = &self.cluster[rsc].def;
+        self.stored_definition(&def.id).map_or(&def.element, NodeRef::name)
+    }
+
+    /// The element with this ID in the stored `resources` section.
+    pub(super) fn stored_definition(&self, id: &str) -> Option<NodeRef<'_>> {
+        let resources = self.stored.root().child("configuration")?.child("resources")?;
+        resources.descendants().find(|one| one.is_element() && one.attr("id") == Some(id))
+    }
+
     /// Reads the cluster, and finds what was named.
     ///
     /// # Errors
@@ -35,9 +50,10 @@ impl Scene {
                 End::failed(ReturnCode::CIB_CORRUPT.exit(), format!("{TOOL}: {why}"))
             })?,
         };
+        let stored = document.snapshot();
         let cluster = read(document)?;
         crate::reports::tell(&cluster.reports, verbosity);
-        let mut scene = Self { cib, cluster, rsc: None, node: None };
+        let mut scene = Self { cib, cluster, rsc: None, node: None, stored };
         if let Some(base) = base_name(&asked.command) {
             scene.rsc = scene.named(asked, base)?;
         }
@@ -75,6 +91,7 @@ impl Scene {
     /// Reads the cluster as it is now.
     pub(super) fn refresh(&mut self) -> Result<(), ReturnCode> {
         let document = query(&mut self.cib)?;
+        self.stored = document.snapshot();
         self.cluster = read(document).map_err(|_| ReturnCode::TRANSFORM_FAILED)?;
         Ok(())
     }

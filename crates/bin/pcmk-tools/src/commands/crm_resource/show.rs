@@ -199,10 +199,10 @@ fn chosen<'a>(
         .collect()
 }
 
-fn status_of(entry: NodeRef<'_>) -> &'static str {
+fn status_of(cluster: &Cluster, entry: NodeRef<'_>) -> &'static str {
     const UNKNOWN: i32 = -2;
     let number = pcmk_types::number::int_at_least(entry.attr("op-status"), UNKNOWN);
-    ExecStatus::from_history(number).text()
+    ExecStatus::from_history(number).text_at(cluster.feature_set)
 }
 
 fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -> String {
@@ -216,7 +216,7 @@ fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -
     let when = when.map_or(String::new(), |when| {
         format!(", last-rc-change='{}', exec={}ms", like_ctime(when), text("exec-time"))
     });
-    let (call, rc, status) = (text("call-id"), text("rc-code"), status_of(entry));
+    let (call, rc, status) = (text("call-id"), text("rc-code"), status_of(cluster, entry));
     format!("{what}: {key} (node={node}, call={call}, rc={rc}{when}): {status}")
 }
 
@@ -227,7 +227,7 @@ fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) ->
         .with("node", node)
         .given("call", entry.attr("call-id"))
         .given("rc", entry.attr("rc-code"))
-        .with("status", status_of(entry));
+        .with("status", status_of(cluster, entry));
     let element = match find(cluster, id, BaseName::Nothing) {
         Some(rsc) => {
             let resource = &cluster[rsc];

@@ -22,6 +22,8 @@ pub(super) struct Imagined {
     document: Document,
     /// Nodes that nobody knows are written into the configuration.
     pub(super) adds_nodes: bool,
+    /// What new history entries record.
+    feature_set: FeatureSet,
     /// Whether anything was changed.
     changed: bool,
 }
@@ -63,8 +65,8 @@ pub(super) struct Outcome<'a> {
 
 impl Imagined {
     /// As it is now.
-    pub(super) fn new(document: Document) -> Self {
-        Self { document, adds_nodes: false, changed: false }
+    pub(super) fn new(document: Document, feature_set: FeatureSet) -> Self {
+        Self { document, feature_set, adds_nodes: false, changed: false }
     }
 
     /// As it has become.
@@ -462,10 +464,20 @@ impl Imagined {
                 ("operation_key", &entries.key),
                 ("operation", entries.task),
                 ("crm-debug-origin", ORIGIN),
-                ("crm_feature_set", FeatureSet::HIGHEST_TEXT),
+                ("crm_feature_set", &self.feature_set.to_string()),
                 ("transition-key", &key),
                 ("transition-magic", &transition_magic(ExecStatus::Done, rc, &key)),
                 ("exit-reason", entries.why),
+            ],
+        )?;
+        if self.feature_set.drops_pacemaker_1_status() {
+            let state = self.document.node(entry).ancestors().find(|it| it.is("node_state"));
+            let node = state.and_then(|state| state.attr("uname"));
+            self.set(entry, &[("on_node", &node.map(str::to_owned).unwrap_or_default())])?;
+        }
+        self.set(
+            entry,
+            &[
                 ("call-id", &call.to_string()),
                 ("rc-code", &rc.to_string()),
                 ("op-status", "0"),

@@ -85,7 +85,8 @@ fn simulate(settings: &Settings<'_>, output: &mut Output) -> Result<(), Failure>
         // It is there also when nothing comes of the rest.
         source::save(file, &document).map_err(|why| not_created(file, &why))?;
     }
-    let mut imagined = Imagined::new(document);
+    let stated = sched_model::feature_set_of(&document).unwrap_or_default();
+    let mut imagined = Imagined::new(document, settings.feature_set.unwrap_or(stated));
     let result = work(settings, &mut imagined, &mut screen);
     if let Some(file) = saved.filter(|_| imagined.is_changed()) {
         let written = source::save(file, imagined.document());
@@ -181,7 +182,7 @@ fn explain(settings: &Settings<'_>, plan: &Plan, screen: &mut Screen<'_>) -> Res
 /// The CIB that a cluster has when it has done all that it would do now; nothing where
 /// that cannot be done.
 pub(crate) fn outcome(cluster: &Cluster) -> Option<Document> {
-    let mut imagined = Imagined::new(cluster.document.snapshot());
+    let mut imagined = Imagined::new(cluster.document.snapshot(), cluster.feature_set);
     let plan = Plan::make(cluster.clone(), Telling::default());
     let mut said = Lines::default();
     let (cluster, graph) = (plan.cluster(), plan.graph());
@@ -264,9 +265,10 @@ impl Moment {
     }
 
     /// How a CIB is looked at; private parameters are known of a running cluster only.
-    fn view(&self, source: &Source) -> View {
-        let (now, utc_offset_s) = (self.now, self.utc_offset_s);
-        View { now, utc_offset_s, sanitized: *source != Source::Live, ..crate::sched_view::base() }
+    fn view(&self, settings: &Settings<'_>) -> View {
+        let (now, utc_offset_s, feature_set) = (self.now, self.utc_offset_s, settings.feature_set);
+        let sanitized = settings.source != Source::Live;
+        View { now, utc_offset_s, sanitized, feature_set, ..crate::sched_view::base() }
     }
 }
 
@@ -278,7 +280,7 @@ fn read(
     screen: &mut Screen<'_>,
 ) -> Result<Cluster, Failure> {
     moment.said.iter().for_each(|said| screen.info(said));
-    let view = View { said: screen.log.said, ..moment.view(&settings.source) };
+    let view = View { said: screen.log.said, ..moment.view(settings) };
     let cluster = match settings.explain {
         Some(_) => Cluster::unpack_with_reasons(document, view),
         None => Cluster::unpack_at(document, view),

@@ -1,5 +1,6 @@
 //! The command line: what is asked for.
 
+use pcmk_types::FeatureSet;
 use pcmk_types::codes::ExitCode;
 
 use crate::arguments::{Opt, Parsed};
@@ -40,6 +41,11 @@ const OPERATIONS: &[Opt] = &[
         "explain-all",
         "Explain the placement of all resources and any fencing; implies --run",
     ),
+    Opt::long_only(
+        "feature-set",
+        "Plan and print as a cluster with the feature set VERSION would, whatever the input says",
+    )
+    .takes("VERSION"),
     Opt::new(
         "profile",
         'P',
@@ -179,6 +185,8 @@ pub(super) struct Settings<'a> {
     pub(super) explain: Option<Asked>,
     /// How often each file of a profile is worked out.
     pub(super) repeat: u32,
+    /// What `--feature-set` selects.
+    pub(super) feature_set: Option<FeatureSet>,
 }
 
 impl<'a> Settings<'a> {
@@ -198,8 +206,10 @@ impl<'a> Settings<'a> {
         } else {
             Extent::Status
         };
+        let feature_set = given.value("feature-set").map(FeatureSet::parse_supported).transpose();
         Ok(Self {
             given,
+            feature_set: feature_set.map_err(|why| (ExitCode::USAGE, why.to_string()))?,
             source: source(given),
             extent,
             quiet: given.has("quiet"),

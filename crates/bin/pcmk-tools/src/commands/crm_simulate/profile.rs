@@ -107,7 +107,7 @@ fn planned(
     settings: &Settings<'_>,
     telling: Telling,
 ) -> Result<Plan, String> {
-    let cluster = Cluster::unpack_at(document, moment.view(&settings.source));
+    let cluster = Cluster::unpack_at(document, moment.view(settings));
     cluster.map(|cluster| Plan::make(cluster, telling)).map_err(|why| why.to_string())
 }
 

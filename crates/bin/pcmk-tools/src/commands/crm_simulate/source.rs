@@ -44,11 +44,6 @@ pub(super) fn read(source: &Source) -> Result<Document, Failure> {
     usable("crm_simulate", document, file)
 }
 
-/// The newest language that we know.
-fn newest() -> Version {
-    schema::VERSIONS.last().copied().unwrap_or(OLDEST_USABLE)
-}
-
 /// Brings a CIB to a language that the cluster works with, and checks it.
 ///
 /// # Errors
@@ -72,7 +67,7 @@ pub(crate) fn usable(
     if claimed.is_none() {
         // No schema means no validation. An old syntax is still upgraded if possible.
         print_error(NOT_VALIDATED);
-        let _ = schema::upgrade(&mut document, schemas::newest());
+        let _ = schema::upgrade(&mut document, Version::V3_10);
         return Ok(document);
     }
     let version = claimed.as_deref().and_then(Version::named);
@@ -80,13 +75,13 @@ pub(crate) fn usable(
         upgrade(tool, &mut document, claimed.as_deref())?;
     }
     // What is worked on may be from a newer cluster than this machine's.
-    match schemas::judge_up_to(&document, newest()) {
+    match schemas::judge_up_to(&document, Version::V4_0) {
         Verdict::Valid | Verdict::Unchecked => Ok(document),
         Verdict::UnknownSchema(name) => {
-            let newest = newest().name();
-            Err(unfit(format!(
-                "{tool}: unknown schema '{name}'; the newest supported schema is {newest}"
-            )))
+            let newest = Version::V4_0.name();
+            let unknown =
+                format!("unknown schema '{name}'; the newest supported schema is {newest}");
+            Err(unfit(format!("{tool}: {}", cib::too_new(document.root()).unwrap_or(unknown))))
         }
         Verdict::Invalid(violations) => {
             let file = file.unwrap_or("the input");
@@ -98,7 +93,7 @@ pub(crate) fn usable(
 }
 
 fn upgrade(tool: &str, document: &mut Document, claimed: Option<&str>) -> Result<(), Failure> {
-    let upgraded = schema::upgrade(document, schemas::newest());
+    let upgraded = schema::upgrade(document, Version::V3_10);
     let reached = match &upgraded {
         Ok(upgraded) => upgraded.to,
         Err(_) => document.root().attr("validate-with").and_then(Version::named),

@@ -105,7 +105,7 @@ pub fn agent_input(
 fn host_arguments<'a>(device: &'a Definition, traits: &Traits) -> Vec<&'a str> {
     let usual = if traits.has(can::PLUG) && !traits.has(can::PORT) { "plug" } else { "port" };
     let chosen = device.param("pcmk_host_argument");
-    let argument = chosen.unwrap_or(usual);
+    let argument = chosen.unwrap_or(if traits.omits_outlet { "none" } else { usual });
     if device.agent == linux_ha::WRAPPER || argument.eq_ignore_ascii_case("none") {
         return Vec::new();
     }

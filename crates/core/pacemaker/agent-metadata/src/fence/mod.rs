@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use ha_xml::NodeRef;
 use pcmk_types::boolean::is_true;
 
+use pcmk_types::FeatureSet;
+
 pub use self::input::{AgentInput, agent_input, program, validation};
 pub use self::lists::{entries, host_list, host_map, targets};
 use crate::{Broken, Recovered, linux_ha, recover};
@@ -78,9 +80,22 @@ pub struct Traits {
     pub wants_number: bool,
     /// It has said all this; else nothing is known of it.
     pub described: bool,
+    /// It gets the target only as `nodename`, unless `pcmk_host_argument` is set.
+    pub omits_outlet: bool,
 }
 
 impl Traits {
+    /// How the agent is called in a cluster with this feature set.
+    #[must_use]
+    pub fn at(&self, feature_set: FeatureSet) -> Self {
+        let lacks_outlet = self.described && !self.has(can::PLUG) && !self.has(can::PORT);
+        Self {
+            wants_number: self.wants_number && !feature_set.omits_fence_nodeid(),
+            omits_outlet: lacks_outlet && feature_set.has_pacemaker_3_defaults(),
+            ..self.clone()
+        }
+    }
+
     /// Parses an agent's metadata. Also returns what had to be repaired in it.
     pub fn parse(output: &[u8]) -> Result<(Self, Option<&'static str>), Broken> {
         let Recovered { document, repair } = recover(output)?;

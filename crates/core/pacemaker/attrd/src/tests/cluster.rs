@@ -80,8 +80,12 @@ pub(super) struct World {
 impl World {
     /// All nodes together, at rest.
     pub(super) fn new(nodes: u32) -> Self {
+        Self::at(FeatureSet::LOWEST, nodes)
+    }
+
+    pub(super) fn at(feature_set: FeatureSet, nodes: u32) -> Self {
         let nodes: BTreeSet<u32> = (1..=nodes).collect();
-        let cib = Cib::empty(FeatureSet::LOWEST, schema_version(), 0);
+        let cib = Cib::empty(feature_set, schema_version(), 0);
         let mut world = Self {
             ms: 1000,
             members: BTreeMap::new(),

@@ -8,10 +8,8 @@ pub const PORT_ATTRIBUTES: [&str; 2] = ["remote-tls-port", "remote-clear-port"];
 
 /// For each attribute, its protection and the warning about it.
 const PROTECTIONS: [(Security, &str); 2] = [
-    (
-        Security::Anonymous,
-        "Anonymous TLS does not authenticate this server, so a man in the middle can read passwords",
-    ),
+    // The driver chooses the authentication, and warns if it is anonymous.
+    (Security::Anonymous, "This port is encrypted with TLS"),
     (
         Security::Clear,
         "This port is not encrypted, so passwords and the CIB can be read in transit",

@@ -102,7 +102,7 @@ fn the_ports_of_the_cib_on_disk_are_opened() {
     let mut kit = with_ports("remote-tls-port='1' remote-clear-port='2'");
     assert_eq!(listeners(&kit), [(1, Security::Anonymous), (2, Security::Clear)]);
     kit.input(Input::Listening(ListenerId(0)));
-    assert!(kit.logged("remote-tls-port=1") && kit.logged("does not authenticate this server"));
+    assert!(kit.logged("remote-tls-port=1") && kit.logged("encrypted with TLS"));
     kit.input(Input::Listening(ListenerId(1)));
     assert!(kit.logged("remote-clear-port=2") && kit.logged("not encrypted"));
     kit.input(Input::ListenFailed { id: ListenerId(0), why: "in use".into() });

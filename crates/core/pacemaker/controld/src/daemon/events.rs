@@ -144,7 +144,11 @@ impl Controller {
                 let response = self.feature_set_raise.on_updated(fsm, reply);
                 self.route_response(response);
             }
-            Purpose::Generation(round) => self.member_join().on_generation(&round, reply),
+            Purpose::Generation(round) => {
+                // The join offer may have changed the feature set.
+                self.options.follow(rt, cib, fsm.feature_set());
+                self.member_join().on_generation(&round, reply);
+            }
             Purpose::Standby => self.join.on_standby_query(nodes, reply),
             Purpose::SchedulerInput => self.scheduler().on_input(reply),
             Purpose::CrashInput => self.scheduler().on_crash_input(reply),
@@ -203,7 +207,7 @@ impl Controller {
 
     pub(super) fn on_options(&mut self, reply: &CibReply) {
         let Self { rt, options, .. } = self;
-        let Some(alerts) = options.reload(rt, reply) else { return };
+        let Some(alerts) = options.reload(rt, reply, self.fsm.feature_set()) else { return };
         self.election.set_timeout(options.election_timeout);
         self.transition.set_delay(options.transition_delay);
         self.executors.set_alerts(rt, alerts);

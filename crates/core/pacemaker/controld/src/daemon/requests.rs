@@ -169,7 +169,7 @@ impl Controller {
             }
             "list-nodes" => self.respond(root, &queries::node_list(&self.nodes)),
             "rm_node_cache" => self.remove_node(root, is_local_origin),
-            "raise_feature_set" => {
+            "raise_feature_set" | "raise_feature_set_to" => {
                 let response = self.feature_set_raise.on_request(rt, fsm, &mut self.cib, message);
                 self.route_response(response);
             }

@@ -17,7 +17,7 @@ use crate::runtime::{Exit, Timer};
 use crate::shutdown;
 
 /// The value of `dc-version`.
-const VERSION: &str = concat!("2.1.9-", env!("CARGO_PKG_VERSION"));
+const BUILD: &str = env!("CARGO_PKG_VERSION");
 
 impl Controller {
     pub(super) fn on_signal(&mut self, signal: Signal) {
@@ -123,9 +123,10 @@ impl Controller {
         cib.update(rt, CibRequest::local(Operation::Primary), "Making the local CIB primary");
         let root = feature_set::root_with(self.fsm.feature_set());
         cib.send(rt, CibRequest::modify("cib", &root), Purpose::Essential("Feature update"));
+        let version = dc_version(self.fsm.feature_set());
         let mut values = vec![
             ("have-watchdog", if rt.machine().has_sbd() { "true" } else { "false" }),
-            ("dc-version", VERSION),
+            ("dc-version", version.as_str()),
             ("cluster-infrastructure", "corosync"),
         ];
         let name = self.nodes.cluster_name().filter(|_| !options.has_cluster_name);
@@ -223,7 +224,13 @@ impl Controller {
     /// nodes join again. During an election, the winner does that anyway.
     pub(super) fn on_feature_set(&mut self, raised: FeatureSet) {
         let Self { rt, fsm, nodes, cib, .. } = self;
-        if feature_set::adopt_raised(rt, fsm, nodes, cib, raised) && self.is_acting_dc() {
+        let is_raised = feature_set::adopt_raised(rt, fsm, nodes, cib, raised);
+        self.options.follow(rt, cib, fsm.feature_set());
+        if is_raised && self.is_acting_dc() {
+            if raised.release() != FeatureSet::DEFAULT.release() {
+                let version = [("dc-version", &*dc_version(raised))];
+                self.options.write(&mut self.rt, &mut self.cib, &version);
+            }
             self.halt_transition("Feature set raised");
             self.start_round("feature set raised");
         }
@@ -324,4 +331,9 @@ impl Controller {
     pub(super) fn advance_shutdown(&mut self) {
         self.shutdown.advance(&mut self.rt, &mut self.fsm, &mut self.nodes, &mut self.executors);
     }
+}
+
+/// The value of the cluster option `dc-version`, from which crmsh derives what it may configure.
+fn dc_version(feature_set: FeatureSet) -> String {
+    format!("{}-{BUILD}", feature_set.release())
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use ha_xml::{Document, NodeRef};
-use pcmk_types::FeatureSet;
+use pcmk_types::{FeatureSet, UnsupportedFeatureSet};
 use sansio::edge::Level;
 
 use crate::fsm::Fsm;
@@ -18,6 +18,8 @@ use crate::xml::{element, set_root};
 #[derive(Debug)]
 enum RaiseError {
     InProgress,
+    Unsupported(UnsupportedFeatureSet),
+    Lower,
     NoNodeList,
     DcChanged,
     /// Nodes that prevent it, each with its highest feature set if it has joined.
@@ -30,6 +32,8 @@ impl fmt::Display for RaiseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::InProgress => f.write_str("another request to raise it is in progress"),
+            Self::Unsupported(error) => error.fmt(f),
+            Self::Lower => f.write_str("a feature set cannot be lowered"),
             Self::NoNodeList => f.write_str("the node list could not be read from the CIB"),
             Self::DcChanged => f.write_str("the DC changed during the request; try again"),
             Self::Update(error) => write!(f, "the CIB update failed: {error}"),
@@ -48,10 +52,11 @@ impl fmt::Display for RaiseError {
 #[derive(Debug, Default)]
 pub(crate) struct FeatureSetRaise {
     request: Option<Document>,
+    wanted: FeatureSet,
 }
 
 impl FeatureSetRaise {
-    /// [CTRL-5] Handles `raise_feature_set`.
+    /// [CTRL-5] Handles `raise_feature_set`, and `raise_feature_set_to`, which names a `level`.
     pub(crate) fn on_request(
         &mut self,
         rt: &mut Runtime,
@@ -59,13 +64,20 @@ impl FeatureSetRaise {
         cib: &mut CibLink,
         request: Document,
     ) -> Option<CrmMessage> {
-        if fsm.feature_set() >= fsm.max_feature_set() {
-            return Some(response(fsm, &request, Ok(fsm.feature_set())));
-        }
+        let current = fsm.feature_set();
+        let wanted = match request.root().attr("level").map(FeatureSet::parse_supported) {
+            None => Ok(FeatureSet::DEFAULT.min(fsm.max_feature_set()).max(current)),
+            Some(Ok(wanted)) if wanted < current => Err(RaiseError::Lower),
+            Some(parsed) => parsed.map_err(RaiseError::Unsupported),
+        };
+        let wanted = match wanted {
+            Ok(wanted) if wanted > current => wanted,
+            result => return Some(response(fsm, &request, result)),
+        };
         if self.request.is_some() {
             return Some(response(fsm, &request, Err(RaiseError::InProgress)));
         }
-        self.request = Some(request);
+        (self.request, self.wanted) = (Some(request), wanted);
         cib.send(rt, CibRequest::query("nodes"), Purpose::NodesForRaise);
         None
     }
@@ -80,17 +92,20 @@ impl FeatureSetRaise {
         reply: &CibReply,
     ) -> Option<CrmMessage> {
         let request = self.request.take()?;
-        let (current, max) = (fsm.feature_set(), fsm.max_feature_set());
+        let (current, wanted) = (fsm.feature_set(), self.wanted);
         let checked = match reply.output().filter(|_| reply.is_ok()) {
             None => Err(RaiseError::NoNodeList),
             Some(_) if !fsm.is_dc() => Err(RaiseError::DcChanged),
-            Some(list) => check_nodes(nodes, list, max),
+            Some(list) => check_nodes(nodes, list, wanted),
         };
         if let Err(error) = checked {
             return Some(response(fsm, &request, Err(error)));
         }
-        rt.log(Level::Notice, format!("Raising the cluster's feature set from {current} to {max}"));
-        let root = root_with(max);
+        rt.log(
+            Level::Notice,
+            format!("Raising the cluster's feature set from {current} to {wanted}"),
+        );
+        let root = root_with(wanted);
         let user = request.root().attr("crm_user");
         let update = CibRequest { user, ..CibRequest::modify("cib", &root) };
         cib.send(rt, update, Purpose::RaiseFeatureSet);
@@ -101,7 +116,7 @@ impl FeatureSetRaise {
     pub(crate) fn on_updated(&mut self, fsm: &Fsm, reply: &CibReply) -> Option<CrmMessage> {
         let request = self.request.take()?;
         let failure = || RaiseError::Update(reply.error());
-        let result = reply.is_ok().then(|| fsm.max_feature_set()).ok_or_else(failure);
+        let result = reply.is_ok().then_some(self.wanted).ok_or_else(failure);
         Some(response(fsm, &request, result))
     }
 }
@@ -116,6 +131,7 @@ pub(crate) fn adopt_initial(fsm: &mut Fsm, reply: &CibReply) {
     if let Some(text) = reply.output().and_then(|cib| cib.attr("crm_feature_set")) {
         fsm.set_feature_set(FeatureSet::parse(text));
         fsm.set_dc_feature_set(fsm.feature_set());
+        fsm.settle_feature_set();
     }
 }
 
@@ -141,6 +157,7 @@ pub(crate) fn adopt_raised(
         return false;
     }
     fsm.set_feature_set(raised);
+    fsm.settle_feature_set();
     rt.log(Level::Notice, format!("The cluster's feature set is now {raised} (was {previous})"));
     true
 }

@@ -16,6 +16,7 @@ pub(crate) mod unseen;
 use std::collections::BTreeSet;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::FeatureSet;
 use sansio::Now;
 
 pub(crate) use self::holds::Holds;
@@ -79,7 +80,8 @@ pub(crate) fn build(
 
 /// The options as the scheduler will read them. The controller's copy may be slightly older.
 fn options_in(cib: NodeRef<'_>, now: Now) -> Options {
-    crm_config(cib).map(|section| Options::read(section, now)).unwrap_or_default()
+    let feature_set = cib.attr("crm_feature_set").map(FeatureSet::parse).unwrap_or_default();
+    crm_config(cib).map(|section| Options::read(section, now, feature_set)).unwrap_or_default()
 }
 
 fn crm_config(cib: NodeRef<'_>) -> Option<NodeRef<'_>> {

@@ -221,6 +221,7 @@ impl Engine {
         else {
             return;
         };
+        let traits = traits.at(self.feature_set);
         let wants_number = traits.wants_number && device.param("nodeid").is_none();
         let number = command.target.as_deref().filter(|_| wants_number);
         let number = number.and_then(|target| self.number_of(target));

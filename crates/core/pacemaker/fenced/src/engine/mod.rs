@@ -31,6 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use pcmk_proto::fencer::Message;
+use pcmk_types::FeatureSet;
 use sansio::edge::{Child, ChildEvent, Level as LogLevel, Spawn};
 use sansio::{Mono, Now, Outbox, Rng};
 
@@ -165,6 +166,7 @@ pub struct Engine {
     /// Node names by ID from the cluster layer, which knows them also without a CIB.
     peer_names: BTreeMap<u32, String>,
     nodes: Nodes,
+    feature_set: FeatureSet,
     devices: BTreeMap<String, Device>,
     agents: Agents,
     topology: Topology,
@@ -200,6 +202,7 @@ impl Engine {
             peers: BTreeSet::from([settings.own.clone()]),
             peer_names: BTreeMap::new(),
             nodes: Nodes::default(),
+            feature_set: FeatureSet::DEFAULT,
             devices: BTreeMap::new(),
             agents: Agents::default(),
             topology: Topology::default(),

@@ -43,6 +43,7 @@ impl Engine {
         self.alarms.disarm(&Wake::First);
         if let Some(configured) = configured {
             self.nodes = configured.nodes;
+            self.feature_set = configured.feature_set;
             self.watchdog.timeout_ms = configured.watchdog_ms;
             self.watchdog.nodes.clear();
             self.take_levels(&configured.levels);

@@ -150,7 +150,7 @@ fn ping_reply(now: Now, request: NodeRef<'_>, state: &str) -> Result<Document, E
     let of_request = |name| request.attr(name).unwrap_or_default();
     let head = [
         ("t", "crmd"),
-        ("version", FeatureSet::HIGHEST_TEXT),
+        ("version", FeatureSet::DEFAULT_TEXT),
         ("subt", "response"),
         ("reference", of_request("reference")),
         ("crm_task", "ping"),

@@ -1,9 +1,10 @@
 //! Reports invalid, deprecated and dangerous values of cluster options.
 
 use ha_xml::Document;
+use pcmk_types::FeatureSet;
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::integer;
-use pcmk_types::options::{Daemon, OptionSpec, cluster};
+use pcmk_types::options::{Daemon, OptionSpec, Usage, cluster};
 
 use super::{choice, configured};
 use crate::attributes::{Attrs, put, value};
@@ -20,25 +21,24 @@ fn is_tolerated(option: &OptionSpec) -> bool {
 }
 
 /// Leaves out what no option may be, so that its default counts.
-pub(super) fn keep_valid(all: &mut Attrs, reports: &Reports) {
+pub(super) fn keep_valid(all: &mut Attrs, feature_set: FeatureSet, reports: &Reports) {
     const PLACE: &str = "cluster_option_value";
     for option in cluster::ALL.iter().filter(|option| !KEPT_IF_INVALID.contains(option)) {
+        let Some(current) = option.at(feature_set) else { continue };
         let name = option.name();
+        if current.name() != name && all.contains_key(name) && !all.contains_key(current.name()) {
+            reports.tolerated_warning(PLACE, legacy_name(name, current.name()));
+        }
         if let (None, Some(former)) = (value(all, name), option.former_name())
             && let Some(word) = value(all, former).map(str::to_owned)
         {
-            reports.tolerated_warning(
-                PLACE,
-                format!(
-                    "Support for legacy name '{former}' for cluster option '{name}' is deprecated \
-                     and will be removed in a future release"
-                ),
-            );
+            reports.tolerated_warning(PLACE, legacy_name(former, name));
             put(all, name, &word);
         }
-        let Some(word) = value(all, name).filter(|word| !option.allows(word)) else { continue };
+        let Some(word) = value(all, name).filter(|word| !current.allows(word)) else { continue };
+        let shown = if all.contains_key(current.name()) { current.name() } else { name };
         let text =
-            format!("Using default value for cluster option '{name}' because '{word}' is invalid");
+            format!("Using default value for cluster option '{shown}' because '{word}' is invalid");
         if is_tolerated(option) {
             reports.tolerated_error(PLACE, text);
         } else {
@@ -53,6 +53,33 @@ pub(super) fn keep_valid(all: &mut Attrs, reports: &Reports) {
                 PLACE,
                 format!("Invalid value '{word}' for cluster option '{name}'"),
             );
+        }
+    }
+}
+
+fn legacy_name(former: &str, name: &str) -> String {
+    format!(
+        "Support for legacy name '{former}' for cluster option '{name}' is deprecated and will be \
+         removed in a future release"
+    )
+}
+
+/// Warns of options that are deprecated at this feature set and are set to false.
+pub(super) fn warn_of_deprecated(all: &Attrs, feature_set: FeatureSet, reports: &Reports) {
+    for option in [
+        cluster::ENABLE_STARTUP_PROBES,
+        cluster::CONCURRENT_FENCING,
+        cluster::STOP_ORPHAN_RESOURCES,
+        cluster::STOP_ORPHAN_ACTIONS,
+    ] {
+        let current = option.at(feature_set).filter(|it| it.usage() == Usage::Deprecated);
+        if let Some(current) = current.filter(|it| !it.boolean(configured(all, &option))) {
+            let text = format!(
+                "Support for the {} cluster property is deprecated; a future release will behave \
+                 as if it were true",
+                current.name()
+            );
+            reports.tolerated_warning("unpack_config", text);
         }
     }
 }
@@ -126,7 +153,7 @@ mod tests {
             put(&mut all, name, word);
         }
         let reports = Reports::default();
-        keep_valid(&mut all, &reports);
+        keep_valid(&mut all, FeatureSet::DEFAULT, &reports);
         let texts: Vec<String> = reports.list().into_iter().map(|report| report.text).collect();
         assert_eq!(
             texts,

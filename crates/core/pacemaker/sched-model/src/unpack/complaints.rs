@@ -74,7 +74,8 @@ impl Cluster {
             && parse_score_with(word, &self.options.colours).is_some_and(|score| score < 0)
         {
             reports.once(Once::NegativeThreshold, PLACE, || {
-                "migration-threshold must be non-negative, using 1 instead".into()
+                let used = if self.feature_set.ignores_invalid_input() { "INFINITY" } else { "1" };
+                format!("migration-threshold must be non-negative, using {used} instead")
             });
         }
     }

@@ -28,6 +28,10 @@ pub(super) struct Look {
 /// The exit status that takes the place of one that could be read as none.
 const UNREADABLE: i32 = ocf::UNKNOWN_ERROR;
 
+/// The actions whose results Pacemaker 3 uses to determine a resource's state.
+const STATEFUL: [&str; 8] =
+    ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
+
 impl Cluster {
     pub(super) fn unpack_entry(
         &mut self,
@@ -98,7 +102,8 @@ impl Cluster {
             ignored(&which, "without operation");
             return None;
         };
-        if matches!(&*task, "notify" | "meta-data") {
+        let is_strict = self.feature_set.ignores_invalid_input();
+        if matches!(&*task, "notify" | "meta-data") || (is_strict && !STATEFUL.contains(&&*task)) {
             return None;
         }
         let Some(status) = read.status.filter(|status| status.is_valid_in_history()) else {
@@ -106,6 +111,11 @@ impl Cluster {
             ignored(&which, &format!("with invalid op-status '{word}'"));
             return None;
         };
+        let rc = read.rc.filter(|rc| (0..=255).contains(rc));
+        if is_strict && rc.is_none() {
+            ignored(&which, "with invalid rc-code");
+            return None;
+        }
         Some(Look {
             rsc,
             node,
@@ -113,7 +123,7 @@ impl Cluster {
             task,
             interval_ms: read.interval_ms,
             expected: read.target_rc(),
-            rc: read.rc.filter(|rc| (0..=255).contains(rc)).unwrap_or(UNREADABLE),
+            rc: rc.unwrap_or(UNREADABLE),
             status,
         })
     }

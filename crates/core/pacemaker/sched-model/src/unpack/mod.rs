@@ -21,7 +21,6 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::FeatureSet;
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::integer;
-use pcmk_types::version::compare_versions;
 
 use crate::action::Actions;
 use crate::attributes::AttrSets;
@@ -69,6 +68,39 @@ pub struct View {
     pub patterns: Option<&'static dyn Patterns>,
     /// Whether info-level reports are collected. Only the scheduler daemon logs them.
     pub with_info: bool,
+    /// The feature set to plan with, whatever the CIB says. By default it is the CIB's, but at
+    /// least [`FeatureSet::DEFAULT`].
+    pub feature_set: Option<FeatureSet>,
+}
+
+/// The feature set whose behaviour applies to a CIB. Older CIBs are planned as by Pacemaker 2.1.9.
+///
+/// # Errors
+/// [`TooNew`].
+pub fn feature_set_of(cib: &Document) -> Result<FeatureSet, TooNew> {
+    let text = cib.root().attr("crm_feature_set").unwrap_or_default();
+    match FeatureSet::parse(text) {
+        stated if stated > FeatureSet::HIGHEST => Err(TooNew { feature_set: text.to_owned() }),
+        stated => Ok(stated.max(FeatureSet::DEFAULT)),
+    }
+}
+
+/// From Pacemaker 3 on, the syntax that schema 4.0 refuses is converted before a CIB is read.
+fn in_current_syntax(cib: &Document, feature_set: FeatureSet, reports: &Reports) -> Document {
+    const PLACE: &str = "pcmk__update_configured_schema";
+    let mut notes = Vec::new();
+    let converted = match feature_set.has_schema_4_0() {
+        true => schema::without_legacy_syntax(cib, &mut notes),
+        false => Ok(None),
+    };
+    for note in notes {
+        reports.tolerated_warning(PLACE, format!("Reading the CIB as pacemaker-4.0: {note}"));
+    }
+    let converted = converted.unwrap_or_else(|why| {
+        reports.config_error(PLACE, format!("Reading the CIB in its own schema because {why}"));
+        None
+    });
+    converted.unwrap_or_else(|| cib.snapshot())
 }
 
 impl Cluster {
@@ -102,24 +134,21 @@ impl Cluster {
         view: View,
         reasons: Option<Box<Ledger>>,
     ) -> Result<Self, TooNew> {
-        let View { now, utc_offset_s, sanitized, said, without_status, patterns, with_info } = view;
-        let document = Arc::new(document.snapshot());
+        let View { now, utc_offset_s, sanitized, without_status, patterns, .. } = view;
+        let feature_set = view.feature_set.map_or_else(|| feature_set_of(document), Ok)?;
+        let reports = Reports::after(view.said).with_info(view.with_info);
+        let document = Arc::new(in_current_syntax(document, feature_set, &reports));
         let root = document.root();
-        if let Some(theirs) = root.attr("crm_feature_set")
-            && compare_versions(theirs, FeatureSet::HIGHEST_TEXT).is_gt()
-        {
-            return Err(TooNew { feature_set: theirs.to_owned() });
-        }
         let section = |name: &str| root.descendants().find(|n| n.is_element() && n.is(name));
         let defaults = |section: Option<NodeRef<'_>>, name: &str| {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };
-        let reports = Reports::after(said).with_info(with_info);
-        let facts = Facts { now, utc_offset_s, reports: Some(&reports), ..Facts::default() };
+        let facts =
+            Facts { now, utc_offset_s, reports: Some(&reports), feature_set, ..Facts::default() };
         let mut cluster = Self {
             now,
             utc_offset_s,
-            feature_set: FeatureSet::HIGHEST_TEXT.into(),
+            feature_set,
             options: options::read(&document, &facts),
             reports: Reports::default(),
             quorate: is_true(root.attr("have-quorum")),
@@ -136,11 +165,14 @@ impl Cluster {
             tags: BTreeMap::new(),
             tickets: BTreeMap::new(),
             actions: Actions::default(),
-            histories: history::read(&document),
+            histories: history::read(&document, feature_set),
             failed: Vec::new(),
             op_defaults: defaults(section("op_defaults"), "meta_attributes"),
             rsc_defaults: defaults(section("rsc_defaults"), "meta_attributes"),
-            rsc_default_params: defaults(section("rsc_defaults"), "instance_attributes"),
+            rsc_default_params: defaults(
+                section("rsc_defaults").filter(|_| !feature_set.has_schema_4_0()),
+                "instance_attributes",
+            ),
             stop_needed: Vec::new(),
             param_checks: Vec::new(),
             known_digests: KnownDigests::default(),

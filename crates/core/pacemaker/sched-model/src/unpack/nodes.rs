@@ -37,12 +37,18 @@ impl Cluster {
                 self.reports.tolerated_warning("unpack_nodes", text);
             }
             let score = score.and_then(|(_, score)| score).unwrap_or(0);
-            self.complain_of_type(xml);
             let kind = match xml.attr("type").map(str::to_ascii_lowercase).as_deref() {
                 None | Some("member") => NodeKind::Cluster,
                 Some("remote") => NodeKind::Remote,
+                Some(other) if self.feature_set.has_schema_4_0() => {
+                    let name = xml.attr("uname").unwrap_or("without name");
+                    let text = format!("Ignoring node {name} with unrecognized type '{other}'");
+                    self.reports.config_error("pe_create_node", text);
+                    continue;
+                }
                 Some(_) => NodeKind::Ping,
             };
+            self.complain_of_type(xml);
             let name = xml.attr("uname").unwrap_or(id);
             let node = self.create_node(id, name, kind, score);
             self.expect_unseen(node);
@@ -124,6 +130,7 @@ impl Cluster {
             now: self.now,
             utc_offset_s: self.utc_offset_s,
             reports: Some(&reports),
+            feature_set: self.feature_set,
             ..Default::default()
         };
         let dc = self.document.root().attr("dc-uuid").map(str::to_owned);
@@ -139,7 +146,11 @@ impl Cluster {
         if let Some(name) = &cluster_name {
             put(&mut node.attrs, "#cluster-name", name);
         }
-        if overwrite {
+        if overwrite && facts.feature_set.has_uniform_meta_attributes() {
+            let mut transient = Attrs::new();
+            sets.fill(&mut transient, &facts);
+            node.attrs.extend(transient);
+        } else if overwrite {
             sets.overwrite(&mut node.attrs, &facts);
         } else {
             sets.fill(&mut node.attrs, &facts);

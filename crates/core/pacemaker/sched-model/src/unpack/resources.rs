@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::FeatureSet;
 use pcmk_types::boolean::{is_true, parse_boolean};
 use pcmk_types::interval::interval_ms_or_zero;
 use pcmk_types::number::{int_at_least, integer};
-use pcmk_types::score::parse_score_with;
+use pcmk_types::score::{Colours, parse_score_with};
 
-use crate::attributes::put;
+use crate::attributes::{Attrs, put};
 use crate::cluster::Cluster;
 use crate::definition::{self, Definition, Kind};
 use crate::flags::RscFlags;
@@ -121,7 +122,7 @@ impl Cluster {
         resource.meta = self.resource_meta(def, instance, parent);
         self.names.add(&resource.id, rsc);
         self.resources.push(resource);
-        if self.params_vary(rsc) {
+        if self.params_vary(rsc) && !self.feature_set.reads_parameters_on_demand() {
             // Read now, so that it is known when a rule's time comes.
             self.params(rsc, None);
         }
@@ -165,6 +166,7 @@ impl Cluster {
         let colours = self.options.colours;
         let in_clone = self[self.uber_parent(rsc)].kind() == Kind::Clone;
         let in_maintenance = self.options.maintenance;
+        let feature_set = self.feature_set;
         let resource = &mut self[rsc];
         let meta = |name: &str| crate::attributes::value(&resource.meta, name);
         let score =
@@ -193,15 +195,12 @@ impl Cluster {
         choose(RscFlags::MANAGED, managed && !maintenance);
         choose(RscFlags::MAINTENANCE, maintenance);
         let promotable = in_clone && (yes("promotable") || &*resource.def.element == "master");
-        choose(RscFlags::UNIQUE, !in_clone || yes("globally-unique"));
+        choose(RscFlags::UNIQUE, !in_clone || is_unique(&resource.meta, feature_set));
         choose(RscFlags::PROMOTABLE, promotable);
         let is_device = resource.def.class().is_some_and(|c| c.eq_ignore_ascii_case("stonith"));
         choose(RscFlags::FENCE_DEVICE, is_device);
-        let threshold = match meta("migration-threshold") {
-            None => None,
-            Some(word) if word.eq_ignore_ascii_case("default") => None,
-            Some(word) => Some(parse_score_with(word, &colours).unwrap_or(0)),
-        };
+        let threshold = meta("migration-threshold")
+            .and_then(|word| migration_threshold(word, &colours, feature_set));
         let (priority, stickiness) = (score("priority"), score("resource-stickiness"));
         let timeout = interval_ms_or_zero(meta("failure-timeout"));
         let multiply_active = multiply_active(meta("multiple-active"));
@@ -213,11 +212,14 @@ impl Cluster {
         resource.priority = priority;
         resource.stickiness = stickiness;
         resource.multiply_active = multiply_active;
-        resource.restarts_with_optional = restarts;
+        resource.restarts_with_optional = restarts && !feature_set.has_schema_4_0();
         resource.is_remote_node = is_connection;
-        resource.failure_timeout = i64::from(timeout / 1000);
+        resource.failure_timeout = match i64::from(timeout) {
+            ms @ 1.. if feature_set.rounds_failure_timeout() => ((ms + 500) / 1000).max(1),
+            ms => ms / 1000,
+        };
         if let Some(threshold) = threshold {
-            resource.migration_threshold = if threshold < 0 { 1 } else { threshold };
+            resource.migration_threshold = threshold;
         }
         self.options.have_fencing |= is_device;
         self.read_requires(rsc);
@@ -467,6 +469,26 @@ impl Cluster {
         } else {
             put(&mut self[node].attrs, "#kind", "container");
         }
+    }
+}
+
+fn is_unique(meta: &Attrs, feature_set: FeatureSet) -> bool {
+    let meta = |name| crate::attributes::value(meta, name);
+    match meta("globally-unique") {
+        Some(word) => is_true(word),
+        None if !feature_set.has_pacemaker_3_defaults() => false,
+        None => meta("clone-node-max").and_then(integer).is_some_and(|max| max > 1),
+    }
+}
+
+/// `None` means the default.
+fn migration_threshold(word: &str, colours: &Colours, feature_set: FeatureSet) -> Option<i32> {
+    match parse_score_with(word, colours) {
+        _ if word.eq_ignore_ascii_case("default") => None,
+        Some(threshold @ 0..) => Some(threshold),
+        _ if feature_set.ignores_invalid_input() => None,
+        Some(_) => Some(1),
+        None => Some(0),
     }
 }
 

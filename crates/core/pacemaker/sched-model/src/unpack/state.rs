@@ -412,7 +412,8 @@ impl Cluster {
             });
             self.add_score(rsc, node, INFINITY);
             let mut at = self[rsc].parent;
-            while let Some(parent) = at.filter(|_| self[node].online) {
+            let counts = self[node].online || self.feature_set.has_active_unmanaged_parents();
+            while let Some(parent) = at.filter(|_| counts) {
                 self[parent].running_on.push(node);
                 at = self[parent].parent;
             }

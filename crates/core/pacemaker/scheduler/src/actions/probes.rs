@@ -20,6 +20,7 @@ impl Plan {
                 continue;
             }
             let probed = self.own_attr(node, "probe_complete");
+            let probed = probed.filter(|_| !self.feature_set.drops_pacemaker_1_status());
             if probed.is_some_and(|word| !pcmk_types::boolean::is_true(word)) {
                 let key = format!("probe_again-{}", self[node].name);
                 let reprobe = self.cluster_action(&key, "probe_again", Some(node), false);

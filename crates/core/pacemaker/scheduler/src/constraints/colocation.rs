@@ -26,6 +26,13 @@ struct Common<'a> {
 
 impl Plan {
     pub(super) fn unpack_colocation(&mut self, xml: NodeRef<'_>) {
+        let mut roles = vec![xml.attr("rsc-role"), xml.attr("with-rsc-role")];
+        roles.extend(
+            xml.children().filter(|set| set.is("resource_set")).map(|set| set.attr("role")),
+        );
+        if self.rejects_values(xml, xml.attr("score"), &roles) {
+            return;
+        }
         let score = xml.attr("score").map_or(0, |score| self.score_of(score));
         let id = xml.attr("id").unwrap_or_default();
         let influence = xml.attr("influence");

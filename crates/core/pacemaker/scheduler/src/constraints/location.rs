@@ -113,6 +113,9 @@ impl Plan {
         let discovery = xml.attr("resource-discovery");
         let score = said.score.or_else(|| xml.attr("score"));
         if let (Some(node), Some(score)) = (xml.attr("node"), score) {
+            if self.rejects_values(xml, Some(score), &[said.role.or_else(|| xml.attr("role"))]) {
+                return;
+            }
             let score = self.score_of(score);
             let Some(node) = self.node_named(node) else {
                 return self.reports.info("unpack_rsc_location", || {
@@ -134,7 +137,8 @@ impl Plan {
             return;
         }
         let (mut rules, mut usable) = (0, 0);
-        for rule in xml.elements().filter(|n| n.is("rule")) {
+        let most = if self.feature_set.has_schema_4_0() { 1 } else { usize::MAX };
+        for rule in xml.elements().filter(|n| n.is("rule")).take(most) {
             rules += 1;
             if rules == 2 {
                 self.reports.once(Once::LocationRules, "unpack_rsc_location", || {
@@ -179,6 +183,12 @@ impl Plan {
             self.reports.config_error(PLACE, text);
             return false;
         };
+        let is_strict = self.feature_set.ignores_invalid_input();
+        if is_strict && let Some(defect) = self.defect_of_rule(rule) {
+            let text = format!("Ignoring location constraint rule {id} because {defect}");
+            self.reports.config_error(PLACE, text);
+            return false;
+        }
         let combine = rule.attr("boolean-op");
         if let Some(word) =
             combine.filter(|word| !matches!(word.to_ascii_lowercase().as_str(), "and" | "or"))
@@ -214,21 +224,60 @@ impl Plan {
                 continue;
             }
             let score = match &score {
-                None => 0,
-                Some(score) if !by_attribute => self.score_of(score),
+                None => Some(0),
+                Some(score) if !by_attribute => Some(self.score_of(score)),
                 Some(attribute) => self.attribute_score(node, rsc, attribute),
             };
-            self.locations[location].nodes.push((node, score));
+            self.locations[location].nodes.extend(score.map(|score| (node, score)));
         }
         true
     }
 
-    fn attribute_score(&self, node: NodeIdx, rsc: RscIdx, attribute: &str) -> i32 {
-        let target = self[rsc].meta("container-attribute-target");
-        match self.node_attr(node, attribute, target, false) {
-            None => -INFINITY,
-            Some(value) => self.score_of(value),
+    /// What makes Pacemaker 3 ignore the top-level rule of a location.
+    fn defect_of_rule(&self, rule: NodeRef<'_>) -> Option<String> {
+        let is_operator =
+            |word: &&str| ["and", "or"].iter().any(|it| word.eq_ignore_ascii_case(it));
+        if let Some(word) = rule.attr("boolean-op").filter(|word| !is_operator(word)) {
+            return Some(format!("'{word}' is not a valid boolean-op"));
         }
+        match rule.attr("score") {
+            _ if rule.attr("score-attribute").is_some() => None,
+            None => Some("neither score nor score-attribute was specified".into()),
+            Some(word) => parse_score_with(word, &self.options.colours)
+                .is_none()
+                .then(|| format!("'{word}' is not a valid score")),
+        }
+    }
+
+    /// The score in a node attribute. Without a valid one, Pacemaker 3 skips the node, whereas
+    /// Pacemaker 2 bans it or uses 0.
+    fn attribute_score(&self, node: NodeIdx, rsc: RscIdx, attribute: &str) -> Option<i32> {
+        let target = self[rsc].meta("container-attribute-target");
+        let value = self.node_attr(node, attribute, target, false);
+        if self.feature_set.ignores_invalid_input() {
+            return parse_score_with(value?, &self.options.colours);
+        }
+        Some(value.map_or(-INFINITY, |value| self.score_of(value)))
+    }
+
+    /// Whether a constraint is ignored for an invalid score or role, which is then reported.
+    pub(super) fn rejects_values(
+        &self,
+        constraint: NodeRef<'_>,
+        score: Option<&str>,
+        roles: &[Option<&str>],
+    ) -> bool {
+        if !self.feature_set.ignores_invalid_input() {
+            return false;
+        }
+        let score = score.filter(|word| parse_score_with(word, &self.options.colours).is_none());
+        let role = roles.iter().flatten().find(|word| self.role_named(Some(word)) == Role::Unknown);
+        let invalid = score.map(|word| ("score", word)).or(role.map(|word| ("role", *word)));
+        let Some((kind, word)) = invalid else { return false };
+        let id = constraint.attr("id").unwrap_or_default();
+        let text = format!("Ignoring constraint {id} because '{word}' is not a valid {kind}");
+        self.reports.config_error("pcmk__unpack_constraints", text);
+        true
     }
 
     /// A score as constraints have them: what is none counts as 0.

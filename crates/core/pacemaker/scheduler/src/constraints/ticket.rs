@@ -75,6 +75,9 @@ impl Plan {
         xml: NodeRef<'_>,
         (role, policy): (Option<&str>, Option<&str>),
     ) {
+        if self.rejects_values(xml, None, &[role]) {
+            return;
+        }
         let role = match self.role_named(role) {
             Role::Started => Role::Unknown,
             role => role,

@@ -22,6 +22,7 @@ pub(crate) struct Words {
     /// Names of meta-attributes as they stand among parameters; some are left out there.
     meta: BTreeMap<Text, Option<Text>>,
     other: BTreeSet<Text>,
+    feature_set: Option<Text>,
 }
 
 impl Words {
@@ -91,7 +92,8 @@ impl Plan {
         let params = of_rsc.map(|rsc| self.params(rsc, node));
         let mut words = std::mem::take(&mut self.words);
         let feature_set = words.of("crm_feature_set");
-        let named = BTreeMap::from([(feature_set, Arc::clone(&self.feature_set))]);
+        let version = words.feature_set.get_or_insert_with(|| self.feature_set.to_string().into());
+        let named = BTreeMap::from([(feature_set, Arc::clone(version))]);
         let mut attributes = Attributes { words: &mut words, named, numbered: Vec::new() };
         let action = &self.actions[at];
         for (name, value) in &action.params {
@@ -112,7 +114,9 @@ impl Plan {
                 outer = self[rsc].parent;
             }
             self.add_guest_meta(at, rsc, &mut attributes);
-        } else if let Some(node) = node.filter(|_| &*action.task == "stonith") {
+        } else if let Some(node) = node.filter(|_| &*action.task == "stonith")
+            && !self.feature_set.has_pacemaker_3_graph()
+        {
             for (name, value) in &self[node].attrs {
                 if attributes.named.len() >= MAX_FENCING_ATTRIBUTES {
                     break;

@@ -63,6 +63,7 @@ impl Plan {
             id: 1,
             cluster_delay: duration(&cluster::CLUSTER_DELAY),
             stonith_timeout: Some(duration(&cluster::STONITH_TIMEOUT)),
+            has_fencing_names: self.feature_set.has_fencing_names(),
             failed_stop_offset: Some("INFINITY".into()),
             failed_start_offset: Some(start_offset.into()),
             batch_limit: Some(option(&cluster::BATCH_LIMIT)),

@@ -146,6 +146,9 @@ impl Plan {
             return;
         }
         for node in self.node_order.clone() {
+            if self.feature_set.hides_bundle_capacities() && self.is_bundle_node(node) {
+                continue;
+            }
             let (node, left) = (Arc::clone(&self[node].name), self[node].capacity.clone());
             self.tell(Told::Capacity { when, node, left });
         }

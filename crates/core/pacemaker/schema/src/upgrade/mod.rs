@@ -1,13 +1,15 @@
 //! Old documents made new ones, with Pacemaker's results.
 //!
 //! Within one language an upgrade only names a newer version in which the
-//! document is valid as it is. Two steps change it: from 1.3 to 2.0
-//! ([`permissions`]) and from 2.10 to 3.0 ([`to_three`]); the second sees each
+//! document is valid as it is. Three steps change it: from 1.3 to 2.0
+//! ([`permissions`]), from 2.10 to 3.0 ([`to_three`]) and from 3.10 to 4.0
+//! ([`to_four`]); the second sees each
 //! set that is given by reference as a set of its own, so that what becomes of
 //! it may depend on where it stands ([`references`]).
 
 mod permissions;
 mod references;
+mod to_four;
 mod to_three;
 
 use std::fmt;
@@ -102,6 +104,21 @@ pub fn upgrade(document: &mut Document, limit: Version) -> Result<Upgraded, Upgr
     Ok(done)
 }
 
+/// Converts a document of a schema from 3.0 to 3.10 that uses syntax which 4.0 refuses, as
+/// Pacemaker 3 does before it reads a CIB. Returns `None` if there is nothing to convert.
+///
+/// # Errors
+/// The conversion has no valid result.
+pub fn without_legacy_syntax(
+    document: &Document,
+    notes: &mut Vec<String>,
+) -> Result<Option<Document>, UpgradeError> {
+    match document.root().attr("validate-with").and_then(Version::named) {
+        Some(Version { major: 3, .. }) => step(document, Version::V3_10, notes),
+        _ => Ok(None),
+    }
+}
+
 /// The step out of a version, where it takes one; nothing where the next
 /// version takes the document as it is.
 fn step(
@@ -112,6 +129,7 @@ fn step(
     let next = match version {
         Version { major: 1, minor: 3 } => Version::new(2, 0),
         Version { major: 2, minor: 10 } => Version::new(3, 0),
+        Version::V3_10 => Version::V4_0,
         _ => return Ok(None),
     };
     let mut validator = Validator::new(next);
@@ -120,8 +138,11 @@ fn step(
     }
     let mut work = document.snapshot();
     let mut said = Vec::new();
-    let made =
-        if next.major == 2 { permissions::upgrade(&mut work) } else { three(&mut work, &mut said) };
+    let made = match next.major {
+        2 => permissions::upgrade(&mut work),
+        3 => three(&mut work, &mut said),
+        _ => to_four::convert(document, &mut said).map(|converted| work = converted),
+    };
     made.map_err(UpgradeError::Impossible)?;
     let root = work.root().id();
     let _ = work.set_attr(root, "validate-with", &next.name());

@@ -44,8 +44,9 @@ fn a_change_is_judged_as_the_whole_document_is() {
 fn every_version_takes_a_small_document() {
     let text = r#"<cib admin_epoch="0" epoch="0" num_updates="0"><configuration>
         <crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>"#;
-    let document = ha_xml::Document::parse(text.as_bytes()).unwrap();
     for version in VERSIONS {
+        let text = text.replace("<cib ", &format!("<cib validate-with='{}' ", version.name()));
+        let document = ha_xml::Document::parse(text.as_bytes()).unwrap();
         assert!(Validator::new(version).validate(&document).is_ok(), "{version}");
     }
 }

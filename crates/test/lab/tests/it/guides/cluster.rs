@@ -59,8 +59,10 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Boots the nodes. n1 is also the build host, and its `/root` the source directory.
     pub(crate) fn boot(spec: Spec) -> Self {
+        let variable =
+            if spec.suites.is_empty() { "SYSTOLE_PACKAGES" } else { "SYSTOLE_DEBIAN13_PACKAGES" };
         let mut cluster = Self::boot_as(Kind::Full, spec);
-        let packages = share_built(&cluster.lab, "SYSTOLE_PACKAGES");
+        let packages = share_built(&cluster.lab, variable);
         cluster.offer_packages(&format!("{DEBIAN_PACKAGES} crmsh"));
         // These are the only differences from the pages.
         cluster.substitutions = vec![
@@ -85,7 +87,9 @@ impl Cluster {
         require(kind);
         let machine = MachineLock::acquire().unwrap();
         spec.kind = kind;
-        spec.image = (kind == Kind::Full).then(|| lab::image::ready().unwrap());
+        if kind == Kind::Full {
+            spec.provision().unwrap();
+        }
         let lab = Lab::start(program(), None, spec).unwrap();
         let cluster = Cluster { lab, substitutions: Vec::new(), _machine: machine };
         for node in cluster.nodes() {
@@ -100,7 +104,8 @@ impl Cluster {
 
     /// Makes these of Debian's packages the nodes' only apt source.
     pub(crate) fn offer_packages(&self, packages: &str) {
-        let image = lab::image::ready().unwrap();
+        let suite_image = self.lab.spec().suite_images.get(&1).cloned();
+        let image = suite_image.unwrap_or_else(|| lab::image::ready().unwrap());
         let arguments = [image.to_str().unwrap()].into_iter().chain(packages.split(' '));
         let repository = self.lab.dir().share().join("repository");
         run_on_host("repository.sh", &repository, &arguments.collect::<Vec<_>>());

@@ -3,7 +3,7 @@ use super::*;
 fn imagined() -> Imagined {
     let text = b"<cib epoch='1' num_updates='0'><configuration><nodes>\
                  <node id='1' uname='one'/></nodes></configuration></cib>";
-    Imagined::new(Document::parse(text).unwrap())
+    Imagined::new(Document::parse(text).unwrap(), FeatureSet::DEFAULT)
 }
 
 const DUMMY: Agent<'_> =

@@ -53,7 +53,7 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
         assert_eq!(kit.count("peer", &["join_offer"]), offers, "nothing is new");
         kit.core.fsm.set_feature_set(pcmk_types::FeatureSet::LOWEST);
         kit.event("cib_shm", news);
-        assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::HIGHEST);
+        assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::DEFAULT);
         let asked = if kit.core.fsm.is_dc() { 3 } else { 0 };
         assert_eq!(kit.count("peer", &["join_offer"]), offers + asked);
     }
@@ -64,4 +64,27 @@ fn all_follow_the_cib_to_a_higher_feature_set() {
     kit.event("cib_shm", news);
     assert_eq!(kit.core.fsm.feature_set(), pcmk_types::FeatureSet::LOWEST);
     assert_eq!(kit.count("cib_shm", &["cib_modify", "crm_feature_set=\"3.16.1\""]), 1);
+}
+
+#[test]
+fn a_named_feature_set_must_be_supported_by_every_node() {
+    let raise = |kit: &mut Kit, level: &str| {
+        let attributes = format!("crm_sys_to=\"dc\" crm_sys_from=\"client\" level=\"{level}\"");
+        kit.hears(2, &message("raise_feature_set_to", &attributes, ""));
+    };
+    let mut kit = Kit::decides();
+    for (level, reason) in [
+        ("3.16.1", "cannot be lowered"),
+        ("3.21.0", "not a supported feature set"),
+        ("3.20.0", "n3 supports only feature set 3.19.6"),
+    ] {
+        raise(&mut kit, level);
+        assert_eq!(kit.count("peer", &["refused=", reason]), 1, "{level}");
+    }
+    for node in 1..=3 {
+        let roster = kit.core.nodes.roster_mut();
+        roster.set_max_feature_set(node, Some(pcmk_types::FeatureSet::HIGHEST));
+    }
+    raise(&mut kit, "3.20.0");
+    assert_eq!(kit.count("cib_shm", &["cib_modify", "crm_feature_set=\"3.20.0\""]), 1);
 }

@@ -6,7 +6,9 @@ use std::fmt;
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
 use sansio::mutant;
+use schema::Version;
 
+use crate::join::FORMER_FEATURE_SET;
 use crate::message::data;
 use crate::nodes::Nodes;
 
@@ -33,7 +35,9 @@ impl fmt::Display for Rejection<'_> {
                 write!(f, "feature set {joiner} is incompatible with ours ({dc})")
             }
             Self::UnknownSchema(name) => {
-                write!(f, "its CIB uses the unknown schema version {name}")
+                write!(f, "its CIB uses the unknown schema version {name}")?;
+                let is_newer = Version::named(name) > Some(Version::V4_0);
+                f.write_str(if is_newer { ", which is newer than Systole supports" } else { "" })
             }
         }
     }
@@ -43,13 +47,19 @@ impl fmt::Display for Rejection<'_> {
 pub(super) struct Admission {
     /// The node with the newest CIB of this round.
     best: Option<(String, Generation)>,
+    /// The feature set that this CIB is known to have had before the round, if it was 3.20 or higher.
+    best_feature_set: Option<FeatureSet>,
     /// The nodes whose CIB could not be synchronized, in lower case, with the round.
     failed_syncs: BTreeMap<String, i32>,
 }
 
 impl Admission {
     pub(super) fn start_round(&mut self) {
-        self.best = None;
+        (self.best, self.best_feature_set) = (None, None);
+    }
+
+    pub(super) fn best_feature_set(&self) -> Option<FeatureSet> {
+        self.best_feature_set
     }
 
     pub(super) fn best_node(&self) -> Option<&str> {
@@ -95,6 +105,10 @@ impl Admission {
                 return Err(Rejection::UnknownSchema(schema));
             }
             self.best = Some((name.to_owned(), generation));
+            // Upstream's nodes report no former feature set, but their schema implies a minimum.
+            let implied = Version::named(schema).filter(|version| *version == Version::V4_0);
+            let former = request.attr(FORMER_FEATURE_SET).map(FeatureSet::parse);
+            self.best_feature_set = former.or(implied.map(|_| FeatureSet::PACEMAKER_3));
         }
         Ok(())
     }

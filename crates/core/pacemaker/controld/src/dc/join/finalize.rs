@@ -75,12 +75,26 @@ impl DcJoin<'_> {
             return self.on_sync_failed(from, reply);
         }
         self.round.sync_retries = 0;
+        self.restore_feature_set();
         self.set_step(Finalizing::Confirming);
         for node in CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat() {
             self.send_result(node);
         }
         self.check();
         None
+    }
+
+    /// [FL-6] A node with a new CIB wins the election if its feature set is lower. The cluster
+    /// then returns to that of the best CIB, because options and defaults depend on it.
+    fn restore_feature_set(&mut self) {
+        let (current, roster) = (self.fsm.feature_set(), self.nodes.roster());
+        let Some(former) = self.round.admission.best_feature_set() else { return };
+        let supports = |node: &u32| roster.get(*node).max_feature_set >= Some(former);
+        if former > current && roster.in_phase(JoinPhase::Integrated).iter().all(supports) {
+            self.rt.log(Level::Notice, format!("Restoring the cluster's feature set {former}"));
+            let root = crate::dc::feature_set::root_with(former);
+            self.cib.update(self.rt, CibRequest::modify("cib", &root), "Feature update");
+        }
     }
 
     /// [CTRL-10] Replaces a node's history in the CIB with the one in its confirmation.

@@ -1,0 +1,126 @@
+//! Constraints: one rule for each location, no lifetimes, and bans in place of ping nodes.
+
+use std::collections::BTreeMap;
+
+use super::PREFIX;
+use super::tree::Tree;
+
+pub(super) fn convert(cib: &mut Tree, ping_nodes: &[String], notes: &mut Vec<String>) {
+    let mut replacements = BTreeMap::new();
+    cib.visit(&mut |section| {
+        if section.is("constraints") {
+            let constraints = std::mem::take(&mut section.children).into_iter();
+            section.children = constraints.flat_map(|it| split(it, &mut replacements)).collect();
+            section.children.extend(ping_nodes.iter().map(|node| ban_everything(node)));
+        }
+    });
+    let mut holder = holder_of_referenced_rules(cib);
+    cib.visit(&mut |element| match element.name() {
+        "constraints" => element.children.extend(holder.take()),
+        "rsc_location" => merge_lifetime(element),
+        "acl_permission" => follow_split(element, &replacements),
+        _ if loses_lifetime(element) => {
+            notes.push(format!("constraint {}: dropping its lifetime", element.id()));
+            element.children.retain(|child| !child.is("lifetime"));
+        }
+        _ => {}
+    });
+}
+
+/// Makes a location constraint of each rule, and records the new IDs under the old one.
+fn split(constraint: Tree, replacements: &mut BTreeMap<String, Vec<String>>) -> Vec<Tree> {
+    if !constraint.is("rsc_location") || constraint.named("rule").count() < 2 {
+        return vec![constraint];
+    }
+    let mut parts = Vec::new();
+    for (index, rule) in constraint.named("rule").enumerate() {
+        let id = format!("{PREFIX}{}-{}", constraint.id(), index + 1);
+        // The first part has the definitions of what all parts share.
+        let share = |child: &Tree| if index == 0 { child.clone() } else { child.duplicate() };
+        let mut part = constraint.duplicate();
+        part.set_attr("id", &id);
+        part.children = constraint.named("resource_set").map(share).collect();
+        part.children.push(rule.clone());
+        part.children.extend(constraint.named("lifetime").map(share));
+        replacements.entry(constraint.id().to_owned()).or_default().push(id);
+        parts.push(part);
+    }
+    parts
+}
+
+/// Makes a permission for a constraint that was split apply to all its parts.
+fn follow_split(permission: &mut Tree, replacements: &BTreeMap<String, Vec<String>>) {
+    if let Some(ids) = permission.attr("reference").and_then(|id| replacements.get(id)) {
+        let tests: Vec<String> = ids.iter().map(|id| format!("@id = '{id}'")).collect();
+        permission.rename_attr("reference", "xpath");
+        permission.set_attr("xpath", &format!("//*[{}]", tests.join(" or ")));
+    }
+}
+
+fn ban_everything(node: &str) -> Tree {
+    let id = format!("{PREFIX}ping-node-ban-{node}");
+    let attrs = [
+        ("id", id.as_str()),
+        ("rsc-pattern", ".*"),
+        ("node", node),
+        ("score", "-INFINITY"),
+        ("resource-discovery", "never"),
+    ];
+    Tree::new("rsc_location", &attrs, Vec::new())
+}
+
+/// Replaces a location's lifetime with a rule that requires both it and the location's own rule.
+fn merge_lifetime(location: &mut Tree) {
+    let Some(lifetime) = location.named("lifetime").next() else { return };
+    let id = format!("{PREFIX}{}", location.id());
+    let combine = |operator: &str, rules: Vec<Tree>| {
+        let id = format!("{id}-lifetime-{operator}-rule");
+        Tree::new("rule", &[("id", &id), ("boolean-op", operator)], rules)
+    };
+    let own = location.named("rule").next().cloned().unwrap_or_else(|| node_rule(location, &id));
+    let mut alternatives: Vec<Tree> = lifetime.named("rule").cloned().collect();
+    if alternatives.len() > 1 {
+        alternatives = vec![combine("or", alternatives)];
+    }
+    let rule = combine("and", [vec![own], alternatives].concat());
+    location.remove_attr("node");
+    location.remove_attr("score");
+    location.children.retain(|child| child.is("resource_set"));
+    location.children.push(rule);
+}
+
+/// The rule that means the same as a location's `node` and `score`.
+fn node_rule(location: &Tree, id: &str) -> Tree {
+    let attr = |name| location.attr(name).unwrap_or_default();
+    let id = format!("{id}-node-score-rule");
+    let test_id = format!("{id}-expr");
+    let test =
+        [("id", &*test_id), ("attribute", "#uname"), ("operation", "eq"), ("value", attr("node"))];
+    let tests = vec![Tree::new("expression", &test, Vec::new())];
+    Tree::new("rule", &[("id", &id), ("score", attr("score"))], tests)
+}
+
+fn loses_lifetime(constraint: &Tree) -> bool {
+    matches!(constraint.name(), "rsc_colocation" | "rsc_order")
+        && constraint.named("lifetime").next().is_some()
+}
+
+/// A location that matches no resource. It keeps the rules of dropped lifetimes to which other
+/// elements refer.
+fn holder_of_referenced_rules(cib: &Tree) -> Option<Tree> {
+    let dropped = cib.all().filter(|it| loses_lifetime(it)).flat_map(|it| it.named("lifetime"));
+    let dropped: Vec<&Tree> = dropped.collect();
+    let is_referenced = |rule: &&Tree| {
+        let is_same = |other: &Tree| other.is("rule") && other.id() == rule.id();
+        let lifetimes = dropped.iter().filter(|lifetime| lifetime.all().any(is_same)).count();
+        rule.is_original && cib.all().filter(|other| is_same(other)).count() != lifetimes
+    };
+    let rules = dropped.iter().flat_map(|lifetime| lifetime.named("rule"));
+    let rules: Vec<Tree> = rules.filter(is_referenced).cloned().collect();
+    if rules.is_empty() {
+        return None;
+    }
+    let id = format!("{PREFIX}coloc-order-lifetime-rules");
+    let rule = Tree::new("rule", &[("id", &format!("{id}-rule")), ("score", "-INFINITY")], rules);
+    Some(Tree::new("rsc_location", &[("id", &id), ("rsc-pattern", "a^")], vec![rule]))
+}
