@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use sansio::edge::Conn;
 use tls::{Error, HANDSHAKE_TIMEOUT, Role};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{Instant, timeout};
 
 use super::setup::{Established, Setup};
@@ -50,8 +50,6 @@ async fn establish(
     let addresses = setup.resolver.resolve(host, target.port).await?;
     *step = "";
     let socket = connect_any(&addresses, limit.saturating_sub(started.elapsed())).await?;
-    // [RTP-9] The kernel must not retransmit requests once this process has given up or died.
-    socket2::SockRef::from(&socket).set_linger(Some(Duration::ZERO))?;
     *step = HANDSHAKE;
     let handshake = timeout(HANDSHAKE_TIMEOUT, setup.handshake(socket, connection));
     handshake.await.unwrap_or(Err(Error::TimedOut))
@@ -65,7 +63,7 @@ async fn connect_any(addresses: &[SocketAddr], limit: Duration) -> Result<TcpStr
     for (index, address) in addresses.iter().enumerate() {
         let untried = u32::try_from(addresses.len() - index).unwrap_or(u32::MAX);
         let share = limit.saturating_sub(started.elapsed()) / untried;
-        match timeout(share, TcpStream::connect(address)).await {
+        match timeout(share, connect(*address)).await {
             Ok(Ok(socket)) => return Ok(socket),
             Ok(Err(error)) => failure = error.into(),
             Err(_) => failure = Error::TimedOut,
@@ -74,10 +72,16 @@ async fn connect_any(addresses: &[SocketAddr], limit: Duration) -> Result<TcpStr
     Err(failure)
 }
 
+async fn connect(address: SocketAddr) -> std::io::Result<TcpStream> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    // [RTP-9] The kernel must not retransmit requests once this process has given up or died.
+    // The option is set first, so that it also covers a dial that is cancelled while it connects.
+    socket2::SockRef::from(&socket).set_linger(Some(Duration::ZERO))?;
+    socket.connect(address).await
+}
+
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpSocket;
-
     use super::*;
 
     #[tokio::test]
