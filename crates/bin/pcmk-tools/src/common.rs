@@ -31,11 +31,16 @@ const HELP: &[Opt] = &[
 /// The help of `--verbose` in a tool that has nothing more to print.
 pub(crate) const VERBOSE_IGNORED: &str = "Accepted for compatibility; has no effect";
 
-const OUTPUT: &[Opt] = &[
+pub(crate) const OUTPUT_AS: Opt =
     Opt::long_only("output-as", "Set the output format: text (default), xml or none")
-        .takes("FORMAT"),
+        .takes("FORMAT");
+pub(crate) const OUTPUT_TO: Opt =
     Opt::long_only("output-to", "Write the output to the file DEST (default: -, standard output)")
-        .takes("DEST"),
+        .takes("DEST");
+
+const OUTPUT: &[Opt] = &[
+    OUTPUT_AS,
+    OUTPUT_TO,
     Opt::long_only("text-fancy", "Add headings and bullets to lists in text output, if supported"),
 ];
 
@@ -109,9 +114,10 @@ impl Tool<'_> {
             print(&help);
             return Err(ExitCode::OK);
         }
-        let output = self.output(&given, args, html)?;
+        let mut output = self.output(&given, args, html)?;
         if given.has("version") {
-            return Err(version(output));
+            report_version(&mut output);
+            return Err(output.finish(ExitCode::OK));
         }
         Ok(Started { given, output })
     }
@@ -221,12 +227,12 @@ pub(crate) fn version_text() -> String {
     format!("Pacemaker {}\nWritten by {AUTHOR}\n", release())
 }
 
-fn version(mut output: Output) -> ExitCode {
+/// Adds the result of `--version` to an output.
+pub(crate) fn report_version(output: &mut Output) {
     output.line(version_text().trim_end());
     let build = BUILD;
     let element = Element::new("version").with("program", "Pacemaker").with("version", release());
     output.element(element.with("author", AUTHOR).with("build", build).with("features", ""));
-    output.finish(ExitCode::OK)
 }
 
 /// The command line as the XML output repeats it: arguments with blanks are

@@ -210,6 +210,19 @@ impl Output {
         }
     }
 
+    /// Prints a document: as it is in text output, and as the content of an element in XML output.
+    pub(crate) fn embedded(&mut self, element: &'static str, document: &str) {
+        self.text(document);
+        if self.is_document() {
+            self.element(Element::new(element).cdata(document));
+        }
+    }
+
+    /// States the API version of Pacemaker 3.0.2, for a tool that had no XML output before.
+    pub(crate) fn use_newest_api(&mut self) {
+        self.root.replace_attribute("api-version", NEWEST_API_VERSION);
+    }
+
     /// Whether it is for programs.
     pub(crate) fn is_xml(&self) -> bool {
         self.format == Format::Xml
@@ -255,7 +268,7 @@ impl Output {
         }
         self.element(status);
         if self.root.has_anywhere(&NEWEST_ATTRIBUTES) {
-            self.root.replace_attribute("api-version", NEWEST_API_VERSION);
+            self.use_newest_api();
         }
         (self.render)(&self.root)
     }

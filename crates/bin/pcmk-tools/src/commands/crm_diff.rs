@@ -2,7 +2,7 @@
 //! with a patchset applied.
 //!
 //! Options, messages and exit statuses are those of Pacemaker 2.1.5; patchsets
-//! are always of format 2.
+//! are always of format 2. `--output-as` is that of Pacemaker 3.0.2.
 
 use ha_xml::patchset::{self, AttrOrder, Check, PatchError};
 use ha_xml::{Document, EditError, Escaping, Form};
@@ -10,9 +10,10 @@ use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::arguments::{Opt, Parsed};
-use crate::common::{Group, Tool, VERBOSE_IGNORED};
+use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::input::Origin;
-use crate::print::{print, print_error};
+use crate::output::Output;
+use crate::print::print_error;
 
 const XML: &[Opt] = &[
     Opt::new("original", 'o', "Read the original XML from this file (- for standard input)")
@@ -43,6 +44,7 @@ const GROUPS: &[Group] = &[
     Group { help: "help-xml", title: "Original XML", options: XML },
     Group { help: "help-operation", title: "Commands", options: OPERATION },
     Group { help: "help-additional", title: "Command Modifiers", options: ADDITIONAL },
+    OUTPUT_GROUP,
 ];
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
@@ -55,26 +57,34 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         groups: GROUPS,
         options: &[],
     };
-    match tool.start_plain(args).and_then(|given| compare(&given)) {
-        Ok(code) | Err(code) => code,
-    }
+    let Started { given, mut output } = match tool.start(args) {
+        Ok(started) => started,
+        Err(code) => return code,
+    };
+    output.use_newest_api();
+    let (Ok(code) | Err(code)) = compare(&given, &mut output);
+    output.finish(code)
 }
 
-fn compare(given: &Parsed) -> Result<ExitCode, ExitCode> {
+fn compare(given: &Parsed, out: &mut Output) -> Result<ExitCode, ExitCode> {
     let (as_cib, no_version) = (given.has("cib"), given.has("no-version"));
     let applies = given.has("patch");
     if applies && no_version {
-        print_error("warning: -u/--no-version ignored with -p/--patch\n");
+        out.error("warning: -u/--no-version ignored with -p/--patch");
     } else if as_cib && no_version {
-        print_error("error: -u/--no-version incompatible with -c/--cib\n");
+        out.error("error: -u/--no-version incompatible with -c/--cib");
         return Err(ExitCode::USAGE);
     }
     // Both are read before either is complained about.
     let first = read(given, "first", &["original"], "original-string");
     let second = read(given, "second", &["new", "patch"], "new-string");
-    let first = first.map_err(|why| unreadable("first", &why))?;
-    let second = second.map_err(|why| unreadable("second", &why))?;
-    if applies { apply(first, &second, as_cib) } else { make(&first, second, as_cib, no_version) }
+    let first = first.map_err(|why| unreadable("first", &why, out))?;
+    let second = second.map_err(|why| unreadable("second", &why, out))?;
+    if applies {
+        apply(first, &second, as_cib, out)
+    } else {
+        make(&first, second, as_cib, no_version, out)
+    }
 }
 
 /// One of the two. A string goes before standard input, that before a file;
@@ -95,10 +105,10 @@ fn read(given: &Parsed, which: &str, files: &[&str], string: &str) -> Result<Doc
     origin.ok_or_else(String::new)?.read()
 }
 
-fn unreadable(which: &str, why: &str) -> ExitCode {
-    print_error(&format!("Could not parse the {which} XML fragment\n"));
+fn unreadable(which: &str, why: &str, out: &mut Output) -> ExitCode {
+    out.error(&format!("Could not parse the {which} XML fragment"));
     if !why.is_empty() {
-        print_error(&format!("crm_diff: {why}\n"));
+        out.error(&format!("crm_diff: {why}"));
     }
     ExitCode::DATAERR
 }
@@ -108,15 +118,16 @@ fn make(
     mut new: Document,
     as_cib: bool,
     no_version: bool,
+    out: &mut Output,
 ) -> Result<ExitCode, ExitCode> {
     let (was, is) = (old.root(), new.root());
     if !was.name().eq_ignore_ascii_case(is.name()) || was.xml_id() != is.xml_id() {
         let (was, is) = (was.path(), is.path());
-        print_error(&format!("crm_diff: cannot compare different root elements: {was} and {is}\n"));
+        out.error(&format!("crm_diff: cannot compare different root elements: {was} and {is}"));
         return Err(ExitCode::DATAERR);
     }
     if no_version {
-        copy_version(old, &mut new).map_err(|why| software(&why))?;
+        copy_version(old, &mut new).map_err(|why| software(&why, out))?;
     }
     let order = if as_cib { AttrOrder::Ignored } else { AttrOrder::Significant };
     let Some(mut patch) = patchset::diff(old, &new, order) else { return Ok(ExitCode::OK) };
@@ -127,9 +138,9 @@ fn make(
         patchset::set_digest(&mut patch, &digest);
     } else if no_version && let Some(version) = patch.root().child("version") {
         let version = version.id();
-        patch.remove(version).map_err(|why| software(&why))?;
+        patch.remove(version).map_err(|why| software(&why, out))?;
     }
-    print(&patch.to_text(Form::FORMATTED));
+    out.embedded("patchset", &patch.to_text(Form::FORMATTED));
     Ok(ExitCode::ERROR)
 }
 
@@ -144,21 +155,26 @@ fn copy_version(old: &Document, new: &mut Document) -> Result<(), EditError> {
     Ok(())
 }
 
-fn software(why: &EditError) -> ExitCode {
-    print_error(&format!("crm_diff: {why}\n"));
+fn software(why: &EditError, out: &mut Output) -> ExitCode {
+    out.error(&format!("crm_diff: {why}"));
     ExitCode::SOFTWARE
 }
 
-fn apply(mut document: Document, patch: &Document, as_cib: bool) -> Result<ExitCode, ExitCode> {
+fn apply(
+    mut document: Document,
+    patch: &Document,
+    as_cib: bool,
+    out: &mut Output,
+) -> Result<ExitCode, ExitCode> {
     let level = document.root().attr("crm_feature_set").map(str::to_string);
     let digest = Some(Escaping::of(FeatureSet::parse_or_zero(level.as_deref())));
     let check = Check { version: as_cib, digest };
     if let Err(why) = patchset::apply(&mut document, patch.root(), check) {
         let code = code_of(&why);
-        print_error(&format!("Could not apply patch: {}\ncrm_diff: {why}\n", code.text()));
+        out.error(&format!("Could not apply patch: {}\ncrm_diff: {why}", code.text()));
         return Err(code.exit());
     }
-    print(&document.to_text(Form::FORMATTED));
+    out.embedded("updated", &document.to_text(Form::FORMATTED));
     Ok(ExitCode::OK)
 }
 

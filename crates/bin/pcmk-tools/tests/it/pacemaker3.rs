@@ -1,5 +1,6 @@
 //! The tools at the feature sets of Pacemaker 3. The lab compares them with Debian 13's tools.
 
+use crate::beside::judge;
 use crate::edited_input::{place, run};
 
 fn cib(feature_set: &str, options: &str) -> String {
@@ -55,4 +56,62 @@ fn a_newer_cib_is_refused_with_the_reason_and_left_untouched() {
         assert!(did.code != Some(0) && did.err.contains("3.21.0"), "{line}: {did:?}");
         assert_eq!(did.files["cib.xml"], newer);
     }
+}
+
+#[test]
+fn cibadmin_and_crm_diff_print_xml_results() {
+    let schema = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/api/api-result.rng");
+    for (line, code, expected) in [
+        ("cibadmin -Q -o nodes", 0, "<output><![CDATA[<nodes>"),
+        ("cibadmin --empty", 0, "<output><![CDATA[<cib "),
+        ("cibadmin -5 -X <a/>", 0, "<md5-sum digest=\""),
+        ("cibadmin -E", 107, "the --force flag is required"),
+        ("crm_diff -O <a/> -N <a><b/></a>", 1, "<patchset><![CDATA[<diff "),
+        ("crm_diff -o missing -n cib.xml", 65, "<error>Could not parse the first"),
+    ] {
+        let did = run(&place(&cib("3.20.5", "")), &format!("{line} --output-as=xml"), "");
+        assert_eq!((did.code, did.err.as_str()), (Some(code), ""), "{line}");
+        assert!(did.out.contains(expected) && did.out.contains("\"2.42\""), "{line}: {did:?}");
+        judge(line, schema, &did.out);
+    }
+}
+
+/// What `crm_simulate` prints at 3.19.6 and at 3.20.0 for the resource `r` on the node n1.
+fn simulations(meta: &str, constraints: &str, state: &str) -> [String; 2] {
+    let place = place(&format!(
+        r#"<cib crm_feature_set="3.19.6" validate-with="pacemaker-3.9" epoch="1" num_updates="0"
+                admin_epoch="0" have-quorum="1" execution-date="1001"><configuration>
+          <crm_config><cluster_property_set id="options">
+            <nvpair id="o" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+          <nodes><node id="1" uname="n1"/></nodes>
+          <resources><primitive id="r" class="ocf" provider="pacemaker" type="Dummy">
+            <meta_attributes id="meta">{meta}</meta_attributes></primitive></resources>
+          <constraints>{constraints}</constraints></configuration>
+          <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member"
+                              expected="member">
+            <transient_attributes id="1"><instance_attributes id="status-1">{state}
+          </instance_attributes></transient_attributes></node_state></status></cib>"#
+    ));
+    ["3.19.6", "3.20.0"].map(|feature_set| {
+        let did = run(&place, &format!("crm_simulate -Rx cib.xml --feature-set {feature_set}"), "");
+        assert_eq!(did.code, Some(0), "{did:?}");
+        did.out
+    })
+}
+
+#[test]
+fn the_first_of_two_transient_attributes_applies_from_3_20_0() {
+    let ban = r##"<rsc_location id="ban" rsc="r"><rule id="rule" score="-INFINITY">
+        <expression id="e" attribute="a" operation="eq" value="first"/></rule></rsc_location>"##;
+    let state =
+        r#"<nvpair id="a1" name="a" value="first"/><nvpair id="a2" name="a" value="last"/>"#;
+    assert_eq!(simulations("", ban, state).map(|out| out.contains("* Start ")), [true, false]);
+}
+
+#[test]
+fn a_failure_timeout_below_a_second_expires_from_3_20_0() {
+    let meta = r#"<nvpair id="t" name="failure-timeout" value="500ms"/>"#;
+    let state = r##"<nvpair id="c" name="fail-count-r#start_0" value="INFINITY"/>
+        <nvpair id="l" name="last-failure-r#start_0" value="900"/>"##;
+    assert_eq!(simulations(meta, "", state).map(|out| out.contains("* Start ")), [false, true]);
 }

@@ -10,7 +10,7 @@ use nix::unistd::geteuid;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use schema::Version;
 
-use crate::print::{print, print_error};
+use crate::output::Output;
 use crate::users;
 
 use super::options::Request;
@@ -47,24 +47,24 @@ impl How {
 ///
 /// # Errors
 /// None is, or who asks sees only a part himself and did not say `--force`.
-pub(super) fn user(request: &Request) -> Result<&str, ExitCode> {
+pub(super) fn user<'a>(out: &mut Output, request: &'a Request) -> Result<&'a str, ExitCode> {
     let asks = users::name(geteuid()).unwrap_or_default();
     if !users::is_privileged(&asks) {
         let what = "The supplied command can provide skewed result since it is run under user \
                     that also gets guarded per ACLs";
         if !request.force {
-            print_error(&format!(
+            out.error(&format!(
                 "{what} in their own right. To accept the risk of such a possible distortion \
-                 (without even knowing it at this time), use the --force flag.\n"
+                 (without even knowing it at this time), use the --force flag."
             ));
             return Err(ExitCode::UNSAFE);
         }
-        print_error(&format!(
-            "{what} on their own right. Continuing since --force flag was provided.\n"
+        out.error(&format!(
+            "{what} on their own right. Continuing since --force flag was provided."
         ));
     }
     request.user.as_deref().ok_or_else(|| {
-        print_error("The supplied command requires -U user specified.\n");
+        out.error("The supplied command requires -U user specified.");
         ExitCode::USAGE
     })
 }
@@ -73,14 +73,19 @@ pub(super) fn user(request: &Request) -> Result<&str, ExitCode> {
 ///
 /// # Errors
 /// The question makes no sense for this user or this document.
-pub(super) fn show(how: How, user: Option<&str>, output: NodeRef<'_>) -> Result<(), ExitCode> {
+pub(super) fn show(
+    out: &mut Output,
+    how: How,
+    user: Option<&str>,
+    output: NodeRef<'_>,
+) -> Result<(), ExitCode> {
     let text = user.map_or(Err(EINVAL), |user| evaluated(how, user, output));
     let text = text.map_err(|code| {
         let (user, why) = (user.unwrap_or("(null)"), code.text());
-        print_error(&format!("Could not evaluate access per request ({user}, error: {why})\n"));
+        out.error(&format!("Could not evaluate access per request ({user}, error: {why})"));
         ExitCode::CONFIG
     })?;
-    print(&text);
+    out.embedded("output", &text);
     Ok(())
 }
 

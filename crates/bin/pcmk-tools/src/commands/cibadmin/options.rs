@@ -4,6 +4,7 @@ use cli_help::{Getopt, Opt};
 use pcmk_proto::cib::CallOptions;
 use pcmk_types::codes::ExitCode;
 
+use crate::common::{OUTPUT_AS, OUTPUT_TO};
 use crate::input::Origin;
 use crate::print::{print, print_error};
 
@@ -104,13 +105,16 @@ const SELECTION: &[Opt] = &[
     Opt::new("-spacer-", '!', ""),
 ];
 
+const OUTPUT: &[Opt] = &[OUTPUT_AS, OUTPUT_TO];
+
 /// The order is the one in which an ambiguous abbreviation lists its candidates.
-const GROUPS: [(&str, &[Opt]); 5] = [
+const GROUPS: [(&str, &[Opt]); 6] = [
     ("General Options", GENERAL),
     ("Commands", COMMANDS),
     ("Command Modifiers", MODIFIERS),
     ("XML Input", INPUT),
     ("Target Selection", SELECTION),
+    ("Output Options", OUTPUT),
 ];
 
 const NOTES: &str = "
@@ -127,6 +131,13 @@ pub(super) enum Asked {
     Empty(Option<String>),
     /// Something with a CIB or with XML.
     Request(Box<Request>),
+}
+
+/// The values of `--output-as` and `--output-to`.
+#[derive(Debug, Default)]
+pub(super) struct OutputOptions {
+    pub(super) format: Option<String>,
+    pub(super) to: Option<String>,
 }
 
 /// One request.
@@ -163,28 +174,47 @@ impl Request {
 ///
 /// # Errors
 /// The tool has ended, with this status.
-pub(super) fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
+pub(super) fn read(
+    called: &str,
+    args: &[String],
+    output: &mut OutputOptions,
+) -> Result<Asked, ExitCode> {
     if args.is_empty() {
         return Err(usage());
     }
     let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
     let mut request = Request { timeout_s: 30, ..Request::default() };
+    // After one of these commands, only the output options count.
+    let mut immediate = None;
     while let Some(found) = getopt.next() {
-        let found = found.map_err(|error| {
-            print_error(&format!("{called}: {error}\n"));
-            usage()
-        })?;
+        let found = match found {
+            Ok(found) => found,
+            Err(_) if immediate.is_some() => break,
+            Err(error) => {
+                print_error(&format!("{called}: {error}\n"));
+                return Err(usage());
+            }
+        };
         match found.opt.long {
+            "output-as" => output.format = found.text(),
+            "output-to" => output.to = found.text(),
+            _ if immediate.is_some() => {}
             "help" if found.is_letter => return Err(usage()),
             "help" => {
                 print(&help());
                 return Err(ExitCode::OK);
             }
-            "version" => return Ok(Asked::Version { extended: false }),
-            "-spacer-" => return Ok(Asked::Version { extended: true }),
-            "empty" => return Ok(Asked::Empty(getopt.peek_text())),
+            "version" => immediate = Some(Asked::Version { extended: false }),
+            "-spacer-" => immediate = Some(Asked::Version { extended: true }),
+            "empty" => {
+                let schema = getopt.peek_text().filter(|next| !next.starts_with("--output-"));
+                immediate = Some(Asked::Empty(schema));
+            }
             name => request.option(name, found.text()),
         }
+    }
+    if let Some(asked) = immediate {
+        return Ok(asked);
     }
     let operands = getopt.text_operands();
     if !operands.is_empty() {
