@@ -17,8 +17,8 @@ pub fn newest_schema(feature_set: FeatureSet) -> Version {
 
 /// The newest schema that a node uses for a CIB, given the newest one in its schema directory.
 ///
-/// Schema 4.0 depends on the CIB alone. A node beside Pacemaker 2's libraries must not have its
-/// file, because they would then require it of every CIB.
+/// Schema 4.0 depends on the CIB alone. Its file must not be installed where Pacemaker 2's
+/// libraries are, because they would then require that schema of every CIB.
 pub fn usable_schema(installed: Version, cib: NodeRef<'_>) -> Version {
     let feature_set = FeatureSet::parse_or_zero(cib.attr("crm_feature_set"));
     let named = cib.attr("validate-with").and_then(Version::named);
