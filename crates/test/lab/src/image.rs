@@ -50,7 +50,7 @@ const MASKED: &[&str] = &[
 const DISABLED: &[&str] = &["corosync", "pacemaker", "corosync-qdevice", "logd"];
 
 /// Disabled in a [`Suite`] too. While it is enabled, sbd is a requirement of the cluster.
-const SUITE_DISABLED: &[&str] = &["sbd", "dlm"];
+const SUITE_DISABLED: &[&str] = &["sbd", "sbd_remote", "dlm"];
 
 /// Raised whenever the steps below change in what they make.
 const REVISION: u32 = 1;
