@@ -106,7 +106,12 @@ impl Controller {
                 self.repeat_shutdown_request();
             }
             State::Idle => {
-                scheduling::arm_recheck(rt, options, &self.transition);
+                scheduling::arm_recheck(
+                    rt,
+                    options,
+                    &self.transition,
+                    self.fencing.take_retry_delay(),
+                );
                 self.repeat_shutdown_request();
             }
             State::Starting | State::Scheduling(_) | State::Transition | State::Stopping(_) => {}

@@ -29,6 +29,8 @@ pub(crate) use self::notification::send_alert;
 const ATTEMPTS: u32 = 30;
 /// How long after the fencing timeout the fencer itself is considered to have failed.
 const GRACE: Duration = Duration::from_secs(60);
+/// The delay before an unfencing that found no device is retried.
+const UNFENCING_RETRY: Duration = Duration::from_secs(30);
 
 /// A request that the fencer has not answered.
 #[derive(Debug)]
@@ -50,6 +52,8 @@ pub(crate) struct FencingState {
     /// Nodes that were fenced while there was no DC, or that were the DC. If this node becomes
     /// the next DC, it records them as down.
     unrecorded: Vec<String>,
+    /// Set if the last transition gave up on an unfencing that is to be retried.
+    retry_delay: Option<Duration>,
 }
 
 impl FencingState {
@@ -60,11 +64,17 @@ impl FencingState {
             queued: Vec::new(),
             failures: BTreeMap::new(),
             unrecorded: Vec::new(),
+            retry_delay: None,
         }
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
         self.pending.values().map(|fence| fence.deadline).min()
+    }
+
+    /// [CTRL-56] When the idle DC must run the scheduler again, to retry an unfencing.
+    pub(crate) fn take_retry_delay(&mut self) -> Option<Duration> {
+        self.retry_delay.take()
     }
 
     /// Applies the timeout that the fencer has calculated for a call.
@@ -253,6 +263,9 @@ impl Fencing<'_> {
         // [CTRL-37] Promotions may have been held back for the first attempt to unfence.
         let gives_up =
             result.status() == ExecStatus::NoFenceDevice && !(is_unfencing && count == 1);
+        if gives_up && is_unfencing && count < self.options.fencing_max_attempts {
+            self.state.retry_delay = Some(UNFENCING_RETRY);
+        }
         let (level, next, consequence) = if gives_up {
             (Level::Warning, Next::Wait, "aborting transition and giving up for now")
         } else {

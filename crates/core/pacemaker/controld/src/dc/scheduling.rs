@@ -196,15 +196,21 @@ pub(crate) fn on_timeout(rt: &mut Runtime) {
     rt.exit(Exit::Fatal);
 }
 
-/// Arms the recheck for the time that the scheduler asked for, or `cluster-recheck-interval`.
-pub(crate) fn arm_recheck(rt: &mut Runtime, options: &Options, transition: &Transition) {
+/// Arms the recheck for the earliest of the time that the scheduler asked for, `retry_delay` and
+/// `cluster-recheck-interval`.
+pub(crate) fn arm_recheck(
+    rt: &mut Runtime,
+    options: &Options,
+    transition: &Transition,
+    retry_delay: Option<Duration>,
+) {
     // An interval of 0 turns off polling only. Failure timeouts and rules still expire.
     let interval = Some(options.recheck_interval).filter(|interval| !interval.is_zero());
     let requested = transition.recheck_by().map(|time| {
         let left_s = u64::try_from(time.saturating_sub(rt.epoch_s())).unwrap_or(0);
         Duration::from_secs(left_s).max(RECHECK_MIN)
     });
-    if let Some(delay) = requested.into_iter().chain(interval).min() {
+    if let Some(delay) = requested.into_iter().chain(interval).chain(retry_delay).min() {
         rt.arm(Timer::Recheck, delay);
     }
 }

@@ -106,6 +106,21 @@ fn a_member_is_unfenced_only_once_its_controller_runs() {
 }
 
 #[test]
+fn an_unfencing_without_a_device_is_retried_until_the_attempts_are_used_up() {
+    let unfence = fence("").replace("reboot", "on");
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, &unfence));
+    for attempt in 1..=10 {
+        assert_eq!(kit.count("stonith-ng", &["\"st_fence\""]), attempt);
+        kit.graphs.push_back(plan(51, &unfence));
+        let status = format!("op-status=\"{}\"", pcmk_types::ExecStatus::NoFenceDevice.number());
+        kit.event("stonith-ng", &fenced(last_call(&kit), 1).replace("op-status=\"0\"", &status));
+        kit.pass(31);
+    }
+    assert_eq!((kit.state(), kit.count("stonith-ng", &["\"st_fence\""])), (State::Idle, 10));
+}
+
+#[test]
 fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));
     let noise: String = (0..20_000).map(|_| rng.next_u64().to_string()).collect();
