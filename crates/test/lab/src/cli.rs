@@ -33,7 +33,7 @@ lab: clusters of real nodes on this machine, in namespaces or virtual machines
 options
   --name NAME                 the lab's name (up, exec, status, down, run --keep; else lab)
   --kind light|full|libvirt   namespaces only, with systemd as pid 1, or virtual machines
-  --suite SUITES              the Debian suite of full nodes: trixie, forky, sid, or n3=trixie
+  --suite SUITES              the Debian suite of full nodes or dlm: trixie, forky, sid, n3=trixie
   --transport udpu|udp|knet   of totem; run: whatever the scenario says
   --mix MIX                   whose programs: reference, ours, n2=ours, n2:pacemaker-attrd=ours,
                               all:corosync=ours, all:tools=ours; the last that applies wins
@@ -208,9 +208,10 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
         "down" => down(&options(args, &["--name"], 0)?),
         "run" => run(&options(args, RUN, usize::MAX)?),
         "dlm" => {
-            let options = options(args, &["--mix", "--dist"], 0)?;
+            let options = options(args, &["--mix", "--dist", "--suite"], 0)?;
             let mix = single("--mix", &options.mixes)?.unwrap_or_default();
-            let passed = dlm::run(&mix, options.dist.as_deref())?;
+            let passed =
+                dlm::run(&mix, options.dist.as_deref(), &suite::assign(&options.suites, 2)?)?;
             println!("{}", if passed { "passed" } else { "FAILED" });
             Ok(passed)
         }

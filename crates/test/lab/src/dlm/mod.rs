@@ -5,7 +5,7 @@
 //! corosync, `dlm_controld`. They form a ring, join a lock space, and the second
 //! is killed. What the packages hold is fetched once, below the lab's cache.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -13,13 +13,15 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use crate::mix::{self, DAEMONS, Mix};
-use crate::{emulated, image, procs, tool};
+use crate::{Suite, emulated, image, procs, tool};
 
 /// Packages that are unpacked, not installed; the kernel's is found by name.
 const PACKAGES: &[&str] = &["dlm-controld", "libdlm3", "libdlmcontrol3"];
 
 /// The package that depends on the present kernel.
 const KERNEL: &str = "linux-image-amd64";
+
+const LOADER: &str = "ld-linux-x86-64.so.2";
 
 /// Modules that the guests load.
 const MODULES: &[&str] = &["virtio_net", "virtio_pci", "dlm"];
@@ -61,15 +63,20 @@ logging {
 /// The two guests may take so long, with one processor to emulate both.
 const PATIENCE: Duration = Duration::from_secs(400);
 
-/// Runs both guests; says whether all went as it should.
-pub(crate) fn run(mix: &Mix, dist: Option<&Path>) -> Result<bool, String> {
+/// Runs both guests; says whether all went as it should. A guest with a suite has that suite's
+/// programs and libraries, on the same kernel.
+pub(crate) fn run(
+    mix: &Mix,
+    dist: Option<&Path>,
+    suites: &BTreeMap<u32, Suite>,
+) -> Result<bool, String> {
     emulated::check()?;
     mix::check(mix, 2, mix::MEMBERSHIP, dist)?;
     let cache = image::cache()?.join("dlm");
     let packages = emulated::fetch(&cache, PACKAGES, KERNEL)?;
     remove_of_the_dead(&cache);
     let work = cache.join(format!("{RUN}{}", std::process::id()));
-    let outcome = in_folder(&work, &packages, mix, dist);
+    let outcome = in_folder(&work, &packages, mix, dist, suites);
     fs::remove_dir_all(&work).map_err(|e| format!("{}: {e}", work.display()))?;
     outcome
 }
@@ -88,13 +95,26 @@ fn remove_of_the_dead(cache: &Path) {
     }
 }
 
-fn in_folder(work: &Path, packages: &Path, mix: &Mix, dist: Option<&Path>) -> Result<bool, String> {
+fn in_folder(
+    work: &Path,
+    packages: &Path,
+    mix: &Mix,
+    dist: Option<&Path>,
+    suites: &BTreeMap<u32, Suite>,
+) -> Result<bool, String> {
     for node in [1, 2] {
+        let image = suites.get(&node).copied().map(image::of_suite).transpose()?;
+        let system = image.as_deref().unwrap_or(Path::new("/"));
         let stack = mix.stack_of(node, "corosync");
-        let corosync = mix::source(&DAEMONS[0], stack, Path::new("/"), dist);
+        let corosync = mix::source(&DAEMONS[0], stack, system, dist);
         let corosync = corosync.ok_or("no tree of our programs")?;
         println!("n{node}: {} ({stack})", corosync.display());
-        pack(&work.join(format!("n{node}")), packages, &corosync)?;
+        pack(
+            &work.join(format!("n{node}")),
+            packages,
+            [system, image.as_deref().unwrap_or(packages)],
+            &corosync,
+        )?;
     }
     let mut first = Guest::start(work, packages, 1)?;
     let socket = work.join("cable");
@@ -169,8 +189,9 @@ impl Drop for Guest {
     }
 }
 
-/// Makes a guest's memory: the folder, and beside it the archive of it.
-fn pack(folder: &Path, packages: &Path, corosync: &Path) -> Result<(), String> {
+/// Makes a guest's memory: the folder, and beside it the archive of it. `roots` are the root
+/// directories that have the system and DLM.
+fn pack(folder: &Path, packages: &Path, roots: [&Path; 2], corosync: &Path) -> Result<(), String> {
     let failed = |e: std::io::Error| format!("{}: {e}", folder.display());
     for part in [
         "bin",
@@ -196,13 +217,15 @@ fn pack(folder: &Path, packages: &Path, corosync: &Path) -> Result<(), String> {
     for name in APPLETS {
         symlink("busybox", folder.join("bin").join(name)).map_err(failed)?;
     }
+    let [system, dlm] = roots;
     let mut programs = vec![corosync.to_path_buf()];
-    programs.extend(["quorumtool", "cpgtool"].map(|t| format!("/usr/sbin/corosync-{t}").into()));
-    programs.extend(["dlm_controld", "dlm_tool"].map(|t| packages.join("usr/sbin").join(t)));
+    programs
+        .extend(["quorumtool", "cpgtool"].map(|t| system.join(format!("usr/sbin/corosync-{t}"))));
+    programs.extend(["dlm_controld", "dlm_tool"].map(|t| dlm.join("usr/sbin").join(t)));
     for program in &programs {
         let name = program.file_name().unwrap_or_default();
         fs::copy(program, folder.join("usr/sbin").join(name)).map_err(failed)?;
-        libraries(program, packages, folder)?;
+        libraries(program, roots, folder)?;
     }
     emulated::modules(packages, MODULES, &folder.join("modules"))?;
     fs::write(folder.join("etc/corosync/corosync.conf"), CONF).map_err(failed)?;
@@ -220,19 +243,21 @@ fn pack(folder: &Path, packages: &Path, corosync: &Path) -> Result<(), String> {
 }
 
 /// Copies the libraries that a program loads.
-fn libraries(program: &Path, packages: &Path, folder: &Path) -> Result<(), String> {
-    let mut ldd = Command::new("ldd");
-    ldd.arg(program).env("LD_LIBRARY_PATH", packages.join("usr/lib/x86_64-linux-gnu"));
+fn libraries(program: &Path, roots: [&Path; 2], folder: &Path) -> Result<(), String> {
+    let [system, dlm] = roots.map(|root| root.join("usr/lib/x86_64-linux-gnu"));
+    let mut ldd = Command::new(system.join(LOADER));
+    ldd.args(["--library-path", &format!("{}:{}", system.display(), dlm.display()), "--list"]);
+    ldd.arg(program);
     let said = tool::finish(ldd)?;
     let paths: BTreeSet<&str> = said
         .split_whitespace()
-        .filter(|word| word.starts_with('/') && word.contains(".so"))
+        .filter(|word| word.starts_with('/') && !word.starts_with("/lib64/"))
         .collect();
     for path in paths {
         let path = Path::new(path);
         let name = path.file_name().unwrap_or_default();
         // The loader has a place of its own; all others are searched by name.
-        let place = if path.starts_with("/lib64") { "lib64" } else { "lib/x86_64-linux-gnu" };
+        let place = if name == LOADER { "lib64" } else { "lib/x86_64-linux-gnu" };
         let to = folder.join(place).join(name);
         fs::copy(path, &to).map_err(|e| format!("{}: {e}", path.display()))?;
     }

@@ -86,6 +86,20 @@ fn boot(mut spec: Spec, suite: Suite, mix: &str) -> Cluster {
     Cluster::boot_as(Kind::Full, spec)
 }
 
+/// [FL-6]
+#[test]
+fn full_node_with_an_empty_cib_does_not_lower_the_feature_set() {
+    let cluster = boot(with_a_service(2), Suite::Trixie, "ours");
+    cluster.run(1, r#"sed -i 's/ crm_feature_set="[^"]*"//; s/<cib /<cib crm_feature_set="3.20.5" /' /var/lib/pacemaker/cib/cib.xml"#);
+    cluster.run(2, "rm /var/lib/pacemaker/cib/*");
+    cluster.lab.start_stack(&[1, 2]).unwrap();
+    cluster.wait_for_status(2, "Started n");
+    cluster.run(2, "grep 'Restoring the cluster.s feature set' /var/log/pacemaker/pacemaker.log");
+    for node in cluster.nodes() {
+        cluster.run(node, "cibadmin --query --xpath \"/cib[@crm_feature_set='3.20.5']\"");
+    }
+}
+
 #[test]
 fn full_nodes_run_sbd_and_the_fencing_helper_of_dlm() {
     let mut spec = with_a_service(3);
