@@ -35,7 +35,8 @@ impl Reply {
         // Sender and receiver change places.
         let attributes = [
             ("origin", Some("handle_pecalc_request")),
-            ("t", Some("crmd")),
+            // Pacemaker 3's controller sends this type, and ignores a reply with another.
+            ("t", request.attr("t").filter(|kind| *kind == "pengine").or(Some("crmd"))),
             ("version", Some(feature_set)),
             ("subt", Some("response")),
             ("reference", request.attr("reference")),
