@@ -49,8 +49,9 @@ const MASKED: &[&str] = &[
 /// Services that a scenario starts itself.
 const DISABLED: &[&str] = &["corosync", "pacemaker", "corosync-qdevice", "logd"];
 
-/// Disabled in a [`Suite`] too. While it is enabled, sbd is a requirement of the cluster.
-const SUITE_DISABLED: &[&str] = &["sbd", "sbd_remote", "dlm"];
+/// Disabled in a [`Suite`] too. While it is enabled, sbd is a requirement of the cluster. pcsd
+/// needs more CPU time to start than most tests need altogether.
+const SUITE_DISABLED: &[&str] = &["sbd", "sbd_remote", "dlm", "pcsd", "pcsd-ruby"];
 
 /// Raised whenever the steps below change in what they make.
 const REVISION: u32 = 1;

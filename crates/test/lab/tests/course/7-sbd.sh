@@ -5,8 +5,9 @@
 
 on_each "${nodes[*]}" "modprobe i6300esb; systemctl start pcsd"
 on n1 pcs stonith level clear
-on n1 pcs stonith delete power
-on n1 pcs stonith delete disks
+for device in $(quietly n1 "stonith_admin --list-registered | grep -Eow 'power|disks'"); do
+    on n1 pcs stonith delete "$device"
+done
 on n1 pcs stonith sbd device setup "device=$sbd_disk" watchdog-timeout=20 msgwait-timeout=40 --force
 on n1 pcs stonith sbd enable "device=$sbd_disk" SBD_WATCHDOG_TIMEOUT=20 SBD_DELAY_START=yes
 on n1 pcs cluster stop --all

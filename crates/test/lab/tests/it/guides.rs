@@ -117,6 +117,7 @@ pub(crate) fn migrate_cluster_made_by_pcs(
     spec.agents = vec![ADDRESS_AGENT.into()];
     let cluster = Cluster::boot(spec);
     for node in NODES {
+        cluster.run(node, "systemctl start pcsd");
         cluster.run(node, "rm /etc/corosync/corosync.conf /var/lib/pacemaker/cib/*");
         cluster.run(node, &format!("ip address add 10.{NET}.1.{node}/24 dev eth0"));
     }

@@ -44,7 +44,10 @@ fn run_course(mix: &str, package: &str) {
     let course = lab.dir().share().join("course");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/course");
     assert!(Command::new("cp").args(["-rT", source]).arg(&course).status().unwrap().success());
-    for chapter in CHAPTERS {
+    let selected = std::env::var("COURSE_CHAPTERS").unwrap_or_else(|_| "34567".into());
+    // The first two chapters build the cluster.
+    let selected = format!("12{selected}");
+    for chapter in CHAPTERS.iter().filter(|chapter| selected.contains(&chapter[..1])) {
         let script = format!("{}/{chapter}.sh", course.display());
         let status = lab.command_on_hypervisor(&["bash".into(), script]).unwrap().status().unwrap();
         assert!(status.success(), "{chapter} failed\n{}", lab::diagnosis::of(&lab));

@@ -64,7 +64,8 @@ fn assert_needs(cluster: &Cluster, variables: &str) {
     cluster.lab.start_stack(&[1]).unwrap();
     cluster.wait_for_status(1, "Online: [ n1 ]");
     let query = |variables: &str| {
-        let login = "CIB_server=n1 CIB_port=9999 CIB_user=hacluster CIB_passwd=hacluster";
+        // Despite its manual, upstream does not encrypt by default.
+        let login = "CIB_encrypted=true CIB_server=n1 CIB_port=9999 CIB_user=hacluster CIB_passwd=hacluster";
         cluster.try_run(2, &format!("env {login} {variables} cibadmin --query"))
     };
     wait_for("the TLS port", TIMEOUT, || cluster.run(1, "ss -ltn").contains(":9999"));
@@ -80,6 +81,8 @@ fn cib_by_certificates(mix: &str) {
 
 fn cib_by_key(mix: &str) {
     let cluster = two_nodes(Suite::Sid, mix);
+    // Debian unstable creates the account as expired.
+    cluster.run(1, "usermod --expiredate '' hacluster");
     let key = "0123456789abcdef".repeat(4);
     let list = "/etc/pacemaker/cib-credentials";
     cluster.run(
