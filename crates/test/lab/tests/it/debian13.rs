@@ -5,7 +5,7 @@ mod tools;
 
 use lab::{Kind, Mix, Spec, Suite};
 
-use crate::guides::cluster::{Cluster, NODES, TIMEOUT, with_a_service};
+use crate::guides::cluster::{Cluster, NODES, TIMEOUT, share_built, with_a_service};
 use crate::guides::migrate_cluster_made_by_pcs;
 use crate::support::{assert_passed, matrix, options, scenario, tree, wait_for};
 use crate::swap::debians;
@@ -101,10 +101,14 @@ fn full_node_with_an_empty_cib_does_not_lower_the_feature_set() {
 }
 
 #[test]
-fn full_nodes_run_sbd_and_the_fencing_helper_of_dlm() {
+fn packages_let_full_nodes_run_sbd_and_the_fencing_helper_of_dlm() {
     let mut spec = with_a_service(3);
     spec.cib.properties.push(("stonith-watchdog-timeout".into(), "60".into()));
-    let cluster = boot(spec, Suite::Trixie, "ours");
+    let cluster = boot(spec, Suite::Trixie, "reference");
+    let debs = share_built(&cluster.lab, "SYSTOLE_DEBIAN13_PACKAGES");
+    for node in NODES {
+        cluster.run(node, &format!("apt-get install -y --no-install-recommends {debs}/*.deb"));
+    }
     for node in NODES {
         // sbd must not be able to reset the host.
         cluster.run(node, "test ! -w /proc/sysrq-trigger");
@@ -119,6 +123,9 @@ fn full_nodes_run_sbd_and_the_fencing_helper_of_dlm() {
         let is_healthy = "journalctl -u sbd | grep 'Node state: online'";
         wait_for("sbd to read the CIB", TIMEOUT, || cluster.try_run(node, is_healthy).is_ok());
     }
+    cluster.assert_runs_systole(1);
+    // Debian 13's helper loads a library that Debian 13 lacks, and so fails on either stack.
+    cluster.run(1, "cd /usr/lib/x86_64-linux-gnu; ln -s libstonithd.so.56 libstonithd.so.26");
     cluster.run(1, "dlm_stonith -n 3");
     cluster.run(1, "stonith_admin --history n3 | grep 'reboot of n3 successful'");
     cluster.run(2, "systemctl stop pacemaker corosync; ! systemctl is-failed sbd");
