@@ -71,7 +71,9 @@ fn same_day(day: &'static str, suite: Option<Suite>, on: On, mixes: &[&str]) {
     let theirs = play("reference", suite, &lines, on);
     let mut found = Vec::new();
     for (line, did) in lines.iter().zip(&theirs) {
-        if line.is_refused == (did[0] == "Some(0)") {
+        // crmsh 5 turns this into `crm cluster remove`, which needs the node to exist.
+        let is_obsolete = suite.is_some() && line.command == "crm node delete n9";
+        if (line.is_refused || is_obsolete) == (did[0] == "Some(0)") {
             found.push(format!("## {}: not so on Debian's: {:?}", line.command, &did[..3]));
         }
     }
