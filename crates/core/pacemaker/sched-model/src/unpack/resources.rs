@@ -129,7 +129,7 @@ impl Cluster {
         self.read_meta(rsc);
         match def.kind {
             Kind::Primitive => self.unpack_primitive(rsc)?,
-            Kind::Group => self.unpack_group(rsc, instance),
+            Kind::Group => self.unpack_group(rsc, instance)?,
             Kind::Clone => self.unpack_clone(rsc)?,
             Kind::Bundle => self.unpack_bundle(rsc)?,
         }
@@ -328,7 +328,7 @@ impl Cluster {
         }
     }
 
-    fn unpack_group(&mut self, rsc: RscIdx, instance: Option<&str>) {
+    fn unpack_group(&mut self, rsc: RscIdx, instance: Option<&str>) -> Result<(), Invalid> {
         for (name, once) in [("ordered", Once::GroupOrder), ("collocated", Once::GroupColocation)] {
             if self[rsc].meta(name).and_then(parse_boolean) == Some(false) {
                 self.reports.once(once, "set_group_flag", || {
@@ -354,7 +354,11 @@ impl Cluster {
                 self[rsc].id
             );
             self.reports.config_warning("group_unpack", text);
+            if self.feature_set.ignores_invalid_input() {
+                return Err(Invalid);
+            }
         }
+        Ok(())
     }
 
     fn unpack_clone(&mut self, rsc: RscIdx) -> Result<(), Invalid> {

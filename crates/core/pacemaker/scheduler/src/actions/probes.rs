@@ -96,7 +96,10 @@ impl Plan {
     fn probe_would_block_guest_fencing(&self, rsc: RscIdx, node: NodeIdx) -> bool {
         let is_down =
             |own: RscIdx| self[own].running_on.is_empty() || self[own].is(RscFlags::FAILED);
-        self[node].connection.is_some_and(is_down)
+        // An unmanaged resource is not stopped, so there is no loop to avoid.
+        let may_stop = self[rsc].is(RscFlags::MANAGED) || !self.feature_set.has_pacemaker_3_graph();
+        may_stop
+            && self[node].connection.is_some_and(is_down)
             && self[rsc].is(RscFlags::FAILED)
             && self.guest_in(rsc).is_some()
     }

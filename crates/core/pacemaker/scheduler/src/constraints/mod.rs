@@ -34,7 +34,8 @@ impl Plan {
                 continue;
             };
             let facts = self.facts();
-            let lifetime = constraint.child("lifetime");
+            let lifetime =
+                constraint.child("lifetime").filter(|_| !self.feature_set.has_schema_4_0());
             if lifetime.is_some() {
                 let text = format!(
                     "Support for 'lifetime' element (in {id}) is deprecated and will be dropped in \
@@ -107,6 +108,11 @@ impl Plan {
             return None;
         };
         let Some(number) = xml.attr(instance) else { return Some(rsc) };
+        if self.feature_set.has_schema_4_0() {
+            let text = format!("Ignoring {instance} in constraint '{id}': Pacemaker 3 removed it");
+            self.reports.tolerated_warning(place, text);
+            return Some(rsc);
+        }
         if self[rsc].kind() != sched_model::Kind::Clone {
             let why = format!(
                 "because resource '{named}' is not a clone but instance '{number}' was requested"
