@@ -4,10 +4,26 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use lab::Suite;
-use sched_cases::campaign::Campaign;
-use sched_cases::compare::{Depth, End, Program, difference};
+use sched_cases::campaign::{Campaign, Outcome};
+use sched_cases::compare::{Depth, Difference, End, Program, difference};
 
 use crate::support::{tests, tree};
+
+/// The one scheduler case that Pacemaker 3 misreads. Its history has no `on_node`, so upstream
+/// compares the call IDs of two nodes. It then takes an old migration for the latest event, and
+/// shows a resource as started on a node where a later probe found it stopped [MIGRATE-1].
+const MISREAD_CASE: &str = "utilization-order4.xml";
+
+/// The one generated cluster for which upstream's graph has a loop, so that its simulation fails.
+/// A remote connection's restart waits for a stop, which waits for a probe on that remote node.
+const LOOPING_SEED: u64 = 243;
+
+/// The difference that a scheduler case must have.
+fn known_difference(case: &Path) -> Option<Difference> {
+    let line = |state| format!("* degllx63-vm (ocf:heartbeat:Xen): {state} (disabled)");
+    let (theirs, ours) = (line("Started deglxen002"), line("Stopped"));
+    case.ends_with(MISREAD_CASE).then_some(Difference { part: "status", theirs, ours })
+}
 
 /// Both programs use the image's schema directory.
 fn program(suite: Suite, words: &[String]) -> Program {
@@ -78,7 +94,9 @@ fn scheduler_cases_are_upgraded_and_planned_as_by_pacemaker_3() {
             let [theirs, ours] =
                 simulators(suite).map(|it| it.says(&input, &scratch, Depth::All).unwrap());
             let differs = difference(&theirs, &ours);
-            found.extend(differs.map(|it| format!("{} on {suite:?}: {it:?}", case.display())));
+            if differs != known_difference(&case) {
+                found.push(format!("{} on {suite:?}: {differs:?}", case.display()));
+            }
         }
     }
     assert!(found.is_empty(), "{}", found.join("\n"));
@@ -94,6 +112,14 @@ fn generated(suite: Suite) {
     let (depth, scratch) = (Depth::All, scratch());
     let campaign =
         Campaign { reference, ours, newer: None, recorded: None, depth, scratch, budget: 0 };
-    let counts = campaign.run(0..400, None, &mut |_, _| ()).unwrap();
-    assert!(counts.same > 350 && counts.differing() == 0, "{counts:?}");
+    let mut found = Vec::new();
+    let mut record = |seed: u64, outcome: &Outcome| {
+        if let Outcome::Differs(difference, _) = outcome {
+            found.push((seed, difference.clone()));
+        }
+    };
+    let counts = campaign.run(0..400, None, &mut record).unwrap();
+    let fails = Difference { part: "exit", theirs: "Exit(1) ".into(), ours: "Exit(0) ".into() };
+    assert_eq!(found, [(LOOPING_SEED, fails)]);
+    assert!(counts.same > 350, "{counts:?}");
 }
