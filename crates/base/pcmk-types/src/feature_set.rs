@@ -155,6 +155,8 @@ gates! {
     rounds_failure_timeout: (3, 20, 0),
     /// The rules of parameters that nothing needs are not evaluated, and so cause no recheck.
     reads_parameters_on_demand: (3, 20, 0),
+    /// Tools have the defaults, messages and exit statuses of Pacemaker 3.0.0.
+    has_tools_of_3_0_0: (3, 20, 0),
 
     /// `fence-remote-without-quorum` exists, and is false by default.
     protects_inquorate_remotes: (3, 20, 1),
@@ -164,6 +166,8 @@ gates! {
     hides_bundle_capacities: (3, 20, 1),
     /// Fence agents get `nodeid` only if it is configured.
     omits_fence_nodeid: (3, 20, 1),
+    /// Tools have the messages and exit statuses of Pacemaker 3.0.1, such as 114 without a DC.
+    has_tools_of_3_0_1: (3, 20, 1),
 
     /// CIB managers may lack `cib_sync_one`.
     lacks_sync_one: (3, 20, 2),
@@ -172,6 +176,8 @@ gates! {
     has_fencing_names: (3, 20, 5),
     /// The attribute writer erases the transient attributes of a lost node.
     has_erasing_writer: (3, 20, 5),
+    /// Tools have the defaults, messages and exit statuses of Pacemaker 3.0.2.
+    has_tools_of_3_0_2: (3, 20, 5),
 }
 
 /// A text that [`FeatureSet::parse_supported`] refuses.

@@ -1,7 +1,7 @@
 //! Exit statuses of the suite's programs (`crm_exit_t`): tools and daemons end
 //! with them, clients and scripts read them.
 //!
-//! Names and texts as `crm_error -X` of Pacemaker 2.1.5 prints them.
+//! Names and texts as `crm_error -X` of Pacemaker 2.1.5 prints them. 114 is from 3.0.1.
 
 /// An exit status; also one that has no name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -61,6 +61,7 @@ exit_codes! {
     111 NOT_YET_IN_EFFECT "Requested item is not yet in effect",
     112 INDETERMINATE "Could not determine status",
     113 UNSATISFIED "Not applicable under current conditions",
+    114 NO_DC "DC is not yet elected",
     124 TIMEOUT "Timeout occurred",
     190 DEGRADED "Service is active but might fail soon",
     191 DEGRADED_PROMOTED "Service is promoted but might fail soon",

@@ -20,27 +20,33 @@ pub enum Daemon {
 
 impl Daemon {
     /// The options in the daemon's metadata. The fencer's are the parameters of all devices.
-    pub fn options(self) -> impl Iterator<Item = &'static OptionSpec> {
+    pub fn options(self, feature_set: FeatureSet) -> impl Iterator<Item = OptionSpec> {
         let is_fencer = self == Self::Fencer;
         let table = if is_fencer { fencing::ALL } else { cluster::ALL };
-        let existing = table.iter().filter(|option| option.at(FeatureSet::DEFAULT).is_some());
+        let existing = table.iter().flat_map(move |option| option.listed_at(feature_set));
         existing.filter(move |option| is_fencer || option.owner == Some(self))
     }
 
-    /// The XML that the daemon prints for the argument `metadata`.
+    /// [`Self::metadata_at`] for Pacemaker 2.1.9.
     pub fn metadata(self) -> String {
+        self.metadata_at(FeatureSet::DEFAULT)
+    }
+
+    /// The XML that the daemon prints for the argument `metadata`.
+    pub fn metadata_at(self, feature_set: FeatureSet) -> String {
+        let release = feature_set.release();
         let [name, summary, description] = self.heading();
         let mut xml = format!(
             r#"<?xml version="1.0"?>
-<resource-agent name="{name}" version="2.1.9">
+<resource-agent name="{name}" version="{release}">
   <version>1.1</version>
   <longdesc lang="en">{description}</longdesc>
   <shortdesc lang="en">{summary}</shortdesc>
   <parameters>
 "#
         );
-        for option in self.options() {
-            self.write_parameter(option, &mut xml);
+        for option in self.options(feature_set) {
+            self.write_parameter(&option, feature_set, &mut xml);
         }
         xml.push_str("  </parameters>\n</resource-agent>\n");
         xml
@@ -67,9 +73,9 @@ impl Daemon {
         }
     }
 
-    fn write_parameter(self, option: &OptionSpec, xml: &mut String) {
+    fn write_parameter(self, option: &OptionSpec, feature_set: FeatureSet, xml: &mut String) {
         let (name, kind) = (option.name, legacy_type_name(option.value_type));
-        let (summary, description) = self.descriptions(option);
+        let (summary, description) = self.descriptions(option, feature_set);
         let _ = write!(
             xml,
             r#"    <parameter name="{name}">
@@ -95,13 +101,21 @@ impl Daemon {
 
     /// The short and the long description. This format has no attribute for advanced options, so
     /// pcs recognizes them by a prefix of the short description.
-    fn descriptions(self, option: &OptionSpec) -> (String, String) {
+    fn descriptions(self, option: &OptionSpec, feature_set: FeatureSet) -> (String, String) {
+        let is_uniform = feature_set.has_tools_of_3_0_0();
+        let deprecation = match option.replacement {
+            Some(name) => format!("*** Deprecated *** *** Replaced with {name} *** "),
+            None if is_uniform && option.is_deprecated() => "*** Deprecated *** ".to_owned(),
+            None => String::new(),
+        };
         let prefix = match (self, option.usage) {
-            (Self::Controller, Usage::Advanced) => "*** Advanced Use Only *** ",
+            (_, Usage::Advanced) if is_uniform || self == Self::Controller => {
+                "*** Advanced Use Only *** "
+            }
             (Self::Fencer, Usage::Advanced) => "Advanced use only: ",
             _ => "",
         };
-        let summary = format!("{prefix}{}", option.summary);
+        let summary = format!("{deprecation}{prefix}{}", option.summary);
         let description = option.description;
         match self {
             Self::Fencer => (summary.replace('\'', "&apos;"), description.replace('\'', "&apos;")),
@@ -149,8 +163,23 @@ mod tests {
     }
 
     #[test]
+    fn the_options_follow_the_feature_set() {
+        let texts = [FeatureSet::DEFAULT, FeatureSet::PACEMAKER_3, FeatureSet::HIGHEST]
+            .map(|feature_set| Daemon::Scheduler.metadata_at(feature_set));
+        for (part, expected) in [
+            (r#"name="remove-after-stop""#, [true, false, false]),
+            (r#"name="stonith-enabled""#, [true, true, true]),
+            (r#"name="fencing-enabled""#, [false, false, true]),
+            ("*** Replaced with fencing-enabled ***", [false, false, true]),
+        ] {
+            assert_eq!(texts.each_ref().map(|text| text.contains(part)), expected, "{part}");
+        }
+    }
+
+    #[test]
     fn each_daemon_lists_its_own_options() {
-        let names: Vec<&str> = Daemon::CibManager.options().map(OptionSpec::name).collect();
+        let names: Vec<&str> =
+            Daemon::CibManager.options(FeatureSet::DEFAULT).map(|it| it.name).collect();
         assert_eq!(names, ["enable-acl", "cluster-ipc-limit"]);
         let end = "      <content type=\"integer\" default=\"500\"/>\n    </parameter>\n  \
                    </parameters>\n</resource-agent>\n";

@@ -21,6 +21,7 @@ pub use value::parse_fraction;
 pub struct OptionSpec {
     name: &'static str,
     former_name: Option<&'static str>,
+    replacement: Option<&'static str>,
     value_type: ValueType,
     range: Range,
     default: Option<&'static str>,
@@ -92,6 +93,16 @@ impl OptionSpec {
         self.former_name
     }
 
+    /// The current name, if [`Self::listed_at`] returned this option as a deprecated alias.
+    pub fn replacement(&self) -> Option<&'static str> {
+        self.replacement
+    }
+
+    /// Whether the option, or this name of it, is deprecated.
+    pub fn is_deprecated(&self) -> bool {
+        self.usage == Usage::Deprecated || self.replacement.is_some()
+    }
+
     /// The type that `--list-options` shows.
     pub fn value_type(&self) -> ValueType {
         self.value_type
@@ -137,6 +148,7 @@ impl OptionSpec {
         Self {
             name,
             former_name: None,
+            replacement: None,
             value_type,
             range: Range::OfType,
             default,

@@ -53,11 +53,27 @@ impl OptionSpec {
             if let Some((old, new)) = RENAMED.iter().find(|(old, _)| is(old)) {
                 (option.name, option.former_name) = (new, Some(old.name));
             }
+            if is(&cluster::CLUSTER_IPC_LIMIT) {
+                option.default = None;
+            }
             if DEPRECATED.iter().any(is) {
                 option.usage = Usage::Deprecated;
             }
         }
         Some(option)
+    }
+
+    /// What a list of options shows for this one: its current form, and then its old name if
+    /// Pacemaker 3.0.2 renamed it. pcs refuses an option that is not listed.
+    pub fn listed_at(&self, feature_set: FeatureSet) -> impl Iterator<Item = Self> + use<> {
+        let current = self.at(feature_set);
+        let alias = current.filter(|it| it.name != self.name).map(|it| Self {
+            name: self.name,
+            former_name: None,
+            replacement: Some(it.name),
+            ..it
+        });
+        current.into_iter().chain(alias)
     }
 }
 

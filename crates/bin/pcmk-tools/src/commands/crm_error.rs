@@ -1,5 +1,7 @@
 //! `crm_error`: what a number by which programs or functions fail means.
 
+use std::cell::LazyCell;
+
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
 use crate::arguments::Opt;
@@ -35,7 +37,11 @@ const OPTIONS: &[Opt] = &[
 
 /// Return codes that Pacemaker added after 2.1.5. None of our programs returns one, but they
 /// appear in upstream's logs.
-const NEWER_CODES: [(i32, &str, &str); 6] = [
+const NEWER_CODES: [(i32, &str, &str); 10] = [
+    (-1043, "pcmk_rc_digest_mismatch", "Digest does not match expected value"),
+    (-1042, "pcmk_rc_cs_internal", "Internal corosync error"),
+    (-1041, "pcmk_rc_ipc_more", "More IPC message fragments to send"),
+    (-1040, "pcmk_rc_no_dc", "DC is not yet elected"),
     (-1039, "pcmk_rc_compression", "Compression/decompression error"),
     (-1038, "pcmk_rc_ns_resolution", "Nameserver resolution error"),
     (-1037, "pcmk_rc_no_transaction", "No active transaction found"),
@@ -43,6 +49,9 @@ const NEWER_CODES: [(i32, &str, &str); 6] = [
     (-1035, "pcmk_rc_bad_input", "Bad input value provided"),
     (-1034, "pcmk_rc_disabled", "Disabled"),
 ];
+
+/// Neither an exit status nor a return code.
+const UNASSIGNED: i32 = -1;
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let tool = Tool {
@@ -64,14 +73,21 @@ fn print(mut started: Started) -> ExitCode {
     let given = &started.given;
     let kind = Kind::asked(given.options.iter().map(|(name, _)| *name));
     let list = given.has("list") || given.rest.is_empty();
+    // Only the codes of Pacemaker 3 are worth a query for the feature set.
+    let feature_set = LazyCell::new(|| crate::cib_source::feature_set("crm_error"));
+    let exists = |number| match (kind, number) {
+        (Kind::Exit, 114) | (Kind::Return, -1041..=-1040) => feature_set.has_tools_of_3_0_1(),
+        (Kind::Return, -1043..=-1042) => feature_set.has_tools_of_3_0_2(),
+        _ => true,
+    };
     let numbers: Vec<i32> = match list {
-        true => kind.all(),
+        true => kind.all().into_iter().filter(|number| exists(*number)).collect(),
         false => given.rest.iter().map(|text| number(text)).collect(),
     };
     let named = given.has("name");
     let with_number = list || started.verbosity() > 0;
     for number in numbers {
-        let (name, text) = kind.describe(number);
+        let (name, text) = kind.describe(if exists(number) { number } else { UNASSIGNED });
         started.output.line(&line(number, name, &text, named, with_number));
         let mut element = Element::new("result-code").with("code", number.to_string());
         if named {
