@@ -247,14 +247,19 @@ impl Output {
 
     /// Prints the document, if the format has one, and returns the exit status: `code`, or
     /// an I/O error in place of success if the results could not be written.
-    pub(crate) fn finish(mut self, code: ExitCode) -> ExitCode {
+    pub(crate) fn finish(self, code: ExitCode) -> ExitCode {
+        self.finish_or(code, if code == ExitCode::OK { ExitCode::IOERR } else { code })
+    }
+
+    /// As [`Output::finish`], but returns `if_lost` if the results could not be written.
+    pub(crate) fn finish_or(mut self, code: ExitCode, if_lost: ExitCode) -> ExitCode {
         if self.is_document() {
             let document = self.document(code);
             self.write(&document);
         }
         let Some(why) = &self.write_error else { return code };
         print_error(&format!("Could not write the output: {}\n", of_system(why)));
-        if code == ExitCode::OK { ExitCode::IOERR } else { code }
+        if_lost
     }
 
     /// Completes the document with the exit status and the errors, and returns its text.

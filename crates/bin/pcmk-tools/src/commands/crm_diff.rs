@@ -63,7 +63,9 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     };
     output.use_newest_api();
     let (Ok(code) | Err(code)) = compare(&given, &mut output);
-    output.finish(code)
+    // Status 1 means that the inputs differ, so it must not accompany a truncated patchset.
+    let is_result = code == ExitCode::OK || (code == ExitCode::ERROR && !given.has("patch"));
+    output.finish_or(code, if is_result { ExitCode::IOERR } else { code })
 }
 
 fn compare(given: &Parsed, out: &mut Output) -> Result<ExitCode, ExitCode> {
@@ -73,6 +75,13 @@ fn compare(given: &Parsed, out: &mut Output) -> Result<ExitCode, ExitCode> {
         out.error("warning: -u/--no-version ignored with -p/--patch");
     } else if as_cib && no_version {
         out.error("error: -u/--no-version incompatible with -c/--cib");
+        return Err(ExitCode::USAGE);
+    }
+    let has_any = |names: &[&str]| names.iter().any(|name| given.has(name));
+    let has_both = has_any(&["stdin", "original", "original-string"])
+        && has_any(&["stdin", "new", "new-string", "patch"]);
+    if !has_both && has_any(&["output-as", "output-to"]) {
+        out.error("crm_diff: two inputs are needed: -o or -O, and one of -n, -N and -p");
         return Err(ExitCode::USAGE);
     }
     // Both are read before either is complained about.
