@@ -251,3 +251,32 @@ fn a_secret_that_cannot_be_removed_is_an_error() {
     assert!(last.contains("ends with 1\n") && last.contains(STORED), "{last}");
     assert!(!last.contains("\nscp "), "{last}");
 }
+
+#[test]
+fn output_options_go_before_or_after_the_command() {
+    let last = after_set(&["cibsecret set db passwd --new --output-as xml"]);
+    assert!(last.contains(r#"request="cibsecret set db passwd **** --output-as xml""#), "{last}");
+    assert!(last.contains("/db/passwd:--new\n") && !last.contains("syncing"), "{last}");
+    let last = after_set(&["cibsecret --output-as=xml --no-cib get db passwd"]);
+    assert!(last.contains("<output><![CDATA[geheim"), "{last}");
+    let last = after_set(&["cibsecret --output-to /var/lib/pacemaker/out get db passwd"]);
+    assert!(
+        last.contains("600 /var/lib/pacemaker/out\n") && last.contains("/out:geheim"),
+        "{last}"
+    );
+}
+
+#[test]
+fn xml_results_have_the_exit_statuses_of_pacemaker_3() {
+    for (setup, command, code) in [
+        ("true", "get db", 64),
+        ("true", "stash db passwd", 108),
+        ("rm /var/lib/pacemaker/lrm/secrets/db/passwd.sign", "check db passwd", 105),
+        ("touch /tmp/down-n2", "set db passwd new", 0),
+        ("touch /tmp/unreachable", "set db passwd new", 1),
+    ] {
+        let last = after_set(&[setup, &format!("cibsecret --output-as=xml {command}")]);
+        assert!(last.contains(&format!("<status code=\"{code}\"")), "{last}");
+        assert!(last.contains(&format!("</pacemaker-result>\nends with {code}\n")), "{last}");
+    }
+}

@@ -9,8 +9,11 @@
 //! The CIB is asked and changed by `crm_resource`; it gets a secret only when one
 //! goes back to the CIB. Files, messages and exit statuses are those of the script
 //! of Pacemaker 2.1.5. Unlike the script, this removes the files only when the CIB has stopped
-//! referring to them.
+//! referring to them. From feature set 3.20.5, or with an output option, the exit statuses are
+//! those of Pacemaker 3.0.2.
 
+mod console;
+mod options;
 mod peers;
 
 use std::fs;
@@ -19,46 +22,20 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use cli_help::Opt;
 use ha_xml::digest::md5_hex;
+use nix::sys::stat::{Mode, umask};
 use pcmk_types::codes::ExitCode;
 
 use crate::common;
+use crate::output::Output;
 use crate::print::{print, print_error};
 
+use console::Console;
 use peers::Remote;
 
 const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
 /// What stands in the CIB instead of a secret.
 const MAGIC: &str = "lrm://";
-
-const NO_CIB: Opt = Opt::letter_only(
-    'C',
-    "Do not read or change the resource in the CIB; must be the first argument",
-);
-const HELP: Opt = Opt::long_only("help", "Print this help");
-const VERSION: Opt = Opt::long_only("version", "Print the version");
-
-const USAGE: &str = "\
-cibsecret - keep sensitive resource parameters out of the CIB
-
-Usage: cibsecret [-C] COMMAND [ARGUMENT...]
-
-COMMAND is one of
-  set RESOURCE PARAMETER [VALUE]  Store a secret (default: read it from stdin)
-  get RESOURCE PARAMETER          Print this node's copy of a secret
-  check RESOURCE PARAMETER        Verify this node's copy against its digest
-  stash RESOURCE PARAMETER        Move a value from the CIB to a secret
-  unstash RESOURCE PARAMETER      Move a secret back into the CIB as plain text
-  delete RESOURCE PARAMETER       Delete a secret and its parameter
-  sync                            Copy this node's secrets to the other nodes
-";
-
-const NOTES: &str = "
-Secrets are files in /var/lib/pacemaker/lrm/secrets that only root can read.
-Changes are copied to the other nodes that answer a ping. If a node was down,
-run 'cibsecret sync' on an up-to-date node before you start the cluster on it.
-";
 
 /// The tool has ended: its status, and why.
 struct End {
@@ -88,85 +65,52 @@ impl From<End> for Failed {
 
 type Done = Result<(), Failed>;
 
-pub(crate) fn run(_called: &str, args: &[String]) -> ExitCode {
-    let (alone, args) = match args.split_first() {
-        Some((first, rest)) if is_option(first, NO_CIB) => (true, rest),
-        _ => (false, args),
-    };
-    if let Some(code) = answered(args) {
-        return code;
+pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
+    let line = options::read(args);
+    if line.options.has("help") || line.options.has("help-all") {
+        print(&options::help());
+        return ExitCode::OK;
     }
-    let remote = match check_environment() {
-        Ok(remote) => remote,
-        Err(end) => return fatal(&end),
-    };
-    let text = |at: usize| args.get(at).map_or("", String::as_str);
-    let secret = Secret { alone, rsc: text(1), parameter: text(2), remote };
-    let command = text(0);
-    let value = args.get(3).map(String::as_str);
-    match secret.perform(command, value) {
-        Ok(()) => ExitCode::OK,
-        Err(Failed::Told(end)) => fatal(&end),
-        Err(Failed::Status(status)) => {
-            let why = format!("{command}(): failed with rc: {status}");
-            fatal(&End::new(ExitCode::ERROR, why))
-        }
-    }
-}
-
-fn fatal(end: &End) -> ExitCode {
-    print(&format!("ERROR: {}\n", end.why));
-    end.code
-}
-
-fn warn(text: &str) {
-    print(&format!("WARNING: {text}\n"));
-}
-
-fn info(text: &str) {
-    print(&format!("INFO: {text}\n"));
-}
-
-/// What is answered without doing anything: help, version, a wrong line.
-fn answered(args: &[String]) -> Option<ExitCode> {
-    let command = args.first().map_or("", String::as_str);
-    let fits = match command {
-        "set" => matches!(args.len(), 3 | 4),
-        "get" | "check" | "stash" | "unstash" | "delete" => args.len() == 3,
-        "sync" => args.len() == 1,
-        _ if is_option(command, VERSION) => {
-            print(&common::version_text());
-            return Some(ExitCode::OK);
-        }
-        _ => {
-            print(&help());
-            return Some(if is_option(command, HELP) { ExitCode::OK } else { ExitCode::USAGE });
+    let (format, target) = (line.options.value("output-as"), line.options.value("output-to"));
+    // `get` writes a secret to the output file.
+    umask(Mode::from_bits_truncate(0o077));
+    let mut output = match Output::open(format, target, common::request(called, &line.shown)) {
+        Ok(output) => output,
+        Err(why) => {
+            print_error(&format!("cibsecret: {why}\n"));
+            return ExitCode::ERROR;
         }
     };
-    if fits {
-        return None;
+    output.use_newest_api();
+    if line.options.has("version") {
+        common::report_version(&mut output);
+        return output.finish(ExitCode::OK);
     }
-    print(&help());
-    Some(ExitCode::ERROR)
+    let is_script = format.or(target).is_none()
+        && !crate::cib_source::feature_set("cibsecret").has_tools_of_3_0_2();
+    if !line.is_valid && is_script {
+        print(&options::help());
+        return if line.words.is_empty() { ExitCode::USAGE } else { ExitCode::ERROR };
+    } else if !line.is_valid {
+        output.error(&options::help());
+        return output.finish(ExitCode::USAGE);
+    }
+    let console = Console::new(output, is_script);
+    let word = |at: usize| line.words.get(at).map(String::as_str);
+    let [command, rsc, parameter] = [0, 1, 2].map(|at| word(at).unwrap_or_default());
+    let alone = line.options.has("no-cib");
+    let result = check_environment(is_script).map_err(Failed::from).and_then(|remote| {
+        Secret { alone, rsc, parameter, remote, console: &console }.perform(command, word(3))
+    });
+    console.finish(command, result)
 }
 
-/// Options are matched whole and by position, because a secret may begin with a dash.
-fn is_option(arg: &str, option: Opt) -> bool {
-    arg.strip_prefix("--").is_some_and(|name| !name.is_empty() && name == option.long)
-        || option.short.is_some_and(|letter| arg == format!("-{letter}"))
-}
-
-fn help() -> String {
-    let options = cli_help::section("Options", &[NO_CIB, HELP, VERSION]);
-    format!("{USAGE}{options}{NOTES}")
-}
-
-fn check_environment() -> Result<Remote, End> {
+fn check_environment(needs_controller: bool) -> Result<Remote, End> {
     let Some(remote) = Remote::installed() else {
         let why = "please install pssh, pdsh, or ssh to run cibsecret";
         return Err(End::new(ExitCode::NOT_INSTALLED, why));
     };
-    if !controller_runs() {
+    if needs_controller && !controller_runs() {
         let why = "pacemaker not running? cibsecret needs pacemaker";
         return Err(End::new(ExitCode::UNAVAILABLE, why));
     }
@@ -197,6 +141,7 @@ struct Secret<'a> {
     rsc: &'a str,
     parameter: &'a str,
     remote: Remote,
+    console: &'a Console,
 }
 
 impl Secret<'_> {
@@ -211,7 +156,7 @@ impl Secret<'_> {
             "stash" => self.stash(),
             "unstash" => self.unstash(),
             "delete" => self.delete(),
-            _ => self.remote.sync_all(Path::new(FOLDER)),
+            _ => self.remote.sync_all(self.console, Path::new(FOLDER)),
         }
     }
 
@@ -242,7 +187,7 @@ impl Secret<'_> {
 
     fn get(&self) -> Done {
         self.check()?;
-        print(&fs::read_to_string(self.file()).unwrap_or_default());
+        self.console.value(&fs::read_to_string(self.file()).unwrap_or_default());
         Ok(())
     }
 
@@ -257,7 +202,8 @@ impl Secret<'_> {
         let digest = fs::read_to_string(self.digest_file()).unwrap_or_default();
         let digest = digest.trim_end_matches('\n');
         if digest.is_empty() {
-            return Err(End::new(ExitCode::OSFILE, format!("no MD5 hash for {of}")).into());
+            let code = if self.console.is_script { ExitCode::OSFILE } else { ExitCode::NOSUCH };
+            return Err(End::new(code, format!("no MD5 hash for {of}")).into());
         }
         if md5_hex(&self.kept()) != *digest {
             return Err(End::new(ExitCode::DIGEST, format!("MD5 hash mismatch for {of}")).into());
@@ -304,7 +250,9 @@ impl Secret<'_> {
             return Err(End::new(ExitCode::DATAERR, why).into());
         }
         if !self.is_secret(&self.in_cib()) {
-            warn(&format!("{of} not set as secret, but we have local value so proceeding anyway"));
+            self.console.warn(&format!(
+                "{of} not set as secret, but we have local value so proceeding anyway"
+            ));
         }
         // The files hold the only copy of the value until the CIB has it.
         self.set_in_cib(&kept)?;
@@ -316,7 +264,7 @@ impl Secret<'_> {
         self.check_resource()?;
         // A placeholder without its file would make the resource's actions fail.
         if !self.alone {
-            status(crm_resource(&["-r", self.rsc, "-d", self.parameter]))?;
+            self.console.status(crm_resource(&["-r", self.rsc, "-d", self.parameter]))?;
         }
         self.forget(true)
     }
@@ -368,7 +316,7 @@ impl Secret<'_> {
         }
         let mut command = crm_resource(&["-r", self.rsc, "-p", self.parameter, "-v", value]);
         command.stderr(Stdio::null());
-        status(command)
+        self.console.status(command)
     }
 
     /// What the file holds, without line ends at its end.
@@ -391,7 +339,7 @@ impl Secret<'_> {
             print_error(&format!("cibsecret: {}: {why}\n", self.file().display()));
             return Err(Failed::Status(1));
         }
-        self.remote.sync_one(&self.file(), false)
+        self.remote.sync_one(self.console, &self.file(), false)
     }
 
     /// Writes both files under temporary names first, so that a full disk leaves the old secret.
@@ -424,7 +372,7 @@ impl Secret<'_> {
                 _ => {}
             }
         }
-        self.remote.sync_one(&self.file(), is_deletion)
+        self.remote.sync_one(self.console, &self.file(), is_deletion)
     }
 }
 
@@ -450,13 +398,4 @@ fn crm_resource(args: &[&str]) -> Command {
     let mut command = Command::new("crm_resource");
     command.args(args);
     command
-}
-
-/// Whether a program succeeds, else its status as a shell gives it.
-fn status(mut command: Command) -> Done {
-    match command.status() {
-        Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(Failed::Status(status.code().unwrap_or(128))),
-        Err(_) => Err(Failed::Status(127)),
-    }
 }

@@ -5,7 +5,8 @@ use std::process::{Command, Stdio};
 
 use pcmk_types::codes::ExitCode;
 
-use super::{Done, End, Failed, find_program, info, status, warn};
+use super::{Console, Done, End, Failed, find_program};
+use crate::cib_source::Place;
 
 const SSH_OPTION: &str = "StrictHostKeyChecking=no";
 
@@ -40,71 +41,71 @@ impl Remote {
 
     /// Brings one secret to all nodes that live, or removes it there if it is not
     /// here.
-    pub(super) fn sync_one(self, file: &Path, is_deletion: bool) -> Done {
-        let Live { nodes, shown } = live_peers()?;
+    pub(super) fn sync_one(self, console: &Console, file: &Path, is_deletion: bool) -> Done {
+        let Some(Live { nodes, shown }) = live_peers(console)? else { return Ok(()) };
         let what = if is_deletion { ("deleting", "from") } else { ("syncing", "to") };
-        info(&format!("{} {} {} {} ...", what.0, file.display(), what.1, shown));
+        console.info(&format!("{} {} {} {} ...", what.0, file.display(), what.1, shown));
         let folder = file.parent().unwrap_or(file).display().to_string();
         let (file, digest) = (file.display().to_string(), format!("{}.sign", file.display()));
-        self.run(&nodes, &["mkdir", "-p", &folder])?;
+        self.run(console, &nodes, &["mkdir", "-p", &folder])?;
         match Path::new(&file).is_file() {
-            true => self.copy(&nodes, &folder, &[&file, &digest]),
-            false => self.run(&nodes, &["rm", "-f", &file, &digest]),
+            true => self.copy(console, &nodes, &folder, &[&file, &digest]),
+            false => self.run(console, &nodes, &["rm", "-f", &file, &digest]),
         }
     }
 
     /// Sends all secrets to all nodes that live.
-    pub(super) fn sync_all(self, folder: &Path) -> Done {
-        let Live { nodes, shown } = live_peers()?;
-        info(&format!("syncing {} to {shown} ...", folder.display()));
+    pub(super) fn sync_all(self, console: &Console, folder: &Path) -> Done {
+        let Some(Live { nodes, shown }) = live_peers(console)? else { return Ok(()) };
+        console.info(&format!("syncing {} to {shown} ...", folder.display()));
         let above = folder.parent().unwrap_or(folder).display().to_string();
         let folder = folder.display().to_string();
-        self.run(&nodes, &["rm", "-rf", &folder])?;
-        self.run(&nodes, &["mkdir", "-p", &above])?;
-        self.copy(&nodes, &above, &[&folder])
+        self.run(console, &nodes, &["rm", "-rf", &folder])?;
+        self.run(console, &nodes, &["mkdir", "-p", &above])?;
+        self.copy(console, &nodes, &above, &[&folder])
     }
 
     /// Runs a command on nodes.
-    fn run(self, nodes: &[String], words: &[&str]) -> Done {
+    fn run(self, console: &Console, nodes: &[String], words: &[&str]) -> Done {
         match self {
             Self::Pssh { quiet } => {
                 let mut command = Command::new("pssh");
                 command.args(quiet.then_some("-q")).args(["-i", "-H", &nodes.join(" ")]);
                 command.args(["-x", &format!("-o {SSH_OPTION}"), "--"]).args(words);
-                status(command)
+                console.status(command)
             }
             Self::Pdsh => {
                 let mut command = pdsh("pdsh", nodes);
                 command.arg("--").args(words);
-                status(command)
+                console.status(command)
             }
             Self::Ssh => nodes.iter().try_for_each(|node| {
                 let mut command = Command::new("ssh");
                 command.args(["-o", SSH_OPTION, node, "--"]).args(words).stdin(Stdio::null());
-                status(command)
+                console.status(command)
             }),
         }
     }
 
     /// Copies files with their owners and modes into a folder on nodes.
-    fn copy(self, nodes: &[String], folder: &str, files: &[&str]) -> Done {
+    fn copy(self, console: &Console, nodes: &[String], folder: &str, files: &[&str]) -> Done {
         match self {
             Self::Pssh { quiet } => {
                 let mut command = Command::new("pscp");
                 command.args(quiet.then_some("-q")).args(["-H", &nodes.join(" "), "-x", "-pr"]);
                 command.args(["-x", &format!("-o {SSH_OPTION}"), "--"]).args(files).arg(folder);
-                status(command)
+                console.status(command)
             }
             Self::Pdsh => {
                 let mut command = pdsh("pdcp", nodes);
                 command.arg("-pr").arg("--").args(files).arg(folder);
-                status(command)
+                console.status(command)
             }
             Self::Ssh => nodes.iter().try_for_each(|node| {
                 let mut command = Command::new("scp");
                 command.args(["-pqr", "-o", SSH_OPTION]).args(files);
                 command.arg(format!("{node}:{folder}")).stdin(Stdio::null());
-                status(command)
+                console.status(command)
             }),
         }
     }
@@ -129,8 +130,12 @@ fn listed(nodes: &[String]) -> String {
     nodes.iter().map(|node| format!("{node} ")).collect()
 }
 
-/// The other nodes that answer; it is told of those that do not.
-fn live_peers() -> Result<Live, Failed> {
+/// The other nodes that answer, or `None` if there is nothing to update. Warns of the rest.
+fn live_peers(console: &Console) -> Result<Option<Live>, Failed> {
+    if !console.is_script && Place::of_environment() != Place::Live {
+        console.info("the CIB is a file, so no other node is updated");
+        return Ok(None);
+    }
     let unavailable = |why: &str| Failed::Told(End::new(ExitCode::UNAVAILABLE, why));
     let local =
         said("crm_node", &["-n"]).ok_or_else(|| unavailable("couldn't get local node name"))?;
@@ -146,20 +151,20 @@ fn live_peers() -> Result<Live, Failed> {
     match down.as_slice() {
         [] => {}
         [node] => {
-            warn(&format!("node {node} is down"));
-            warn("you'll need to update it using \"cibsecret sync\" later");
+            console.warn(&format!("node {node} is down"));
+            console.warn("you'll need to update it using \"cibsecret sync\" later");
         }
         nodes => {
-            warn(&format!("nodes {}are down", listed(nodes)));
-            warn("you'll need to update them using \"cibsecret sync\" later");
+            console.warn(&format!("nodes {}are down", listed(nodes)));
+            console.warn("you'll need to update them using \"cibsecret sync\" later");
         }
     }
     if live.is_empty() {
-        info("no other nodes live");
-        return Err(Failed::Status(1));
+        console.info("no other nodes live");
+        return if console.is_script { Err(Failed::Status(1)) } else { Ok(None) };
     }
     let shown = format!("{before}{}", listed(&live));
-    Ok(Live { nodes: live, shown })
+    Ok(Some(Live { nodes: live, shown }))
 }
 
 /// It sends packets of its own kind, which root alone may.
