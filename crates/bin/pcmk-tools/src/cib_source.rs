@@ -177,6 +177,14 @@ impl CibSource {
         }
     }
 
+    /// Queries the CIB's feature set. `None` if it has none, or the query fails.
+    pub(crate) fn feature_set(&mut self) -> Option<FeatureSet> {
+        let options =
+            CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL).with(CallOptions::NO_CHILDREN);
+        let root = self.call(Call { options, ..Call::new("cib_query") }).into_output()?;
+        root.root().attr("crm_feature_set").map(FeatureSet::parse)
+    }
+
     /// Ends it; what was changed of a file is written.
     ///
     /// # Errors
@@ -210,13 +218,15 @@ pub(crate) fn whole(tool: &'static str) -> Result<Document, (ReturnCode, String)
 pub(crate) fn feature_set(tool: &'static str) -> FeatureSet {
     let stated = || {
         let place = Place::of_environment();
+        if let Place::File(path) = &place {
+            // A pipe can be read only once, and the command itself reports an invalid file.
+            let document = crate::input::file(Some(path).filter(|it| it.is_file())?).ok()?;
+            return document.root().attr("crm_feature_set").map(FeatureSet::parse);
+        }
         // A remote login could prompt for a password.
         let mut cib = CibSource::at(Some(&place).filter(|it| !it.is_remote())?, tool).ok()?;
         cib.set_timeout(Duration::from_secs(5));
-        let options =
-            CallOptions::SCOPE_LOCAL.with(CallOptions::SYNC_CALL).with(CallOptions::NO_CHILDREN);
-        let root = cib.call(Call { options, ..Call::new("cib_query") }).into_output()?;
-        root.root().attr("crm_feature_set").map(FeatureSet::parse)
+        cib.feature_set()
     };
     stated().unwrap_or_else(crate::schemas::initial_feature_set)
 }

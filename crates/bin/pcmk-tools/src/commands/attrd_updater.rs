@@ -66,7 +66,7 @@ const ADDITIONAL: Group = Group {
         Opt::new(
             "node",
             'N',
-            "Node to act on (default: the local node for changes, all nodes for queries)",
+            "Node to act on (default: the local node; for queries below feature set 3.20.0, all)",
         )
         .takes("NODE"),
         Opt::new(
@@ -277,7 +277,11 @@ fn tell(asked: &Asked) -> Result<(), ReturnCode> {
 
 fn query(asked: &Asked, output: &mut Output) -> Result<(), End> {
     let name = asked.name.as_deref().unwrap_or_default();
-    let node = if asked.all { None } else { node(asked) };
+    // Outside of a resource agent, Pacemaker 2 queries all nodes by default.
+    let local = || {
+        crate::cib_source::feature_set(TOOL).has_tools_of_3_0_0().then(|| "localhost".to_owned())
+    };
+    let node = if asked.all { None } else { node(asked).or_else(local) };
     let answer = ask_attributes(TOOL, Request::Query { name, node: node.as_deref() })
         .map_err(|code| (code.exit(), format!("Could not connect to attrd: {}", code.text())))?;
     if show(&answer, output) == 0 {

@@ -172,6 +172,11 @@ fn read(called: &str, args: &[String]) -> Result<Asked, ExitCode> {
     if args.is_empty() {
         return Err(usage());
     }
+    // Later releases have --help-all, and a --help-GROUP for each group of options.
+    if args[0].starts_with("--help-") {
+        print(&help());
+        return Err(ExitCode::OK);
+    }
     let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
     let mut asked = Asked { options: CallOptions::SYNC_CALL, ..Asked::default() };
     for found in &mut getopt {

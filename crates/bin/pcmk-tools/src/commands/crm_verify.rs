@@ -96,6 +96,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let code = match verify(&mut started) {
         Ok(()) => ExitCode::OK,
         Err((code @ ReturnCode::SCHEMA_VALIDATION, _)) if started.given.has("quiet") => code.exit(),
+        Err((code, why)) if why.is_empty() => code.exit(),
         Err((code, why)) if started.output.is_xml() => {
             started.output.error(&why);
             code.exit()
@@ -105,7 +106,7 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     started.output.finish(code)
 }
 
-/// Why it fails, and the code for it.
+/// The code of a failure, and its message unless that has been printed.
 type Failure = (ReturnCode, String);
 
 fn verify(started: &mut Started) -> Result<(), Failure> {
@@ -113,7 +114,7 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     if !cib.root().name().eq_ignore_ascii_case("cib") {
         let what = "This tool can only check complete configurations (i.e. those starting with \
                     <cib>).";
-        return Err((EBADMSG, what.into()));
+        return Err((bad_input(EBADMSG), what.into()));
     }
     if let Some(file) = started.given.value("save-xml") {
         // As in the reference, the verdict does not depend on it.
@@ -137,6 +138,25 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     // The XML output of 2.1.9 has this line after every error, whatever found it.
     if !is_valid || (found == Found::Errors && findings.output.is_xml()) {
         findings.error("main", "CIB did not pass schema validation".into());
+    }
+    let feature_set = FeatureSet::parse_or_zero(cib.root().attr("crm_feature_set"));
+    summarize(found, feature_set, started)
+}
+
+/// Gives the verdict in the words of the CIB's release.
+fn summarize(found: Found, feature_set: FeatureSet, started: &mut Started) -> Result<(), Failure> {
+    if feature_set.has_tools_of_3_0_0() && !started.given.has("quiet") {
+        let verdict = match (found, feature_set.has_tools_of_3_0_2()) {
+            (Found::Nothing, _) => return Ok(()),
+            (Found::Errors, false) => "invalid (with errors)",
+            (Found::Warnings, false) => "invalid (with warnings)",
+            (Found::Errors, true) => "invalid",
+            (Found::Warnings, true) => "may need attention",
+        };
+        let is_brief = started.verbosity() == 0 && !started.output.is_xml();
+        let hint = if is_brief { " (-V may provide more detail)" } else { "" };
+        started.output.error(&format!("Configuration {verdict}{hint}"));
+        return Err((ReturnCode::SCHEMA_VALIDATION, String::new()));
     }
     let mut what = match found {
         Found::Nothing => return Ok(()),
@@ -256,7 +276,13 @@ fn read(given: &Parsed) -> Result<Document, Failure> {
         let what = "No configuration source specified.  Use --help for usage information.";
         return Err((ENODATA, what.into()));
     };
-    origin.read().map_err(|why| (ENODATA, format!("{complaint}\ncrm_verify: {why}")))
+    origin.read().map_err(|why| (bad_input(ENODATA), format!("{complaint}\ncrm_verify: {why}")))
+}
+
+/// The code for an input that is not a CIB. Pacemaker 3 treats it as an invalid configuration.
+fn bad_input(legacy: ReturnCode) -> ReturnCode {
+    let is_invalid = cib_source::feature_set("crm_verify").has_tools_of_3_0_0();
+    if is_invalid { ReturnCode::UNPACK_ERROR } else { legacy }
 }
 
 /// Whether the document's own schema allows it; says what not.

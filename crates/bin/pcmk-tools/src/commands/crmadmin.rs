@@ -119,7 +119,13 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     };
     let done = match *command {
         "status" => asker.status(value, &mut output),
-        "dc_lookup" => asker.dc(&mut output),
+        "dc_lookup" => match asker.dc(&mut output) {
+            Ok(false) => {
+                let code = without_dc(crate::cib_source::feature_set(NAME), &mut output);
+                return output.finish(code);
+            }
+            found => found.map(drop),
+        },
         "pacemakerd" => asker.launcher(given.value("ipc-name").unwrap_or(NAME), &mut output),
         RAISE => {
             match Some(value.as_str()).filter(|it| !it.is_empty()).map(FeatureSet::parse_supported)
@@ -141,6 +147,15 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         }
     };
     output.finish(code)
+}
+
+/// The exit status of `--dc_lookup` while no DC is elected.
+fn without_dc(feature_set: FeatureSet, output: &mut Output) -> ExitCode {
+    if !feature_set.has_tools_of_3_0_1() {
+        return ExitCode::OK;
+    }
+    output.error(&format!("error: Command failed: {}", ExitCode::NO_DC.text()));
+    ExitCode::NO_DC
 }
 
 struct Asker {
@@ -176,14 +191,15 @@ impl Asker {
         Ok(())
     }
 
-    fn dc(&self, output: &mut Output) -> Result<(), ReturnCode> {
+    /// Prints the DC, and returns whether there is one.
+    fn dc(&self, output: &mut Output) -> Result<bool, ReturnCode> {
         let answer = ask(NAME, Whom::Dc, "ping", &[], self.timeout);
         let answer = answer.map_err(|silence| said(&silence, output))?;
         let dc = answer.host().filter(|host| !host.is_empty());
         let text = format!("Designated Controller is: {}", dc.unwrap_or("not yet elected"));
         self.say(&text, dc, output);
         output.element(Element::new("dc").with("node_name", dc.unwrap_or_default()));
-        Ok(())
+        Ok(dc.is_some())
     }
 
     /// After a rolling upgrade: what the older release did not know is used from now on.
@@ -316,4 +332,18 @@ fn said(silence: &Silence, output: &mut Output) -> ReturnCode {
 
 fn local(epoch_s: i64) -> String {
     Time::at(Here { epoch_s, utc_offset_s: host::offset_at(epoch_s) }).show(Style::LOCAL)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::output::{Format, Target};
+
+    #[test]
+    fn a_missing_dc_is_an_error_from_3_20_1() {
+        let mut output = Output::new(Format::Xml, Target::Standard, String::new());
+        assert_eq!(without_dc(FeatureSet::PACEMAKER_3, &mut output), ExitCode::OK);
+        let code = without_dc(FeatureSet::new(3, 20, 1), &mut output);
+        assert!(output.document(code).contains(r#"code="114" message="DC is not yet elected""#));
+    }
 }

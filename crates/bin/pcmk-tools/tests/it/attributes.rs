@@ -82,7 +82,7 @@ impl Drop for Manager {
 
 #[test]
 fn on_debians_manager() {
-    let both = Both::live(|files| Setup::reference(Mode::Cluster, files));
+    let mut both = Both::live(|files| Setup::reference(Mode::Cluster, files));
     // One after the other: they end with the thread that starts them.
     let _managers = both.places().map(Manager::start);
     let mut different = String::new();
@@ -114,6 +114,13 @@ fn on_debians_manager() {
     for did in both.each(|place| place.run("attrd_updater", &words("-n both -Q"), "")) {
         assert_eq!(did.out.lines().count(), 2, "{did:?}");
     }
+    // Debian's CIB manager cannot hold Pacemaker 3's feature set, so a file supplies it.
+    let ours = &mut both.0[0];
+    ours.put("newer.xml", r#"<cib crm_feature_set="3.20.0"/>"#);
+    ours.set("CIB_file", "newer.xml");
+    let query = |line| ours.run("attrd_updater", &words(line), "").out;
+    assert_eq!(query("-n both -Q"), query("-n both -Q -N lone"));
+    assert_eq!(query("-n both -Q -A").lines().count(), 2);
     assert!(different.is_empty(), "{different}");
 }
 

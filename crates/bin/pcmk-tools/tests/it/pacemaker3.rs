@@ -35,7 +35,7 @@ fn a_new_option_name_draws_a_warning_until_it_takes_effect() {
         // Without a fence device, the CIB is valid only if fencing is disabled.
         let did = run(&place, "crm_verify -x cib.xml", "");
         assert_eq!(did.err.contains("set 'stonith-enabled' instead"), is_ignored, "{did:?}");
-        assert_eq!(did.err.contains("Errors found"), is_ignored, "{did:?}");
+        assert_eq!(did.code == Some(78), is_ignored, "{did:?}");
     }
 }
 
@@ -114,4 +114,123 @@ fn a_failure_timeout_below_a_second_expires_from_3_20_0() {
     let state = r##"<nvpair id="c" name="fail-count-r#start_0" value="INFINITY"/>
         <nvpair id="l" name="last-failure-r#start_0" value="900"/>"##;
     assert_eq!(simulations(meta, "", state).map(|out| out.contains("* Start ")), [false, true]);
+}
+
+const FEATURE_SETS: [&str; 4] = ["3.19.6", "3.20.0", "3.20.1", "3.20.5"];
+
+#[test]
+fn exit_statuses_follow_the_feature_set() {
+    for (line, expected) in [
+        ("crm_resource -D -r missing -t primitive", [105, 0, 0, 0]),
+        ("crm_resource -D -r s", [105, 64, 64, 64]),
+        // Upstream reports success for these two, and deletes nothing.
+        ("crm_resource -D -r s -t group", [105; 4]),
+        ("crm_resource -D -r s:0 -t primitive", [105; 4]),
+        ("crm_resource -L --timeout soon", [0, 64, 64, 64]),
+        ("crm_resource --fail -r s -N n1", [102, 102, 0, 0]),
+        ("cibadmin", [64, 64, 64, 0]),
+        ("cibadmin -M", [70, 70, 70, 64]),
+        ("cibadmin -M -x missing", [78, 78, 78, 65]),
+        ("crm_resource -L --option name=", [64, 64, 64, 0]),
+        ("crm_verify -X <a", [1, 78, 78, 78]),
+        ("crm_verify -X <a/>", [76, 78, 78, 78]),
+        ("crm_diff -o cib.xml --output-as=xml", [64; 4]),
+        ("stonith_admin --timeout=-1 --list-installed", [0, 64, 64, 64]),
+        ("crm_shadow --help-all", [0; 4]),
+        ("cibadmin --help-all", [0; 4]),
+        ("cibadmin -Q -S text -U bob", [0; 4]),
+    ] {
+        for (feature_set, code) in FEATURE_SETS.into_iter().zip(expected) {
+            let before = cib(feature_set, "");
+            let did = run(&place(&before), line, "");
+            assert_eq!(did.code, Some(code), "{line} at {feature_set}: {did:?}");
+            assert!(did.files["cib.xml"].contains("Stateful"), "{line}");
+        }
+    }
+}
+
+#[test]
+fn each_wording_begins_at_its_feature_set() {
+    for (line, text, first) in [
+        ("cibadmin -o nodes", "<nodes>", "3.20.5"),
+        ("cibadmin -Q -e -o nodes", "<nodes>", "3.20.5"),
+        (r#"cibadmin -6 -X '<a b="1" a="2"/>'"#, "ef8552d32fdcd4f53b8e26295e023dd2", "3.20.0"),
+        ("crm_attribute -G -n a -d 1", "scope=crm_config name=a value=1", "3.20.0"),
+        ("cibadmin --empty=pacemaker-3.1", "\"pacemaker-3.1\"", "3.19.6"),
+        ("crm_verify -L", "Configuration invalid", "3.20.0"),
+        ("crm_verify -L", "Configuration invalid (-V", "3.20.5"),
+        ("crm_error -X 114", "DC is not yet elected", "3.20.1"),
+        ("crm_error -rln", "pcmk_rc_digest_mismatch", "3.20.5"),
+        ("crm_mon -1 --include=options", "Fencing of failed nodes", "3.20.5"),
+        ("crm_attribute --list-options=cluster --all", "Use fencing-enabled instead", "3.20.5"),
+    ] {
+        for feature_set in FEATURE_SETS {
+            let did = run(&place(&cib(feature_set, "")), line, "");
+            let is_there = did.out.contains(text) || did.err.contains(text);
+            assert_eq!(is_there, feature_set >= first, "{line} at {feature_set}: {did:?}");
+        }
+    }
+}
+
+#[test]
+fn digests_lose_their_labels() {
+    for (line, first) in
+        [("cibadmin -6 -x cib.xml", "3.20.0"), ("cibadmin -5 -x cib.xml", "3.20.5")]
+    {
+        for feature_set in FEATURE_SETS {
+            let did = run(&place(&cib(feature_set, "")), line, "");
+            assert_eq!(did.err.is_empty(), feature_set >= first, "{line} at {feature_set}");
+        }
+    }
+}
+
+#[test]
+fn results_go_to_a_file_or_nowhere() {
+    let place = place(&cib("3.20.5", ""));
+    for (line, code) in [("cibadmin -Q", 0), ("crm_diff -O <a/> -N <a><b/></a>", 1)] {
+        let printed = run(&place, line, "").out;
+        for option in ["--output-to=saved", "--output-as=none"] {
+            let did = run(&place, &format!("{line} {option}"), "");
+            assert_eq!((did.code, did.out.as_str()), (Some(code), ""), "{line} {option}");
+            assert_eq!(did.files["saved"], printed);
+        }
+        let did = run(&place, &format!("{line} --output-to=/dev/full"), "");
+        assert!(did.code == Some(74) && did.err.contains("No space left"), "{line}: {did:?}");
+    }
+    let did = run(&place, "crm_diff -O <a/> -p saved --output-as=xml", "");
+    assert!(did.out.contains("<updated><![CDATA[<a>\n  <b/>\n</a>\n]]></updated>"), "{did:?}");
+}
+
+#[test]
+fn removed_syntax_has_no_effect_in_an_unvalidated_cib() {
+    let place = place(
+        r#"<cib validate-with="none" have-quorum="1"><configuration>
+          <crm_config><cluster_property_set id="options">
+            <nvpair id="o" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+          <nodes><node id="1" uname="n1"/></nodes>
+          <resources><primitive id="a" class="lsb" type="a"/><primitive id="b" class="lsb" type="b"/>
+            <group id="empty"/></resources>
+          <constraints>
+            <rsc_location id="l" rsc="a" node="n1" score="-INFINITY"><lifetime><rule id="r">
+              <date_expression id="d" operation="lt" end="2000-01-01"/></rule></lifetime>
+            </rsc_location>
+            <rsc_ticket id="t" rsc="b" rsc-instance="0" ticket="revoked"/>
+          </constraints></configuration>
+          <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member"
+                              expected="member"/></status></cib>"#,
+    );
+    let found = ["3.19.6", "3.20.0"].map(|feature_set| {
+        let did =
+            run(&place, &format!("crm_simulate -VRx cib.xml --feature-set {feature_set}"), "");
+        (did.out.matches("* Start ").count(), did.err.contains("Ignoring <group> resource 'empty'"))
+    });
+    assert_eq!(found, [(2, false), (0, true)]);
+}
+
+/// pcs validates this result against the installed API schema, and so does [`run`].
+#[test]
+fn renamed_options_are_listed_as_the_api_schema_allows() {
+    let line = "crm_attribute --list-options=cluster --output-as=xml";
+    let did = run(&place(&cib("3.20.5", "")), line, "");
+    assert!(did.out.contains(r#"<replaced-with name="fencing-enabled"/>"#), "{did:?}");
 }

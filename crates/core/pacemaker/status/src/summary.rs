@@ -238,8 +238,9 @@ fn options(cluster: &Cluster, for_html: bool) -> Vec<Entry> {
         NoQuorum::Fence if has_new_wording => "Fence nodes in partition",
         NoQuorum::Fence => "Suicide",
     };
+    let term = if cluster.feature_set.has_fencing_names() { "Fencing" } else { "STONITH" };
     let mut entries = vec![
-        Entry::item(format!("STONITH of failed nodes {fencing}")),
+        Entry::item(format!("{term} of failed nodes {fencing}")),
         Entry::item(format!("Cluster is {symmetric}")),
         Entry::item(format!("No quorum policy: {policy}")),
     ];

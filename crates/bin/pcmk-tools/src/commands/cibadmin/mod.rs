@@ -38,12 +38,12 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         }
     };
     output.use_newest_api();
-    let (Ok(code) | Err(code)) = act(&mut output, &asked);
+    let (Ok(code) | Err(code)) = act(&mut output, &asked, &wanted);
     output.finish(code)
 }
 
 /// Acts on a command line; an error is a status that the tool has ended with.
-fn act(out: &mut Output, asked: &Asked) -> Result<ExitCode, ExitCode> {
+fn act(out: &mut Output, asked: &Asked, wanted: &OutputOptions) -> Result<ExitCode, ExitCode> {
     let request = match asked {
         Asked::Version { extended: false } => {
             common::report_version(out);
@@ -67,14 +67,15 @@ fn act(out: &mut Output, asked: &Asked) -> Result<ExitCode, ExitCode> {
                     to proceed.";
         return Err(fail(out, ExitCode::UNSAFE, what));
     }
+    if request.input.is_none() && request.needs_input() && wanted.follows_3_0_2() {
+        let why = "cibadmin: This command needs input: use --xml-file, --xml-text or --xml-pipe";
+        return Err(fail(out, ExitCode::USAGE, why));
+    }
     let input = request.input.as_ref().map(|origin| {
         origin.read().map_err(|why| {
-            fail(
-                out,
-                ExitCode::CONFIG,
-                &format!("Couldn't parse input from {}.", request.input_name()),
-            );
-            fail(out, ExitCode::CONFIG, &format!("cibadmin: {why}"))
+            let code = if wanted.follows_3_0_2() { ExitCode::DATAERR } else { ExitCode::CONFIG };
+            out.error(&format!("Couldn't parse input from {}.", request.input_name()));
+            fail(out, code, &format!("cibadmin: {why}"))
         })
     });
     let input = input.transpose()?;
@@ -93,15 +94,25 @@ fn fail(out: &mut Output, code: ExitCode, why: &str) -> ExitCode {
 fn digest_of(out: &mut Output, kind: &str, input: Option<&Document>) -> Result<ExitCode, ExitCode> {
     let missing = "Please supply XML to process with -X, -x or -p";
     let input = input.ok_or_else(|| fail(out, ExitCode::USAGE, missing))?.root();
-    let level = input.attr("crm_feature_set");
-    let escaping = Escaping::of(FeatureSet::parse_or_zero(level));
+    // Pacemaker 3 has only one digest format, even for a fragment without a feature set.
+    let assumed =
+        || Some(crate::cib_source::feature_set("cibadmin")).filter(|it| it.has_tools_of_3_0_0());
+    let level = input
+        .attr("crm_feature_set")
+        .map(str::to_owned)
+        .or_else(|| assumed().map(|it| it.to_string()));
+    let level = level.as_deref();
+    let feature_set = FeatureSet::parse_or_zero(level);
+    let escaping = Escaping::of(feature_set);
     let (label, digest) = if kind == "md5-sum" {
-        ("Digest: ".to_string(), digest::v1(input, escaping))
+        let label = (!feature_set.has_tools_of_3_0_2()).then(|| "Digest: ".to_owned());
+        (label, digest::v1(input, escaping))
     } else {
         let label = format!("Versioned ({}) digest: ", level.unwrap_or("(null)"));
+        let label = (!feature_set.has_tools_of_3_0_0()).then_some(label);
         (label, patchset::digest_for(input, level, escaping))
     };
-    if out.format() == Format::Text {
+    if let Some(label) = label.filter(|_| out.format() == Format::Text) {
         print_error(&label);
     }
     out.line(&digest);
@@ -214,7 +225,8 @@ fn tell_result(
     if code == ReturnCode::SCHEMA_UNCHANGED && upgrades {
         return tell_unchanged(out);
     }
-    out.error(&format!("Call failed: {}", code.text()));
+    let what = if out.is_xml() { "cibadmin: CIB API call" } else { "Call" };
+    out.error(&format!("{what} failed: {}", code.text()));
     if code == ReturnCode::SCHEMA_VALIDATION && upgrades {
         let query = Call { data: None, section: None, ..call };
         tell_upgrade(out, cib.call(Call { operation: "cib_query", ..query }));

@@ -140,6 +140,16 @@ pub(super) struct OutputOptions {
     pub(super) to: Option<String>,
 }
 
+impl OutputOptions {
+    /// Whether the rules of Pacemaker 3.0.2 apply: the command line has an option that only that
+    /// release has, or the CIB has its feature set. This may query the CIB.
+    pub(super) fn follows_3_0_2(&self) -> bool {
+        self.format.is_some()
+            || self.to.is_some()
+            || crate::cib_source::feature_set("cibadmin").has_tools_of_3_0_2()
+    }
+}
+
 /// One request.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Request {
@@ -156,10 +166,20 @@ pub(super) struct Request {
     pub(super) force: bool,
     /// In the order in which they count: file, text, standard input.
     inputs: [Option<Origin>; 3],
+    wants_paths: bool,
     mistaken: bool,
 }
 
 impl Request {
+    /// Whether the command cannot work without XML input.
+    pub(super) fn needs_input(&self) -> bool {
+        match self.operation {
+            "cib_delete" => !self.options.has(CallOptions::XPATH),
+            "cib_query" | "cib_bump" | "cib_erase" | "cib_upgrade" => false,
+            _ => true,
+        }
+    }
+
     /// How the reference calls where the input comes from.
     pub(super) fn input_name(&self) -> &str {
         match &self.input {
@@ -179,9 +199,7 @@ pub(super) fn read(
     args: &[String],
     output: &mut OutputOptions,
 ) -> Result<Asked, ExitCode> {
-    if args.is_empty() {
-        return Err(usage());
-    }
+    let args = &as_for_getopt(args);
     let mut getopt = Getopt::from_text(&GROUPS.map(|(_, options)| options), args);
     let mut request = Request { timeout_s: 30, ..Request::default() };
     // After one of these commands, only the output options count.
@@ -221,17 +239,44 @@ pub(super) fn read(
         print(&format!("non-option ARGV-elements: {} \n", operands.join(" ")));
         return Err(usage());
     }
+    if request.operation.is_empty() && output.follows_3_0_2() {
+        request.operation = "cib_query";
+    }
     if request.operation.is_empty() || request.mistaken {
         return Err(usage());
+    }
+    if request.wants_paths && (request.options.has(CallOptions::XPATH) || !output.follows_3_0_2()) {
+        request.options = request.options.with(CallOptions::XPATH_ADDRESS);
     }
     request.finish();
     Ok(Asked::Request(Box::new(request)))
 }
 
+/// Rewrites the spellings that later releases accept, whose parser is GLib's instead of getopt.
+fn as_for_getopt(args: &[String]) -> Vec<String> {
+    let mut rewritten = Vec::new();
+    let mut args = args.iter().peekable();
+    while let Some(arg) = args.next() {
+        if let Some(schema) = arg.strip_prefix("--empty=") {
+            rewritten.extend(["--empty".to_owned(), schema.to_owned()]);
+        } else if arg.starts_with("--help-")
+            || (arg == "-h" && args.peek().is_none() && rewritten.is_empty())
+        {
+            rewritten.push("--help".to_owned());
+        } else if matches!(arg.as_str(), "-S" | "--show-access")
+            && let Some(style) = args.next_if(|next| How::named(Some(next)).is_some())
+        {
+            rewritten.push(format!("--show-access={style}"));
+        } else {
+            rewritten.push(arg.clone());
+        }
+    }
+    rewritten
+}
+
 impl Request {
     fn option(&mut self, name: &'static str, value: Option<String>) {
         let bit = match name {
-            "node-path" => CallOptions::XPATH_ADDRESS,
             "allow-create" => CallOptions::CAN_CREATE,
             "no-children" => CallOptions::NO_CHILDREN,
             "verbose" => CallOptions::VERBOSE,
@@ -257,6 +302,7 @@ impl Request {
             "xml-file" => self.inputs[0] = Some(Origin::File(given)),
             "xml-text" => self.inputs[1] = Some(Origin::Text(given)),
             "xml-pipe" => self.inputs[2] = Some(Origin::Standard),
+            "node-path" => self.wants_paths = true,
             "force" => self.force = true,
             "show-access" => match How::named(value.as_deref()) {
                 Some(how) => self.access = Some(how),

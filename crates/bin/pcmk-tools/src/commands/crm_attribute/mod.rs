@@ -438,13 +438,14 @@ fn query(
     output: &mut Output,
 ) -> Result<(), ReturnCode> {
     let pattern = asked.pattern.as_deref();
+    let is_compact = !asked.quiet && cib.feature_set().is_some_and(FeatureSet::has_tools_of_3_0_0);
     let all = Wanted { id: None, name: None, ..wanted };
     let found = match attributes::find(cib, if pattern.is_some() { all } else { wanted }) {
         Err(ENXIO) if asked.default.is_some() => {
             let name = asked.pattern.clone().or_else(|| asked.name.clone());
             let pair = Pair { id: None, name, value: asked.default.clone() };
             let host = node.map(|(name, _)| name.as_str()).or(asked.node.as_deref());
-            show(asked, &pair, host, output);
+            show(asked, &pair, host, is_compact, output);
             return Ok(());
         }
         found => found?,
@@ -458,12 +459,13 @@ fn query(
         }
     };
     let shown: Vec<&Pair> = found.pairs().iter().filter(fits).collect();
-    shown.iter().for_each(|pair| show(asked, pair, None, output));
+    shown.iter().for_each(|pair| show(asked, pair, None, is_compact, output));
     let is_nothing = shown.is_empty() && matches!(found, attributes::Found::Several(_));
     if is_nothing { Err(ENXIO) } else { Ok(()) }
 }
 
-fn show(asked: &Asked, pair: &Pair, host: Option<&str>, output: &mut Output) {
+/// Prints an attribute. Unless `is_compact`, a missing field leaves its separating space.
+fn show(asked: &Asked, pair: &Pair, host: Option<&str>, is_compact: bool, output: &mut Output) {
     let (section, id) = (asked.section(), asked.id.as_deref());
     if asked.quiet {
         if let Some(value) = &pair.value {
@@ -471,10 +473,11 @@ fn show(asked: &Asked, pair: &Pair, host: Option<&str>, output: &mut Output) {
         }
     } else {
         let part = |label: &str, text: Option<&str>| {
-            text.map_or_else(String::new, |text| format!("{label}={text}"))
+            let gap = if is_compact { "" } else { " " };
+            text.map_or_else(|| gap.to_owned(), |text| format!("{label}={text} "))
         };
         output.line(&format!(
-            "scope={section} {} {} value={}",
+            "scope={section} {}{}value={}",
             part("id", id),
             part("name", pair.name.as_deref()),
             pair.value.as_deref().unwrap_or("(null)"),

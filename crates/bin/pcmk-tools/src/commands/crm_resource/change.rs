@@ -511,7 +511,9 @@ pub(super) fn set_property(scene: &mut Scene, asked: &Asked) -> Result<ExitCode,
 /// `--delete`
 pub(super) fn delete_resource(scene: &mut Scene, asked: &Asked) -> Result<ExitCode, End> {
     let Some(element) = &asked.element else {
-        return Err(End::failed(ENXIO.exit(), "You need to specify a resource type with -t"));
+        let why = "You need to specify a resource type with -t";
+        let is_usage = scene.cluster.feature_set.has_tools_of_3_0_0();
+        return Err(if is_usage { End::usage(why) } else { End::failed(ENXIO.exit(), why) });
     };
     let id = asked.resource.as_deref().unwrap_or_default();
     check_deletable(scene, element, id)?;
@@ -523,7 +525,7 @@ pub(super) fn delete_resource(scene: &mut Scene, asked: &Asked) -> Result<ExitCo
 /// Refuses a delete that would leave a configured resource in place. The CIB manager reports
 /// success for a delete that matches nothing.
 fn check_deletable(scene: &Scene, element: &str, id: &str) -> Result<(), End> {
-    let own_id = &*scene.cluster[scene.resource()?].def.id;
+    let own_id = scene.rsc.map_or(id, |rsc| &*scene.cluster[rsc].def.id);
     match scene.stored_definition(own_id) {
         Some(found) if own_id != id || !found.is(element) => {
             let name = found.name();

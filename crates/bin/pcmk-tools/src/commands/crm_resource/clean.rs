@@ -317,7 +317,12 @@ pub(super) fn fail(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<
     let id = asked.resource.as_deref().unwrap_or_default();
     let node = scene.node.ok_or_else(|| End::code(ENODEV.exit()))?;
     if cleaner.controller.is_none() {
-        return Err(End::code(ENOTCONN.exit()));
+        if !scene.cluster.feature_set.has_tools_of_3_0_1() {
+            return Err(End::code(ENOTCONN.exit()));
+        }
+        let host = &scene.cluster[node].name;
+        cleaner.output.error(&format!("Dry run: skipping fail of {id} on {host} due to CIB_file"));
+        return Ok(ExitCode::OK);
     }
     cleaner.operate("lrm_fail", id, node).map_err(|code| End::code(code.exit()))?;
     cleaner.wait()

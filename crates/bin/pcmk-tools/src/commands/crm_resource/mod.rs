@@ -89,6 +89,11 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         // The reference fails before it knows of a format.
         Err(why) => return tool.fail(ExitCode::USAGE, &why),
     };
+    let has_bad_timeout = given.has("timeout") && asked.timeout_ms < 0;
+    if has_bad_timeout && crate::cib_source::feature_set(tool.name).has_tools_of_3_0_0() {
+        let option = given.spelling("timeout");
+        return tool.fail(ExitCode::USAGE, &format!("Error parsing option {option}"));
+    }
     if asked.explain && asked.command != options::WHY {
         print_error("crm_resource: --explain has no effect with a command other than --why\n");
     }
@@ -215,7 +220,7 @@ fn act(
         (Command::Options(topic), _) => {
             crate::option_lists::show(
                 *topic,
-                crate::schemas::initial_feature_set(),
+                crate::cib_source::feature_set("crm_resource"),
                 asked.all,
                 output,
             );

@@ -387,8 +387,9 @@ impl Asked {
             "agent" => self.given.get_or_insert_default().agent = given(),
             "option" => {
                 let pair = value.split_once('=').filter(|(name, text)| {
-                    // Both must be there.
-                    !name.is_empty() && !text.is_empty()
+                    let may_be_empty =
+                        || crate::cib_source::feature_set("crm_resource").has_tools_of_3_0_2();
+                    !name.is_empty() && (!text.is_empty() || may_be_empty())
                 });
                 let (name, text) = pair.ok_or("Error parsing option --option")?;
                 set(&mut self.options, name, text);

@@ -68,7 +68,12 @@ impl Scene {
     /// The resource that was named, if one was.
     fn named(&self, asked: &Asked, base: BaseName) -> Result<Option<RscIdx>, End> {
         let Some(name) = asked.resource.as_deref() else { return Ok(None) };
-        let rsc = find(&self.cluster, name, base)
+        let found = find(&self.cluster, name, base);
+        let deletes = matches!(asked.command, Command::Cluster { option: "delete", .. });
+        if deletes && self.cluster.feature_set.has_tools_of_3_0_0() {
+            return Ok(found);
+        }
+        let rsc = found
             .ok_or_else(|| End::failed(ExitCode::NOSUCH, format!("Resource '{name}' not found")))?;
         let parent = self.cluster[rsc].parent;
         let is_instance = name.contains(':')

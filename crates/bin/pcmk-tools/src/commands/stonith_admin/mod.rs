@@ -38,6 +38,11 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
 
 /// Does what is wanted and says why it could not be done.
 fn act(asked: &Asked, output: &mut Output) -> ExitCode {
+    let fits = u32::try_from(asked.timeout_s).is_ok_and(|seconds| seconds <= u32::MAX / 1000);
+    if !fits && crate::cib_source::feature_set("stonith_admin").has_tools_of_3_0_0() {
+        output.error(&format!("--timeout must be from 0 to {} seconds", u32::MAX / 1000));
+        return ExitCode::USAGE;
+    }
     match &asked.action {
         Action::Installed => {
             let agents = local_agents::fence_agents();
