@@ -234,3 +234,17 @@ fn renamed_options_are_listed_as_the_api_schema_allows() {
     let did = run(&place(&cib("3.20.5", "")), line, "");
     assert!(did.out.contains(r#"<replaced-with name="fencing-enabled"/>"#), "{did:?}");
 }
+
+#[test]
+fn a_simulation_accepts_the_syntax_of_a_later_schema_from_3_20_0() {
+    for (role, expected) in [("Promoted", [78, 0]), ("Invalid", [78, 78])] {
+        let ticket = format!(r#"<rsc_ticket id="t" rsc="m" rsc-role="{role}" ticket="a"/>"#);
+        let old = cib("3.19.6", "").replace("pacemaker-3.9", "pacemaker-3.0");
+        let place =
+            place(&old.replace("<constraints/>", &format!("<constraints>{ticket}</constraints>")));
+        let codes = ["3.19.6", "3.20.0"].map(|feature_set| {
+            run(&place, &format!("crm_simulate -x cib.xml --feature-set {feature_set}"), "").code
+        });
+        assert_eq!(codes, expected.map(Some), "{role}");
+    }
+}

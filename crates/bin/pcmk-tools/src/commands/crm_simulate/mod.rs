@@ -74,8 +74,8 @@ fn simulate(settings: &Settings<'_>, output: &mut Output) -> Result<(), Failure>
     let in_place = settings.in_place_file();
     let document = match &in_place {
         // A query would leave out what ACLs hide from CIB_user, and saving would then delete it.
-        Some(file) => source::read(&Source::File(file.clone()))?,
-        None => source::read(&settings.source)?,
+        Some(file) => source::read(&Source::File(file.clone()), settings.feature_set)?,
+        None => source::read(&settings.source, settings.feature_set)?,
     };
     if in_place.is_none() && settings.given.has("in-place") {
         print_error("crm_simulate: --in-place has no effect without a file or shadow copy\n");

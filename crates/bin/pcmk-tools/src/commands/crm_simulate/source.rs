@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use ha_xml::Document;
+use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use schema::Version;
+use schema::{VERSIONS, Version};
 
 use super::Failure;
 use super::options::Source;
@@ -23,7 +24,7 @@ const OLDEST_USABLE: Version = Version::new(3, 0);
 ///
 /// # Errors
 /// It cannot be read, is not valid, or is too old to be upgraded.
-pub(super) fn read(source: &Source) -> Result<Document, Failure> {
+pub(super) fn read(source: &Source, chosen: Option<FeatureSet>) -> Result<Document, Failure> {
     let origin = match source {
         Source::Live => {
             let live = cib_source::whole("crm_simulate");
@@ -33,7 +34,7 @@ pub(super) fn read(source: &Source) -> Result<Document, Failure> {
         Source::Standard => Origin::Standard,
         Source::File(file) => Origin::File(file.clone()),
     };
-    let document = origin.read().map_err(|why| {
+    let mut document = origin.read().map_err(|why| {
         let what = "crm_simulate: Could not read input XML: Bad input value provided";
         (ExitCode::DATAERR, format!("{what}\ncrm_simulate: {why}"))
     })?;
@@ -41,7 +42,20 @@ pub(super) fn read(source: &Source) -> Result<Document, Failure> {
         Source::File(file) => Some(file.as_str()),
         _ => None,
     };
-    usable("crm_simulate", document, file)
+    let stated = FeatureSet::parse_or_zero(document.root().attr("crm_feature_set"));
+    let claimed = document.root().attr("validate-with").and_then(Version::named);
+    let checked = usable("crm_simulate", document.snapshot(), file);
+    // Pacemaker 3 upgrades before it validates, so a file may use the syntax of a later schema.
+    if checked.is_err()
+        && chosen.unwrap_or(stated).has_schema_4_0()
+        && claimed.is_some_and(|version| VERSIONS.contains(&version))
+        && schema::upgrade(&mut document, Version::V4_0).is_ok()
+    {
+        let upgraded = usable("crm_simulate", document, file)?;
+        print_error("crm_simulate: warning: the input needs a later schema than it names\n");
+        return Ok(upgraded);
+    }
+    checked
 }
 
 /// Brings a CIB to a language that the cluster works with, and checks it.
