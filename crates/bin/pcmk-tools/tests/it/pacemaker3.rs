@@ -248,3 +248,21 @@ fn a_simulation_accepts_the_syntax_of_a_later_schema_from_3_20_0() {
         assert_eq!(codes, expected.map(Some), "{role}");
     }
 }
+
+#[test]
+fn a_failure_supersedes_a_pending_entry_without_a_time_from_3_20_0() {
+    let status = r#"<status>
+      <node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member">
+        <lrm id="1"><lrm_resources>
+          <lrm_resource id="s" class="ocf" provider="pacemaker" type="Stateful">
+            <lrm_rsc_op id="s_last_failure_0" operation="start" interval="0" call-id="1"
+                        rc-code="1" op-status="0" last-rc-change="1000"/>
+            <lrm_rsc_op id="s_last_0" operation="start" interval="0" call-id="2"
+                        rc-code="193" op-status="-1"/>
+      </lrm_resource></lrm_resources></lrm></node_state></status>"#;
+    let is_pending = ["3.19.6", "3.20.0"].map(|feature_set| {
+        let place = place(&cib(feature_set, "").replace("<status/>", status));
+        run(&place, "crm_mon --output-as=xml", "").out.contains(r#"role="Starting""#)
+    });
+    assert_eq!(is_pending, [true, false]);
+}

@@ -315,7 +315,9 @@ impl Cluster {
             && failure.interval_ms == look.interval_ms
             && match (failure.last_change, this.last_change) {
                 (Some(failed), Some(changed)) => failed >= changed,
-                _ => false,
+                // An entry without a time counts as the oldest.
+                (_, None) => self.feature_set.drops_pacemaker_1_status(),
+                (None, Some(_)) => false,
             }
     }
 
