@@ -151,6 +151,8 @@ gates! {
     /// A history entry without `on_node` is on another node than one that has it, and the node
     /// attribute `probe_complete` has no effect. Only Pacemaker 1 wrote such a status section.
     drops_pacemaker_1_status: (3, 20, 0),
+    /// Replacing `<configuration>` with an equal one raises `num_updates` instead of `epoch`.
+    keeps_epoch_of_equal_configuration: (3, 20, 0),
     /// `failure-timeout` is rounded to the nearest second, and to at least 1, instead of down.
     rounds_failure_timeout: (3, 20, 0),
     /// The rules of parameters that nothing needs are not evaluated, and so cause no recheck.

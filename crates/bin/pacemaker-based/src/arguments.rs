@@ -35,7 +35,7 @@ pub(crate) const PROGRAM: Program = Program {
     words: &[Word {
         name: "metadata",
         help: "the CIB manager's cluster options, as XML",
-        text: || Daemon::CibManager.metadata(),
+        text: || Daemon::CibManager.metadata_at(pcmk_daemon::initial_feature_set()),
     }],
     single_word: false,
 };
@@ -93,7 +93,10 @@ mod tests {
         assert_eq!(command("-s -r /x -qQ"), run(true, false, "/x", 0));
         assert_eq!(command("-sw --cib-root=/x -VV"), run(true, true, "/x", 2));
         assert_eq!(command("-ws"), run(true, true, CIB_ROOT, 0));
-        let metadata = Some(Request::Print(Daemon::CibManager.metadata(), None));
+        let metadata = Some(Request::Print(
+            Daemon::CibManager.metadata_at(pcmk_daemon::initial_feature_set()),
+            None,
+        ));
         assert_eq!(parsed("metadata"), metadata);
         assert_eq!(parsed("-V METADATA"), metadata);
         assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));

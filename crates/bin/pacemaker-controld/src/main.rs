@@ -32,7 +32,7 @@ const PROGRAM: Program = Program {
         Word {
             name: "metadata",
             help: "the controller's cluster options, as XML",
-            text: || Daemon::Controller.metadata(),
+            text: || Daemon::Controller.metadata_at(pcmk_daemon::initial_feature_set()),
         },
         Word {
             name: "version",

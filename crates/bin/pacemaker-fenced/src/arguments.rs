@@ -16,7 +16,7 @@ pub(crate) const PROGRAM: Program = Program {
     words: &[Word {
         name: "metadata",
         help: "the parameters common to all fence devices, as XML",
-        text: || Daemon::Fencer.metadata(),
+        text: || Daemon::Fencer.metadata_at(pcmk_daemon::initial_feature_set()),
     }],
     single_word: false,
 };
@@ -58,7 +58,13 @@ mod tests {
         }
         let logs = served("-s -VV -l /a").logs;
         assert_eq!((logs.verbosity, logs.log_files), (2, vec!["/a".to_owned()]));
-        assert_eq!(parsed("metadata"), Some(Request::Print(Daemon::Fencer.metadata(), None)));
+        assert_eq!(
+            parsed("metadata"),
+            Some(Request::Print(
+                Daemon::Fencer.metadata_at(pcmk_daemon::initial_feature_set()),
+                None
+            ))
+        );
         assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));
         assert!(parsed("--bogus").is_none() && parsed("file").is_none());
     }

@@ -30,7 +30,7 @@ const PROGRAM: Program = Program {
     words: &[Word {
         name: "metadata",
         help: "the scheduler's cluster options, as XML",
-        text: || Daemon::Scheduler.metadata(),
+        text: || Daemon::Scheduler.metadata_at(pcmk_daemon::initial_feature_set()),
     }],
     single_word: true,
 };

@@ -27,11 +27,6 @@ impl Daemon {
         existing.filter(move |option| is_fencer || option.owner == Some(self))
     }
 
-    /// [`Self::metadata_at`] for Pacemaker 2.1.9.
-    pub fn metadata(self) -> String {
-        self.metadata_at(FeatureSet::DEFAULT)
-    }
-
     /// The XML that the daemon prints for the argument `metadata`.
     pub fn metadata_at(self, feature_set: FeatureSet) -> String {
         let release = feature_set.release();
@@ -144,7 +139,7 @@ mod tests {
 
     #[test]
     fn the_host_check_is_a_choice_and_no_default_is_empty() {
-        let text = Daemon::Fencer.metadata();
+        let text = Daemon::Fencer.metadata_at(FeatureSet::DEFAULT);
         let choice = "<content type=\"select\">\n        <option value=\"dynamic-list\"/>\n";
         assert!(text.contains(choice) && text.contains("<option value=\"none\"/>"), "{text}");
         assert!(text.contains("<content type=\"time\" default=\"60s\"/>"), "{text}");
@@ -158,7 +153,7 @@ mod tests {
             (Daemon::Fencer, ">Advanced use only: Agent action that implements &apos;on&apos;<"),
             (Daemon::Scheduler, ".  Allowed values: reboot, off, poweroff</longdesc>"),
         ] {
-            assert!(daemon.metadata().contains(marker), "{marker}");
+            assert!(daemon.metadata_at(FeatureSet::DEFAULT).contains(marker), "{marker}");
         }
     }
 
@@ -183,6 +178,6 @@ mod tests {
         assert_eq!(names, ["enable-acl", "cluster-ipc-limit"]);
         let end = "      <content type=\"integer\" default=\"500\"/>\n    </parameter>\n  \
                    </parameters>\n</resource-agent>\n";
-        assert!(Daemon::CibManager.metadata().ends_with(end));
+        assert!(Daemon::CibManager.metadata_at(FeatureSet::DEFAULT).ends_with(end));
     }
 }

@@ -131,7 +131,9 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     let file = started.given.value("xml-file").filter(|_| !started.given.has("live-check"));
     let verbosity = started.verbosity().saturating_sub(started.given.has("quiet").into());
     let quiet = started.given.has("quiet");
-    let findings = &mut Findings { output: &mut started.output, verbosity, quiet };
+    let feature_set = FeatureSet::parse_or_zero(cib.root().attr("crm_feature_set"));
+    let is_bare = feature_set.has_tools_of_3_0_0();
+    let findings = &mut Findings { output: &mut started.output, verbosity, quiet, is_bare };
     let is_valid = judge(&cib, file, findings);
     let is_usable = is_valid && can_be_used(&mut cib, findings);
     let found = if is_usable { schedule(&cib, without_status, findings) } else { Found::Errors };
@@ -139,7 +141,6 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     if !is_valid || (found == Found::Errors && findings.output.is_xml()) {
         findings.error("main", "CIB did not pass schema validation".into());
     }
-    let feature_set = FeatureSet::parse_or_zero(cib.root().attr("crm_feature_set"));
     summarize(found, feature_set, started)
 }
 
@@ -174,6 +175,8 @@ struct Findings<'a> {
     output: &'a mut Output,
     verbosity: usize,
     quiet: bool,
+    /// Pacemaker 3 prints a finding without its source function or element.
+    is_bare: bool,
 }
 
 impl Findings<'_> {
@@ -198,7 +201,7 @@ impl Findings<'_> {
             if !is_finding {
                 // The rest is log output, which goes to stderr in every format.
                 tell_one(&report, self.verbosity);
-            } else if self.output.is_xml() {
+            } else if self.output.is_xml() || (is_wanted && self.is_bare) {
                 self.say(&format!("{severity}: {text}"));
             } else if is_wanted {
                 self.say(&format!("({place}) \t{severity}: {text}"));
@@ -307,7 +310,9 @@ fn judge(cib: &Document, file: Option<&str>, findings: &mut Findings<'_>) -> boo
         }
         Verdict::Invalid(violations) => {
             for violation in &violations {
-                findings.say(&told(violation, file));
+                let text = told(violation, file);
+                let message = text.split_once(": validity error : ").filter(|_| findings.is_bare);
+                findings.say(message.map_or(&text, |(_, message)| message));
             }
         }
     }

@@ -266,3 +266,14 @@ fn a_failure_supersedes_a_pending_entry_without_a_time_from_3_20_0() {
     });
     assert_eq!(is_pending, [true, false]);
 }
+
+#[test]
+fn only_a_different_configuration_raises_the_epoch_from_3_20_0() {
+    let place = place(&cib("3.20.0", ""));
+    let same = run(&place, "cibadmin -Q -o configuration", "").out;
+    for (text, epoch) in [(same.clone(), 1), (same.replace("n1", "n2"), 2)] {
+        let did = run(&place, "cibadmin -R -o configuration -p", &text);
+        assert_eq!(did.code, Some(0), "{did:?}");
+        assert!(did.files["cib.xml"].contains(&format!(" epoch=\"{epoch}\"")), "{did:?}");
+    }
+}

@@ -64,7 +64,9 @@ fn replace_one(editor: &mut Editor<'_>, node: NodeId, input: NodeRef<'_>) -> Res
         return Ok(());
     }
     editor.dirty = true;
-    if editor.level.counts_copies() {
+    let keeps_epoch =
+        input.is("configuration") && editor.level.keeps_epoch_of_equal_configuration();
+    if editor.level.counts_copies() && !keeps_epoch {
         editor.counts_as_configuration |= is_configuration(editor.node(node));
     }
     Ok(())
