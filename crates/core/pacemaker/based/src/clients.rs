@@ -177,6 +177,10 @@ impl Based {
         match (notice, self.sessions.get_mut(&conn)) {
             (Some(notice), Some(session)) => {
                 session.set(notice, on);
+                if notice == Notice::Diff {
+                    let omits_history = request.attr("systole_omit") == Some("history");
+                    session.set(Notice::HistoryDiff, on && !omits_history);
+                }
                 ExitCode::OK
             }
             _ => ExitCode::INVALID_PARAM,

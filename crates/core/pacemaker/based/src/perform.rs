@@ -442,7 +442,11 @@ impl Based {
         before: Option<&Document>,
     ) {
         self.log_generation(request, code, patch);
-        if !self.is_wanted(Notice::Diff) {
+        let audience = match is_history_update(request, operation, patch) {
+            true => Notice::HistoryDiff,
+            false => Notice::Diff,
+        };
+        if !self.is_wanted(audience) {
             return;
         }
         let object = update.unwrap_or(patch.root()).name();
@@ -464,8 +468,8 @@ impl Based {
         inner.extend(input.filter(|text| text.len() < crm_ipc::BUFFER_DEFAULT / 2));
         inner.push_str(&wrapped("cib_update_result", patch.root()));
         let text = notice.around(&inner);
-        let Some(before) = before else { return self.notify(Notice::Diff, &text) };
-        self.notify_each(Notice::Diff, &text, before, |part| {
+        let Some(before) = before else { return self.notify(audience, &text) };
+        self.notify_each(audience, &text, before, |part| {
             let part = wrapped("cib_update_result", part.root());
             let generation = "<cib_generation><generation_tuple/></cib_generation>";
             notice.around(&format!("{generation}{part}"))
@@ -508,6 +512,17 @@ impl Based {
     fn generation(&self) -> String {
         Element::new("generation_tuple").with_all(self.cib.document().root()).empty()
     }
+}
+
+/// [BASED-30] Whether a controller has changed nothing but resource history and the version.
+fn is_history_update(request: &Request, operation: Operation, patch: &Document) -> bool {
+    let paths = patch.root().elements().filter_map(|change| change.attr("path"));
+    let mut paths = paths.filter(|path| *path != "/cib").peekable();
+    matches!(request.attr("cib_clientname"), Some("crmd" | "pacemaker-controld"))
+        && (operation == Operation::Delete
+            || operation == Operation::Modify && is_about_status(request))
+        && paths.peek().is_some()
+        && paths.all(|path| path.starts_with("/cib/status/") && path.contains("]/lrm["))
 }
 
 pub(crate) fn is_about_status(request: &Request) -> bool {

@@ -10,6 +10,9 @@ pub(crate) enum Notice {
     Pre,
     Post,
     Confirmation,
+    /// The diffs in which a controller changes only resource history. A subscription to diffs
+    /// includes them unless it omits them.
+    HistoryDiff,
 }
 
 impl Notice {

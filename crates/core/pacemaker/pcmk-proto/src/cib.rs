@@ -13,7 +13,7 @@
 //!                                    <-  <notify t="cib_notify" subt="cib_diff_notify">
 //! ```
 //!
-//! [`session`] runs this exchange for a daemon, and [`copy`] keeps a copy of the CIB on top of it.
+//! [`session`] runs this exchange for a daemon, and [`copy`] keeps a copy of the configuration.
 //!
 //! Sources: `lib/cib/cib_native.c` of Pacemaker 2.1.5 and 2.1.9, and their daemons as observed.
 
@@ -24,7 +24,10 @@ pub mod session;
 
 pub use cib::{CallOptions, Operation};
 
-pub use self::call::{Call, CallData, OperationName, registration, subscription, transaction};
+pub use self::call::{
+    Call, CallData, OperationName, registration, subscription, subscription_without_history,
+    transaction,
+};
 pub use self::incoming::{Incoming, Reply};
 
 /// The IPC service that accepts only queries.

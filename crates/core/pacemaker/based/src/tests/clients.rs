@@ -348,3 +348,26 @@ fn an_answer_goes_to_who_waits_for_it() {
     assert!(matches!(&answer(&mut kit, "5")[..], [Got::Response(9, _)]));
     assert!(answer(&mut kit, "5").is_empty(), "it has been answered");
 }
+
+#[test]
+fn a_subscription_can_omit_the_controllers_history_updates() {
+    let mut kit = Kit::new();
+    let [controller, tool, all, some] = [(); 4].map(|()| kit.connect("cib_rw", ROOT));
+    let notify =
+        "<c cib_op='cib_notify' cib_notify_type='cib_diff_notify' cib_notify_activate='1'/>";
+    kit.ask(all, notify);
+    kit.ask(some, &notify.replace("/>", " systole_omit='history'/>"));
+    let mut write = |conn, name: &str, join: &str, resource: &str| {
+        let state = format!(
+            "<status><node_state id='1' join='{join}'><lrm id='1'><lrm_resources>\
+             <lrm_resource id='{resource}'/></lrm_resources></lrm></node_state></status>"
+        );
+        let header = format!("cib_section='status' cib_clientname='{name}'");
+        assert_eq!(code(&kit.ask(conn, &request("cib_modify", SYNC, &header, &state))), Some(0));
+        [all, some].map(|conn| kit.got(conn).len())
+    };
+    assert_eq!(write(controller, "crmd", "down", "a"), [1, 1]);
+    assert_eq!(write(controller, "crmd", "down", "b"), [1, 0]);
+    assert_eq!(write(controller, "crmd", "member", "c"), [1, 1]);
+    assert_eq!(write(tool, "cibadmin", "member", "d"), [1, 1]);
+}

@@ -188,10 +188,21 @@ pub fn registration(client_name: &str) -> String {
 
 /// Turns a kind of notification on or off, such as [`super::DIFF_NOTIFY`].
 pub fn subscription(kind: &str, is_wanted: bool) -> String {
+    subscription_with(kind, is_wanted, None)
+}
+
+/// Turns a kind of notification on, except for the controllers' changes of resource history.
+/// Pacemaker's CIB manager ignores the exception.
+pub fn subscription_without_history(kind: &str) -> String {
+    subscription_with(kind, true, Some("history"))
+}
+
+fn subscription_with(kind: &str, is_wanted: bool, omitted: Option<&str>) -> String {
     let attributes = [
         ("cib_op", Some("cib_notify")),
         ("cib_notify_type", Some(kind)),
         ("cib_notify_activate", Some(if is_wanted { "1" } else { "0" })),
+        ("systole_omit", omitted),
     ];
     Text::with("cib-callback", &attributes).to_xml()
 }

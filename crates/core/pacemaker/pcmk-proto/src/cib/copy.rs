@@ -1,4 +1,4 @@
-//! A daemon's own copy of the CIB.
+//! A daemon's own copy of the CIB, with an empty status section.
 //!
 //! Owned by the daemon's core, which hands it what comes in ([`CibCopy::take`]) and
 //! drains what it wants done ([`CibCopy::poll_output`]). Over a [`Session`]
@@ -24,7 +24,7 @@ use std::collections::VecDeque;
 use cib::Operation;
 use crm_ipc::Codec;
 use ha_xml::patchset::{self, Check, PatchError};
-use ha_xml::{Document, NodeRef};
+use ha_xml::{Document, EditError, NodeRef};
 use sansio::edge::{self, Conn, Level};
 use sansio::{Mono, Now};
 
@@ -174,7 +174,7 @@ impl CibCopy {
         let data = answer.and_then(|root| Incoming(root).output());
         match data.filter(|data| rc == 0 && data.is("cib")) {
             Some(cib) => {
-                self.document = Some(Document::from_node(cib));
+                self.document = without_status(cib).ok();
                 self.changed(true);
             }
             None => {
@@ -193,6 +193,17 @@ impl CibCopy {
         let (Some(patch), Some(document)) = (notification.patchset(), &mut self.document) else {
             return self.fetch(now);
         };
+        if paths(patch).any(|path| path.starts_with("/cib/status")) {
+            if touches_configuration(patch) {
+                self.fetch(now);
+            }
+            return;
+        }
+        // The copy has missed the status changes, which only `num_updates` counts.
+        let source = patch.child("version").and_then(|version| version.child("source"));
+        if let Some(count) = source.and_then(|source| source.attr("num_updates")) {
+            let _ = document.set_attr(document.root().id(), "num_updates", count);
+        }
         let check = Check { version: true, digest: None };
         match patchset::apply(document, patch, check) {
             Ok(()) => self.changed(touches_configuration(patch)),
@@ -205,6 +216,25 @@ impl CibCopy {
             }
         }
     }
+}
+
+fn without_status(cib: NodeRef<'_>) -> Result<Document, EditError> {
+    let mut copy = Document::new("cib")?;
+    let root = copy.root().id();
+    for attr in cib.attrs() {
+        copy.set_attr(root, attr.name, attr.value)?;
+    }
+    for section in cib.elements() {
+        match section.is("status") {
+            true => copy.add_element(root, "status")?,
+            false => copy.insert_copy(root, None, section)?,
+        };
+    }
+    Ok(copy)
+}
+
+fn paths(patch: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    patch.elements().filter_map(|change| change.attr("path"))
 }
 
 /// Whether a patchset may change the configuration: of format 2 its paths say so.

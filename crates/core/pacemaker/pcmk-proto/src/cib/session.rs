@@ -27,7 +27,7 @@ use ha_xml::{Document, NodeRef};
 use sansio::edge::{self, Channel, Conn, Frame, Level};
 use sansio::{Mono, Now};
 
-use super::{Incoming, SERVICE_READ_WRITE, registration, subscription};
+use super::{Incoming, SERVICE_READ_WRITE, registration, subscription_without_history};
 
 /// Connection numbers that one session may use, from its first.
 pub const CONNS: u64 = 1 << 30;
@@ -171,7 +171,7 @@ pub struct Session {
 impl Session {
     /// Nothing is said until [`Session::start`]. `name` is the client's, `notices` the
     /// notifications that it wants, such as `cib_diff_notify`; it uses [`CONNS`]
-    /// numbers of connections from `first_conn` on.
+    /// numbers of connections from `first_conn` on. Changes of resource history may not be notified.
     pub fn new(
         codec: Codec,
         name: &'static str,
@@ -330,7 +330,7 @@ impl Session {
             return self.event(Event::Ready);
         };
         self.state = State::Subscribing(index);
-        self.ask(now, &subscription(notice, true));
+        self.ask(now, &subscription_without_history(notice));
     }
 
     fn frame(&mut self, now: Now, frame: &Frame) {

@@ -94,8 +94,9 @@ impl Talk {
 }
 
 fn patch(from: u32, to: u32, change: &str) -> String {
-    let version =
-        |name, updates| format!("<{name} admin_epoch='0' epoch='1' num_updates='{updates}'/>");
+    let version = |name, epoch| {
+        format!("<{name} admin_epoch='0' epoch='{epoch}' num_updates='{}'/>", 50 - epoch)
+    };
     format!(
         "<diff format='2'><version>{}{}</version>{change}</diff>",
         version("source", from),
@@ -105,15 +106,29 @@ fn patch(from: u32, to: u32, change: &str) -> String {
 
 const CIB: &str = "<cib admin_epoch='0' epoch='1' num_updates='1'><configuration/><status/></cib>";
 
+const NEW_SECTION: &str =
+    "<change operation='create' path='/cib/configuration' position='0'><nodes/></change>";
+
+#[test]
+fn the_status_is_not_kept() {
+    let mut talk = Talk::with(&CIB.replace("<status/>", "<status><node_state id='2'/></status>"));
+    let state =
+        "<change operation='create' path='/cib/status' position='0'><node_state id='1'/></change>";
+    talk.notify(&patch(1, 1, state));
+    assert!(talk.cib().ends_with("<status/></cib>"), "{}", talk.cib());
+    assert_eq!(talk.asked.len(), 3);
+    talk.notify(&patch(1, 2, &format!("{NEW_SECTION}{state}")));
+    assert_eq!((talk.asked.len(), talk.last("cib_op")), (4, "cib_query".into()));
+}
+
 #[test]
 fn changes_are_followed() {
     let mut talk = Talk::with(CIB);
     assert_eq!(talk.events, [Event::Changed { configuration: true }]);
-    let node =
-        "<change operation='create' path='/cib/status' position='0'><node_state id='1'/></change>";
+    let node = NEW_SECTION;
     talk.notify(&patch(1, 2, node));
-    assert_eq!(talk.events.pop(), Some(Event::Changed { configuration: false }));
-    assert!(talk.cib().contains("<node_state id=\"1\"/>"), "{}", talk.cib());
+    assert_eq!(talk.events, vec![Event::Changed { configuration: true }; 2]);
+    assert!(talk.cib().contains("<nodes/>"), "{}", talk.cib());
     // An old one changes nothing, one that does not fit makes it ask for all.
     talk.notify(&patch(1, 2, node));
     assert_eq!(talk.asked.len(), 3);

@@ -89,7 +89,7 @@ fn it_registers_and_subscribes_before_it_is_ready() {
         r#"<cib_command t="cib" cib_op="register" cib_clientname="attrd" cib_callopt="4096"/>"#;
     assert_eq!(manager.said(), [hello]);
     manager.responds(100, r#"<x cib_op="register" cib_clientid="tok"/>"#);
-    let wish = r#"<cib-callback cib_op="cib_notify" cib_notify_type="cib_diff_notify" cib_notify_activate="1"/>"#;
+    let wish = r#"<cib-callback cib_op="cib_notify" cib_notify_type="cib_diff_notify" cib_notify_activate="1" systole_omit="history"/>"#;
     assert_eq!(manager.said(), [wish]);
     manager.responds(100, r#"<ack status="0"/>"#);
     assert!(manager.said()[0].contains("cib_refresh_notify"));
