@@ -236,10 +236,11 @@ impl Controller {
         }
     }
 
-    fn deadlines(&self) -> [Deadline; 6] {
+    fn deadlines(&self) -> [Deadline; 7] {
         [
             (self.election.deadline(), "election", |this| this.election.handle_timeout(&this.rt)),
             (self.cib.deadline(), "answer", Self::on_cib_timeout),
+            (self.cib.history_deadline(), "batch", |this| this.cib.flush_history(&mut this.rt)),
             (self.transition.deadline(), "action", |this| this.results().on_timeout()),
             (self.fencing.deadline(), "fencing", |this| this.fencing().on_timeout()),
             (self.remotes.deadline(), "remote", |this| this.remote().on_timeout()),

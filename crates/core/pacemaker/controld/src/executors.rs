@@ -19,7 +19,7 @@ use sansio::mutant;
 use self::metadata::{Completed, MetadataQueries};
 use crate::fsm::{Fsm, State};
 use crate::links::attrd::AttrdLink;
-use crate::links::cib::{CibLink, CibRequest, Purpose};
+use crate::links::cib::{CibLink, CibRequest, HistoryUpdate, Purpose};
 use crate::links::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS};
 use crate::message::system;
 use crate::nodes::status::{erase_entries, remote_state};
@@ -306,9 +306,7 @@ impl Executors {
                 let completed = self.metadata.start(rt, node, query);
                 self.deliver_metadata(rt, completed);
             }
-            Output::Cib(request) => {
-                cib.send(rt, history_request(&request), Purpose::Resource { node, id: request.id });
-            }
+            Output::Cib(request) => write_history(rt, cib, node, &request),
             Output::Tell(answer) => return Step::Reply(Box::new(answer)),
             Output::Refresh => options.write_last_refresh(rt, cib),
             Output::ClearFailures { node, rsc, action, interval_ms, is_remote } => {
@@ -396,6 +394,22 @@ impl Executor {
             rt.arm(Timer::ExecutorRetry, self.ipc.retry_delay());
         }
     }
+}
+
+fn write_history(
+    rt: &mut Runtime,
+    cib: &mut CibLink,
+    node: String,
+    request: &local_resources::CibRequest,
+) {
+    let id = (node, request.id);
+    if let CibCall::Modify(status) = &request.call
+        && !request.is_local
+        && let Some(update) = HistoryUpdate::of(&status.0)
+    {
+        return cib.record(rt, update, id);
+    }
+    cib.send(rt, history_request(request), Purpose::Resources(vec![id]));
 }
 
 fn history_request(request: &local_resources::CibRequest) -> CibRequest<'_> {

@@ -175,7 +175,18 @@ impl Action {
 
     /// A meta-attribute by its name in the configuration.
     pub fn meta(&self, name: &str) -> Option<&str> {
-        self.attribute(&format!("CRM_meta_{}", name.replace('-', "_")))
+        let wanted = || name.bytes().map(|byte| if byte == b'-' { b'_' } else { byte });
+        let is_wanted = |known: &str| {
+            let rest = known.strip_prefix("CRM_meta_");
+            rest.is_some_and(|rest| rest.len() == name.len() && rest.bytes().eq(wanted()))
+        };
+        let all = self.attributes.iter().chain(&self.parameters);
+        all.rev().find(|(known, _)| is_wanted(known)).map(|(_, value)| &**value)
+    }
+
+    /// Whether this is a probe.
+    pub fn is_probe(&self) -> bool {
+        &*self.header.operation == "monitor" && self.interval_ms() == 0
     }
 
     /// How long it may take, its delay included.

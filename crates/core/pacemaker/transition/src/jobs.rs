@@ -33,6 +33,11 @@ impl Jobs {
         })
     }
 
+    /// How many actions are pending on a node.
+    pub fn pending_on(&self, node: &str) -> u32 {
+        self.0.get(node).map_or(0, |count| count.all)
+    }
+
     /// An action was sent.
     pub fn begun(&mut self, action: &Action) {
         let migrates = counts_as_migration(action);
@@ -65,7 +70,7 @@ fn counts_as_migration(action: &Action) -> bool {
 }
 
 /// The nodes that have the work; of what is not done to resources none.
-fn places(action: &Action) -> Vec<&str> {
+pub(crate) fn places(action: &Action) -> Vec<&str> {
     let header = &action.header;
     if header.kind != Kind::Resource {
         return Vec::new();

@@ -1,9 +1,12 @@
 //! The walk over a graph: what is begun when.
 
+mod ready;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::score::INFINITY;
 
+use self::ready::ReadyQueues;
 use crate::graph::{Action, Graph, Input, Kind};
 
 /// An action by its place.
@@ -16,7 +19,12 @@ pub struct ActionIx {
 /// What carries actions out.
 pub trait Executor {
     /// Whether an action may begin now; asked again in a later pass.
-    fn allows(&mut self, graph: &Graph, action: &Action) -> bool;
+    fn allows(&mut self, walk: &Walk, action: &Action) -> bool;
+
+    /// Whether a node is at its job limit, so that none of its resource actions is allowed.
+    fn is_full(&self, _node: &str) -> bool {
+        false
+    }
 
     /// Whether an action that is ready is initiated even after an abort.
     fn survives_abort(&self, action: &Action) -> bool {
@@ -93,7 +101,11 @@ pub struct Walk {
     /// Where the actions are.
     places: BTreeMap<u32, ActionIx>,
     /// Not begun, and waiting for nothing.
-    ready: BTreeSet<usize>,
+    ready: ReadyQueues,
+    /// The synapses that were initiated and have neither completed nor failed.
+    pending: BTreeSet<usize>,
+    confirmed_count: usize,
+    failed_count: usize,
     batch_limit: i32,
     abort: Abort,
     complete: bool,
@@ -134,7 +146,10 @@ impl Walk {
                 .collect(),
             waiters: BTreeMap::new(),
             places: BTreeMap::new(),
-            ready: BTreeSet::new(),
+            ready: ReadyQueues::new(&graph),
+            pending: BTreeSet::new(),
+            confirmed_count: 0,
+            failed_count: 0,
             batch_limit: graph.settings.batch_limit(),
             abort: Abort::default(),
             complete: false,
@@ -188,16 +203,36 @@ impl Walk {
         self.actions[at.synapse][at.action].failed
     }
 
-    /// Probes that have not ended, and of each whether it still waits for other actions.
-    pub fn probes(&self) -> impl Iterator<Item = (&Action, bool)> {
-        let all = self.graph.synapses.iter().zip(&self.synapses);
-        let open = all.filter(|(_, state)| !state.confirmed && !state.failed);
-        let actions = open.flat_map(|(synapse, state)| {
-            synapse.actions.iter().map(|action| (action, state.waits_for > 0))
-        });
-        actions.filter(|(action, _)| {
-            &*action.header.operation == "monitor" && action.interval_ms() == 0
-        })
+    /// Whether an action's synapse has neither completed nor failed.
+    pub fn is_outstanding(&self, at: ActionIx) -> bool {
+        let state = self.synapses[at.synapse];
+        !state.confirmed && !state.failed
+    }
+
+    /// Whether an action has inputs that are not confirmed.
+    pub fn is_waiting(&self, at: ActionIx) -> bool {
+        self.synapses[at.synapse].waits_for > 0
+    }
+
+    /// The priority of an action's synapse.
+    pub fn priority(&self, at: ActionIx) -> i32 {
+        self.graph.synapses[at.synapse].priority
+    }
+
+    /// All actions, in the order of the graph.
+    pub fn actions(&self) -> impl Iterator<Item = (ActionIx, &Action)> {
+        (0..self.synapses.len()).flat_map(|synapse| self.actions_of(synapse))
+    }
+
+    /// The actions that were initiated and have not completed.
+    pub fn pending_actions(&self) -> impl Iterator<Item = &Action> {
+        let all = self.pending.iter().flat_map(|synapse| self.actions_of(*synapse));
+        all.filter(|(at, _)| self.is_under_way(*at)).map(|(_, action)| action)
+    }
+
+    fn actions_of(&self, synapse: usize) -> impl Iterator<Item = (ActionIx, &Action)> {
+        let actions = self.graph.synapses[synapse].actions.iter().enumerate();
+        actions.map(move |(action, of)| (ActionIx { synapse, action }, of))
     }
 
     /// How many synapses may be under way at once; no limit below 1. From the
@@ -264,8 +299,7 @@ impl Walk {
                 let at = ActionIx { synapse, action };
                 if !self.actions[synapse][action].confirmed && self.needs(at, gone, &through) {
                     self.actions[synapse][action].failed = true;
-                    self.synapses[synapse].failed = true;
-                    self.ready.remove(&synapse);
+                    self.fail_synapse(synapse);
                     self.update(at);
                     failed.push(at);
                 }
@@ -280,18 +314,16 @@ impl Walk {
     /// Begins what can be begun, in the order of the synapses. What is done at
     /// once lets later ones begin in the same pass.
     pub fn pass(&mut self, executor: &mut impl Executor) -> (Pass, Progress) {
-        let count = |walk: &Self, has: fn(&SynapseState) -> bool| {
-            walk.synapses.iter().filter(|state| has(state)).count()
-        };
         let mut progress = Progress {
-            completed: count(self, |state| state.confirmed),
-            pending: count(self, |state| state.executed && !state.confirmed && !state.failed),
-            skipped: count(self, |state| state.failed && !state.confirmed),
+            completed: self.confirmed_count,
+            pending: self.pending.len(),
+            skipped: self.failed_count,
             ..Progress::default()
         };
         let mut refused = 0;
         let mut from = 0;
-        while let Some(synapse) = self.ready.range(from..).next().copied() {
+        self.ready.resume_all();
+        while let Some(synapse) = self.ready.next(from, |node| executor.is_full(node)) {
             let limit = usize::try_from(self.batch_limit).unwrap_or(0);
             if limit > 0 && progress.pending >= limit {
                 break;
@@ -306,8 +338,8 @@ impl Walk {
             }
             progress.pending += usize::from(!self.synapses[synapse].confirmed);
         }
-        progress.incomplete =
-            refused + count(self, |state| !state.executed && !state.confirmed && !state.failed);
+        let begun = self.confirmed_count + self.failed_count + self.pending.len();
+        progress.incomplete = refused + self.synapses.len() - begun;
         (self.judge(progress), progress)
     }
 
@@ -338,7 +370,7 @@ impl Walk {
                 progress.skipped += 1;
                 return false;
             }
-            if !executor.allows(&self.graph, action) {
+            if !executor.allows(self, action) {
                 return false;
             }
         }
@@ -348,7 +380,8 @@ impl Walk {
     /// Begins the actions of a synapse; tells whether all could be.
     fn fire(&mut self, synapse: usize, executor: &mut impl Executor) -> bool {
         self.synapses[synapse].executed = true;
-        self.ready.remove(&synapse);
+        self.ready.remove(synapse);
+        self.pending.insert(synapse);
         for action in 0..self.actions[synapse].len() {
             let at = ActionIx { synapse, action };
             self.actions[synapse][action].executed = true;
@@ -362,7 +395,7 @@ impl Walk {
                 Initiated::Refused => {
                     let state = &mut self.actions[synapse][action];
                     (state.confirmed, state.failed) = (true, true);
-                    self.synapses[synapse].confirmed = true;
+                    self.complete_synapse(synapse);
                     self.abort.priority = self.abort.priority.max(INFINITY);
                     return false;
                 }
@@ -405,8 +438,22 @@ impl Walk {
 
     fn confirm_synapse(&mut self, synapse: usize) {
         let all = self.actions[synapse].iter().all(|action| action.confirmed);
-        let state = &mut self.synapses[synapse];
-        state.confirmed |= all && !state.failed;
+        if all && !self.synapses[synapse].failed {
+            self.complete_synapse(synapse);
+        }
+    }
+
+    fn complete_synapse(&mut self, synapse: usize) {
+        self.confirmed_count += usize::from(!self.synapses[synapse].confirmed);
+        self.synapses[synapse].confirmed = true;
+        self.pending.remove(&synapse);
+    }
+
+    fn fail_synapse(&mut self, synapse: usize) {
+        self.failed_count += usize::from(!self.synapses[synapse].failed);
+        self.synapses[synapse].failed = true;
+        self.ready.remove(synapse);
+        self.pending.remove(&synapse);
     }
 
     fn needs(&self, at: ActionIx, node: &str, through: impl Fn(&str) -> Option<String>) -> bool {

@@ -175,7 +175,7 @@ impl Thought<'_> {
 }
 
 impl Executor for Thought<'_> {
-    fn allows(&mut self, _graph: &Graph, _action: &Action) -> bool {
+    fn allows(&mut self, _: &Walk, _action: &Action) -> bool {
         true
     }
 

@@ -158,7 +158,11 @@ impl Controller {
                 self.restart_round_if(restart.as_ref());
             }
             Purpose::History(node) => self.dc_join().on_history_written(&node, reply),
-            Purpose::Resource { node, id } => self.executors.on_cib_reply(rt, &node, id, reply.rc),
+            Purpose::Resources(requests) => {
+                for (node, id) in requests {
+                    self.executors.on_cib_reply(rt, &node, id, reply.rc);
+                }
+            }
             Purpose::NameConflicts => {
                 reply.output().into_iter().for_each(|list| delete_conflicts(rt, cib, nodes, list));
             }
@@ -302,6 +306,7 @@ impl Controller {
         self.rt.log(Level::Notice, text);
         self.rt.push(Output::Ready);
         self.throttle.start_interval(&mut self.rt, &self.options);
+        self.throttle.measure_at_start(&self.rt, &self.options);
         self.fencer.connect(&mut self.rt, &self.fsm);
         self.fsm.raise(Signal::Started);
     }

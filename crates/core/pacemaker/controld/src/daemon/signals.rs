@@ -125,6 +125,7 @@ impl Controller {
         self.election.reset();
         self.unseen_remotes.reset();
         let Self { rt, options, cib, .. } = self;
+        cib.follow_history(rt, true);
         cib.update(rt, CibRequest::local(Operation::Primary), "Making the local CIB primary");
         let root = feature_set::root_with(self.fsm.feature_set());
         cib.send(rt, CibRequest::modify("cib", &root), Purpose::Essential("Feature update"));
@@ -145,6 +146,7 @@ impl Controller {
         if self.fsm.set_is_dc(false) {
             self.rt.log(Level::Info, "DC role released");
             self.transition.discard();
+            self.cib.follow_history(&mut self.rt, false);
             self.scheduler.disconnect(&mut self.rt);
         }
         if self.cib.is_ready() {
@@ -274,7 +276,9 @@ impl Controller {
                 !self.nodes.is_remote(node) && !self.nodes.is_active_named(node)
             },
         };
-        let Some(pass) = self.transition.pass(&self.fsm, limits) else { return false };
+        let Some(pass) = self.transition.pass(self.rt.now().mono, &self.fsm, limits) else {
+            return false;
+        };
         for order in &pass.orders {
             match *order {
                 Order::Resource(index) => self.dispatcher().send_to_executor(index),

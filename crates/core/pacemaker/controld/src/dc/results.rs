@@ -191,12 +191,14 @@ impl Results<'_> {
         let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
         let connects = is_connection(action) && &*action.header.operation == "start";
         if result.rc != target_rc && !is_ignored {
-            let synapse = walk.graph().synapses.iter().find(|synapse| {
-                synapse.actions.iter().any(|other| other.header.id == action.header.id)
-            });
-            let priority = synapse.map_or(0, |synapse| synapse.priority).saturating_add(1);
+            let priority = walk.priority(index).saturating_add(1);
+            // [CTRL-58] After a refresh, each active resource would otherwise cost a transition.
+            let is_discovery = action.is_probe()
+                && !is_connection(action)
+                && matches!(result.rc, ocf::OK | ocf::PROMOTED);
+            let abort = Abort::restart("Event failed").by(result.key).below(priority);
             self.transition.confirm(index, true);
-            self.abort(Abort::restart("Event failed").by(result.key).below(priority));
+            self.abort(abort.sparing_probes(is_discovery));
         } else {
             self.transition.confirm(index, false);
             // After the loss of its host, the node's state does not change, but it must be probed.

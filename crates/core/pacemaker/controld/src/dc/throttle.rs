@@ -149,6 +149,13 @@ impl Throttle {
         rt.arm(Timer::Throttle, INTERVAL);
     }
 
+    /// Lets an idle node use its whole limit before the first interval has passed. A higher load is
+    /// not reported yet, because it may be only that of the boot.
+    pub(crate) fn measure_at_start(&mut self, rt: &Runtime, options: &Options) {
+        let mode = self.measure(rt.now(), &**rt.machine(), options.load_threshold).mode;
+        self.reported = Some(mode).filter(|mode| *mode == Mode::Negligible);
+    }
+
     /// Measures the local load. Returns whether its mode has changed and must be reported.
     pub(crate) fn update_mode(&mut self, rt: &mut Runtime, options: &Options) -> bool {
         let Reading { mode, what, load } =
@@ -175,9 +182,9 @@ impl Throttle {
         std::mem::replace(&mut self.default_max, max) != max && self.reported.is_some()
     }
 
-    /// A new DC assumes low load and its own limit. Whether that would overload this node.
+    /// A new DC assumes low load and its own limit. Whether that is wrong for this node.
     pub(crate) fn must_report_at_join(&self) -> bool {
-        self.configured_max.is_some() || self.reported > Some(Mode::Low)
+        self.configured_max.is_some() || self.reported.is_some_and(|mode| mode != Mode::Low)
     }
 
     pub(crate) fn report(&self, rt: &mut Runtime, fsm: &Fsm, nodes: &mut Nodes) {

@@ -2,6 +2,7 @@
 
 mod gate;
 mod guests;
+mod index;
 mod placeholders;
 mod reconnects;
 
@@ -16,10 +17,11 @@ use sansio::Mono;
 use sansio::edge::Level;
 use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
 
-use self::gate::{Gate, taken_over};
+use self::gate::Gate;
 pub(crate) use self::gate::{
     Limits, Order, is_connection, is_no_wait, is_unfencing, router, target,
 };
+use self::index::GraphIndex;
 use self::reconnects::Reconnects;
 use super::sched_input::Holds;
 use crate::fsm::Fsm;
@@ -30,6 +32,9 @@ use crate::runtime::{Runtime, Timer};
 
 /// The delay before the scheduler is asked again after an invalid reply.
 const RETRY: Duration = Duration::from_secs(1);
+
+/// [CTRL-58] How long probes continue after one of them has found an active resource.
+const PROBING_AFTER_ABORT: Duration = Duration::from_secs(5);
 
 /// Why the current graph expects a node to go down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,11 +65,12 @@ pub(crate) struct Abort<'a> {
     reason: &'static str,
     source: Option<&'a str>,
     priority: i32,
+    spares_probes: bool,
 }
 
 impl<'a> Abort<'a> {
     pub(crate) fn new(next: Next, reason: &'static str) -> Self {
-        Self { next, reason, source: None, priority: INFINITY }
+        Self { next, reason, source: None, priority: INFINITY, spares_probes: false }
     }
 
     /// The scheduler runs again when the pending actions have completed.
@@ -75,6 +81,11 @@ impl<'a> Abort<'a> {
     /// Names the node, action or CIB path that caused the abort, for the log.
     pub(crate) fn by(self, source: impl Into<Option<&'a str>>) -> Self {
         Self { source: source.into(), ..self }
+    }
+
+    /// Lets the remaining probes continue for a while, unless another abort stops them.
+    pub(crate) fn sparing_probes(self, spares_probes: bool) -> Self {
+        Self { spares_probes, ..self }
     }
 
     /// Lets synapses with at least this priority continue.
@@ -116,10 +127,13 @@ struct Execution {
     /// The name of the saved scheduler input.
     source: String,
     reconnects: Reconnects,
+    index: GraphIndex,
     jobs: Jobs,
     deadlines: BTreeMap<ActionIx, Mono>,
     /// Actions were pending after the last pass.
     is_busy: bool,
+    /// Set by an abort: the time from which probes are no longer initiated either.
+    probes_until: Option<Mono>,
 }
 
 impl Execution {
@@ -138,15 +152,18 @@ impl Execution {
                 elements.entry(id).or_insert(action.id());
             }
         }
+        let walk = Walk::new(graph);
         Ok(Self {
-            reconnects: Reconnects::new(&graph, holds),
-            walk: Walk::new(graph),
+            reconnects: Reconnects::new(walk.graph(), holds),
+            index: GraphIndex::new(&walk),
+            walk,
             xml,
             elements,
             source: reply.attr("crm-tgraph-in").unwrap_or("unknown").to_owned(),
             jobs: Jobs::default(),
             deadlines: BTreeMap::new(),
             is_busy: false,
+            probes_until: None,
         })
     }
 
@@ -307,11 +324,10 @@ impl Transition {
 
     /// Whether an action that has been initiated takes down the node with this ID.
     pub(crate) fn planned_down(&self, node_id: &str) -> Option<PlannedDown> {
-        let walk = self.walk()?;
-        let downing =
-            actions(walk).filter(|action| action.downed.iter().any(|id| **id == *node_id));
-        let index = downing
-            .filter_map(|action| walk.find(action.header.id))
+        let Execution { walk, index, .. } = self.current.as_ref()?;
+        let index = index
+            .downing
+            .get(node_id)
             .find(|index| walk.is_under_way(*index) || walk.is_confirmed(*index))?;
         let is_fencing = walk.action(index).header.operation.eq_ignore_ascii_case("stonith");
         Some(if is_fencing { PlannedDown::Fencing } else { PlannedDown::Shutdown(index) })
@@ -320,24 +336,21 @@ impl Transition {
     /// [REM-15] The cluster node that gets an action. The graph names the old host for the stop
     /// of a migrating resource, even if the connection has moved by then.
     pub(crate) fn router_of<'a>(&'a self, action: &'a Action) -> &'a str {
-        let new_host = self.walk().filter(|_| action.header.router.is_some()).and_then(|walk| {
-            let takeover = actions(walk).find(|other| taken_over(other) == Some(target(action)))?;
-            let index = walk.find(takeover.header.id)?;
-            (walk.is_confirmed(index) && !walk.is_failed(index)).then(|| target(takeover))
+        let execution = self.current.as_ref().filter(|_| action.header.router.is_some());
+        let new_host = execution.and_then(|Execution { walk, index, .. }| {
+            let at = index.takeovers.get(target(action)).next()?;
+            (walk.is_confirmed(at) && !walk.is_failed(at)).then(|| target(walk.action(at)))
         });
         new_host.unwrap_or(router(action))
     }
 
     /// The action that cancels a recurring operation, on the node with this ID.
     pub(crate) fn cancellation(&self, key: &str, node_id: Option<&str>) -> Option<ActionIx> {
-        let walk = self.walk()?;
-        let cancel = actions(walk).map(|action| &action.header).find(|header| {
-            let is_on = |id: &str| header.node.as_ref().is_some_and(|place| *place.uuid == *id);
-            header.operation.eq_ignore_ascii_case("cancel")
-                && *header.key == *key
-                && node_id.is_none_or(is_on)
-        })?;
-        walk.find(cancel.id)
+        let Execution { walk, index, .. } = self.current.as_ref()?;
+        index.cancellations.get(key).find(|at| {
+            let place = walk.action(*at).header.node.as_ref();
+            node_id.is_none_or(|id| place.is_some_and(|place| *place.uuid == *id))
+        })
     }
 
     /// Returns false if a result of this external action was already seen in the current patch.
@@ -355,17 +368,17 @@ impl Transition {
 
     /// Initiates the actions that are ready, if anything has changed since the last pass. The
     /// caller sends the orders and then calls [`Transition::finish_pass`].
-    pub(crate) fn pass(&mut self, fsm: &Fsm, limits: Limits<'_>) -> Option<PassResult> {
+    pub(crate) fn pass(&mut self, now: Mono, fsm: &Fsm, limits: Limits<'_>) -> Option<PassResult> {
         let may_run = fsm.is_dc() && fsm.state().runs_transitions();
         if !std::mem::take(&mut self.needs_pass) || !may_run || self.is_complete() {
             return None;
         }
         let execution = self.current.as_mut()?;
-        let walk = &mut execution.walk;
+        let Execution { walk, reconnects, index, jobs, .. } = execution;
         let configured = walk.graph().settings.batch_limit();
         walk.limit_batch(limits.throttle.batch_limit(configured, limits.active_nodes));
-        let mut gate =
-            Gate::new(limits, &self.holds, &execution.reconnects, &mut execution.jobs, walk);
+        let mut gate = Gate::new(limits, &self.holds, reconnects, index, jobs, walk);
+        gate.spares_probes = execution.probes_until.is_some_and(|until| now < until);
         let (state, progress) = walk.pass(&mut gate);
         let orders = gate.into_orders();
         execution.is_busy = progress.pending > 0 || progress.fired > 0;
@@ -452,7 +465,7 @@ impl Transition {
 
     /// Initiates no more actions. If none is pending, the scheduler runs again.
     pub(crate) fn abort(&mut self, rt: &mut Runtime, fsm: &mut Fsm, abort: Abort<'_>) {
-        let Abort { next, reason, source, priority } = abort;
+        let Abort { next, reason, source, priority, spares_probes } = abort;
         if !fsm.is_dc() || !fsm.state().runs_transitions() {
             let text = format!("Abort {reason} suppressed: state={}", fsm.state().name());
             return rt.log(Level::Debug, text);
@@ -461,6 +474,9 @@ impl Transition {
         let (number, is_complete) = (self.number(), self.is_complete());
         let mut level = Level::Info;
         if let Some(execution) = self.current.as_mut().filter(|_| !is_complete) {
+            let until =
+                rt.now().mono + if spares_probes { PROBING_AFTER_ABORT } else { Duration::ZERO };
+            execution.probes_until = Some(execution.probes_until.map_or(until, |at| at.min(until)));
             if execution.walk.abort(priority, next, reason) {
                 level = Level::Notice;
             }
@@ -484,8 +500,4 @@ impl Transition {
             fsm.request_calculation(reason);
         }
     }
-}
-
-fn actions(walk: &Walk) -> impl Iterator<Item = &Action> {
-    walk.graph().synapses.iter().flat_map(|synapse| &synapse.actions)
 }

@@ -1,5 +1,6 @@
 //! The link to the CIB manager: requests with timeouts, and change notifications.
 
+mod batch;
 mod purpose;
 
 use std::collections::BTreeMap;
@@ -9,12 +10,15 @@ use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, NodeRef};
 pub(crate) use pcmk_proto::cib::transaction;
 use pcmk_proto::cib::{
-    Call, DIFF_NOTIFY, Incoming, REFRESH_NOTIFY, SERVICE_SHARED_MEMORY, registration, subscription,
+    Call, CallOptions, DIFF_NOTIFY, Incoming, REFRESH_NOTIFY, SERVICE_SHARED_MEMORY, registration,
+    subscription, subscription_without_history,
 };
 use pcmk_types::codes::LegacyCode;
 use sansio::edge::{Channel, Frame, Level};
 use sansio::{Mono, mutant};
 
+pub(crate) use self::batch::HistoryUpdate;
+use self::batch::{HistoryBatch, RequestId};
 pub(crate) use self::purpose::Purpose;
 use super::ipc::{IpcLink, LinkInput, QUICK_ATTEMPTS, Stage};
 use crate::fsm::Fsm;
@@ -76,6 +80,7 @@ pub(crate) struct CibLink {
     pending_subscriptions: u32,
     has_refresh_notifications: bool,
     pending: BTreeMap<i32, PendingCall>,
+    batch: HistoryBatch,
     last_call: i32,
     active_nodes: u32,
 }
@@ -88,6 +93,7 @@ impl CibLink {
             pending_subscriptions: 0,
             has_refresh_notifications: false,
             pending: BTreeMap::new(),
+            batch: HistoryBatch::default(),
             last_call: 0,
             active_nodes: 0,
         }
@@ -108,7 +114,8 @@ impl CibLink {
 
     /// Whether a query of the CIB might miss an update that this controller has sent.
     pub(crate) fn has_pending_updates(&self) -> bool {
-        self.pending.values().any(|call| call.purpose.affects_scheduling())
+        self.batch.deadline().is_some()
+            || self.pending.values().any(|call| call.purpose.affects_scheduling())
     }
 
     /// Scales the timeout of later requests.
@@ -123,6 +130,12 @@ impl CibLink {
         request: CibRequest<'_>,
         purpose: Purpose,
     ) -> i32 {
+        // Requests keep their order.
+        self.flush_history(rt);
+        self.send_now(rt, request, purpose)
+    }
+
+    fn send_now(&mut self, rt: &mut Runtime, request: CibRequest<'_>, purpose: Purpose) -> i32 {
         self.last_call = self.last_call.checked_add(1).unwrap_or(1);
         let call = self.last_call;
         if !self.is_ready() {
@@ -149,6 +162,49 @@ impl CibLink {
         description: impl Into<String>,
     ) {
         self.send(rt, request, Purpose::Update(description.into()));
+    }
+
+    /// Records a monitor or a start, together with others if they are about to complete.
+    pub(crate) fn record(&mut self, rt: &mut Runtime, update: HistoryUpdate, request: RequestId) {
+        if self.batch.conflicts_with(&update) {
+            self.flush_history(rt);
+        }
+        if !self.batch.accepts(rt.now().mono, &update) {
+            return self.send_history(rt, update.status(), vec![request]);
+        }
+        self.batch.add(rt.now(), self.active_nodes, update, request);
+        if self.batch.deadline() <= Some(rt.now().mono) {
+            self.flush_history(rt);
+        }
+    }
+
+    /// When [`CibLink::flush_history`] is due.
+    pub(crate) fn history_deadline(&self) -> Option<Mono> {
+        self.batch.deadline()
+    }
+
+    pub(crate) fn flush_history(&mut self, rt: &mut Runtime) {
+        if let Some((status, requests)) = self.batch.take() {
+            self.send_history(rt, &status, requests);
+        }
+    }
+
+    fn send_history(&mut self, rt: &mut Runtime, status: &Document, requests: Vec<RequestId>) {
+        let options = CallOptions::CAN_CREATE;
+        let request = CibRequest { options, ..CibRequest::modify("status", status) };
+        self.send_now(rt, request, Purpose::Resources(requests));
+    }
+
+    /// Only the DC needs notifications of action results. The change applies before the CIB
+    /// manager reads any later request.
+    pub(crate) fn follow_history(&mut self, rt: &mut Runtime, is_wanted: bool) {
+        let text = match is_wanted {
+            true => subscription(DIFF_NOTIFY, true),
+            false => subscription_without_history(DIFF_NOTIFY),
+        };
+        if self.is_ready() {
+            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &text);
+        }
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
@@ -187,7 +243,7 @@ impl CibLink {
     fn subscribe(&mut self, rt: &mut Runtime) {
         for kind in [DIFF_NOTIFY, REFRESH_NOTIFY] {
             self.pending_subscriptions += 1;
-            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &subscription(kind, true));
+            self.ipc.send(rt, Flags::CLIENT_RESPONSE, &subscription_without_history(kind));
         }
     }
 

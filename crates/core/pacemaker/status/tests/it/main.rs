@@ -80,7 +80,7 @@ mod execution {
     }
 
     impl Executor for Simulation {
-        fn allows(&mut self, _: &Graph, _: &Action) -> bool {
+        fn allows(&mut self, _: &Walk, _: &Action) -> bool {
             true
         }
 

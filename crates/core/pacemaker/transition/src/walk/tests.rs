@@ -14,11 +14,16 @@ struct Doer {
     refuses: BTreeSet<u32>,
     forbids: BTreeSet<u32>,
     at_once: bool,
+    full_node: &'static str,
 }
 
 impl Executor for Doer {
-    fn allows(&mut self, _: &Graph, action: &Action) -> bool {
+    fn allows(&mut self, _: &Walk, action: &Action) -> bool {
         !self.forbids.contains(&action.header.id)
+    }
+
+    fn is_full(&self, node: &str) -> bool {
+        node == self.full_node
     }
 
     fn initiate(&mut self, _: &Graph, at: ActionIx, action: &Action) -> Initiated {
@@ -228,4 +233,15 @@ fn any_graph_is_walked_in_order() {
         }
         assert_eq!(done.len(), inputs.len() - 1, "seed {seed}");
     }
+}
+
+#[test]
+fn a_pass_does_not_examine_the_actions_of_a_full_node() {
+    let mut walk = walk("1 monitor\n2 monitor\n3 monitor");
+    let mut doer = Doer { full_node: "n2", ..Doer::default() };
+    assert_eq!(walk.pass(&mut doer).1.incomplete, 1);
+    assert_eq!(doer.begun, [1, 3]);
+    doer.full_node = "";
+    assert_eq!(walk.pass(&mut doer).1.pending, 3);
+    assert_eq!(doer.begun, [1, 3, 2]);
 }

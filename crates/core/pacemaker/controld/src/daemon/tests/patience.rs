@@ -120,6 +120,36 @@ fn an_unfencing_without_a_device_is_retried_until_the_attempts_are_used_up() {
     assert_eq!((kit.state(), kit.count("stonith-ng", &["\"st_fence\""])), (State::Idle, 10));
 }
 
+/// [CTRL-58]
+#[test]
+fn only_probes_continue_after_a_probe_finds_an_active_resource() {
+    for (rc, wait_s, is_aborted_again, continues) in
+        [(8, 0, false, true), (1, 0, false, false), (8, 6, false, false), (8, 0, true, false)]
+    {
+        let mut kit = Kit::decides();
+        let actions =
+            [(1, "monitor", ""), (2, "monitor", ""), (3, "monitor", "2"), (4, "start", "2")];
+        let actions = actions
+            .map(|(id, task, after)| action(id, task, &format!("id='r{id}'"), 2 + id % 2, after));
+        kit.plan(&plan(50, &actions.concat()));
+        let report = |kit: &mut Kit, id: u32, rc: i32| {
+            let key = format!("{id}:50:7:{}", super::kit::UUID);
+            let entry =
+                element("lrm_rsc_op", &[("rc-code", &rc.to_string()), ("transition-key", &key)]);
+            kit.core.results().on_entry(entry.root(), None);
+            kit.run();
+        };
+        report(&mut kit, 1, rc);
+        kit.pass(wait_s);
+        if is_aborted_again {
+            kit.core.abort(crate::dc::transition::Abort::restart("Test"));
+        }
+        report(&mut kit, 2, 7);
+        assert_eq!(kit.count("log", &["Initiating monitor"]), 2 + usize::from(continues));
+        assert_eq!(kit.count("log", &["Initiating start"]), 0);
+    }
+}
+
 #[test]
 fn a_history_that_exceeds_the_ipc_buffer_is_written() {
     let (mut kit, mut rng) = (Kit::decides(), sansio::Rng::new(1));

@@ -5,7 +5,6 @@ use super::kit::{Kit, message};
 #[test]
 fn a_changed_action_limit_applies_at_once() {
     let mut kit = Kit::decides();
-    kit.pass(31);
     assert_eq!(kit.core.throttle.job_limit("n1"), 4);
     let options = "<crm_config><cluster_property_set id='s'>\
          <nvpair id='a' name='node-action-limit' value='1'/></cluster_property_set></crm_config>";

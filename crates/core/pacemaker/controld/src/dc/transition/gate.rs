@@ -6,6 +6,7 @@ use pcmk_types::boolean::is_true;
 use sansio::mutant;
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Jobs, Kind, Resource, Walk};
 
+use super::index::GraphIndex;
 use super::reconnects::Reconnects;
 use crate::dc::sched_input::holds::{Holds, clone_of};
 use crate::dc::throttle::Throttle;
@@ -42,21 +43,18 @@ pub(super) struct Gate<'a> {
     limits: Limits<'a>,
     holds: &'a Holds,
     reconnects: &'a Reconnects,
+    index: &'a GraphIndex,
     jobs: &'a mut Jobs,
     /// The remote nodes without a host that the graph has yet to reconnect or fence.
     awaited_remotes: Vec<String>,
-    /// The resources and clones with an outstanding probe.
-    probed_resources: BTreeSet<String>,
-    /// The resources and clones whose probe on a remote node waits, as for a migration.
-    remotely_probed: BTreeSet<String>,
-    /// The nodes with a probe that is pending or ready, in lower case.
-    probed_nodes: BTreeSet<String>,
     /// A probe of a remote connection is pending or ready.
     probes_connection: bool,
     /// The remote nodes with a pending action, and those whose connection is being taken over.
     busy_remotes: BTreeSet<String>,
     moving_remotes: BTreeSet<String>,
     orders: Vec<Order>,
+    /// The transition is aborted, but its probes continue.
+    pub(super) spares_probes: bool,
 }
 
 impl<'a> Gate<'a> {
@@ -64,25 +62,11 @@ impl<'a> Gate<'a> {
         limits: Limits<'a>,
         holds: &'a Holds,
         reconnects: &'a Reconnects,
+        index: &'a GraphIndex,
         jobs: &'a mut Jobs,
         walk: &Walk,
     ) -> Self {
-        // A probe that waits for unfencing will run, unless that fails.
-        let will_run = |probe: &Action| {
-            probe.header.router.is_none() && !(limits.has_fencing_failed)(router(probe))
-        };
-        let outstanding = walk.probes().filter(|(probe, waits)| !waits || will_run(probe));
-        let probed_resources =
-            outstanding.filter_map(|(probe, _)| probe.resource.as_ref()).map(clone_name).collect();
-        let remotely_probed = walk
-            .probes()
-            .filter(|(probe, waits)| *waits && probe.header.router.is_some())
-            .filter(|(probe, _)| !reconnects.is_booting(target(probe)))
-            .filter_map(|(probe, _)| probe.resource.as_ref().map(clone_name))
-            .collect();
-        let ready = walk.probes().filter(|(_, waits)| !waits);
-        let probed_nodes = ready.map(|(probe, _)| router(probe).to_lowercase()).collect();
-        let probes_connection = walk.probes().any(|(probe, waits)| !waits && is_connection(probe));
+        let probes_connection = index.connection_probes.iter().any(|at| is_due(walk, *at));
         let awaited =
             reconnects.outstanding(walk).filter(|node| !(limits.has_fencing_failed)(node));
         let mut gate = Self {
@@ -91,22 +75,14 @@ impl<'a> Gate<'a> {
             reconnects,
             jobs,
             awaited_remotes: awaited.map(str::to_owned).collect(),
-            probed_resources,
-            remotely_probed,
-            probed_nodes,
+            index,
             probes_connection,
             busy_remotes: BTreeSet::new(),
             moving_remotes: BTreeSet::new(),
             orders: Vec::new(),
+            spares_probes: false,
         };
-        let actions = walk.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
-        let remote =
-            actions.filter(|action| action.header.router.is_some() || taken_over(action).is_some());
-        for action in remote
-            .filter(|action| walk.find(action.header.id).is_some_and(|at| walk.is_under_way(at)))
-        {
-            gate.note_pending(action);
-        }
+        walk.pending_actions().for_each(|action| gate.note_pending(action));
         gate
     }
 
@@ -116,17 +92,25 @@ impl<'a> Gate<'a> {
 
     /// [CTRL-37] After a controller restart, only a probe shows what is promoted on its node.
     /// The graph orders starts after probes, but not promotions.
-    fn may_promote(&self, action: &Action) -> bool {
+    fn may_promote(&self, walk: &Walk, action: &Action) -> bool {
         let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "promote");
         resource.is_none_or(|resource| {
             let clone = clone_name(resource);
-            // A probe on a remote node may wait for the very promotion that it would hold back.
-            let awaits_remote_probe = self.remotely_probed.contains(&clone)
-                && !self.reconnects.precedes_remote_probe(action);
+            let mut probes = self.index.probes_of.get(&clone).filter(|at| walk.is_outstanding(*at));
             !self.holds.holds_promotion_of(&clone)
-                && !self.probed_resources.contains(&clone)
-                && !awaits_remote_probe
+                && probes.all(|at| walk.is_waiting(at) && !self.awaits(action, walk.action(at)))
         })
+    }
+
+    /// Whether a promotion waits for a probe that itself waits for other actions.
+    fn awaits(&self, promotion: &Action, probe: &Action) -> bool {
+        if probe.header.router.is_none() {
+            // A probe that waits for unfencing will run, unless that fails.
+            return !(self.limits.has_fencing_failed)(router(probe));
+        }
+        // A probe on a remote node may wait for the very promotion that it would hold back.
+        !self.reconnects.is_booting(target(probe))
+            && !self.reconnects.precedes_remote_probe(promotion)
     }
 
     /// [CTRL-54] The graph holds back only the starts of resources that seem stopped.
@@ -178,10 +162,11 @@ impl<'a> Gate<'a> {
 
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
     /// the shutdown only after the stops of known resources.
-    fn may_shut_down(&self, action: &Action) -> bool {
+    fn may_shut_down(&self, walk: &Walk, action: &Action) -> bool {
         let is_shutdown = &*action.header.operation == "do_shutdown"
             && (!mutant::active("CTRL-39/weaken") || self.is_local(action));
-        !is_shutdown || !self.probed_nodes.contains(&router(action).to_lowercase())
+        !is_shutdown
+            || !self.index.probes_on.get(&router(action).to_lowercase()).any(|at| is_due(walk, at))
     }
 
     fn is_local(&self, action: &Action) -> bool {
@@ -190,13 +175,13 @@ impl<'a> Gate<'a> {
 }
 
 impl Executor for Gate<'_> {
-    fn allows(&mut self, graph: &Graph, action: &Action) -> bool {
+    fn allows(&mut self, walk: &Walk, action: &Action) -> bool {
         if action.header.kind == Kind::Pseudo {
             return self.may_fence(action);
         }
         let limit = |node: &str| self.limits.throttle.job_limit(node);
-        let may_promote = self.may_promote(action) || mutant::active("CTRL-37/remove");
-        let may_shut_down = self.may_shut_down(action) || mutant::active("CTRL-39/remove");
+        let may_promote = self.may_promote(walk, action) || mutant::active("CTRL-37/remove");
+        let may_shut_down = self.may_shut_down(walk, action) || mutant::active("CTRL-39/remove");
         may_promote
             && may_shut_down
             && self.may_start(action)
@@ -204,13 +189,19 @@ impl Executor for Gate<'_> {
             && self.may_unfence(action)
             && !self.awaits_remote_node(action)
             && !self.spans_takeover(action)
-            && self.jobs.allow(action, limit, graph.settings.migration_limit())
+            && self.jobs.allow(action, limit, walk.graph().settings.migration_limit())
+    }
+
+    fn is_full(&self, node: &str) -> bool {
+        self.jobs.pending_on(node) >= self.limits.throttle.job_limit(node)
     }
 
     /// [REM-15] The scheduler takes a migration that it cannot continue to the same target for a
     /// failure of the connection, and fences the healthy node.
     fn survives_abort(&self, action: &Action) -> bool {
-        action.header.kind == Kind::Pseudo || taken_over(action).is_some()
+        action.header.kind == Kind::Pseudo
+            || taken_over(action).is_some()
+            || (self.spares_probes && action.is_probe())
     }
 
     /// [CTRL-28] The result of fencing is always awaited, even with `op_no_wait`.
@@ -250,8 +241,13 @@ impl Executor for Gate<'_> {
     }
 }
 
+/// Whether an action is pending or ready.
+fn is_due(walk: &Walk, at: ActionIx) -> bool {
+    walk.is_outstanding(at) && !walk.is_waiting(at)
+}
+
 /// The name that all instances of a clone share.
-fn clone_name(resource: &Resource) -> String {
+pub(super) fn clone_name(resource: &Resource) -> String {
     if mutant::active("CTRL-37/weaken") {
         return resource.long_id.as_ref().unwrap_or(&resource.id).to_string();
     }

@@ -28,9 +28,7 @@ pub(super) fn order_fencing_after_probes(graph: &mut Graph, holds: &Holds) {
 fn probes_of(graph: &Graph, resource: &str) -> Vec<u32> {
     let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
     let probes = actions.filter(|action| {
-        action.resource.as_ref().is_some_and(|own| *own.id == *resource)
-            && &*action.header.operation == "monitor"
-            && action.interval_ms() == 0
+        action.resource.as_ref().is_some_and(|own| *own.id == *resource) && action.is_probe()
     });
     let limit = if mutant::active("REM-18/weaken") { 1 } else { usize::MAX };
     probes.take(limit).map(|probe| probe.header.id).collect()

@@ -21,7 +21,7 @@ pub(super) fn obsolete(graph: &Graph, holds: &Holds) -> Option<String> {
     let actions = || graph.synapses.iter().flat_map(|synapse| &synapse.actions);
     let disturbed: BTreeSet<&str> = actions().filter_map(disturbed_node).collect();
     let probed: BTreeSet<(&str, String)> = actions()
-        .filter(|action| &*action.header.operation == "monitor" && action.interval_ms() == 0)
+        .filter(|action| action.is_probe())
         .filter_map(|probe| Some((target(probe), clone_of(&probe.resource.as_ref()?.id))))
         .collect();
     let mut paths = Vec::new();

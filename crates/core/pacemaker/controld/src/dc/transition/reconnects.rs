@@ -26,8 +26,7 @@ impl Reconnects {
         let mut recoveries: BTreeMap<String, Vec<u32>> = BTreeMap::new();
         let (mut probes, mut booting) = (Vec::new(), BTreeSet::new());
         for action in graph.synapses.iter().flat_map(|synapse| &synapse.actions) {
-            let is_probe = &*action.header.operation == "monitor" && action.interval_ms() == 0;
-            if is_probe && action.header.router.is_some() {
+            if action.is_probe() && action.header.router.is_some() {
                 probes.push(action.header.id);
             }
             let guest = recovered_node(action).filter(|_| action.meta("container").is_some());

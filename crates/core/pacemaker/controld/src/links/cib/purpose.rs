@@ -24,11 +24,8 @@ pub(crate) enum Purpose {
     Sync(String),
     /// Write the resource history of this node, which has joined.
     History(String),
-    /// A request about the resources of one executor.
-    Resource {
-        node: String,
-        id: u64,
-    },
+    /// History updates or a deletion that executors have requested.
+    Resources(Vec<super::RequestId>),
     /// Query the nodes, to find entries whose name belongs to another node ID.
     NameConflicts,
     /// Find out whether the CIB manager serves schemas to remote nodes.
@@ -57,7 +54,7 @@ impl Purpose {
             | Self::Sync(_)
             | Self::RaiseFeatureSet
             | Self::History(_)
-            | Self::Resource { .. }
+            | Self::Resources(_)
             | Self::Essential(_)
             | Self::Update(_) => true,
         }
@@ -78,7 +75,7 @@ impl fmt::Display for Purpose {
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
             Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
             Self::History(node) => write!(f, "Update of the resource history of {node}"),
-            Self::Resource { id, .. } => write!(f, "Resource history request {id}"),
+            Self::Resources(_) => f.write_str("Update of the resource history"),
             Self::NameConflicts => f.write_str("Query for conflicting node names"),
             Self::SchemaSupport => f.write_str("Query of the schemas for remote nodes"),
             Self::Essential(what) => f.write_str(what),

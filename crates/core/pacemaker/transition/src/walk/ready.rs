@@ -1,0 +1,75 @@
+//! The synapses whose inputs are all confirmed, in one queue for each node.
+//!
+//! Thousands of probes can be ready while their nodes are at the job limit. A pass skips such a
+//! node's whole queue, so its cost follows the actions that it initiates.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::graph::{Graph, Synapse, Text};
+use crate::jobs::places;
+
+#[derive(Clone, Debug)]
+pub(super) struct ReadyQueues {
+    queues: Vec<Queue>,
+    /// The index of each synapse's queue.
+    queue_of: Vec<usize>,
+}
+
+#[derive(Clone, Debug)]
+struct Queue {
+    /// `None` for the synapses that count for no node, or for several.
+    node: Option<Text>,
+    synapses: BTreeSet<usize>,
+    is_suspended: bool,
+}
+
+impl ReadyQueues {
+    pub(super) fn new(graph: &Graph) -> Self {
+        let (mut queues, mut by_node) = (Vec::new(), BTreeMap::new());
+        let mut queue_of = Vec::with_capacity(graph.synapses.len());
+        for node in graph.synapses.iter().map(only_node) {
+            queue_of.push(*by_node.entry(node).or_insert_with(|| {
+                let node = node.map(Text::from);
+                queues.push(Queue { node, synapses: BTreeSet::new(), is_suspended: false });
+                queues.len() - 1
+            }));
+        }
+        Self { queues, queue_of }
+    }
+
+    pub(super) fn insert(&mut self, synapse: usize) {
+        self.queues[self.queue_of[synapse]].synapses.insert(synapse);
+    }
+
+    pub(super) fn remove(&mut self, synapse: usize) {
+        self.queues[self.queue_of[synapse]].synapses.remove(&synapse);
+    }
+
+    /// Begins a pass, in which any node may have room again.
+    pub(super) fn resume_all(&mut self) {
+        self.queues.iter_mut().for_each(|queue| queue.is_suspended = false);
+    }
+
+    /// The first synapse from `from` on whose node is not full. A node stays full for the pass.
+    pub(super) fn next(&mut self, from: usize, is_full: impl Fn(&str) -> bool) -> Option<usize> {
+        let mut lowest = None;
+        for queue in self.queues.iter_mut().filter(|queue| !queue.is_suspended) {
+            let first = queue.synapses.range(from..).next().copied();
+            if first.is_some_and(|first| lowest.is_none_or(|lowest| first < lowest)) {
+                queue.is_suspended = queue.node.as_deref().is_some_and(&is_full);
+                if !queue.is_suspended {
+                    lowest = first;
+                }
+            }
+        }
+        lowest
+    }
+}
+
+fn only_node(synapse: &Synapse) -> Option<&str> {
+    let [action] = synapse.actions.as_slice() else { return None };
+    match places(action)[..] {
+        [node] => Some(node),
+        _ => None,
+    }
+}
