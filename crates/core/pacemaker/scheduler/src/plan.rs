@@ -17,6 +17,7 @@ use transition::Graph;
 
 use crate::actions::notify::CloneNotes;
 use crate::graph::{Draft, Words};
+use crate::placement::group_tail::GroupTail;
 use crate::placement::walks::Walks;
 
 /// Where a resource should run, or should not.
@@ -229,6 +230,7 @@ pub struct Plan {
     pub(crate) words: Words,
     /// The state of walks over colocations.
     pub(crate) walks: Walks,
+    pub(crate) group_tail: Option<GroupTail>,
 }
 
 /// What a resource has of the tables of relations.
@@ -299,6 +301,7 @@ impl Plan {
             drafts: Vec::new(),
             words: Words::default(),
             walks: Walks::default(),
+            group_tail: None,
         }
     }
 

@@ -7,18 +7,45 @@ use crate::plan::{End, Order, Plan};
 
 impl Plan {
     pub(super) fn order_probes(&mut self, orders: &[Order]) {
+        let restarts = self.actions_that_lead_to_restarts();
         for rsc in self.top.clone() {
-            self.order_probes_before_starts(rsc);
+            self.order_probes_before_starts(rsc, &restarts);
         }
         for order in orders {
             self.order_probes_before_stops(order);
         }
     }
 
-    fn order_probes_before_starts(&mut self, rsc: RscIdx) {
+    /// For each action, whether [`Plan::order_before_restart`] can find anything from there.
+    /// Without this, each probe of a long chain would walk the rest of it in vain.
+    fn actions_that_lead_to_restarts(&mut self) -> Vec<bool> {
+        let mut leads = vec![false; self.actions.len()];
+        let all = self.actions.latest_first();
+        let mut open: Vec<_> = all.filter(|at| !self.inverse_actions(*at).is_empty()).collect();
+        while let Some(action) = open.pop() {
+            if !std::mem::replace(&mut leads[action.at()], true) {
+                open.extend(self.actions[action].before.iter().map(|edge| edge.action));
+            }
+        }
+        leads
+    }
+
+    /// The stops that precede a primitive's start, or the demotions that precede its promotion.
+    fn inverse_actions(&mut self, action: ActionIdx) -> Vec<ActionIdx> {
+        let rsc = self.actions[action].rsc.filter(|rsc| self[*rsc].kind() == Kind::Primitive);
+        let mut found = match (rsc, &*self.actions[action].task) {
+            (Some(rsc), "start") => self.actions_for(rsc, "stop", None),
+            (Some(rsc), "promote") => self.actions_for(rsc, "demote", None),
+            _ => Vec::new(),
+        };
+        found.retain(|inverse| !self.actions[*inverse].is(ActionFlags::PSEUDO));
+        found
+    }
+
+    fn order_probes_before_starts(&mut self, rsc: RscIdx, restarts: &[bool]) {
         if self[rsc].kind() != Kind::Primitive {
             for child in self[rsc].children.clone() {
-                self.order_probes_before_starts(child);
+                self.order_probes_before_starts(child, restarts);
             }
             return;
         }
@@ -26,6 +53,9 @@ impl Plan {
             for at in (0..self.actions[probe].after.len()).rev() {
                 let after = self.actions[probe].after[at];
                 self.order_before_instances(probe, after.action, after.how);
+                if !restarts[after.action.at()] {
+                    continue;
+                }
                 let mut passed = Vec::new();
                 self.order_before_restart(probe, after.action, &mut passed);
                 for action in passed {
@@ -78,20 +108,9 @@ impl Plan {
         self.actions[after].flags.set(ActionFlags::DETECT_LOOP);
         passed.push(after);
         let rsc = self.actions[after].rsc;
-        if let Some(rsc) = rsc
-            && self[rsc].kind() == Kind::Primitive
-            && rsc != probed
-        {
-            let inverse = match &*self.actions[after].task {
-                "start" => Some("stop"),
-                "promote" => Some("demote"),
-                _ => None,
-            };
-            let thens = inverse.map(|task| self.actions_for(rsc, task, None));
-            for then in thens.unwrap_or_default() {
-                if !self.actions[then].is(ActionFlags::PSEUDO) {
-                    self.actions.order(probe, then, Relation::ORDERED);
-                }
+        if rsc != Some(probed) {
+            for then in self.inverse_actions(after) {
+                self.actions.order(probe, then, Relation::ORDERED);
             }
         }
         let mut interleaved = None;

@@ -404,7 +404,8 @@ impl Plan {
             active: true,
             something_from: None,
         };
-        self.walk_colocations(dependent, &mut gather);
+        let next = self.skip_to_last_member(dependent, &mut gather).unwrap_or(dependent);
+        self.walk_colocations(next, &mut gather);
         if let Some(nodes) = gather.nodes {
             self[target].allowed = nodes;
             self.because_of_colocation(index);

@@ -30,7 +30,11 @@ impl Plan {
         for member in self[rsc].children.clone() {
             let node = self.assign(member, prefer, stop_if_fail);
             assigned = assigned.or(node);
+            if member == first {
+                self.group_tail = self.group_tail_of(rsc);
+            }
         }
+        self.group_tail = None;
         self[rsc].next_role = self[first].next_role;
         self[rsc].flags.clear(RscFlags::ASSIGNING | RscFlags::UNASSIGNED);
         assigned.filter(|_| self.is_colocated_group(rsc))
@@ -131,7 +135,8 @@ impl Plan {
         if !self.is_colocated_group(group) {
             return;
         }
-        for member in self[group].children.iter().filter(|member| **member != whose) {
+        let count = if self.has_simple_tail(group) { 1 } else { usize::MAX };
+        for member in self[group].children.iter().take(count).filter(|member| **member != whose) {
             self.add_with_this(*member, whose, list);
         }
     }
@@ -149,6 +154,9 @@ impl Plan {
                     self.add_this_with(*member, whose, list);
                 }
             }
+            return;
+        }
+        if self.has_simple_tail(group) || self.of[group.at()].this_with.is_empty() {
             return;
         }
         // A later member depends for the group where an earlier one is left alone.

@@ -6,6 +6,7 @@ mod clone;
 pub(crate) mod colocation;
 mod criteria;
 mod group;
+pub(crate) mod group_tail;
 pub(crate) mod instances;
 mod neutral;
 mod nodes;
