@@ -13,6 +13,8 @@ use crate::seq::{before, before_or_at};
 
 /// Visits without a new message after which a ring is quiet [TOTEM-14].
 const QUIET: u32 = 4;
+/// The same in a large ring, where each rotation costs more.
+const QUIET_IF_LARGE: u32 = 2;
 
 /// What a node remembers of the token between two visits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +28,8 @@ pub(crate) struct Circulation {
     last_seq: u32,
     /// Visits without a new message.
     unchanged: u32,
+    /// Whether the ring has so many members that its token rests sooner and longer.
+    pub(crate) is_large: bool,
     /// Whether the token is held, here or (as this node guesses) by the representative.
     held: bool,
     /// Whether the token is here and was not sent on.
@@ -67,6 +71,7 @@ impl Circulation {
             token_seq: u32::MAX,
             last_seq: 0,
             unchanged: 0,
+            is_large: false,
             held: false,
             kept: false,
             last_aru: 0,
@@ -122,7 +127,8 @@ impl Circulation {
     /// has everything, and this node represents the ring [TOTEM-14].
     pub(crate) fn may_rest(&self, st: &Station, token: &OrfToken) -> bool {
         let is_done = token.aru == token.seq && token.retransmits.is_empty();
-        let is_quiet = self.unchanged >= QUIET && !self.held;
+        let quiet = if self.is_large { QUIET_IF_LARGE } else { QUIET };
+        let is_quiet = self.unchanged >= quiet && !self.held;
         self.ring.rep == st.me && is_quiet && is_done && st.lanes.backlog() == 0
     }
 
@@ -315,7 +321,9 @@ impl Circulation {
 
     /// Something is to be sent: whoever holds the token, or lets it rest, shall pass it on.
     pub(crate) fn hurry(&mut self, st: &mut Station, now: Mono) {
-        if self.held || self.unchanged >= QUIET {
+        // The representative may have counted one visit more, and a long rest is worth a cancel.
+        let quiet = if self.is_large { QUIET_IF_LARGE - 1 } else { QUIET };
+        if self.held || self.unchanged >= quiet {
             self.cancel_hold(st, now);
         }
     }

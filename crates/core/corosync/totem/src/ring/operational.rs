@@ -41,6 +41,9 @@ const LINGER: Duration = Duration::from_micros(200);
 /// who has something to send says so; a member that does not, the reference's, waits no longer.
 const REST: Duration = Duration::from_millis(1);
 
+/// From this many members on, the token rests for [`REST`] times their number.
+const LARGE_RING: usize = 6;
+
 /// New messages come out of the queues of the services.
 struct Queues;
 
@@ -64,7 +67,8 @@ fn is_backlog_full(st: &Station) -> bool {
 }
 
 impl Operational {
-    pub(crate) fn enter(st: &mut Station, ring: History, circulation: Circulation) -> Phase {
+    pub(crate) fn enter(st: &mut Station, ring: History, mut circulation: Circulation) -> Phase {
+        circulation.is_large = ring.members.len() >= LARGE_RING;
         st.stats.operational_entered += 1;
         st.stats.continuous_gather = 0;
         st.log(Level::Debug, "entering OPERATIONAL state");
@@ -137,13 +141,20 @@ impl Operational {
         {
             (For::More, LINGER)
         } else if self.circulation.may_rest(st, &token) {
-            (For::Anything, REST)
+            (For::Anything, self.rest(st))
         } else {
             return self.use_token(st, now, token);
         };
         self.lingering = Some((token, reason));
         st.timers.arm(Timer::Linger, now + time);
         Phase::Operational(self)
+    }
+
+    /// [TOTEM-14] The rest ends before the previous member would retransmit the token.
+    fn rest(&self, st: &Station) -> Duration {
+        let members = u32::try_from(self.ring.members.len()).unwrap_or(u32::MAX);
+        let longest = Duration::from_millis(st.timing.hold_ms.into());
+        if self.circulation.is_large { (REST * members).min(longest) } else { REST }
     }
 
     /// Something is to be sent. The token is used if it is here and has waited for just
