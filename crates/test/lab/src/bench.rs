@@ -5,7 +5,9 @@
 //! probes' views. Ratios are printed, never judged by a test.
 
 pub(crate) mod attributes;
+mod cluster;
 pub(crate) mod remote;
+pub(crate) mod scale;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

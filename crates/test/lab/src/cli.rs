@@ -27,6 +27,7 @@ lab: clusters of real nodes on this machine, in namespaces or virtual machines
   lab bench --dist DIR        what users wait for and what it costs, on Debian's stack and ours
   lab bench attributes --dist DIR   how fast attributes are set and seen on all nodes
   lab bench remote --dist DIR   remote nodes: connecting, memory, frozen peers and scale
+  lab bench scale --dist DIR    probing and starting many resources on many nodes
   lab clean                   remove what killed labs left
   lab image [SUITE]           make the system of full nodes (done on demand, too)
 
@@ -229,6 +230,9 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
         }
         "bench" if args.first().is_some_and(|word| word == "remote") => {
             bench::remote::run(&client::own_program()?, &args[1..])
+        }
+        "bench" if args.first().is_some_and(|word| word == "scale") => {
+            bench::scale::run(&client::own_program()?, &args[1..])
         }
         "bench" => {
             let options = options(args, &["--dist", "--rounds", "--idle", "--mix"], 1)?;

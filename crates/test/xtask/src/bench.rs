@@ -14,13 +14,15 @@ const USAGE: &str = "usage: cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|a
        cargo xtask bench attributes [--rounds N]
        cargo xtask bench remote [--rounds N] [--quick] [--only connect,memory,frozen,scale]
                                 [--stack reference|ours] [--limit SECONDS] [--logs DIR]
+       cargo xtask bench scale [--sizes NODES[+REMOTES]xRESOURCES,...] [--compare SIZES]
+                               [--transport NAME] [--soak SECONDS] [--limit SECONDS] [--logs DIR]
        cargo xtask bench corosync [--quick] [--markdown] [OPTIONS]; --help lists them";
 
 /// Packages whose speed ours is compared with.
 const REFERENCES: &[&str] = &["libqb100", "libqb-dev", "corosync", "pacemaker", "libxml2"];
 
 /// `cargo xtask bench [ipc|sim|xml|cib|cib-tools|execd|all] [--markdown]`, and `cluster`, `attributes`,
-/// `remote`, `corosync` and `sched` with options of their own.
+/// `remote`, `scale`, `corosync` and `sched` with options of their own.
 ///
 /// # Errors
 /// When a benchmark cannot be built or fails.
@@ -33,7 +35,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
         println!("{}", machine());
         return cluster_bench(workspace, options);
     }
-    if args.first().is_some_and(|name| name == "attributes" || name == "remote") {
+    if args.first().is_some_and(|name| ["attributes", "remote", "scale"].contains(&name.as_str())) {
         println!("{}", machine());
         return cluster_bench(workspace, args);
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use ha_xml::Document;
 use pcmk_ipc::{Client, Error};
 
-use super::cluster::{RemoteCluster, Setup, Startup, host_of};
+use super::cluster::{BenchCluster, Setup, Startup, host_of};
 use super::report::{Metric, Results};
 use crate::NODE_PROGRAM;
 use crate::client::join;
@@ -19,7 +19,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn measure(setup: &Setup<'_>, results: &mut Results) -> Result<(), String> {
     let sizes = setup.options.sizes;
-    let cluster = RemoteCluster::boot(setup, sizes.frozen_part_nodes)?;
+    let cluster = BenchCluster::with_remotes(setup, sizes.frozen_part_nodes)?;
     cluster.start_daemons()?;
     if let Startup::NotReached(progress) = cluster.add_remotes(MONITOR_S)? {
         for metric in [Metric::PingMedianMs, Metric::PingMaximumMs] {
@@ -61,7 +61,7 @@ pub(super) fn measure(setup: &Setup<'_>, results: &mut Results) -> Result<(), St
 }
 
 fn freeze_and_ping(
-    cluster: &RemoteCluster,
+    cluster: &BenchCluster,
     dc: u32,
     frozen: &[u32],
     window: Duration,

@@ -1,6 +1,6 @@
 //! Three cluster nodes carry many remote nodes.
 
-use super::cluster::{RemoteCluster, Setup, Startup};
+use super::cluster::{BenchCluster, Setup, Startup};
 use super::report::{Metric, Results};
 use crate::bench::cost;
 
@@ -8,7 +8,7 @@ const MONITOR_S: u32 = 30;
 
 pub(super) fn measure(setup: &Setup<'_>, results: &mut Results) -> Result<(), String> {
     let sizes = setup.options.sizes;
-    let cluster = RemoteCluster::boot(setup, sizes.scale_nodes)?;
+    let cluster = BenchCluster::with_remotes(setup, sizes.scale_nodes)?;
     cluster.start_daemons()?;
     match cluster.add_remotes(MONITOR_S)? {
         Startup::Reached(seconds) => {

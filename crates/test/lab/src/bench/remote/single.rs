@@ -1,6 +1,6 @@
 //! The parts with one remote node: the time to connect, and the memory of pacemaker-remoted.
 
-use super::cluster::{LOG, RemoteCluster, Setup, Startup, host_of};
+use super::cluster::{BenchCluster, LOG, Setup, Startup, host_of};
 use super::report::{Metric, Results};
 use crate::bench::NODES;
 use crate::mix::REMOTED;
@@ -20,7 +20,7 @@ const COPY_LIBRARIES: &str = "set -e; \
 /// Restarts the connection several times, and takes each start's duration from its host's log.
 /// The CIB cannot provide it, because upstream records an `exec-time` of 0 for connections.
 pub(super) fn connect(setup: &Setup<'_>, results: &mut Results) -> Result<(), String> {
-    let cluster = RemoteCluster::boot(setup, 1)?;
+    let cluster = BenchCluster::with_remotes(setup, 1)?;
     start(&cluster)?;
     let log = || cluster.shell(host_of(REMOTE), &format!("grep -F ' for n{REMOTE} on ' {LOG}"));
     let count = |text: &str| log().map_or(0, |log| log.matches(text).count());
@@ -40,7 +40,7 @@ pub(super) fn connect(setup: &Setup<'_>, results: &mut Results) -> Result<(), St
 
 /// Measures all processes of a connected pacemaker-remoted that runs one resource.
 pub(super) fn memory(setup: &Setup<'_>, results: &mut Results) -> Result<(), String> {
-    let cluster = RemoteCluster::boot(setup, 1)?;
+    let cluster = BenchCluster::with_remotes(setup, 1)?;
     cluster.shell(REMOTE, COPY_LIBRARIES)?;
     start(&cluster)?;
     let script = format!("for p in $(pidof {}); do cat /proc/$p/smaps_rollup; done", REMOTED.name);
@@ -59,7 +59,7 @@ pub(super) fn memory(setup: &Setup<'_>, results: &mut Results) -> Result<(), Str
     Ok(())
 }
 
-fn start(cluster: &RemoteCluster) -> Result<(), String> {
+fn start(cluster: &BenchCluster) -> Result<(), String> {
     cluster.start_daemons()?;
     match cluster.add_remotes(MONITOR_S)? {
         Startup::Reached(_) => Ok(()),
