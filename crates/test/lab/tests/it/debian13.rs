@@ -101,6 +101,23 @@ fn full_node_with_an_empty_cib_does_not_lower_the_feature_set() {
 }
 
 #[test]
+fn full_node_refuses_to_start_dlm_with_fencing_enabled_false() {
+    let node = boot(Spec::new(1), Suite::Trixie, "ours");
+    // The directory stands for the kernel's module, which a container cannot load.
+    let script = format!(
+        "export CIB_file=cib.xml OCF_ROOT=/usr/lib/ocf OCF_RESOURCE_INSTANCE=dlm OCF_RESKEY_daemon=false
+         cibadmin --empty >cib.xml
+         crm_attribute --name fencing-enabled --update false
+         mount -t tmpfs none /sys/kernel
+         mkdir -p /sys/kernel/config/dlm
+         OCF_RESKEY_crm_feature_set=3.20.5 {}/usr/lib/ocf/resource.d/pacemaker/controld start",
+        crate::support::tree_in_nodes(&node.lab)
+    );
+    let refusal = node.try_run(1, &script).unwrap_err();
+    assert!(refusal.contains("DLM requires fencing, but fencing-enabled is false"), "{refusal}");
+}
+
+#[test]
 fn packages_let_full_nodes_run_sbd_and_the_fencing_helper_of_dlm() {
     let mut spec = with_a_service(3);
     spec.cib.properties.push(("stonith-watchdog-timeout".into(), "60".into()));
