@@ -228,30 +228,7 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
             let mix = single("--mix", &options.mixes)?.unwrap_or_default();
             demo::run(&client::own_program()?, mix, options.dist)
         }
-        "bench" if args.first().is_some_and(|word| word == "remote") => {
-            bench::remote::run(&client::own_program()?, &args[1..])
-        }
-        "bench" if args.first().is_some_and(|word| word == "scale") => {
-            bench::scale::run(&client::own_program()?, &args[1..])
-        }
-        "bench" => {
-            let options = options(args, &["--dist", "--rounds", "--idle", "--mix"], 1)?;
-            // What tools cost is not measured.
-            let mix = single("--mix", &options.mixes)?;
-            let mix = mix.map_or_else(|| Mix::parse("ours,all:tools=reference"), Ok)?;
-            let dist = options.dist.ok_or("lab bench --dist DIR: our programs are wanted")?;
-            let idle = std::time::Duration::from_secs(options.idle_s.unwrap_or(30).into());
-            let rounds = options.rounds.unwrap_or(3);
-            let wanted = bench::Options { dist, rounds, mix, idle };
-            match options.words.first().map(String::as_str) {
-                None => bench::run(&client::own_program()?, &wanted),
-                Some("attributes") => bench::attributes::run(&client::own_program()?, &wanted),
-                Some(word) => Err(format!(
-                    "lab bench measures \"attributes\" or, without a word, \
-                                           whole clusters; not \"{word}\""
-                )),
-            }
-        }
+        "bench" => benchmark(args),
         "clean" => {
             words(args, 0)?;
             let reaped = layout::reap()?;
@@ -272,6 +249,30 @@ fn public(command: &str, args: &[String]) -> Result<bool, String> {
             Ok(true)
         }
         _ => Err(format!("there is no command \"{command}\"; lab help lists them")),
+    }
+}
+
+fn benchmark(args: &[String]) -> Result<bool, String> {
+    match args.first().map(String::as_str) {
+        Some("remote") => return bench::remote::run(&client::own_program()?, &args[1..]),
+        Some("scale") => return bench::scale::run(&client::own_program()?, &args[1..]),
+        _ => {}
+    }
+    let options = options(args, &["--dist", "--rounds", "--idle", "--mix"], 1)?;
+    // What tools cost is not measured.
+    let mix = single("--mix", &options.mixes)?;
+    let mix = mix.map_or_else(|| Mix::parse("ours,all:tools=reference"), Ok)?;
+    let dist = options.dist.ok_or("lab bench --dist DIR: our programs are wanted")?;
+    let idle = std::time::Duration::from_secs(options.idle_s.unwrap_or(30).into());
+    let rounds = options.rounds.unwrap_or(3);
+    let wanted = bench::Options { dist, rounds, mix, idle };
+    match options.words.first().map(String::as_str) {
+        None => bench::run(&client::own_program()?, &wanted),
+        Some("attributes") => bench::attributes::run(&client::own_program()?, &wanted),
+        Some(word) => Err(format!(
+            "lab bench measures \"attributes\" or, without a word, \
+                                           whole clusters; not \"{word}\""
+        )),
     }
 }
 

@@ -110,6 +110,7 @@ fn full_node_refuses_to_start_dlm_with_fencing_enabled_false() {
          crm_attribute --name fencing-enabled --update false
          mount -t tmpfs none /sys/kernel
          mkdir -p /sys/kernel/config/dlm
+         ln -sf true /usr/bin/mount
          OCF_RESKEY_crm_feature_set=3.20.5 {}/usr/lib/ocf/resource.d/pacemaker/controld start",
         crate::support::tree_in_nodes(&node.lab)
     );
