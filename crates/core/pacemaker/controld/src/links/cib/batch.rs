@@ -60,10 +60,11 @@ impl HistoryUpdate {
     }
 
     /// Whether `later` overwrites this pending entry. The failure of a recurring monitor has
-    /// another ID, and does not.
+    /// another ID, and does not. Nor does the result of a reload, which is recorded as a monitor
+    /// while it is pending and as a start afterwards, and so may bypass the batch.
     fn is_replaced_by(&self, later: &Self) -> bool {
         let is_same = |name: &&str| self.attr(name) == later.attr(name);
-        self.is_pending() && ["id", "transition-key"].iter().all(is_same)
+        self.is_pending() && ["id", "operation", "transition-key"].iter().all(is_same)
     }
 }
 
@@ -196,6 +197,13 @@ mod tests {
         let text = status.to_text(ha_xml::Form::UNFORMATTED);
         let counts = ["<node_state", "<lrm_rsc_op", "-1"].map(|part| text.matches(part).count());
         assert_eq!((counts, requests.len(), batch.deadline()), ([2, 3, 0], 6, None));
+    }
+
+    #[test]
+    fn the_result_of_a_reload_does_not_overtake_its_pending_entry() {
+        let mut batch = HistoryBatch::default();
+        add(&mut batch, "1", "a", -1);
+        assert!(batch.conflicts_with(&update("1", "a", "start", 0).unwrap()));
     }
 
     #[test]
