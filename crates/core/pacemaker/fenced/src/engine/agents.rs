@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent_metadata::fence::Traits;
+use agent_metadata::fence::{Definition, Traits, can};
 use agent_metadata::standard::output_of;
 use pcmk_types::codes::ReturnCode;
 use sansio::Now;
@@ -45,21 +45,33 @@ pub(super) struct Agents {
 }
 
 impl Agents {
-    /// An agent's capabilities; `None` until its first metadata query has completed.
-    pub(super) fn traits(&self, agent: &str) -> Option<Arc<Traits>> {
-        if is_watchdog_agent(agent) {
+    /// The capabilities of a device's agent; `None` until its first metadata query has completed.
+    pub(super) fn traits(&self, device: &Definition) -> Option<Arc<Traits>> {
+        if is_watchdog_agent(&device.agent) {
             return Some(Arc::new(Traits::of_watchdog()));
         }
-        match self.known.get(agent)? {
+        match self.known.get(&device.agent)? {
             Known::Said(traits) => Some(Arc::clone(traits)),
-            Known::Silent { .. } | Known::Asked { is_retry: true, .. } => Some(Arc::default()),
+            Known::Silent { .. } | Known::Asked { is_retry: true, .. } => {
+                Some(Arc::new(assumed_traits(device)))
+            }
             Known::Asked { is_retry: false, .. } => None,
         }
     }
 
     /// As [`Agents::traits`], but `None` during a retry too. New work waits for its result.
-    pub(super) fn settled(&self, agent: &str) -> Option<Arc<Traits>> {
-        self.traits(agent).filter(|_| !matches!(self.known.get(agent), Some(Known::Asked { .. })))
+    pub(super) fn settled(&self, device: &Definition) -> Option<Arc<Traits>> {
+        let is_asked = matches!(self.known.get(&device.agent), Some(Known::Asked { .. }));
+        self.traits(device).filter(|_| !is_asked)
+    }
+}
+
+/// [FENCE-12] A node that has just booted must be unfenced even if it is too busy to get the
+/// metadata in time. Only the target may try that, because agents such as fence_scsi act locally.
+fn assumed_traits(device: &Definition) -> Traits {
+    match device.unfences {
+        true => Traits { can: can::ON, on_target: vec!["on".into()], ..Traits::default() },
+        false => Traits::default(),
     }
 }
 
@@ -145,7 +157,7 @@ impl Engine {
     /// What a device's agent wants to be known for.
     pub(super) fn announce(&mut self, id: &str) {
         let Some(device) = self.devices.get(id) else { return };
-        let Some(traits) = self.agents.traits(&device.def.agent) else { return };
+        let Some(traits) = self.agents.traits(&device.def) else { return };
         if device.is_required(&traits, "on") {
             self.log(Level::Info, format!("Fencing device '{id}' requires unfencing"));
         }

@@ -230,7 +230,7 @@ impl Engine {
         let mut count = 0;
         for id in capable {
             let Some(device) = self.devices.get(id) else { continue };
-            let Some(traits) = self.agents.traits(&device.def.agent) else { continue };
+            let Some(traits) = self.agents.traits(&device.def) else { continue };
             count += 1;
             let node = reply.add(list, "st_device_id");
             let mut row = Row { message: &mut reply, node, device, traits: &traits };

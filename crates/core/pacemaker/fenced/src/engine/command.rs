@@ -117,7 +117,7 @@ impl Engine {
         let delay = device.delay_s(&command.action, command.target.as_deref());
         let (action, target) = (command.action.clone(), command.target.clone());
         let requested_s = command.delay_s;
-        let traits = self.agents.traits(&device.def.agent).unwrap_or_default();
+        let traits = self.agents.traits(&device.def).unwrap_or_default();
         let timeout_s = device.own_timeout_s(&traits, &action).unwrap_or(command.timeout_s);
         let delay = self.bounded(delay, &action, device_id);
         let delay_s = self.drawn(requested_s, delay);
@@ -173,7 +173,7 @@ impl Engine {
     pub(super) fn pump(&mut self, now: Now, device_id: &str) {
         loop {
             let Some(device) = self.devices.get(device_id) else { return };
-            if self.agents.settled(&device.def.agent).is_none() {
+            if self.agents.settled(&device.def).is_none() {
                 return;
             }
             let runs = |command: &&Command| {
@@ -199,7 +199,7 @@ impl Engine {
         let Some(command) = self.commands.get(&id) else { return };
         let Some(device_id) = command.device.clone() else { return };
         let Some(device) = self.devices.get(&device_id) else { return };
-        let Some(traits) = self.agents.traits(&device.def.agent) else { return };
+        let Some(traits) = self.agents.traits(&device.def) else { return };
         if is_watchdog_agent(&device.def.agent) {
             return self.watchdog_command(now, id);
         }
@@ -284,7 +284,7 @@ impl Engine {
         let run = *run;
         command.pid = output_of(event).map(|said| said.pid);
         let device = command.device.as_deref().and_then(|device| self.devices.get(device));
-        let traits = device.and_then(|device| self.agents.traits(&device.def.agent));
+        let traits = device.and_then(|device| self.agents.traits(&device.def));
         let (mut timeout_s, mut tries, mut program) = (command.timeout_s, TRIES, String::new());
         let mut action = command.action.clone();
         if let Some((device, traits)) = device.zip(traits) {
@@ -323,7 +323,7 @@ impl Engine {
         match command.device.as_ref().and_then(|device| self.devices.get(device)) {
             None => self.command_ended(now, id, &removed()),
             // The device has a new agent, whose metadata query is still running.
-            Some(device) if self.agents.traits(&device.def.agent).is_none() => {
+            Some(device) if self.agents.traits(&device.def).is_none() => {
                 self.alarms.arm(Wake::Retry(id), now.mono + BEFORE_RETRY);
             }
             Some(_) => self.begin(now, id),
@@ -392,7 +392,7 @@ impl Engine {
     ) -> Option<String> {
         let is_required = |id: &str| {
             let device = self.devices.get(id)?;
-            let traits = self.agents.traits(&device.def.agent)?;
+            let traits = self.agents.traits(&device.def)?;
             Some(device.is_required(&traits, &command.action))
         };
         if verdict.is_ok() {

@@ -132,7 +132,7 @@ impl Engine {
     fn see(&mut self, now: Now, id: SearchId, device_id: &str) -> Seen {
         let Some(search) = self.searches.get(&id).cloned() else { return Seen::Cannot };
         let Some(device) = self.devices.get(device_id) else { return Seen::Cannot };
-        let Some(traits) = self.agents.settled(&device.def.agent) else { return Seen::Unknown };
+        let Some(traits) = self.agents.settled(&device.def) else { return Seen::Unknown };
         let Some(action) = search.action.as_deref() else { return Seen::Cannot };
         let Some(target) = search.target.as_deref() else { return Seen::Can };
         let (can, why) = if action == "on" && !traits.has(can::ON) {
@@ -183,7 +183,7 @@ impl Engine {
         on_itself: bool,
     ) -> bool {
         let device = self.devices.get(device);
-        let traits = device.and_then(|device| self.agents.traits(&device.def.agent));
+        let traits = device.and_then(|device| self.agents.traits(&device.def));
         if traits.is_some_and(|traits| spawn::is_for_target(&traits, action)) {
             return self.is_own(target);
         }
@@ -293,7 +293,7 @@ impl Engine {
         let Some(search) = self.searches.remove(&id) else { return };
         let able = |id: &String| {
             let device = self.devices.get(id)?;
-            let traits = self.agents.traits(&device.def.agent)?;
+            let traits = self.agents.traits(&device.def)?;
             (!search.only_on || traits.has(can::ON)).then(|| id.clone())
         };
         let capable: VecDeque<String> = search.capable.iter().filter_map(able).collect();

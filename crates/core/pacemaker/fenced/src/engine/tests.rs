@@ -140,6 +140,18 @@ fn metadata_that_is_not_strict_xml_keeps_a_reboot() {
 }
 
 #[test]
+fn without_metadata_a_device_that_provides_unfencing_unfences_only_the_local_node() {
+    let mut bench = Bench::new();
+    bench.metadata = "usage: fence_x <options>";
+    let device = "<st_device_id id='f' agent='fence_x' rsc_provides='unfencing'>\
+                  <attributes pcmk_host_list='n1 n3'/></st_device_id>";
+    assert!(bench.request("st_device_register", "", device).is_ok());
+    assert!(bench.fence("n1", "on", "").is_ok());
+    assert!(bench.last_run().contains("action=on nodename=n1"));
+    assert!(!bench.fence("n3", "on", "").is_ok());
+}
+
+#[test]
 fn a_reboot_without_metadata_becomes_an_off_and_the_log_names_the_cause() {
     let mut bench = Bench::new();
     bench.metadata = "usage: fence_x <options>";

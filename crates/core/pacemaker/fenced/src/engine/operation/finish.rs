@@ -224,7 +224,7 @@ impl Engine {
     fn left_out(&self, operation: &Operation) -> Option<&str> {
         let target = operation.target.as_deref().filter(|_| operation.action == "on")?;
         let is_left_out = |device: &&Device| {
-            let Some(traits) = self.agents.traits(&device.def.agent) else { return false };
+            let Some(traits) = self.agents.traits(&device.def) else { return false };
             device.is_required(&traits, "on")
                 && is_for_target(&traits, "on")
                 && device.covers(&traits, target)
