@@ -3,9 +3,17 @@
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname "$0")/common.sh"
 
-on_each "${nodes[*]}" systemctl start pcsd
+# Under emulation, "systemctl list-unit-files" can exceed the D-Bus timeout of 25 s, and pcs then
+# reports that Pacemaker is not installed. pcs clears the environment, so it needs a wrapper.
+on_each "${nodes[*]}" "printf '#!/bin/sh\nSYSTEMD_BUS_TIMEOUT=600 exec /bin/systemctl \"\$@\"\n' |
+        install /dev/stdin /usr/local/bin/slow-systemctl
+    sed -i 's,/bin/systemctl,/usr/local/bin/slow-systemctl,' \
+        /usr/lib/python3/dist-packages/pcs/settings.py
+    systemctl start pcsd"
 on n1 pcs host auth "${nodes[@]}" -u hacluster -p hacluster
 on n1 pcs cluster setup course "${nodes[@]}" --enable --start
+# An idle pcsd polls, which takes much of an emulated guest's time.
+on_each "${nodes[*]}" systemctl stop pcsd pcsd-ruby
 on n1 grep -q "'transport: knet'" /etc/corosync/corosync.conf
 settle
 
