@@ -108,6 +108,8 @@ pub struct Actions {
     singletons: BTreeMap<Arc<str>, ActionIdx>,
     /// How pairs are related already.
     pairs: BTreeMap<(ActionIdx, ActionIdx), Relation>,
+    /// The actions that were borrowed for a change, while that is tracked.
+    touched: Option<Vec<ActionIdx>>,
 }
 
 impl std::ops::Index<ActionIdx> for Actions {
@@ -121,11 +123,19 @@ impl std::ops::Index<ActionIdx> for Actions {
 impl std::ops::IndexMut<ActionIdx> for Actions {
     #[inline]
     fn index_mut(&mut self, at: ActionIdx) -> &mut Action {
+        if let Some(touched) = &mut self.touched {
+            touched.push(at);
+        }
         &mut self.table[at.at()]
     }
 }
 
 impl Actions {
+    /// An action that may have changed since it was last returned. The first call starts the tracking.
+    pub fn pop_touched(&mut self) -> Option<ActionIdx> {
+        self.touched.get_or_insert_default().pop()
+    }
+
     /// All of them, the last first, as the reference looks at them.
     pub fn latest_first(&self) -> impl Iterator<Item = ActionIdx> + use<> {
         (0..self.table.len()).rev().map(ActionIdx::new)

@@ -17,6 +17,7 @@ use transition::Graph;
 
 use crate::actions::notify::CloneNotes;
 use crate::graph::{Draft, Words};
+use crate::ordering::MemberTallies;
 use crate::placement::group_tail::GroupTail;
 use crate::placement::walks::Walks;
 
@@ -231,6 +232,7 @@ pub struct Plan {
     /// The state of walks over colocations.
     pub(crate) walks: Walks,
     pub(crate) group_tail: Option<GroupTail>,
+    pub(crate) tallies: MemberTallies,
 }
 
 /// What a resource has of the tables of relations.
@@ -302,6 +304,7 @@ impl Plan {
             words: Words::default(),
             walks: Walks::default(),
             group_tail: None,
+            tallies: MemberTallies::default(),
         }
     }
 

@@ -21,26 +21,18 @@ impl Plan {
         action: ActionIdx,
         node: Option<NodeIdx>,
     ) -> ActionFlags {
-        let mut flags = ALL;
-        let task = std::sync::Arc::clone(&self.actions[action].task);
-        for member in self[rsc].children.clone() {
-            let own = atomic_task(&task, self[member].kind() == Kind::Primitive);
-            if let Some(found) = self.latest_action(member, own, node) {
-                let of_member = self.action_flags(member, found, node);
-                if flags.has(ActionFlags::OPTIONAL) && !of_member.has(ActionFlags::OPTIONAL) {
-                    flags.clear(ActionFlags::OPTIONAL);
-                    self.actions[action].flags.clear(ActionFlags::OPTIONAL);
-                }
-                if own != &*task
-                    && flags.has(ActionFlags::RUNNABLE)
-                    && !of_member.has(ActionFlags::RUNNABLE)
-                {
-                    flags.clear(ActionFlags::RUNNABLE);
-                    self.actions[action].flags.clear(ActionFlags::RUNNABLE);
-                }
-            } else if own != "stop" && own != "demote" {
-                flags.clear(ActionFlags::RUNNABLE);
-            }
+        let (mut flags, members) = (ALL, self.member_tally(rsc, action, node));
+        let task = atomic_task(&self.actions[action].task, true);
+        if members.required > 0 {
+            flags.clear(ActionFlags::OPTIONAL);
+            self.actions[action].flags.clear(ActionFlags::OPTIONAL);
+        }
+        if members.unrunnable > 0 && task != &*self.actions[action].task {
+            flags.clear(ActionFlags::RUNNABLE);
+            self.actions[action].flags.clear(ActionFlags::RUNNABLE);
+        }
+        if members.is_incomplete {
+            flags.clear(ActionFlags::RUNNABLE);
         }
         flags
     }
@@ -56,6 +48,12 @@ impl Plan {
     ) -> Changed {
         let mut changed = self.update_own_ordered(first, then, flags, filter, how);
         let Some(rsc) = self.actions[then].rsc else { return changed };
+        // A mere ordering changes no flag.
+        let is_done = how == Relation::ORDERED
+            || (self[rsc].kind() == Kind::Group && !self.member_tally(rsc, then, None).shares_task);
+        if is_done {
+            return changed;
+        }
         let task = std::sync::Arc::clone(&self.actions[then].task);
         for member in self[rsc].children.clone() {
             if let Some(found) = self.latest_action(member, &task, node) {

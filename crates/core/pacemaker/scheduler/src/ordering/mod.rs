@@ -9,11 +9,13 @@
 mod blocked;
 mod collective;
 mod invalid;
+mod members;
 mod probes;
 mod update;
 
 use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
 
+pub(crate) use self::members::MemberTallies;
 use crate::plan::{End, Order, Plan};
 
 /// Which ends of a relation have changed.

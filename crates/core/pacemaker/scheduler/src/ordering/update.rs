@@ -60,7 +60,14 @@ impl Plan {
     fn look_at(&mut self, then: ActionIdx, at: usize, changed: &mut Changed) {
         let related = self.actions[then].before[at];
         let original = related.action;
-        let (first_node, then_node) = (self.node_for_order(original), self.node_for_order(then));
+        // Finding a group's node reads all its members, and only these cases use the nodes.
+        let is_clone = |action: ActionIdx| {
+            self.actions[action].rsc.is_some_and(|rsc| self[rsc].kind() == Kind::Clone)
+        };
+        let needs_nodes =
+            related.how.has(Relation::IF_ON_SAME_NODE) || is_clone(original) || is_clone(then);
+        let [first_node, then_node] = [original, then]
+            .map(|action| if needs_nodes { self.node_for_order(action) } else { None });
         if related.how.has(Relation::IF_ON_SAME_NODE)
             && first_node.is_some()
             && then_node.is_some()

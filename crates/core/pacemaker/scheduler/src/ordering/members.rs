@@ -1,0 +1,115 @@
+//! Counts the flags of a group's members as they change.
+//!
+//! Every member is ordered with the group's own actions, and each of those relations needs the
+//! flags of all members. Reading them each time would take quadratic time.
+
+use std::collections::BTreeMap;
+
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, RscIdx};
+
+use crate::actions::atomic_task;
+use crate::plan::Plan;
+
+/// The members' actions that one action of their group stands for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct MemberTally {
+    pub(super) required: i32,
+    /// Only the members before the first one that makes the tally incomplete count here.
+    pub(super) unrunnable: i32,
+    /// Some member lacks the action, and it is neither a stop nor a demotion.
+    pub(super) is_incomplete: bool,
+    /// Some member has an action with the very task of the group's action.
+    pub(super) shares_task: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct CountedAction {
+    flags: ActionFlags,
+    can_block: bool,
+}
+
+impl MemberTally {
+    fn count(&mut self, CountedAction { flags, can_block }: CountedAction, step: i32) {
+        self.required += step * i32::from(!flags.has(ActionFlags::OPTIONAL));
+        self.unrunnable += step * i32::from(can_block && !flags.has(ActionFlags::RUNNABLE));
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct MemberTallies {
+    /// The number of all actions when the tallies were made. A new action outdates them.
+    actions: usize,
+    by_group_action: BTreeMap<ActionIdx, MemberTally>,
+    /// For each member's action, the group's actions that count it, with the flags as counted.
+    counted: BTreeMap<ActionIdx, Vec<(ActionIdx, CountedAction)>>,
+}
+
+/// Smaller groups are read faster than they are looked up.
+const LARGE_GROUP: usize = 4;
+
+impl Plan {
+    pub(super) fn member_tally(
+        &mut self,
+        group: RscIdx,
+        action: ActionIdx,
+        node: Option<NodeIdx>,
+    ) -> MemberTally {
+        if node.is_some() || self[group].children.len() < LARGE_GROUP {
+            return self.read_members(group, action, node, |_, _| {});
+        }
+        self.update_tallies();
+        if let Some(tally) = self.tallies.by_group_action.get(&action) {
+            return *tally;
+        }
+        let mut counted = std::mem::take(&mut self.tallies.counted);
+        let tally = self.read_members(group, action, None, |found, how| {
+            counted.entry(found).or_default().push((action, how));
+        });
+        self.tallies.counted = counted;
+        self.tallies.by_group_action.insert(action, tally);
+        tally
+    }
+
+    fn read_members(
+        &self,
+        group: RscIdx,
+        action: ActionIdx,
+        node: Option<NodeIdx>,
+        mut on_found: impl FnMut(ActionIdx, CountedAction),
+    ) -> MemberTally {
+        let (task, mut tally) = (&*self.actions[action].task, MemberTally::default());
+        let member_task = atomic_task(task, true);
+        for member in &self[group].children {
+            tally.shares_task =
+                tally.shares_task || self.latest_action(*member, task, node).is_some();
+            match self.latest_action(*member, member_task, node) {
+                Some(found) => {
+                    let how = CountedAction {
+                        flags: self.actions[found].flags,
+                        can_block: !tally.is_incomplete,
+                    };
+                    tally.count(how, 1);
+                    on_found(found, how);
+                }
+                None => tally.is_incomplete = !matches!(member_task, "stop" | "demote"),
+            }
+        }
+        tally
+    }
+
+    fn update_tallies(&mut self) {
+        let (actions, tallies) = (&mut self.cluster.actions, &mut self.tallies);
+        if tallies.actions != actions.len() {
+            *tallies = MemberTallies { actions: actions.len(), ..MemberTallies::default() };
+        }
+        while let Some(touched) = actions.pop_touched() {
+            let flags = actions[touched].flags;
+            for (group_action, old) in tallies.counted.get_mut(&touched).into_iter().flatten() {
+                let tally = tallies.by_group_action.entry(*group_action).or_default();
+                tally.count(*old, -1);
+                old.flags = flags;
+                tally.count(*old, 1);
+            }
+        }
+    }
+}
