@@ -11,6 +11,9 @@ const SCHEMA_HINTS: [&str; 2] = ["xsi:schemaLocation", "xsi:noNamespaceSchemaLoc
 
 /// Removes schema hints, and every declaration whose prefix no other name uses.
 pub(crate) fn remove_unused(document: &mut Document) {
+    if !document.all_names().any(|name| name == "xmlns" || name.contains(':')) {
+        return;
+    }
     let mut candidates = Vec::new();
     let mut used = BTreeSet::new();
     let root = document.root();

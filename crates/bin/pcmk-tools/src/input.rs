@@ -32,7 +32,7 @@ impl Origin {
             Self::Text(text) => {
                 accept(xml_file::read_argument(text, ParseOptions::keeping_text()), "XML argument")
             }
-            Self::Standard => stream(std::io::stdin().lock(), "standard input"),
+            Self::Standard => stream(std::io::stdin().lock(), "standard input", 0),
             Self::File(name) => file(Path::new(name)),
         }
     }
@@ -57,15 +57,16 @@ pub(crate) fn file(path: &Path) -> Result<Document, String> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|why| format!("{name}: {}", of_system(&why)))?;
     let limit = ParseOptions::default().max_bytes;
-    if file.metadata().is_ok_and(|metadata| metadata.len() > limit as u64) {
+    let len = file.metadata().map_or(0, |file| usize::try_from(file.len()).unwrap_or(usize::MAX));
+    if len > limit {
         return accept(Err(ReadError::TooLarge { limit }), &name);
     }
-    stream(file, &name)
+    stream(file, &name, len)
 }
 
-fn stream(source: impl Read, name: &str) -> Result<Document, String> {
+fn stream(source: impl Read, name: &str, expected_len: usize) -> Result<Document, String> {
     let options = ParseOptions::default();
-    let mut content = Vec::new();
+    let mut content = Vec::with_capacity(expected_len + 1);
     // One byte beyond the limit is enough to refuse an endless pipe.
     let read = source.take(options.max_bytes as u64 + 1).read_to_end(&mut content);
     read.map_err(|why| format!("{name}: {}", of_system(&why)))?;

@@ -29,6 +29,12 @@ impl Document {
         self.names.text(name)
     }
 
+    /// Each name that an element or attribute has or has had, once.
+    pub fn all_names(&self) -> impl Iterator<Item = &str> {
+        let numbers = (0..=u16::MAX).take(self.names.len()).skip(Name::ID.0.into());
+        numbers.map(|number| self.names.text(Name(number)))
+    }
+
     /// How many nodes it has.
     pub fn count(&self) -> usize {
         self.count as usize

@@ -46,12 +46,11 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         Ok(started) => started,
         Err(ended) => return ended,
     };
-    // Pages of 2 MiB, which the allocator asks for, would double what a small cluster occupies.
-    let _ = nix::sys::prctl::set_thp_disable(true);
     let settings = match Settings::of(&given) {
         Ok(settings) => settings,
         Err((code, why)) => return output.finish(tool.fail(code, &why)),
     };
+    choose_page_size(&settings.source);
     let code = match simulate(&settings, &mut output) {
         Ok(()) => ExitCode::OK,
         Err((code, why)) => {
@@ -60,6 +59,15 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
         }
     };
     output.finish(code)
+}
+
+/// The allocator asks for pages of 2 MiB. They save a large cluster thousands of page faults, but
+/// would double what a small one occupies.
+fn choose_page_size(source: &Source) {
+    let is_large = |path| std::fs::metadata(path).is_ok_and(|file| file.len() > 2 << 20);
+    if !matches!(source, Source::File(path) if is_large(path)) {
+        let _ = nix::sys::prctl::set_thp_disable(true);
+    }
 }
 
 fn simulate(settings: &Settings<'_>, output: &mut Output) -> Result<(), Failure> {
