@@ -37,6 +37,7 @@ use crate::links::ipc::LinkInput;
 use crate::links::scheduler::SchedulerLink;
 use crate::nodes::Nodes;
 use crate::options::Options;
+use crate::probe_queue::QueuedProbes;
 use crate::remote::RemoteNodes;
 use crate::runtime::{LinkId, Runtime, Timer};
 use crate::shutdown::{self, Shutdown};
@@ -61,6 +62,7 @@ pub struct Controller {
     attrd: AttrdLink,
     scheduler: SchedulerLink,
     executors: Executors,
+    probes: QueuedProbes,
     remotes: RemoteNodes,
 
     startup: Startup,
@@ -109,6 +111,7 @@ impl Controller {
             attrd: AttrdLink::new(codec),
             scheduler: SchedulerLink::new(codec),
             executors: Executors::new(codec),
+            probes: QueuedProbes::default(),
             remotes: RemoteNodes::new(codec),
             startup: Startup::AwaitingOptions,
             election: DcElection::default(),
@@ -236,11 +239,12 @@ impl Controller {
         }
     }
 
-    fn deadlines(&self) -> [Deadline; 7] {
+    fn deadlines(&self) -> [Deadline; 8] {
         [
             (self.election.deadline(), "election", |this| this.election.handle_timeout(&this.rt)),
             (self.cib.deadline(), "answer", Self::on_cib_timeout),
             (self.cib.history_deadline(), "batch", |this| this.cib.flush_history(&mut this.rt)),
+            (self.probes.deadline(), "probes", |this| this.probe_queue().return_all()),
             (self.transition.deadline(), "action", |this| this.results().on_timeout()),
             (self.fencing.deadline(), "fencing", |this| this.fencing().on_timeout()),
             (self.remotes.deadline(), "remote", |this| this.remote().on_timeout()),
@@ -275,6 +279,7 @@ impl Controller {
     fn drain(&mut self) {
         loop {
             self.cib.set_active_nodes(self.nodes.cache().active());
+            self.cib.expect_probes(self.probes.deadline().is_some());
             match self.nodes.poll() {
                 Some(Routed::Output(output)) => self.rt.push(output),
                 Some(Routed::Event(event)) => self.on_cluster(event),
@@ -282,6 +287,7 @@ impl Controller {
                 None => {
                     let Self { rt, options, cib, attrd, .. } = self;
                     match self.executors.step(ExecutorContext { rt, options, cib, attrd }) {
+                        Step::Idle if self.probe_queue().step() => {}
                         Step::Idle => return,
                         Step::Performed => {}
                         Step::Reply(answer) => self.route_executor_reply(&answer),

@@ -173,6 +173,18 @@ impl Executors {
         self.all().any(|resources| resources.has_unwritten())
     }
 
+    /// The actions that count for this node's job limit.
+    pub(crate) fn pending_actions(&mut self) -> usize {
+        self.all().map(|resources| resources.pending_actions()).sum()
+    }
+
+    /// False if the action is for a remote node that is not connected here.
+    pub(crate) fn reaches_node_of(&self, nodes: &Nodes, action: NodeRef<'_>) -> bool {
+        remote_target(nodes, action).is_none_or(|name| {
+            self.remote.get(&name.to_ascii_lowercase()).is_some_and(LocalResources::is_ready)
+        })
+    }
+
     /// [REM-1] Executes a request about a resource of the node that it names. If that is a remote
     /// node without a connection here, the request fails.
     pub(crate) fn invoke(
@@ -232,7 +244,7 @@ impl Executors {
     pub(crate) fn follow_state(&mut self, fsm: &Fsm, options: &Options) {
         let state = fsm.state();
         let standing = Standing {
-            is_settled: *state == State::Member || state.is_scheduling_cycle(),
+            is_settled: state.is_settled(),
             is_leaving: fsm.is_shutting_down(),
             has_no_primary: matches!(state, State::Election | State::Pending),
             keeps_locks: options.shutdown_lock,

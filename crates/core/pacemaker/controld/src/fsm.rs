@@ -278,6 +278,11 @@ impl State {
         matches!(self, Self::Scheduling(_) | Self::Transition | Self::Idle)
     }
 
+    /// Whether a node in this state executes all actions, and not only stops.
+    pub(crate) fn is_settled(&self) -> bool {
+        *self == Self::Member || self.is_scheduling_cycle()
+    }
+
     /// Whether a DC in this state may have a transition. It keeps it during an election.
     pub(crate) fn runs_transitions(&self) -> bool {
         *self == Self::Election || self.is_dc_state()

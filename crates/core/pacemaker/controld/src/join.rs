@@ -135,6 +135,7 @@ impl MemberJoin<'_> {
             .with_data(tuple.root())
             .with("join_id", round)
             .with("crm_feature_set", &self.fsm.feature_set().to_string())
+            .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string());
         let former = self.fsm.settled_feature_set();
         if former.has_schema_4_0() && former > self.fsm.feature_set() {

@@ -35,6 +35,7 @@ mod membership;
 mod message;
 mod nodes;
 mod options;
+mod probe_queue;
 mod queries;
 mod record;
 mod remote;

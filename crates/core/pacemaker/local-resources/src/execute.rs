@@ -22,6 +22,14 @@ const DELAY_MOST_MS: i32 = 5 * 60 * 1000;
 const NO_CALL: i32 = 999_999_999;
 
 impl LocalResources {
+    /// The number of requested actions that have no result yet.
+    pub fn pending_actions(&self) -> usize {
+        let is_postponed = |op: &Op| op.interval_ms > 0 && op.delay_ms > DELAY_MOST_MS;
+        let running =
+            self.active.values().filter(|active| !active.is_known && !is_postponed(&active.op));
+        self.held.len() + self.link.ordered().count() + running.count()
+    }
+
     pub(crate) fn execute(&mut self, now: Now, held: &Held, agent: &Agent) {
         let wanted = held.action.root();
         let rsc = held.rsc.as_str();

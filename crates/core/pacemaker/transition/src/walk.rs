@@ -343,6 +343,18 @@ impl Walk {
         (self.judge(progress), progress)
     }
 
+    /// Undoes the initiation of a pending action that is alone in its synapse. Returns whether it was one.
+    pub fn take_back(&mut self, at: ActionIx) -> bool {
+        let applies = self.is_under_way(at) && self.actions[at.synapse].len() == 1;
+        if applies {
+            self.actions[at.synapse][at.action].executed = false;
+            self.synapses[at.synapse].executed = false;
+            self.pending.remove(&at.synapse);
+            self.ready.insert(at.synapse);
+        }
+        applies
+    }
+
     fn judge(&mut self, progress: Progress) -> Pass {
         if progress.fired > 0 {
             return Pass::Active;

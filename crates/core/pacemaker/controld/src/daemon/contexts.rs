@@ -9,6 +9,7 @@ use crate::dc::scheduling::Scheduler;
 use crate::dc::transition::Abort;
 use crate::join::MemberJoin;
 use crate::membership::Membership;
+use crate::probe_queue::ProbeQueue;
 use crate::remote::Remote;
 use crate::remote::status::RemoteStatus;
 
@@ -58,6 +59,11 @@ impl Controller {
     pub(super) fn dispatcher(&mut self) -> Dispatcher<'_> {
         let Self { rt, fsm, nodes, executors, transition, .. } = self;
         Dispatcher { rt, fsm, nodes, executors, transition }
+    }
+
+    pub(super) fn probe_queue(&mut self) -> ProbeQueue<'_> {
+        let Self { probes: state, rt, fsm, nodes, executors, .. } = self;
+        ProbeQueue { state, rt, fsm, nodes, executors }
     }
 
     pub(super) fn results(&mut self) -> Results<'_> {

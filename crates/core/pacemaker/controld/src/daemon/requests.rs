@@ -13,7 +13,7 @@ use crate::message::{CrmMessage, Header, data, is_cib_only, system};
 use crate::nodes::Expected;
 use crate::route::{Envelope, Route, route};
 use crate::xml::{element, number, parse, set_root};
-use crate::{queries, shutdown};
+use crate::{probe_queue, queries, shutdown};
 
 /// A direct reply has one result, and perhaps its copy as a failure.
 const RESULTS_MAX: usize = 16;
@@ -150,6 +150,9 @@ impl Controller {
                     self.transition.request_pass();
                 }
             }
+            probe_queue::QUEUE_TASK => self.probe_queue().on_request(root),
+            probe_queue::RECALL_TASK => self.probe_queue().return_all(),
+            probe_queue::RETURN_TASK => self.results().on_returned_probes(root),
             "remote_state" => self.remote().on_announcement(root),
             "maintenance_nodes" => self.remote().on_maintenance(root),
             "clear_failcount" => {

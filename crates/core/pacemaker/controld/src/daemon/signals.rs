@@ -271,6 +271,7 @@ impl Controller {
             local_name: self.nodes.local_name(),
             active_nodes: self.nodes.cache().active(),
             throttle: &self.throttle,
+            queues_probes: self.nodes.roster().all_queue_probes(),
             has_fencing_failed: &|node| self.fencing.has_failed(node),
             lacks_controller: &|node| {
                 !self.nodes.is_remote(node) && !self.nodes.is_active_named(node)
@@ -285,12 +286,16 @@ impl Controller {
                 Order::Controller(index) => self.dispatcher().send_to_controller(index),
                 Order::Maintenance(index) => self.dispatcher().broadcast_maintenance(index),
                 Order::GuestFenced(index) => self.on_guest_fenced(index),
+                Order::RecallProbes => self.dispatcher().recall_probes(),
                 Order::Fence(index) => self.fencing().request(index),
                 // The DC stops only after the rest of the graph has run.
                 Order::LocalShutdown => {
                     self.abort(Abort::new(Next::Shutdown, "local shutdown").below(0));
                 }
             }
+        }
+        for (node, batch) in &pass.probes {
+            self.dispatcher().send_probes(node, batch);
         }
         if let Some(next) = self.transition.finish_pass(&mut self.rt, pass) {
             self.on_transition_end(next);

@@ -6,6 +6,7 @@ mod kit;
 mod level;
 mod partition;
 mod patience;
+mod probe_queue;
 mod remote;
 mod returns;
 mod rules;

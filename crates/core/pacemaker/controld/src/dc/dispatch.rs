@@ -1,18 +1,21 @@
 //! Sends initiated actions to executors and controllers.
 
+use std::time::Duration;
+
 use ha_xml::Document;
 use local_resources::Asker;
 use messages::Kind;
 use sansio::edge::Level;
 use transition::{Action, ActionIx};
 
-use super::transition::{Abort, Transition, is_no_wait, router, target};
+use super::transition::{Abort, ProbeBatch, Transition, is_no_wait, router, target};
 use crate::executors::Executors;
 use crate::fsm::Fsm;
 use crate::message::{CrmMessage, Header, system};
 use crate::nodes::{Expected, Nodes};
+use crate::probe_queue::{QUEUE_TASK, RECALL_TASK, WAIT_MAX};
 use crate::runtime::Runtime;
-use crate::xml::set_root;
+use crate::xml::{element, set_root};
 
 pub(crate) struct Dispatcher<'a> {
     pub(crate) rt: &'a mut Runtime,
@@ -25,16 +28,10 @@ pub(crate) struct Dispatcher<'a> {
 impl Dispatcher<'_> {
     pub(crate) fn send_to_executor(&mut self, index: ActionIx) {
         let Some((action, xml)) = self.with_key(index) else { return };
-        let (task, key, id) = (&action.header.operation, &action.header.key, action.header.id);
-        let (router, node) = (&self.transition.router_of(&action).to_owned(), target(&action));
-        let is_local = self.nodes.is_local(router);
-        let locally = if is_local { " locally" } else { "" };
-        let no_wait = if is_no_wait(&action) { " without waiting" } else { "" };
-        let text =
-            format!("Initiating {task} operation {key}{locally} on {node}{no_wait} | action {id}");
-        self.rt.log(Level::Notice, text);
-        self.transition.await_result(self.rt, index);
-        if is_local {
+        let router = &self.transition.router_of(&action).to_owned();
+        self.log_initiation(&action, router);
+        self.transition.await_result(self.rt, index, Duration::ZERO);
+        if self.nodes.is_local(router) {
             let asker = Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
             return self.executors.invoke(self.rt, self.nodes, "lrm_invoke", &asker, xml.root());
         }
@@ -42,6 +39,28 @@ impl Dispatcher<'_> {
         if !self.nodes.send_text(self.rt, Some(router), Kind::LRMD, &request.text()) {
             self.fail_unsent(index);
         }
+    }
+
+    /// [CTRL-59] Sends a node more probes than it may run at once.
+    pub(crate) fn send_probes(&mut self, node: &str, batch: &ProbeBatch) {
+        let (limit, free) = (batch.job_limit.to_string(), batch.free.to_string());
+        let mut list = element("probes", &[("limit", &limit), ("free", &free)]);
+        for index in &batch.probes {
+            let Some((action, xml)) = self.with_key(*index) else { continue };
+            self.log_initiation(&action, node);
+            self.transition.await_result(self.rt, *index, WAIT_MAX);
+            // The graph's own document held these elements, so they fit into one.
+            let _ = list.insert_copy(list.root().id(), None, xml.root());
+        }
+        let request = self.request(QUEUE_TASK, system::CONTROLLER, Some(node), &list);
+        if !self.nodes.send(self.rt, node, &request) {
+            batch.probes.iter().for_each(|index| self.fail_unsent(*index));
+        }
+    }
+
+    pub(crate) fn recall_probes(&mut self) {
+        let request = CrmMessage::request(self.rt, self.fsm, Header::to_controllers(RECALL_TASK));
+        self.nodes.broadcast(self.rt, &request);
     }
 
     pub(crate) fn send_to_controller(&mut self, index: ActionIx) {
@@ -58,7 +77,7 @@ impl Dispatcher<'_> {
         {
             self.nodes.roster_mut().expect(node, Expected::Down);
         }
-        self.transition.await_result(self.rt, index);
+        self.transition.await_result(self.rt, index, Duration::ZERO);
         let request = self.request(task, system::CONTROLLER, Some(&router), &xml);
         let request = request.with("transition-key", &self.transition.key_of(&action));
         if !self.nodes.send(self.rt, &router, &request) {
@@ -72,6 +91,16 @@ impl Dispatcher<'_> {
         let Some(xml) = xml else { return };
         let request = self.request("maintenance_nodes", system::CONTROLLER, None, &xml);
         self.nodes.broadcast(self.rt, &request);
+    }
+
+    fn log_initiation(&mut self, action: &Action, router: &str) {
+        let (task, key, id) = (&action.header.operation, &action.header.key, action.header.id);
+        let locally = if self.nodes.is_local(router) { " locally" } else { "" };
+        let no_wait = if is_no_wait(action) { " without waiting" } else { "" };
+        let node = target(action);
+        let text =
+            format!("Initiating {task} operation {key}{locally} on {node}{no_wait} | action {id}");
+        self.rt.log(Level::Notice, text);
     }
 
     /// An action, and its XML with the transition key.

@@ -199,6 +199,8 @@ impl DcJoin<'_> {
         let theirs = request.attr("crm_feature_set");
         let max = request.attr(FEATURE_LIMIT).or(theirs).map(FeatureSet::parse);
         self.nodes.roster_mut().set_max_feature_set(node, max);
+        let queues_probes = request.attr(crate::probe_queue::SUPPORTED).is_some();
+        self.nodes.roster_mut().set_queues_probes(node, queues_probes);
         let verdict = self.round.admission.admit(self.nodes, self.fsm.feature_set(), name, request);
         let (phase, expected) = match verdict {
             Ok(()) => (JoinPhase::Integrated, Expected::Member),

@@ -16,6 +16,7 @@ use super::transition::{Abort, Transition, is_connection, target};
 use crate::fsm::{Fsm, Signal, State};
 use crate::links::attrd::AttrdLink;
 use crate::links::cib::{CibLink, CibRequest};
+use crate::message::data;
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::runtime::Runtime;
 
@@ -172,6 +173,18 @@ impl Results<'_> {
             transition.confirm(index, false);
         }
         true
+    }
+
+    /// [CTRL-59] A node has not started these probes, so the transition may send them again.
+    pub(crate) fn on_returned_probes(&mut self, message: NodeRef<'_>) {
+        let probes = data(message).into_iter().flat_map(NodeRef::elements);
+        let keys = probes.filter_map(|probe| parse_transition_key(probe.attr("transition-key")?));
+        let transition = &mut *self.transition;
+        let current = keys.filter(|(_, number, _, uuid)| {
+            *uuid == transition.uuid() && *number == i64::from(transition.number())
+        });
+        let probes = current.filter_map(|(id, ..)| transition.find(id)).collect();
+        transition.take_back_probes(self.rt, probes);
     }
 
     /// Handles a result that has the number of the running transition.

@@ -19,7 +19,7 @@ use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, Read
 
 use self::gate::Gate;
 pub(crate) use self::gate::{
-    Limits, Order, is_connection, is_no_wait, is_unfencing, router, target,
+    Limits, Order, ProbeBatch, is_connection, is_no_wait, is_unfencing, router, target,
 };
 use self::index::GraphIndex;
 use self::reconnects::Reconnects;
@@ -97,6 +97,8 @@ impl<'a> Abort<'a> {
 /// What one pass over the graph has decided.
 pub(crate) struct PassResult {
     pub(crate) orders: Vec<Order>,
+    /// The probes that go to the queue of each cluster node, after the orders.
+    pub(crate) probes: BTreeMap<String, ProbeBatch>,
     state: Pass,
     /// The log lines for the end of the transition.
     report: Vec<String>,
@@ -134,6 +136,10 @@ struct Execution {
     is_busy: bool,
     /// Set by an abort: the time from which probes are no longer initiated either.
     probes_until: Option<Mono>,
+    /// The pending probes that were sent to a queue and have not been recalled.
+    queued: BTreeSet<ActionIx>,
+    /// How often each node has returned probes. Each time halves its batches.
+    returns: BTreeMap<String, u32>,
 }
 
 impl Execution {
@@ -164,6 +170,8 @@ impl Execution {
             deadlines: BTreeMap::new(),
             is_busy: false,
             probes_until: None,
+            queued: BTreeSet::new(),
+            returns: BTreeMap::new(),
         })
     }
 
@@ -376,13 +384,23 @@ impl Transition {
         let execution = self.current.as_mut()?;
         let Execution { walk, reconnects, index, jobs, .. } = execution;
         let configured = walk.graph().settings.batch_limit();
-        walk.limit_batch(limits.throttle.batch_limit(configured, limits.active_nodes));
-        let mut gate = Gate::new(limits, &self.holds, reconnects, index, jobs, walk);
+        let batch_limit = limits.throttle.batch_limit(configured, limits.active_nodes);
+        walk.limit_batch(batch_limit);
+        let has_stopped_probing = execution.probes_until.is_some_and(|until| until <= now);
+        // One node's queue could use up the whole batch limit.
+        let queues_probes = limits.queues_probes && batch_limit <= 0 && !has_stopped_probing;
+        let limits = Limits { queues_probes, ..limits };
+        let mut gate =
+            Gate::new(limits, &self.holds, reconnects, index, jobs, &execution.returns, walk);
         gate.spares_probes = execution.probes_until.is_some_and(|until| now < until);
         let (state, progress) = walk.pass(&mut gate);
-        let orders = gate.into_orders();
+        let (mut orders, probes) = gate.into_orders();
+        execution.queued.extend(probes.values().flat_map(|batch| &batch.probes[batch.free..]));
+        if has_stopped_probing && !std::mem::take(&mut execution.queued).is_empty() {
+            orders.push(Order::RecallProbes);
+        }
         execution.is_busy = progress.pending > 0 || progress.fired > 0;
-        Some(PassResult { orders, state, report: execution.report(state, progress) })
+        Some(PassResult { orders, probes, state, report: execution.report(state, progress) })
     }
 
     /// If the pass has ended the transition, logs that and returns what must happen next.
@@ -404,14 +422,14 @@ impl Transition {
         Some(next)
     }
 
-    /// Starts the timeout of a pending action, which allows for `cluster-delay`.
-    pub(crate) fn await_result(&mut self, rt: &Runtime, index: ActionIx) {
+    /// Starts the timeout of a pending action, which allows for `cluster-delay` and a `wait` on its node.
+    pub(crate) fn await_result(&mut self, rt: &Runtime, index: ActionIx, wait: Duration) {
         let Some(Execution { walk, deadlines, .. }) = &mut self.current else { return };
         if walk.is_under_way(index) {
             let delay_ms = u64::from(walk.graph().settings.network_delay_ms());
             let timeout_ms = Some(walk.action(index).timeout_ms()).filter(|ms| *ms > 0);
             let total = Duration::from_millis(timeout_ms.unwrap_or(delay_ms) + delay_ms);
-            deadlines.insert(index, rt.now().mono + total);
+            deadlines.insert(index, rt.now().mono + wait + total);
         }
     }
 
@@ -428,12 +446,36 @@ impl Transition {
 
     /// Records the completion of an action.
     pub(crate) fn confirm(&mut self, index: ActionIx, has_failed: bool) {
-        let Some(Execution { walk, jobs, deadlines, .. }) = &mut self.current else { return };
+        let Some(Execution { walk, jobs, deadlines, queued, .. }) = &mut self.current else {
+            return;
+        };
         deadlines.remove(&index);
+        queued.remove(&index);
         if walk.is_under_way(index) && walk.action(index).header.kind == Kind::Resource {
             jobs.ended(walk.action(index));
         }
         walk.confirm(index, has_failed);
+        self.needs_pass = true;
+    }
+
+    /// Makes pending probes ready again, because their node has not started them.
+    pub(crate) fn take_back_probes(&mut self, rt: &mut Runtime, mut probes: Vec<ActionIx>) {
+        let Some(Execution { walk, jobs, deadlines, queued, returns, .. }) = &mut self.current
+        else {
+            return;
+        };
+        probes.retain(|index| walk.action(*index).is_probe() && walk.take_back(*index));
+        let Some(node) = probes.first().map(|index| router(walk.action(*index))) else { return };
+        rt.log(
+            Level::Info,
+            format!("{node} returned {} probes without starting them", probes.len()),
+        );
+        *returns.entry(node.to_owned()).or_default() += 1;
+        for index in probes {
+            jobs.ended(walk.action(index));
+            deadlines.remove(&index);
+            queued.remove(&index);
+        }
         self.needs_pass = true;
     }
 

@@ -123,6 +123,11 @@ impl CibLink {
         self.active_nodes = u32::try_from(count).unwrap_or(u32::MAX);
     }
 
+    /// Lets the results of probes wait for those that are still queued.
+    pub(crate) fn expect_probes(&mut self, is_expected: bool) {
+        self.batch.expects_probes = is_expected;
+    }
+
     /// Sends a request and returns its call ID. The reply comes back with `purpose`.
     pub(crate) fn send(
         &mut self,

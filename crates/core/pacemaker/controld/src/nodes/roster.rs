@@ -91,6 +91,8 @@ pub(crate) struct NodeRecord {
     respawn_deadline: Option<Mono>,
     /// The node's transient attributes stay in the CIB for a respawned controller.
     keeps_attributes: bool,
+    /// The node has a probe queue, according to its join request.
+    queues_probes: bool,
 }
 
 impl NodeRecord {
@@ -142,6 +144,16 @@ impl Roster {
 
     pub(crate) fn set_max_feature_set(&mut self, node: u32, feature_set: Option<FeatureSet>) {
         self.entry(node).max_feature_set = feature_set;
+    }
+
+    pub(crate) fn set_queues_probes(&mut self, node: u32, is_supported: bool) {
+        self.entry(node).queues_probes = is_supported;
+    }
+
+    /// Whether every node that has joined or is joining has a probe queue.
+    pub(crate) fn all_queue_probes(&self) -> bool {
+        let mut joined = self.0.values().filter(|record| record.join > JoinPhase::None);
+        joined.all(|record| record.join == JoinPhase::Confirmed && record.queues_probes)
     }
 
     /// The node has shut down cleanly or was fenced.

@@ -1,6 +1,6 @@
 //! Decides, during a pass over the graph, which actions may be initiated and who executes them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::boolean::is_true;
 use sansio::mutant;
@@ -10,6 +10,7 @@ use super::index::GraphIndex;
 use super::reconnects::Reconnects;
 use crate::dc::sched_input::holds::{Holds, clone_of};
 use crate::dc::throttle::Throttle;
+use crate::probe_queue::WINDOW;
 
 /// An action that a pass has initiated. The caller sends it after the pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +26,17 @@ pub(crate) enum Order {
     GuestFenced(ActionIx),
     /// The DC itself may shut down.
     LocalShutdown,
+    /// The transition is aborted, and nodes may still have queued probes.
+    RecallProbes,
+}
+
+/// The probes that one pass has initiated on a cluster node.
+#[derive(Debug)]
+pub(crate) struct ProbeBatch {
+    pub(crate) probes: Vec<ActionIx>,
+    /// How many of them are within the job limit.
+    pub(crate) free: usize,
+    pub(crate) job_limit: u32,
 }
 
 /// What limits a pass, apart from the graph.
@@ -33,6 +45,8 @@ pub(crate) struct Limits<'a> {
     pub(crate) local_name: &'a str,
     pub(crate) active_nodes: usize,
     pub(crate) throttle: &'a Throttle,
+    /// Whether probes may be sent ahead of the job limits.
+    pub(crate) queues_probes: bool,
     /// Whether the last attempt to fence or unfence a node has failed.
     pub(crate) has_fencing_failed: &'a dyn Fn(&str) -> bool,
     /// Whether a node is a cluster node without a running controller.
@@ -45,6 +59,7 @@ pub(super) struct Gate<'a> {
     reconnects: &'a Reconnects,
     index: &'a GraphIndex,
     jobs: &'a mut Jobs,
+    returns: &'a BTreeMap<String, u32>,
     /// The remote nodes without a host that the graph has yet to reconnect or fence.
     awaited_remotes: Vec<String>,
     /// A probe of a remote connection is pending or ready.
@@ -53,6 +68,7 @@ pub(super) struct Gate<'a> {
     busy_remotes: BTreeSet<String>,
     moving_remotes: BTreeSet<String>,
     orders: Vec<Order>,
+    batches: BTreeMap<String, ProbeBatch>,
     /// The transition is aborted, but its probes continue.
     pub(super) spares_probes: bool,
 }
@@ -64,6 +80,7 @@ impl<'a> Gate<'a> {
         reconnects: &'a Reconnects,
         index: &'a GraphIndex,
         jobs: &'a mut Jobs,
+        returns: &'a BTreeMap<String, u32>,
         walk: &Walk,
     ) -> Self {
         let probes_connection = index.connection_probes.iter().any(|at| is_due(walk, *at));
@@ -74,20 +91,48 @@ impl<'a> Gate<'a> {
             holds,
             reconnects,
             jobs,
+            returns,
             awaited_remotes: awaited.map(str::to_owned).collect(),
             index,
             probes_connection,
             busy_remotes: BTreeSet::new(),
             moving_remotes: BTreeSet::new(),
             orders: Vec::new(),
+            batches: BTreeMap::new(),
             spares_probes: false,
         };
         walk.pending_actions().for_each(|action| gate.note_pending(action));
         gate
     }
 
-    pub(super) fn into_orders(self) -> Vec<Order> {
-        self.orders
+    /// A node's probes form a batch only if they exceed its job limit.
+    pub(super) fn into_orders(mut self) -> (Vec<Order>, BTreeMap<String, ProbeBatch>) {
+        self.batches.retain(|_, batch| batch.probes.len() > batch.free);
+        let batched: BTreeSet<_> = self.batches.values().flat_map(|batch| &batch.probes).collect();
+        self.orders.retain(|order| !matches!(order, Order::Resource(at) if batched.contains(at)));
+        (self.orders, self.batches)
+    }
+
+    /// [CTRL-59] A node that had room for one probe in this pass has room for a whole batch.
+    fn job_limit(&self, node: &str, is_for_queue: bool) -> u32 {
+        let limit = self.limits.throttle.job_limit(node);
+        let window = WINDOW.unbounded_shr(self.returns.get(node).copied().unwrap_or(0));
+        if is_for_queue && self.batches.contains_key(node) { limit.max(window) } else { limit }
+    }
+
+    fn may_queue(&self, action: &Action) -> bool {
+        self.limits.queues_probes
+            && action.is_probe()
+            && !is_connection(action)
+            && self.index.takeovers.get(target(action)).next().is_none()
+    }
+
+    fn add_to_batch(&mut self, at: ActionIx, node: &str) {
+        let job_limit = self.limits.throttle.job_limit(node);
+        let empty = ProbeBatch { probes: Vec::new(), free: 0, job_limit };
+        let batch = self.batches.entry(node.to_owned()).or_insert(empty);
+        batch.probes.push(at);
+        batch.free += usize::from(self.jobs.pending_on(node) < job_limit);
     }
 
     /// [CTRL-37] After a controller restart, only a probe shows what is promoted on its node.
@@ -179,7 +224,7 @@ impl Executor for Gate<'_> {
         if action.header.kind == Kind::Pseudo {
             return self.may_fence(action);
         }
-        let limit = |node: &str| self.limits.throttle.job_limit(node);
+        let limit = |node: &str| self.job_limit(node, self.may_queue(action));
         let may_promote = self.may_promote(walk, action) || mutant::active("CTRL-37/remove");
         let may_shut_down = self.may_shut_down(walk, action) || mutant::active("CTRL-39/remove");
         may_promote
@@ -193,7 +238,7 @@ impl Executor for Gate<'_> {
     }
 
     fn is_full(&self, node: &str) -> bool {
-        self.jobs.pending_on(node) >= self.limits.throttle.job_limit(node)
+        self.jobs.pending_on(node) >= self.job_limit(node, true)
     }
 
     /// [REM-15] The scheduler takes a migration that it cannot continue to the same target for a
@@ -220,6 +265,9 @@ impl Executor for Gate<'_> {
             Kind::Resource => {
                 self.orders.push(Order::Resource(at));
                 if waits == Initiated::Sent {
+                    if self.may_queue(action) {
+                        self.add_to_batch(at, router(action));
+                    }
                     self.jobs.begun(action);
                     self.note_pending(action);
                 }

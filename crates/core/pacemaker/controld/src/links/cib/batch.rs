@@ -11,6 +11,8 @@ use sansio::{Mono, Now};
 const PENDING_DELAY: Duration = Duration::from_millis(250);
 /// How long a result waits for the other monitors of its batch.
 const RESULT_DELAY: Duration = Duration::from_millis(25);
+/// How long the entry of a probe waits while more probes are queued.
+const QUEUE_DELAY: Duration = Duration::from_secs(1);
 /// This many probe results, each within [`SURGE_GAP`] of the previous one, begin a surge.
 const SURGE_PROBES: u32 = 8;
 const SURGE_GAP: Duration = Duration::from_millis(1000);
@@ -75,6 +77,7 @@ pub(super) struct HistoryBatch {
     deadline: Option<Mono>,
     /// The number of consecutive probe results, and the time of the last.
     probes: Option<(u32, Mono)>,
+    pub(super) expects_probes: bool,
 }
 
 impl HistoryBatch {
@@ -99,7 +102,8 @@ impl HistoryBatch {
     /// Afterwards, the deadline is `now` if waiting would gain nothing.
     pub(super) fn add(&mut self, now: Now, nodes: u32, update: HistoryUpdate, request: RequestId) {
         let is_pending = update.is_pending();
-        if !is_pending && update.is_monitor() && update.attr("interval") == Some("0") {
+        let is_probe = update.is_monitor() && update.attr("interval") == Some("0");
+        if is_probe && !is_pending {
             self.probes = Some((self.recent_probes(now.mono).saturating_add(1), now.mono));
         }
         self.updates.retain(|held| !held.has_same_resource(&update));
@@ -108,7 +112,8 @@ impl HistoryBatch {
         let is_surge = self.recent_probes(now.mono) >= SURGE_PROBES;
         let tick = if is_surge { TICK_PER_NODE * nodes } else { Duration::ZERO };
         let delay = match () {
-            () if self.updates.len() >= UPDATES_MAX => Duration::ZERO,
+            () if self.updates.len() > UPDATES_MAX => Duration::ZERO,
+            () if is_probe && self.expects_probes => QUEUE_DELAY,
             () if is_pending => PENDING_DELAY,
             () if self.updates.iter().any(HistoryUpdate::is_pending) => {
                 round_up(now, RESULT_DELAY, tick)

@@ -1,0 +1,61 @@
+//! [CTRL-59] Probes beyond the job limit, which is 4 on the DC. Its executor completes none.
+
+use super::kit::{Kit, action, message, plan};
+use crate::dc::transition::Abort;
+
+fn probing(supporters: &[u32], settings: &str) -> Kit {
+    let mut kit = Kit::decides();
+    for node in supporters {
+        kit.core.nodes.roster_mut().set_queues_probes(*node, true);
+    }
+    let probes: String =
+        (1..=40).map(|id| action(id, "monitor", &format!("id='web{id}'"), 1, "")).collect();
+    kit.plan(&plan(50, &probes).replace("cluster-delay", &format!("{settings} cluster-delay")));
+    kit
+}
+
+/// The probes that the DC waits for, and those that the node is working on.
+fn counts(kit: &mut Kit) -> (usize, usize) {
+    ((1..=40).filter(|id| kit.is_under_way(*id)).count(), kit.core.executors.pending_actions())
+}
+
+#[test]
+fn a_node_gets_a_batch_in_one_message_and_keeps_its_job_limit() {
+    let mut kit = probing(&[2, 3], "");
+    assert_eq!((kit.count("peer", &["queue_probes"]), counts(&mut kit)), (1, (32, 4)));
+}
+
+#[test]
+fn an_older_node_or_a_batch_limit_prevents_batches() {
+    for mut kit in [probing(&[2], ""), probing(&[2, 3], "batch-limit='30'")] {
+        assert_eq!((kit.count("peer", &["queue_probes"]), counts(&mut kit)), (0, (4, 4)));
+    }
+}
+
+#[test]
+fn probes_that_wait_too_long_are_returned_without_an_abort() {
+    let mut kit = probing(&[2, 3], "");
+    kit.pass(4);
+    assert_eq!(counts(&mut kit), (4, 4));
+    let first = kit.core.transition.find(1).unwrap();
+    kit.core.transition.confirm(first, false);
+    kit.run();
+    assert_eq!((kit.count("peer", &["queue_probes"]), counts(&mut kit).0), (2, 16));
+}
+
+#[test]
+fn an_abort_waits_only_for_the_probes_that_have_started() {
+    let mut kit = probing(&[2, 3], "");
+    kit.core.abort(Abort::restart("Test"));
+    kit.run();
+    assert_eq!((kit.count("peer", &["recall_probes"]), counts(&mut kit)), (1, (4, 4)));
+}
+
+#[test]
+fn a_return_for_another_transition_is_ignored() {
+    let mut kit = probing(&[2, 3], "");
+    let list =
+        format!("<probes><probe transition-key='9:49:0:{}'/></probes>", kit.core.transition.uuid());
+    kit.hears(2, &message("return_probes", "crm_sys_to='crmd' crm_sys_from='crmd'", &list));
+    assert_eq!(counts(&mut kit), (32, 4));
+}
