@@ -169,6 +169,28 @@ impl Circulation {
         Visit::GoesOn(token)
     }
 
+    /// [TOTEM-16] Continues a visit whose token has not been passed on. Returns whether flow
+    /// control leaves room for more.
+    pub(crate) fn send_more(
+        &mut self,
+        st: &mut Station,
+        now: Mono,
+        token: &mut OrfToken,
+        window: &mut Window,
+        source: &mut impl Source,
+    ) -> bool {
+        let own_room = st.timing.max_messages.saturating_sub(self.sent_last);
+        let room = own_room.min(st.timing.window_size.saturating_sub(token.fcc));
+        let allowed = within_window(st, token, window, room);
+        let was_complete = token.aru == token.seq;
+        let sent = self.send_new(st, now, token, window, source, allowed);
+        self.account(token, self.sent_last + sent, self.backlog_last);
+        if was_complete {
+            token.aru = window.aru;
+        }
+        sent < allowed
+    }
+
     /// Takes out of the token what no member can have put there, and none would
     /// ever take out: it would hold this ring up for good [TOTEM-2].
     fn mend(&self, token: &mut OrfToken, members: &BTreeSet<Node>, window: &Window) {
@@ -332,7 +354,12 @@ impl Circulation {
         (self.held, self.unchanged) = (false, 0);
         st.stats.token_hold_cancel_tx += 1;
         let cancel = HoldCancel { ring: self.ring }.encode(st.me);
-        st.send_all_and_self(now, cancel);
+        // Only the representative has to know, and every other receiver costs a wake-up.
+        if self.is_large {
+            st.send_node(now, self.ring.rep, cancel);
+        } else {
+            st.send_all_and_self(now, cancel);
+        }
     }
 
     /// Somebody has something to send.

@@ -14,7 +14,7 @@
 //! old ring's [`window::History`] goes from phase to phase until the next ring
 //! is installed.
 //!
-//! Requirements: docs/spec/totem.md, TOTEM-1 to TOTEM-14.
+//! Requirements: docs/spec/totem.md.
 
 mod circulation;
 mod commit;
@@ -23,6 +23,7 @@ mod operational;
 mod recovery;
 mod reserve;
 mod station;
+mod streak;
 mod transport;
 mod vocabulary;
 mod window;

@@ -9,6 +9,7 @@ use sansio::edge::Level;
 use super::circulation::{Circulation, Source, Visit};
 use super::gather::{Cause, Gather, Lists};
 use super::station::Upward;
+use super::streak::SendingStreak;
 use super::window::History;
 use super::{Phase, Station, Timer};
 use crate::message::{Join, Mcast, MergeDetect, OrfToken, Place};
@@ -21,6 +22,7 @@ pub(crate) struct Operational {
     pub(crate) circulation: Circulation,
     /// The token, while it waits here.
     lingering: Option<(OrfToken, For)>,
+    streak: SendingStreak,
 }
 
 /// What a token waits for.
@@ -30,6 +32,8 @@ enum For {
     More,
     /// Any message of anybody.
     Anything,
+    /// The next message of a streak, until this time at most. The token has been used already.
+    Next(Mono),
 }
 
 /// How long the token waits for more messages of somebody who sends many: a
@@ -40,6 +44,9 @@ const LINGER: Duration = Duration::from_micros(200);
 /// How long the token of a quiet ring rests at each rotation: nobody waits for it, as
 /// who has something to send says so; a member that does not, the reference's, waits no longer.
 const REST: Duration = Duration::from_millis(1);
+
+/// How long a streak may keep the token in one visit.
+const STREAK_VISIT: Duration = Duration::from_millis(1);
 
 /// From this many members on, the token rests for [`REST`] times their number.
 const LARGE_RING: usize = 6;
@@ -72,7 +79,8 @@ impl Operational {
         st.stats.operational_entered += 1;
         st.stats.continuous_gather = 0;
         st.log(Level::Debug, "entering OPERATIONAL state");
-        let mut operational = Self { ring, circulation, lingering: None };
+        let mut operational =
+            Self { ring, circulation, lingering: None, streak: SendingStreak::default() };
         operational.deliver(st);
         Phase::Operational(Box::new(operational))
     }
@@ -137,6 +145,9 @@ impl Operational {
         self.lingering = None;
         st.timers.disarm(Timer::Linger);
         let expects_more = std::mem::take(&mut st.expects_more);
+        if expects_more || !token.retransmits.is_empty() {
+            self.streak.end();
+        }
         let (reason, time) = if expects_more && !is_backlog_full(st) && token.retransmits.is_empty()
         {
             (For::More, LINGER)
@@ -162,6 +173,7 @@ impl Operational {
     pub(crate) fn submitted(mut self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
         match self.lingering {
             Some((_, For::More)) if !is_backlog_full(st) => Phase::Operational(self),
+            Some((_, For::Next(until))) => self.continue_streak(st, now, until),
             Some(_) => self.use_lingering(st, now),
             None => {
                 self.circulation.hurry(st, now);
@@ -184,9 +196,28 @@ impl Operational {
         }
     }
 
+    /// [TOTEM-16] Sends without a rotation of the token.
+    fn continue_streak(mut self: Box<Self>, st: &mut Station, now: Mono, until: Mono) -> Phase {
+        let Some((token, _)) = &mut self.lingering else { return Phase::Operational(self) };
+        let seq = token.seq;
+        let has_room =
+            self.circulation.send_more(st, now, token, &mut self.ring.window, &mut Queues);
+        let continues = self.streak.on_sent(now, seq, token.seq) && has_room;
+        self.deliver(st);
+        if !continues {
+            return self.use_lingering(st, now);
+        }
+        st.timers.arm(Timer::Linger, until);
+        Phase::Operational(self)
+    }
+
     fn use_lingering(mut self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
         st.timers.disarm(Timer::Linger);
         match self.lingering.take() {
+            Some((token, For::Next(_))) => {
+                self.circulation.pass(st, now, &token);
+                Phase::Operational(self)
+            }
             Some((token, _)) => self.use_token(st, now, token),
             None => Phase::Operational(self),
         }
@@ -194,8 +225,13 @@ impl Operational {
 
     fn use_token(mut self: Box<Self>, st: &mut Station, now: Mono, token: OrfToken) -> Phase {
         self.settle_safe(token.aru);
-        let ring = (&self.ring.members, &mut self.ring.window);
+        let (seq, ring) = (token.seq, (&self.ring.members, &mut self.ring.window));
         match self.circulation.visit(st, now, token, ring, &mut Queues) {
+            Visit::GoesOn(token) if self.streak.on_sent(now, seq, token.seq) => {
+                self.lingering = Some((token, For::Next(now + STREAK_VISIT)));
+                st.timers.arm(Timer::Linger, now + LINGER);
+                self.deliver(st);
+            }
             Visit::GoesOn(token) => {
                 // Passing it on before delivery keeps the ring fast.
                 self.circulation.pass(st, now, &token);

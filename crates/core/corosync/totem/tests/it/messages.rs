@@ -96,6 +96,50 @@ fn the_token_of_a_quiet_ring_rests() {
     }
 }
 
+/// [TOTEM-14] The rests of a large ring are long, and a sender at any position ends them.
+#[test]
+fn a_large_ring_rests_longer_without_delaying_a_sender() {
+    let mut net = Net::new(3, 16);
+    net.form(&(1..=16).collect::<Vec<_>>());
+    for sender in 1..=16 {
+        net.submit(Node(sender), false, pattern(10)).unwrap();
+        net.until(12, "delivered", |net| {
+            (1..=16).all(|n| net.messages(n).len() == sender as usize)
+        });
+        let before = net.datagrams;
+        net.run(100 + u64::from(sender));
+        assert!(net.datagrams - before < 12 * 16, "{} datagrams", net.datagrams - before);
+    }
+}
+
+/// [TOTEM-16] Node 2 sends a message whenever it has received its last one.
+#[test]
+fn a_lone_sender_needs_few_rotations_and_shuts_no_node_out() {
+    for loss in [0, 20] {
+        let mut net = Net::new(3, 3);
+        net.form(&[1, 2, 3]);
+        (net.weather.loss_per_mille, net.weather.duplication_per_mille) = (loss, 100);
+        let tokens = |net: &Net| net.peers[&Node(2)].totem.stats().orf_token_rx;
+        let before = tokens(&net);
+        for number in 0..400 {
+            if number == 200 {
+                net.submit(Node(3), true, pattern(7)).unwrap();
+            }
+            net.submit(Node(2), false, pattern(10 + number)).unwrap();
+            let is_own = |(from, _): &&(Node, _)| *from == Node(2);
+            let is_back = (0..100_000).any(|_| {
+                net.run_us(50);
+                net.messages(2).iter().filter(is_own).count() > number
+            });
+            assert!(is_back, "message {number} is lost");
+        }
+        assert!(loss > 0 || tokens(&net) - before < 100, "{} rotations", tokens(&net) - before);
+        net.until(5_000, "delivered", |net| (1..=3).all(|n| net.messages(n).len() == 401));
+        assert!(net.messages(1) == net.messages(2) && net.messages(3) == net.messages(2));
+        assert!(net.messages(1)[..240].iter().any(|(from, _)| *from == Node(3)));
+    }
+}
+
 /// The token waits for somebody who sends many, and not longer than that pays.
 #[test]
 fn messages_that_are_expected_share_a_round() {
