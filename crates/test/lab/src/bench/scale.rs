@@ -5,7 +5,7 @@ mod usage;
 
 use std::fs;
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::cluster::{BenchCluster, POLL_INTERVAL};
 use crate::layout::MachineLock;
@@ -18,6 +18,8 @@ use usage::{Usage, breakdown};
 
 const AGENT: &str = include_str!("scale/agent.sh");
 const SOAK_SAMPLES: u32 = 6;
+/// Memory is measured after the cluster has been idle for this long.
+const REST: Duration = Duration::from_secs(5);
 
 /// Prints the figures as they are measured. The result is false if a cluster did not converge.
 pub(crate) fn run(program: &Path, args: &[String]) -> Result<bool, String> {
@@ -152,6 +154,7 @@ impl ScaleRun {
     }
 
     fn memory(&self) -> Result<f64, String> {
+        std::thread::sleep(REST);
         let pss_mib = Usage::of(self.cluster.lab())?.pss_mib;
         println!("MiB (PSS) for each cluster node: {}", breakdown(&pss_mib, self.size.nodes));
         Ok(pss_mib.values().sum())

@@ -59,6 +59,10 @@ pub(crate) fn all(dir: &RunDir, spec: &Spec) -> Result<(), String> {
         if let Some(dist) = spec.tree_of(node, false) {
             let home = dir.node(node);
             programs(dist, &spec.mix, node, [&home.join("layer"), &home.join("upper")])?;
+            if node > 1 && spec.tree_of(1, false) == Some(dist) {
+                share_daemons(dir, node)
+                    .map_err(|e| format!("cannot link n{node}'s daemons: {e}"))?;
+            }
         }
         if spec.is_remote(node) {
             remote_node(dir, spec, node)?;
@@ -156,6 +160,20 @@ fn remote_node(dir: &RunDir, spec: &Spec, node: u32) -> Result<(), String> {
         mix::Stack::Ours => spec.tree_of(node, false).ok_or("the mix needs --dist DIR")?.into(),
     };
     remote::install(&tree, &dir.node(node).join("layer"))
+}
+
+/// Makes a node use the same files for Systole's daemons as node 1. All nodes share the pages of
+/// Debian's programs, so private copies would distort a comparison of memory.
+fn share_daemons(dir: &RunDir, node: u32) -> io::Result<()> {
+    for daemon in DAEMONS {
+        let path = daemon.path.trim_start_matches('/');
+        let [first, own] = [1, node].map(|node| dir.node(node).join("layer").join(path));
+        if first.is_file() && own.is_file() {
+            fs::remove_file(&own)?;
+            fs::hard_link(first, own)?;
+        }
+    }
+    Ok(())
 }
 
 /// Where a node's state is: apart on a light node, in the overlay of a full one.
