@@ -34,7 +34,7 @@ pub(crate) const TOTEM_U32: [&str; 30] = [
     "netmtu",
 ];
 
-pub(crate) const TOTEM_OTHER: [&str; 19] = [
+pub(crate) const TOTEM_OTHER: [&str; 20] = [
     "block_unlisted_ips",
     "cancel_token_hold_on_retransmit",
     "clear_node_high_bit",
@@ -44,6 +44,7 @@ pub(crate) const TOTEM_OTHER: [&str; 19] = [
     "crypto_hash",
     "crypto_model",
     "crypto_type",
+    "fast_failover",
     "ip_version",
     "key",
     "keyfile",

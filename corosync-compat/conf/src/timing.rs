@@ -56,6 +56,8 @@ pub struct Timing {
     pub block_unlisted_ips: bool,
     /// Whether a held token goes on when a message is asked for again.
     pub cancel_token_hold_on_retransmit: bool,
+    /// Whether direct probes may exclude a member before the consensus timeout.
+    pub fast_failover: bool,
 }
 
 /// The kernel's tick that the reference was built with, in milliseconds.
@@ -117,6 +119,7 @@ impl Timing {
             },
             block_unlisted_ips: is_yes("block_unlisted_ips", true),
             cancel_token_hold_on_retransmit: is_yes("cancel_token_hold_on_retransmit", false),
+            fast_failover: is_yes("fast_failover", false),
         }
     }
 

@@ -212,7 +212,8 @@ fn why_ineffective(
             "block_unlisted_ips"
             | "broadcast"
             | "cancel_token_hold_on_retransmit"
-            | "clear_node_high_bit",
+            | "clear_node_high_bit"
+            | "fast_failover",
         ) => (is_not_yes_or_no, "the value must be yes or no"),
         ("logging", "fileline" | "function_name") => {
             (text == "on", "Systole does not log source locations")

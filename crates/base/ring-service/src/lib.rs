@@ -22,6 +22,9 @@ pub use status::Status;
 /// Most nodes that any message or answer can name.
 pub const NODES_MAX: usize = 384;
 
+/// The cmap key (u8) by which a client confirms that all recovery waits for power or storage fencing.
+pub const FENCING_PERMIT_KEY: &str = "runtime.fast_failover.permit";
+
 /// A service by its number, which orders synchronization and tags messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Service(pub u16);

@@ -13,9 +13,15 @@ const NANOS: i64 = 1_000_000_000;
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     zone: Option<(i64, i32)>,
+    checks_rarely: bool,
 }
 
 impl Clock {
+    /// Checks only once per second, for a loop that runs at every token.
+    pub(crate) fn check_zone_rarely(&mut self) {
+        self.checks_rarely = true;
+    }
+
     /// The time.
     pub(crate) fn now(&mut self) -> Now {
         let wall = wall();
@@ -24,13 +30,14 @@ impl Clock {
 
     /// Seconds east of UTC at `wall`.
     pub(crate) fn utc_offset_s(&mut self, wall: Wall) -> i32 {
-        let (wall_s, wall_ms) = (wall.0.div_euclid(NANOS), wall.0.div_euclid(1_000_000));
+        let wall_s = wall.0.div_euclid(NANOS);
+        let period = if self.checks_rarely { wall_s } else { wall.0.div_euclid(1_000_000) };
         match self.zone {
-            Some((known, offset)) if known == wall_ms => offset,
+            Some((known, offset)) if known == period => offset,
             _ => {
                 sys::reload_time_zone();
                 let offset = sys::utc_offset_s(wall_s);
-                self.zone = Some((wall_ms, offset));
+                self.zone = Some((period, offset));
                 offset
             }
         }

@@ -34,6 +34,7 @@ use crate::persist::Persister;
 use crate::process::Processes;
 use crate::recorder::{Digest, Recorder};
 use crate::streams::{Streams, Target};
+use crate::trim::HeapTrim;
 use crate::wakeups::{Asked, Signals, Timer};
 
 type Outcome<D> = <<D as Daemon>::Jobs as Job>::Outcome;
@@ -85,6 +86,7 @@ pub(crate) struct Progress {
     /// Whether SIGTERM or SIGINT has come.
     stopping: bool,
     exit: Option<u8>,
+    trim: HeapTrim,
 }
 
 /// Everything inputs come from.
@@ -105,6 +107,9 @@ impl<D: Daemon> Drive<D> {
     pub(crate) async fn run(mut self, made_at: Now) -> ExitCode {
         if let Some(recorder) = &mut self.recorder {
             recorder.process_start(made_at, &self.core);
+        }
+        if self.core.pause_limit().is_some() {
+            self.clock.check_zone_rarely();
         }
         self.drain(made_at);
         let mut busy_turns = 0_u32;
@@ -142,6 +147,7 @@ impl<D: Daemon> Drive<D> {
         let now = self.catch_up();
         self.sources.links.flush();
         self.sources.links.release_memory_if_quiet(now.mono);
+        self.progress.trim.run_if_due(now.mono);
         let mut busy = self.take_signals();
         for _ in 0..BATCH {
             let Some(happened) = self.sources.ipc.take() else { break };
@@ -159,6 +165,10 @@ impl<D: Daemon> Drive<D> {
             let Some(input) = self.sources.streams.take() else { break };
             busy = true;
             self.feed(input);
+        }
+        for to in self.sources.links.refusals() {
+            busy = true;
+            self.feed(Input::Refused(to));
         }
         for datagram in self.sources.links.receive() {
             busy = true;
@@ -267,6 +277,9 @@ impl<D: Daemon> Drive<D> {
         if let Some(recorder) = &mut self.recorder {
             recorder.input(now, &self.core, &input);
         }
+        if let Input::Frame { frame, .. } = &input {
+            self.progress.trim.count(now.mono, frame.body.len());
+        }
         self.core.handle(now, input);
         self.drain(now);
     }
@@ -291,7 +304,7 @@ impl<D: Daemon> Drive<D> {
             Output::Connect { conn, service } => {
                 self.framer.connect(&mut self.sources.ipc, conn, service);
             }
-            Output::Frame { conn, frame } => self.send(conn, frame),
+            Output::Frame { conn, frame } => self.send(now, conn, frame),
             Output::FlowControl { conn, level } => self.sources.ipc.flow_control(conn, level),
             Output::Close { conn, why } => self.close(conn, &why),
             Output::Dial { conn, host, port, security, timeout } => {
@@ -351,7 +364,8 @@ impl<D: Daemon> Drive<D> {
         }
     }
 
-    fn send(&mut self, conn: Conn, frame: Frame) {
+    fn send(&mut self, now: Now, conn: Conn, frame: Frame) {
+        self.progress.trim.count(now.mono, frame.body.len());
         if self.sources.streams.owns(conn) {
             self.sources.streams.send(conn, frame);
         } else if let Some(why) = self.framer.send(&mut self.sources.ipc, conn, frame) {
@@ -418,7 +432,12 @@ impl<D: Daemon> Drive<D> {
         let deadline = self.core.poll_timeout();
         let look = self.core.pause_limit().map(|limit| crate::clock::mono() + limit / 4);
         let clients = self.sources.ipc.look_again_in().map(|time| crate::clock::mono() + time);
-        let at = deadline.into_iter().chain(look).chain(clients).min();
+        let at = deadline
+            .into_iter()
+            .chain(look)
+            .chain(clients)
+            .chain(self.progress.trim.deadline())
+            .min();
         self.sources.wait(at).await;
     }
 

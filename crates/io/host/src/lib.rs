@@ -47,6 +47,7 @@ pub mod tape;
 #[cfg(test)]
 mod testing;
 mod threads;
+mod trim;
 mod units;
 mod variables;
 mod wakeups;

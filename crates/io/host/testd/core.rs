@@ -323,6 +323,7 @@ impl Core for Tester {
             Input::Incoming { conn, address, .. } => {
                 self.tell(format!("incoming {} {address}", conn.0));
             }
+            Input::Refused(to) => self.tell(format!("refused {to}")),
             Input::Links { up, why } => self.tell(format!("links {up} {why}")),
             Input::ConfigRead(read) => self.tell(format!("config {read:?}")),
             Input::Counters(counters) => self.tell(format!("counters {counters:?}")),

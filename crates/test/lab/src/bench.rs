@@ -6,6 +6,7 @@
 
 pub(crate) mod attributes;
 mod cluster;
+pub(crate) mod failover;
 pub(crate) mod remote;
 pub(crate) mod scale;
 

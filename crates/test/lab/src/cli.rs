@@ -269,9 +269,9 @@ fn benchmark(args: &[String]) -> Result<bool, String> {
     match options.words.first().map(String::as_str) {
         None => bench::run(&client::own_program()?, &wanted),
         Some("attributes") => bench::attributes::run(&client::own_program()?, &wanted),
+        Some("failover") => bench::failover::run(&client::own_program()?, &wanted),
         Some(word) => Err(format!(
-            "lab bench measures \"attributes\" or, without a word, \
-                                           whole clusters; not \"{word}\""
+            "there is no benchmark \"{word}\"; use attributes, failover, remote, scale or no name"
         )),
     }
 }
@@ -297,7 +297,8 @@ fn up(options: &Options) -> Result<bool, String> {
     let name = name(options);
     let lab = Lab::start(&client::own_program()?, Some(&name), spec)?;
     lab.start_stack(&(1..=count).collect::<Vec<_>>())?;
-    print!("{}", lab.audit().map_err(|(why, table)| format!("{why}\n{table}"))?);
+    let explain = |(why, table)| format!("{why}\n{table}\n{}", crate::diagnosis::of(&lab));
+    print!("{}", lab.audit().map_err(explain)?);
     let of = options.name.as_ref().map_or(String::new(), |name| format!(" --name {name}"));
     println!("lab {name} runs; its nodes take some seconds to agree on a coordinator. To go on:");
     println!("  lab exec{of} n1 crm_mon -1\n  lab status{of}\n  lab down{of}");

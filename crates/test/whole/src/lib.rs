@@ -333,6 +333,14 @@ impl Stack for Whole {
         if self.remotes.is_empty() { DAEMONS } else { &WITH_REMOTED }
     }
 
+    fn knet_mtu(&self) -> Option<usize> {
+        self.ring.knet_mtu()
+    }
+
+    fn key(&self, configuration: u32) -> Option<u32> {
+        self.ring.key(configuration)
+    }
+
     fn remote_nodes(&self) -> Vec<RemoteNode> {
         self.remotes.for_world()
     }

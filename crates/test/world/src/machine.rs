@@ -222,6 +222,7 @@ fn typed<R>(input: Input<NoJob>) -> Input<R> {
         Input::Machine(machine) => Input::Machine(machine),
         Input::Unit { id, answer } => Input::Unit { id, answer },
         Input::Process(event) => Input::Process(event),
+        Input::Refused(to) => Input::Refused(to),
         Input::Links { up, why } => Input::Links { up, why },
         Input::Reload => Input::Reload,
         Input::Stop => Input::Stop,

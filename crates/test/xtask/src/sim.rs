@@ -15,9 +15,9 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 
 /// Cargo, about to run the simulator; its arguments are to follow.
 fn command(workspace: &Workspace, args: &[String]) -> Command {
-    // Only these two stacks need all daemons to be built.
-    let whole =
-        args.windows(2).any(|pair| pair == ["--stack", "whole"] || pair == ["--stack", "remote"]);
+    // Only these stacks need all daemons to be built.
+    let stacks = ["whole", "remote", "fast-failover", "usual-failover"];
+    let whole = args.windows(2).any(|pair| pair[0] == "--stack" && stacks.contains(&&*pair[1]));
     let (package, program) = if whole { ("whole", "whole-sim") } else { ("world", "sim") };
     // Mutants exist only in the dev profile, and a seed that failed in `cargo xtask test` must
     // be repeated with the same assertions. Campaigns are long enough to repay a release build.

@@ -81,6 +81,7 @@ pub fn record<R>(input: &Input<R>, outcome: impl FnOnce(&R) -> Vec<u8>) -> Recor
         Input::Unit { id, answer } => put_unit(&mut w, *id, answer),
         Input::Process(event) => put_process(&mut w, event),
         Input::Links { up, why } => put_links(&mut w, *up, why),
+        Input::Refused(to) => put_refused(&mut w, *to),
         Input::Reload => "reload",
         Input::Stop => "stop",
     };
@@ -93,6 +94,11 @@ fn address(w: &mut Writer, address: SocketAddr) -> &mut Writer {
         IpAddr::V6(ip) => w.u8(6).raw(&ip.octets()),
     }
     .u16(address.port())
+}
+
+fn put_refused(w: &mut Writer, to: SocketAddr) -> &'static str {
+    address(w, to);
+    "refused"
 }
 
 fn put_conn(w: &mut Writer, conn: Conn, kind: &'static str) -> &'static str {
@@ -324,6 +330,7 @@ pub fn restore<R>(
         "unit" => Input::Unit { id: UnitId(r.u64("a call")?), answer: read_unit_answer(&mut r)? },
         "process" => Input::Process(read_process(&mut r)?),
         "links" => Input::Links { up: r.u8("a flag")? != 0, why: read_text(&mut r)? },
+        "refused" => Input::Refused(read_address(&mut r)?),
         "reload" => Input::Reload,
         "stop" => Input::Stop,
         other => read_stream_input(other, &mut r)?,

@@ -237,6 +237,9 @@ pub enum Input<R> {
         /// Why not, for the log; empty when they are.
         why: String,
     },
+    /// An ICMP "port unreachable" has arrived for a datagram to this address. It is not
+    /// authenticated, and is reported only after [`NetworkOrder::WatchRefusals`].
+    Refused(SocketAddr),
     /// SIGHUP: read the configuration again, reopen the logs.
     Reload,
     /// SIGTERM, SIGINT or SIGQUIT: end in good order.

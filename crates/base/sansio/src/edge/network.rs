@@ -19,6 +19,8 @@ pub enum NetworkOrder {
     RemoveTap,
     /// Take the next step in a change of the key.
     Key(KeyStep),
+    /// Start or stop reporting [`super::Input::Refused`] for all links, including later ones.
+    WatchRefusals(bool),
 }
 
 /// The steps of a change of the key, in their order. The core never sees a key.

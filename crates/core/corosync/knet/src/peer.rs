@@ -21,7 +21,7 @@ impl LinkSet {
         self.0 & (1 << link.number()) != 0
     }
 
-    fn of<'a>(links: impl IntoIterator<Item = &'a Link>) -> Self {
+    pub(crate) fn of<'a>(links: impl IntoIterator<Item = &'a Link>) -> Self {
         Self(links.into_iter().fold(0, |set, link| set | (1 << link.number())))
     }
 }

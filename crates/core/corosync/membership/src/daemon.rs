@@ -15,6 +15,7 @@ use totem::Totem;
 use watchdog_service::Resources;
 
 use crate::config::Setup;
+use crate::fast_failover::FastFailover;
 use crate::kronosnet::Kronosnet;
 use crate::map::Map;
 use crate::stats::{Counts, Seen};
@@ -59,13 +60,14 @@ pub struct Membership {
     pub(crate) routes: Routes,
     pub(crate) knet: Option<Kronosnet>,
     pub(crate) totem: Totem,
+    pub(crate) fast_failover: FastFailover,
     pub(crate) services: Services,
     pub(crate) map: Map,
     pub(crate) writing: BTreeMap<PersistId, Writer>,
     pub(crate) persists: u64,
     /// Clients of cmap; those of the other services are theirs to know.
     map_clients: std::collections::BTreeSet<Conn>,
-    /// How often the token had come when a client sent its last request.
+    /// The tokens received and messages sent at the time of each client's last request.
     busy_since: BTreeMap<Conn, u64>,
     pub(crate) counts: Counts,
     pub(crate) foreign_log: foreign::ForeignLog,
@@ -127,6 +129,7 @@ impl Membership {
             knet,
             map,
             totem,
+            fast_failover: FastFailover::new(me),
             services,
             config,
             writing: BTreeMap::new(),
@@ -232,6 +235,9 @@ impl Membership {
     }
 
     pub(crate) fn ring_datagram(&mut self, now: Now, from: IpAddr, bytes: Bytes) {
+        if failure_detector::is_probe(&bytes) {
+            return self.on_probe(now, from, &bytes);
+        }
         let malformed = self.totem.malformed_datagrams();
         self.totem.handle(now, totem::Input::Datagram(bytes));
         if self.totem.malformed_datagrams() != malformed {
@@ -292,8 +298,8 @@ impl Membership {
         self.announce_connection(conn);
         self.counts.frame(conn, &frame);
         if !self.map_clients.contains(&conn) {
-            // Who waits for a message to come back has sent one since the token came.
-            let visit = self.totem.stats().orf_token_rx;
+            // A client that waits for each message makes no second request until the ring moves.
+            let visit = self.totem.stats().orf_token_rx + self.totem.stats().mcast_tx;
             if self.busy_since.insert(conn, visit) == Some(visit) {
                 self.totem.expect_more();
             }
@@ -302,6 +308,7 @@ impl Membership {
         let seen = Seen::of(&self.totem, &self.counts, self.knet.as_ref(), now.mono);
         let outputs = self.map.service.request(conn, &frame, &mut self.map.store, &seen);
         self.map_wants(now, outputs);
+        self.follow_permit(now, conn);
     }
 
     fn closed(&mut self, now: Now, conn: Conn) {
@@ -311,6 +318,7 @@ impl Membership {
         self.busy_since.remove(&conn);
         if self.map_clients.remove(&conn) {
             self.map.service.closed(conn, &mut self.map.store);
+            self.revoke_permit_of(now, conn);
         } else {
             self.services.handle(now, services::Input::Closed(conn));
         }
@@ -421,6 +429,7 @@ impl Core for Membership {
             | Input::ListenFailed { .. }
             | Input::Incoming { .. } => {}
             Input::Links { up, why } => self.links(now, up, &why),
+            Input::Refused(to) => self.on_refusal(now, to),
             Input::Reload => self.reload(None),
             Input::Stop if self.stops_pacemaker_first() => {}
             Input::Stop => {
@@ -455,6 +464,9 @@ impl Core for Membership {
         } else if is_due(self.knet.as_ref().and_then(Kronosnet::poll_timeout)) {
             self.knet_timeout(now);
             self.last_timer = None;
+        } else if is_due(self.fast_failover.poll_timeout()) {
+            self.on_probe_timeout(now);
+            self.last_timer = None;
         } else {
             self.own_timeout(now);
         }
@@ -466,7 +478,11 @@ impl Core for Membership {
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        let inner = [self.totem.poll_timeout(), self.services.poll_timeout()];
+        let inner = [
+            self.totem.poll_timeout(),
+            self.services.poll_timeout(),
+            self.fast_failover.poll_timeout(),
+        ];
         let links = self.knet.as_ref().and_then(Kronosnet::poll_timeout);
         let own = [self.resources.poll_timeout(), self.timers.next(), links];
         inner.into_iter().chain(own).flatten().min()

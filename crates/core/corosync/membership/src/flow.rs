@@ -130,6 +130,7 @@ impl Membership {
             }
             self.watch_links(now);
             self.installed = Some(ring);
+            self.fast_failover.on_new_ring(now.mono, &members);
             self.out.push_back(Output::Observe(Event::View { ring, members }));
         }
         self.services.handle(now, services::Input::Configuration(configuration));
@@ -158,7 +159,7 @@ impl Membership {
             }
             ServiceOutput::Quorate(_) => self.observe_quorum(),
             ServiceOutput::Step { step, .. } => self.map_step(now, step),
-            ServiceOutput::Deliver { from, bytes, .. } => self.map_message(from, &bytes),
+            ServiceOutput::Deliver { from, bytes, .. } => self.map_message(now, from, &bytes),
             ServiceOutput::Synchronized(_) => self.synchronized(now),
             ServiceOutput::Reload { asker, .. } => self.reload(asker),
             ServiceOutput::ReopenLogs { asker } => {
@@ -206,6 +207,7 @@ impl Membership {
         if !std::mem::replace(&mut self.is_ready, true) {
             self.out.push_back(Output::Ready);
             self.start_pacemaker();
+            self.review_fast_failover(now);
         }
     }
 
@@ -228,15 +230,17 @@ impl Membership {
         }
     }
 
-    fn tell_version(&mut self, now: Now, reason: Reason) {
-        let bytes = Message::of(&self.map.store, reason).encode();
-        self.submit(now, Group::Services, Guarantee::Agreed, bytes);
+    pub(crate) fn tell_version(&mut self, now: Now, reason: Reason) {
+        let mut message = Message::of(&self.map.store, reason);
+        self.announce_readiness(&mut message);
+        self.submit(now, Group::Services, Guarantee::Agreed, message.encode());
     }
 
-    fn map_message(&mut self, from: Node, bytes: &[u8]) {
+    fn map_message(&mut self, now: Now, from: Node, bytes: &[u8]) {
         match Message::decode(bytes, false) {
             Ok(message) => {
                 self.map.version.received(&mut self.map.store, self.me, from, &message);
+                self.on_readiness(now, from, &message);
             }
             Err(why) => {
                 self.log(

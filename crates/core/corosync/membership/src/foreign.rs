@@ -117,6 +117,7 @@ impl Membership {
                 let is_listed = self.listed_members().any(|member| member.node.0 == sender);
                 (!is_listed).then_some(Fault::UnlistedNode)
             }
+            _ if failure_detector::is_probe(datagram) => None,
             [0x70, 0xc0, VERSION, kind, ..] if kind > LAST_TYPE => Some(Fault::WrongType),
             [0x70, 0xc0, version, ..] | [0xc0, 0x70, version, ..] => {
                 (version != VERSION).then_some(Fault::UnsupportedVersion)

@@ -22,6 +22,7 @@
 mod addressee;
 mod config;
 mod daemon;
+mod fast_failover;
 mod flow;
 mod foreign;
 mod kronosnet;

@@ -107,6 +107,7 @@ impl Membership {
         self.totem.handle(now, totem::Input::Reconfigure { timing, nodes });
         self.configure_knet(now);
         self.tell_addresses();
+        self.review_fast_failover(now);
     }
 
     /// Hands the quorum section to the votes.

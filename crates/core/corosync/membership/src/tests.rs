@@ -9,6 +9,7 @@ use sansio::{Core, Mono, NoJob, Now, run_due, step};
 use super::*;
 use crate::stats::Seen;
 
+mod fast_failover;
 mod logging;
 mod plugin;
 mod reload;

@@ -37,7 +37,8 @@ pub(crate) struct Poll<'a> {
 }
 
 impl VoteQuorum {
-    fn has_device(&self) -> bool {
+    /// Whether a quorum device is registered on this node.
+    pub fn has_device(&self) -> bool {
         self.own().flags & flags::QDEVICE_REGISTERED != 0
     }
 

@@ -417,6 +417,12 @@ impl Cluster {
         self.names.debug()
     }
 
+    /// Tells Corosync whether all recovery waits for power or storage fencing [FAST-3].
+    pub fn permit_fast_failover(&mut self, is_granted: bool) {
+        self.names.set_permit(is_granted);
+        self.names.resume(&mut self.shared);
+    }
+
     /// Whether the last view of quorum was quorate.
     pub fn is_quorate(&self) -> bool {
         self.quorum.is_quorate()
@@ -461,6 +467,7 @@ impl Cluster {
                 if let Some(list) = list {
                     self.listed(list);
                 }
+                self.names.resume(&mut self.shared);
             })
         } else if self.group.is(conn) {
             let host_name = &self.config.host_name;

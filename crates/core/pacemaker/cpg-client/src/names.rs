@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ha_types::Node;
 use messages::name_from_nodelist;
-use ring_service::Status;
+use ring_service::{FENCING_PERMIT_KEY, Status};
 use sansio::Now;
 use sansio::edge::{Channel, Conn, Frame, Level};
 use wire::Malformed;
@@ -34,10 +34,15 @@ pub(crate) struct Names {
     /// What the next response answers; one request is under way at a time.
     asked: Option<Ask>,
     walked: bool,
+    /// The list has changed while a request was pending.
+    is_outdated: bool,
     nodes: NodeList,
     name: Option<String>,
     cluster_name: Option<String>,
     debug: Option<String>,
+    /// The fencing permit that the owner wants, and the one that this connection has set.
+    wanted_permit: bool,
+    sent_permit: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +54,7 @@ enum Ask {
     Number,
     Name,
     Address,
+    Permit,
 }
 
 impl Names {
@@ -77,6 +83,7 @@ impl Names {
     pub(crate) fn connect(&mut self, shared: &mut Shared) {
         self.connected = false;
         self.asked = None;
+        self.sent_permit = false;
         self.conn = Some(shared.connect("cmap"));
     }
 
@@ -85,6 +92,25 @@ impl Names {
         if !self.connected {
             self.connect(shared);
         } else if self.asked.is_none() {
+            self.walk(shared);
+        } else {
+            self.is_outdated = true;
+        }
+    }
+
+    pub(crate) fn set_permit(&mut self, is_granted: bool) {
+        self.wanted_permit = is_granted;
+    }
+
+    /// Sends a request that had to wait for the previous one.
+    pub(crate) fn resume(&mut self, shared: &mut Shared) {
+        if !self.connected || self.asked.is_some() {
+            return;
+        }
+        if std::mem::replace(&mut self.sent_permit, self.wanted_permit) != self.wanted_permit {
+            let body = cmap::set_u8(FENCING_PERMIT_KEY, self.wanted_permit.into());
+            self.request(shared, Ask::Permit, cmap::SET, body);
+        } else if std::mem::take(&mut self.is_outdated) {
             self.walk(shared);
         }
     }
@@ -171,6 +197,7 @@ impl Names {
                 self.get(shared, Ask::Debug, "logging.debug");
                 Ok(None)
             }
+            Ask::Permit => Ok(None),
             Ask::Track => {
                 self.walk(shared);
                 Ok(None)
@@ -210,7 +237,7 @@ impl Names {
                 }
                 self.get_of_node(shared, Ask::Number, index, "nodeid");
             }
-            (Ask::Admit | Ask::Track, _) => {}
+            (Ask::Admit | Ask::Track | Ask::Permit, _) => {}
         }
         None
     }

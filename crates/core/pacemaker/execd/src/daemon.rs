@@ -311,6 +311,7 @@ impl Core for Executor {
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
+            | Input::Refused(_)
             | Input::Links { .. } => {}
         }
     }

@@ -19,6 +19,7 @@ use sansio::{Core, JobId, JobSlot, Mono, Now, Outbox};
 use crate::config::Config;
 use crate::configured::{Configured, Reading};
 use crate::engine::{Deed, Engine, Settings};
+use crate::permit::unfenced_recovery;
 use clients::Session;
 
 /// Of one input: everything that waits ends, and every client is told.
@@ -46,6 +47,8 @@ pub struct Fencer {
     changed: bool,
     /// Devices that this node must not use, as they were last told.
     refused: Vec<String>,
+    /// The setting that rules out fast failover, as it was last logged.
+    unfenced_recovery: Option<String>,
     leaving: bool,
     out: Outbox<Output<Reading>>,
 }
@@ -66,6 +69,7 @@ impl Fencer {
             job: JobSlot::default(),
             changed: false,
             refused: Vec::new(),
+            unfenced_recovery: None,
             leaving: false,
             out: Outbox::with_bound(OUTBOX),
             config,
@@ -272,6 +276,24 @@ impl Fencer {
         if matches!(event, copy::Event::Changed { configuration: true }) {
             self.changed = true;
         }
+        if !matches!(event, copy::Event::Changed { configuration: false }) {
+            self.update_permit(*event != copy::Event::Lost);
+        }
+    }
+
+    /// [FAST-4] A withdrawal must not wait for the job that reads the devices.
+    fn update_permit(&mut self, is_current: bool) {
+        let Some(cluster) = &mut self.cluster else { return };
+        let cib = self.cib.as_ref().and_then(CibCopy::document).filter(|_| is_current);
+        let setting = cib.and_then(|cib| unfenced_recovery(cib.root()));
+        cluster.permit_fast_failover(cib.is_some() && setting.is_none());
+        if let Some(setting) = setting.as_ref().filter(|_| setting != self.unfenced_recovery) {
+            self.log(
+                Level::Info,
+                format!("Corosync's fast_failover cannot be used with {setting}"),
+            );
+        }
+        self.unfenced_recovery = setting;
     }
 
     /// Sets the matcher for `rsc-pattern` in location constraints on fencing devices.

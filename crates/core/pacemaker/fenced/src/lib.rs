@@ -23,6 +23,7 @@ mod config;
 mod configured;
 mod daemon;
 pub mod engine;
+mod permit;
 mod record;
 
 pub use config::Config;

@@ -416,6 +416,7 @@ impl Core for Schedulerd {
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
+            | Input::Refused(_)
             | Input::Links { .. }
             | Input::Process(_)
             | Input::Unit { .. } => {}

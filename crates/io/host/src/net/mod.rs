@@ -6,6 +6,7 @@
 //! network sees the datagrams; the kernel's path is gone once for the row.
 
 mod bursts;
+mod refusals;
 mod socket;
 
 use std::collections::BTreeMap;
@@ -50,6 +51,7 @@ pub(crate) struct Links {
     missing: Option<String>,
     batch: Batch,
     bursts: BurstMeter,
+    watches_refusals: bool,
     /// Where clear bytes end and sealed ones begin.
     pub(crate) seam: Seam,
     /// Datagrams that the kernel would not take, since the start.
@@ -88,6 +90,7 @@ impl Links {
             missing,
             batch,
             bursts: BurstMeter::default(),
+            watches_refusals: false,
             seam,
             lost: 0,
         })
@@ -115,6 +118,7 @@ impl Links {
             NetworkOrder::RaiseTap => self.tap.iter().for_each(|(_, device)| device.raise()),
             NetworkOrder::RemoveTap => self.tap = None,
             NetworkOrder::Key(step) => self.seam.change_key(step),
+            NetworkOrder::WatchRefusals(is_on) => self.watches_refusals = is_on,
         }
     }
 
@@ -192,6 +196,16 @@ impl Links {
         all
     }
 
+    /// The destinations that have answered with "port unreachable", if the core has asked for them.
+    pub(crate) fn refusals(&mut self) -> Vec<SocketAddr> {
+        let mut refused = Vec::new();
+        for (&link, socket) in &mut self.sockets {
+            socket.watch_refusals(link, self.watches_refusals);
+            socket.read_refusals(&mut refused);
+        }
+        refused
+    }
+
     /// Returns the memory that a burst of messages has left in the allocator. Corosync locks its
     /// memory, so the kernel could not even swap it out.
     pub(crate) fn release_memory_if_quiet(&mut self, now: Mono) {
@@ -255,6 +269,27 @@ mod tests {
 
     fn links(socket: std::net::UdpSocket) -> Links {
         Links::open(vec![socket], None, None).unwrap_or_else(|_| panic!("no links"))
+    }
+
+    #[tokio::test]
+    async fn a_closed_port_is_reported_and_costs_no_other_datagram() {
+        let bind = || UdpSocket::bind("127.0.0.1:0").unwrap();
+        let (mut sender, open, closed) = (links(bind()), bind(), bind());
+        // A socket that is connected elsewhere refuses like a closed port, but keeps its number.
+        closed.connect(open.local_addr().unwrap()).unwrap();
+        sender.obey(NetworkOrder::WatchRefusals(true));
+        let mut refused = sender.refusals();
+        for to in [&closed, &open] {
+            sender.send(Link(0), to.local_addr().unwrap(), vec![7]);
+            sender.flush();
+        }
+        assert_eq!(sender.lost, 0);
+        assert_eq!(open.recv(&mut [0; 8]).unwrap(), 1);
+        while refused.is_empty() {
+            std::future::poll_fn(|cx| sender.poll_ready(cx)).await;
+            refused = sender.refusals();
+        }
+        assert_eq!(refused, [closed.local_addr().unwrap()]);
     }
 
     #[tokio::test]

@@ -12,6 +12,7 @@ use sansio::edge::Link;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
+use super::refusals::RefusalWatch;
 use crate::sys::{self, Batch};
 
 /// Rows that one system call sends.
@@ -48,6 +49,8 @@ pub(super) struct Socket {
     /// Whether the core probes the MTU, so that a datagram that is too long is no fault.
     probes_mtu: bool,
     link_local: Option<SocketAddrV6>,
+    /// While this is set, each ICMP error also fails the next send or receive, whatever its peer.
+    refusals: Option<RefusalWatch>,
 }
 
 impl Socket {
@@ -60,6 +63,7 @@ impl Socket {
         };
         Ok(Self {
             link_local,
+            refusals: None,
             udp: sys::watch(udp.into())?,
             outgoing: BTreeMap::new(),
             waiting: 0,
@@ -74,7 +78,26 @@ impl Socket {
     /// Whether it can be read, or written again after it was full.
     pub(super) fn is_ready(&self, cx: &mut Context<'_>) -> bool {
         let has_room = self.full.as_ref().is_some_and(|room| room.poll_write_ready(cx).is_ready());
-        self.udp.poll_read_ready(cx).is_ready() || has_room
+        let has_error = self.refusals.as_ref().is_some_and(|watch| watch.is_ready(cx));
+        self.udp.poll_read_ready(cx).is_ready() || has_room || has_error
+    }
+
+    pub(super) fn watch_refusals(&mut self, link: Link, is_on: bool) {
+        if is_on == self.refusals.is_some() {
+            return;
+        }
+        let udp = self.udp.get_ref();
+        let changed = match self.refusals.take() {
+            Some(watch) => watch.stop(udp),
+            None => RefusalWatch::start(udp).map(|watch| self.refusals = Some(watch)),
+        };
+        if let Err(error) = changed {
+            self.report(link, "change the reporting of ICMP errors", &error);
+        }
+    }
+
+    pub(super) fn read_refusals(&self, refused: &mut Vec<SocketAddr>) {
+        self.refusals.iter().for_each(|watch| watch.read(self.udp.get_ref(), refused));
     }
 
     pub(super) fn receive(
@@ -90,7 +113,9 @@ impl Socket {
                 false => Err(ErrorKind::WouldBlock.into()),
             }
         });
-        if let Some(error) = got.err().filter(|error| error.kind() != ErrorKind::WouldBlock) {
+        if let Some(error) = got.err().filter(|error| error.kind() != ErrorKind::WouldBlock)
+            && self.refusals.is_none()
+        {
             self.report(link, "receive", &error);
         }
     }
@@ -125,7 +150,9 @@ impl Socket {
         while self.waiting > 0 {
             let rows = next_rows(&mut self.outgoing, self.newest, self.rows);
             let counts: Vec<_> = rows.iter().map(|(to, row)| (*to, row.len())).collect();
-            match sys::send_rows(self.udp.get_ref().as_fd(), &rows) {
+            let send = || sys::send_rows(self.udp.get_ref().as_fd(), &rows);
+            match send().or_else(|error| if self.refusals.is_some() { send() } else { Err(error) })
+            {
                 Ok(sent) => {
                     counts[..sent].iter().for_each(|(to, count)| self.drop_first(to, *count));
                 }

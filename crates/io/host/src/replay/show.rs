@@ -104,6 +104,7 @@ fn body(kind: &str, bytes: &[u8]) -> String {
         Input::Machine(machine) => format!("{machine:?}"),
         Input::Unit { id, answer } => format!("{}: {answer:?}", id.0),
         Input::Process(event) => format!("{event:?}"),
+        Input::Refused(to) => format!("port unreachable at {to}"),
         Input::Links { up: true, .. } => "the network is up".to_string(),
         Input::Links { why, .. } => format!("the network is down: {why}"),
         Input::Reload | Input::Stop => String::new(),

@@ -15,6 +15,7 @@ mod debian13;
 mod disks;
 mod dlm;
 mod executor;
+mod fast_failover;
 mod faults;
 mod fenced;
 mod full;

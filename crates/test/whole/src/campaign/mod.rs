@@ -3,6 +3,7 @@
 
 mod dc;
 mod disks;
+mod failover;
 mod hunts;
 mod late_fencing;
 mod menu;
@@ -21,6 +22,7 @@ use world::{Stack, World};
 
 use crate::{CONTROLLER, DAEMONS, Shape, Whole};
 
+pub use failover::Failover;
 pub use menu::DECIDES;
 use menu::SECOND;
 pub use remote::RemoteCluster;
@@ -34,6 +36,8 @@ pub const SUBJECTS: Subjects = &[
     campaign::SUBJECTS[4],
     &Cluster,
     &RemoteCluster,
+    &Failover::Fast,
+    &Failover::Usual,
 ];
 
 /// Clusters of the whole resource manager.
@@ -114,15 +118,7 @@ impl Subject for Cluster {
     }
 
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
-        settings.may_restart_lower = settings.votes.keys().copied().collect();
-        // As long as the others wait for a membership daemon that stands still.
-        settings.pause_ns = u64::from(Ring::plain().token_ms) * 1_600_000;
-        if shape(plan).either {
-            (settings.quorum, settings.may_split, settings.wait_for_all) = (0, true, true);
-        }
-        // That all copies are equal at rest is a condition of being whole.
-        let why = "a CIB manager that was killed has no status, until the DC sends it one";
-        settings.off.insert("state", why.into());
+        common_settings(settings, Ring::plain().token_ms, shape(plan).either);
         // The resource that is always there starts after them.
         settings.held_up = ["ping", "db"].map(str::to_owned).into();
         let keeps =
@@ -180,6 +176,17 @@ impl Subject for Cluster {
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
         hunts::plan(mutant, seed)
     }
+}
+
+fn common_settings(settings: &mut Settings, token_ms: u32, is_two_node: bool) {
+    settings.may_restart_lower = settings.votes.keys().copied().collect();
+    // As long as the other nodes wait for a paused corosync.
+    settings.pause_ns = u64::from(token_ms) * 1_600_000;
+    if is_two_node {
+        (settings.quorum, settings.may_split, settings.wait_for_all) = (0, true, true);
+    }
+    let why = "a CIB manager that was killed has no status, until the DC sends it one";
+    settings.off.insert("state", why.into());
 }
 
 /// What keeps the nodes from being one cluster in which one decides and has nothing to do.

@@ -1,7 +1,7 @@
 //! Seeds with random faults; `WHOLE_SEEDS` for more. `cargo xtask sim --stack whole` runs
 //! the same ones, faster, and repeats one.
 
-use whole::campaign::{Cluster, RemoteCluster};
+use whole::campaign::{Cluster, Failover, RemoteCluster};
 use world::campaign::{Extent, campaign, never_reached};
 
 /// From so many seeds on everything must have occurred.
@@ -22,6 +22,13 @@ fn random_faults_do_no_harm() {
     assert!(failed.is_empty(), "{} of {count} seeds failed\n{}", failed.len(), failed.join("\n"));
     let missing = never_reached(&Cluster, &summary.counters);
     assert!(count < ENOUGH_TO_REACH_ALL || missing.is_empty(), "never reached: {missing:?}");
+}
+
+#[test]
+fn every_failover_trial_passes_with_and_without_the_option() {
+    for subject in [Failover::Fast, Failover::Usual] {
+        assert_eq!(campaign(&subject, 1, Extent::Seeds(13), None, |_| {}).failed, []);
+    }
 }
 
 /// Administrators who set the same again and again kept the copies from being compared.

@@ -10,7 +10,7 @@ pub fn never_reached(subject: &dyn Subject, counters: &Counters) -> Vec<String> 
     missing.extend(subject.faults().iter().filter(unseen).map(ToString::to_string));
     let stack = subject.stack(&subject.plan(1, None));
     let excused = |daemon, name| subject.unreachable().contains(&(daemon, name));
-    for (slot, daemon) in stack.daemons().iter().enumerate() {
+    for (slot, daemon) in stack.daemons().iter().enumerate().filter(|_| subject.covers_daemons()) {
         let coverage = stack.coverage(slot);
         for state in coverage.states {
             let seen = counters.states.contains_key(&(daemon.name, state));

@@ -66,6 +66,16 @@ pub trait Subject: Sync {
         None
     }
 
+    /// The names of counters that the run increases, for outcomes that are no failures.
+    fn outcomes(&self, _: &Plan, _: &[Observation]) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// Whether a long campaign must reach every state and timer, and not only every fault.
+    fn covers_daemons(&self) -> bool {
+        true
+    }
+
     /// How long a healed cluster may take to be whole, in nanoseconds.
     fn converge_ns(&self, plan: &Plan) -> u64;
 

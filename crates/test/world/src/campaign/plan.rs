@@ -76,6 +76,10 @@ pub enum Fault {
     OneWay(Node, Node),
     /// Something happens to one direction of one link.
     OnLink(Node, Node, Link, LinkFault),
+    /// All other nodes get a false ICMP "port unreachable" for the node's address on this link.
+    Refusal(Node, Link),
+    /// A daemon that exits from now on is restarted after so many nanoseconds.
+    RespawnDelay(u64),
     /// The node sends and receives only so many bytes a second.
     Throttle(Node, u64),
     /// The network is quiet again.
@@ -216,6 +220,13 @@ impl Fault {
             Fault::OneWay(from, to) => world.network.cut(*from, *to, None),
             Fault::OnLink(from, to, link, fault) => fault.apply(world, *from, *to, *link),
             Fault::Throttle(node, rate) => world.network.limits.throttle(*node, *rate),
+            Fault::Refusal(target, link) => {
+                world
+                    .nodes()
+                    .into_iter()
+                    .for_each(|sender| world.report_refusal(sender, *target, *link));
+            }
+            Fault::RespawnDelay(ns) => world.processes.respawn_ns = (*ns, *ns + 1),
             Fault::HealNetwork => world.network.heal(),
             Fault::Kill(node) => world.power_off(*node, PowerCause::Fault),
             Fault::Boot(node) => world.power_on(*node, PowerCause::Operator),

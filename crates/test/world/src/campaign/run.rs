@@ -122,6 +122,9 @@ pub fn run(plan: &Plan, keep: Keep) -> Run {
     for (what, more) in world.stack().tally() {
         world.counters.add(what, more);
     }
+    for what in plan.subject().outcomes(plan, world.observations()) {
+        world.counters.count(what);
+    }
     Run {
         fault: life.fault,
         converged_ns: life.converged_ns,

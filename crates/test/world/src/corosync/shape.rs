@@ -1,7 +1,7 @@
 //! What a cluster of the membership daemon is like: its configuration, and what
 //! its clients do.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::ops::Range;
 
@@ -51,6 +51,8 @@ pub struct Shape {
     pub send_join_ms: u32,
     /// `netmtu`.
     pub netmtu: u32,
+    /// The nodes that have `fast_failover: yes`.
+    pub fast_failover: BTreeSet<Node>,
     /// Nodes with other votes than one.
     pub votes: BTreeMap<Node, u32>,
     /// Further lines of the section `quorum`.
@@ -70,6 +72,7 @@ impl Shape {
             unchanged: 4,
             send_join_ms: 0,
             netmtu: 1500,
+            fast_failover: BTreeSet::new(),
             votes: BTreeMap::new(),
             quorum: Vec::new(),
             work: Work::quiet(),
@@ -126,6 +129,9 @@ impl Shape {
              seqno_unchanged_const: {unchanged}\n netmtu: {mtu}\n \
              send_join: {send_join}\n{version_line}"
         );
+        if self.fast_failover.contains(&node) {
+            text.push_str(" fast_failover: yes\n");
+        }
         if !self.listed {
             let _ = writeln!(text, " nodeid: {}", node.0);
         }

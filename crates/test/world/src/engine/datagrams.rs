@@ -27,6 +27,9 @@ pub(super) struct InFlight {
 impl World {
     /// Every link has a socket here, and no node has a tap device.
     pub(super) fn change_network(&mut self, node: Node, order: &NetworkOrder) {
+        if let NetworkOrder::WatchRefusals(is_on) = order {
+            self.node(node).watches_refusals = *is_on;
+        }
         let NetworkOrder::Key(step) = order else { return };
         let state = self.node(node);
         match step {
@@ -125,9 +128,25 @@ impl World {
         }
     }
 
+    /// Gives `sender` an ICMP "port unreachable" for an address of `target`, as a firewall also can.
+    pub fn report_refusal(&mut self, sender: Node, target: Node, link: Link) {
+        if let Some(pid) =
+            self.socket_owner(sender).filter(|_| self.nodes[&sender].watches_refusals)
+        {
+            self.counters.count("datagram: port unreachable");
+            self.give(pid, Item::Input(Input::Refused(address(target, link))));
+        }
+    }
+
+    fn socket_owner(&self, node: Node) -> Option<Pid> {
+        self.pid(node, self.stack.daemons().iter().position(|daemon| daemon.datagrams)?)
+    }
+
     pub(super) fn datagram(&mut self, InFlight { to, link, from, key, bytes }: InFlight) {
-        let owner = self.stack.daemons().iter().position(|daemon| daemon.datagrams);
-        let Some(pid) = owner.and_then(|slot| self.pid(to, slot)) else {
+        let Some(pid) = self.socket_owner(to) else {
+            if let Some((sender, _)) = resolve(from).filter(|_| self.has_power(to)) {
+                self.report_refusal(sender, to, link);
+            }
             return self.counters.count("datagram: nobody listens");
         };
         if self.node(to).keys.open(|own| (own == key.as_ref()).then_some(())).is_none() {

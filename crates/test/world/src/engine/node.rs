@@ -32,6 +32,8 @@ pub(super) struct NodeState {
     /// The keys of the datagram sockets, and the one in the configuration that was read last.
     pub(super) keys: knet::Keyring<u32>,
     pub(super) read_key: Option<u32>,
+    /// Whether the datagram sockets report ICMP errors.
+    pub(super) watches_refusals: bool,
     pub(super) disk: Disk,
     /// How much longer local messages take, at most.
     pub(super) local_slow_ns: u64,
@@ -130,6 +132,7 @@ impl NodeState {
             configuration: 0,
             keys: knet::Keyring::new(None),
             read_key: None,
+            watches_refusals: false,
             disk: Disk::default(),
             local_slow_ns: 0,
             lives: 0,

@@ -189,6 +189,7 @@ impl World {
         let machine = self.stack.boot(index, &boot);
         if self.stack.daemons()[index].datagrams {
             self.node(node).keys = knet::Keyring::new(self.stack.key(configuration));
+            self.node(node).watches_refusals = false;
         }
         let pid = Pid { node, slot: index, life };
         let slot = &mut self.node(node).slots[index];

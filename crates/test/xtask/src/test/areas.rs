@@ -21,6 +21,7 @@ const AREAS: &[(&str, &[&str])] = &[
             "lab ours::",
             "clients::",
             "dlm::",
+            "fast_failover::",
             "keys::",
             "link::",
             "storm::",

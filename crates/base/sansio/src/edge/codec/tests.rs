@@ -60,6 +60,7 @@ fn samples() -> Vec<Input<u64>> {
         Input::Named { conn, process: "crm_mon".into() },
         Input::Machine(Machine { load_15min_hundredths: 51, memory_used_percent: 20 }),
         Input::Links { up: false, why: "no such address".into() },
+        Input::Refused("10.0.0.2:5405".parse().unwrap()),
         Input::Reload,
         Input::Stop,
     ]

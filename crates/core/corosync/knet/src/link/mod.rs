@@ -59,6 +59,8 @@ pub(crate) struct Link {
     data_received: u32,
     /// Whether large packets have been sent since the last pong.
     is_loaded: bool,
+    /// The tests of reachability since the last other message.
+    direct_in_a_row: u8,
     last_pinged: Option<Mono>,
     stats: LinkStats,
 }
@@ -82,6 +84,7 @@ impl Link {
             data_sent: 0,
             data_received: 0,
             is_loaded: false,
+            direct_in_a_row: 0,
             last_pinged: None,
             stats: LinkStats { down_count: 1, ..LinkStats::default() },
         }
@@ -192,6 +195,15 @@ impl Link {
         self.data_sent = self.data_sent.wrapping_add(1);
         self.stats.data.count_sent(bytes.len());
         self.send(bytes, out);
+    }
+
+    pub(crate) fn count_message(&mut self, is_direct: bool) {
+        self.direct_in_a_row = if is_direct { self.direct_in_a_row.saturating_add(1) } else { 0 };
+    }
+
+    /// Whether the link has carried only tests of reachability for about a second.
+    pub(crate) fn is_on_standby(&self) -> bool {
+        self.direct_in_a_row >= 20
     }
 
     pub(crate) fn on_data(&mut self, now: Mono, len: usize) {

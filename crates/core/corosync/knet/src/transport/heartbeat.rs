@@ -118,6 +118,8 @@ impl Knet {
         let report = peer.link_mut(number).and_then(|link| link.on_pong(now, stamp));
         let Some(report) = report else { return };
         peer.on_pong(stamp);
+        // Losses on a standby link lower its quality, but do not concern the ring.
+        let is_in_use = peer.link_mut(number).is_some_and(|link| !link.is_on_standby());
         if peer.links_up() > links_up {
             self.log(Level::Notice, format!("rx: host: {node} link: {number} is up"));
             self.on_link_change(node);
@@ -126,8 +128,8 @@ impl Knet {
                 self.out.push_back(Output::Reachable(node));
             }
         }
-        self.out.extend(report.has_lost_packet.then_some(Output::Resend));
-        if let Some(loss) = report.loss {
+        self.out.extend((report.has_lost_packet && is_in_use).then_some(Output::Resend));
+        if let Some(loss) = report.loss.filter(|_| is_in_use) {
             self.on_loss(now, node, number, loss);
         }
         if let Some(delay) = report.queueing_delay {

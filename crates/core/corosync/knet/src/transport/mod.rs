@@ -34,6 +34,8 @@ pub enum Traffic {
     Ordered,
     /// An Ethernet frame of the nozzle device.
     Nozzle,
+    /// A test of reachability. It takes all links, even those that are down, and no relay.
+    Direct,
 }
 
 /// The user of a message.

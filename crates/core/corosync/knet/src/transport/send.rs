@@ -65,14 +65,18 @@ impl Knet {
         };
         let (mut routes, mut packet_max) = (Vec::new(), usize::MAX);
         for (node, peer) in self.peers.range_mut(nodes) {
-            let (links, relay) = (peer.choose_links(now, self.config.mode), peer.relay(now));
+            let (links, relay) = match traffic {
+                Traffic::Direct => (LinkSet::of(peer.links()), None),
+                _ => (peer.choose_links(now, self.config.mode), peer.relay(now)),
+            };
             let can_fail_over = self.config.mode != LinkMode::Active && peer.links_up() > 1;
             // [KNET-13] A Systole peer's pong tells whether the token has arrived.
             let is_token = traffic == Traffic::Control && target != Target::All;
             let needs_ping = can_fail_over || (is_token && peer.is_systole());
             for link in peer.links_mut().iter_mut().filter(|link| links.contains(link)) {
                 packet_max = packet_max.min(link.packet_max());
-                if needs_ping {
+                link.count_message(traffic == Traffic::Direct);
+                if needs_ping && traffic != Traffic::Direct {
                     link.confirm_soon();
                 }
             }

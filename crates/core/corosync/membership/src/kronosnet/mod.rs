@@ -63,6 +63,10 @@ impl Kronosnet {
         self.knet.clear_stats();
     }
 
+    pub(crate) fn send_on_all_links(&mut self, now: Now, to: Node, datagram: &[u8]) {
+        self.knet.send(now.mono, Target::Node(node_id(to)), Traffic::Direct, datagram);
+    }
+
     /// Sends a datagram of the ring. Upstream's receivers drop a unicast that does not name them.
     pub(crate) fn send(&mut self, now: Now, to: To, datagram: &[u8]) {
         let is_ordered = datagram.get(3) == Some(&ORDERED);

@@ -31,6 +31,7 @@ pub(crate) enum Cause {
     JoinInRecovery,
     InterfaceChange,
     Paused,
+    MemberUnreachable,
 }
 
 impl Cause {
@@ -51,6 +52,7 @@ impl Cause {
             Self::JoinInCommit => "a join message arrived in COMMIT state",
             Self::JoinInRecovery => "a join message arrived in RECOVERY state",
             Self::InterfaceChange => "the interface came up or went down",
+            Self::MemberUnreachable => "a member answered no probe",
             Self::Paused => "the process was paused",
         }
     }

@@ -1,8 +1,11 @@
 //! Hints from a transport that knows the state of its links. The ring is correct without them.
 
-use ha_types::Node;
+use std::collections::BTreeSet;
+
+use ha_types::{Node, RingId};
 use sansio::Now;
 
+use super::gather::{Cause, Gather};
 use super::{Phase, Timer, Totem};
 use crate::message::{MCAST_LEN, MergeDetect};
 
@@ -20,6 +23,29 @@ impl Totem {
         if let Phase::Operational(operational) = &mut self.phase {
             operational.circulation.cancel_hold(&mut self.st, now.mono);
         }
+    }
+
+    /// [FAST-5] Proposes a ring without these members of `ring`, as the consensus timeout would.
+    /// Returns whether that has changed the proposal.
+    pub fn exclude(&mut self, now: Now, ring: RingId, failed: &BTreeSet<Node>) -> bool {
+        let applies = match &self.phase {
+            Phase::Operational(operational) => operational.ring.id == ring,
+            // A joining node accepts no failed list from this ring, and has not confirmed it.
+            Phase::Gather(gather) => {
+                gather.old.id == ring
+                    && gather.lists.procs.is_subset(&gather.old.members)
+                    && !gather.lists.failed.is_superset(failed)
+            }
+            _ => false,
+        };
+        if applies {
+            self.dispatch(now.mono, |phase, st, now| {
+                let Some((old, mut lists)) = phase.take_apart() else { return Phase::Stopped };
+                lists.failed.extend(failed);
+                Gather::enter(st, now, old, lists, Cause::MemberUnreachable)
+            });
+        }
+        applies
     }
 
     /// Tells a node that has become reachable about this ring, ahead of the next merge detection.

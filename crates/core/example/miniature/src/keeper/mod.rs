@@ -453,6 +453,7 @@ impl Core for Keeper {
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
+            | Input::Refused(_)
             | Input::Links { .. }
             | Input::Named { .. }
             | Input::Machine(_)

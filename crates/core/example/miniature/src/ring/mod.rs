@@ -299,6 +299,7 @@ impl Core for Ring {
             | Input::Listening(_)
             | Input::ListenFailed { .. }
             | Input::Incoming { .. }
+            | Input::Refused(_)
             | Input::Links { .. }
             | Input::Named { .. }
             | Input::Machine(_)

@@ -42,7 +42,7 @@ pub enum Event {
         /// Whether anything below `<configuration>` may have changed.
         configuration: bool,
     },
-    /// The CIB manager is gone; the copy stays as it is until it is back.
+    /// The CIB manager has exited or failed a query. The copy may be outdated until the next change.
     Lost,
 }
 
@@ -180,6 +180,7 @@ impl CibCopy {
             None => {
                 let text = format!("Could not retrieve the CIB from the CIB manager | rc={rc}");
                 self.log(Level::Error, text);
+                self.out.push_back(Said::Event(Event::Lost));
             }
         }
     }

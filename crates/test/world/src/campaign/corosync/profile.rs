@@ -1,6 +1,6 @@
 //! Kinds of clusters: which options they have, and what happens to them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use observe::Node;
 use sansio::Rng;
@@ -122,6 +122,7 @@ impl Profile {
             unchanged: rng.pick(&unchanged).copied().unwrap_or(4),
             send_join_ms: rng.pick(&[0, 0, 40]).copied().unwrap_or(0),
             netmtu: rng.pick(&[1500, 1500, 1500, 9000, 600]).copied().unwrap_or(1500),
+            fast_failover: BTreeSet::new(),
             votes: self.votes(rng, nodes),
             quorum: self.options(rng, nodes),
             work: self.work(rng, nodes),

@@ -1,0 +1,64 @@
+//! [FAST-3] The conditions under which a node takes part in fast failover.
+
+use ring_service::{FENCING_PERMIT_KEY, Layout};
+
+use super::*;
+
+const FENCER: Conn = Conn(7);
+
+fn start(conf: &str) -> Node1 {
+    let mut node = Node1::of(setup(&conf.replace("version: 2", "version: 2\n fast_failover: yes")));
+    node.run();
+    let peer = Credentials { pid: 7, uid: 0, gid: 0 };
+    node.input(Input::Accepted { conn: FENCER, service: "cmap".into(), peer });
+    node
+}
+
+fn set_permit(node: &mut Node1, value: u8) {
+    let key =
+        Layout::request(296).count(16, FENCING_PERMIT_KEY.len()).text(24, 256, FENCING_PERMIT_KEY);
+    node.request(FENCER, 0, key.u64(280, 1).u8(288, 2).then(&[value]).finish());
+}
+
+fn status(node: &mut Node1) -> &str {
+    node.run();
+    node.core.map.store.text("runtime.fast_failover.status").unwrap_or("unset")
+}
+
+#[test]
+fn the_permit_lasts_until_it_is_withdrawn_or_its_client_disconnects() {
+    let mut node = start(CONF);
+    assert!(status(&mut node).contains("pacemaker-fenced"));
+    for value in [1, 0, 1] {
+        set_permit(&mut node, value);
+        assert_eq!(status(&mut node) == "active", value == 1);
+    }
+    node.input(Input::Closed { conn: FENCER, why: "killed".into() });
+    assert!(status(&mut node).contains("pacemaker-fenced"));
+}
+
+#[test]
+fn a_quorum_device_rules_it_out() {
+    let mut node =
+        start(&CONF.replace("votequorum\n", "votequorum\n device {\n model: net\n votes: 1\n }\n"));
+    set_permit(&mut node, 1);
+    assert_eq!(status(&mut node), "inactive: the cluster has a quorum device");
+}
+
+#[test]
+fn it_is_off_by_default() {
+    assert_eq!(status(&mut running()), "unset");
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn every_mutant_is_detected() {
+    for name in ["FAST-3/remove", "FAST-3/weaken"] {
+        sansio::mutant::set(Some(name));
+        let result = std::panic::catch_unwind(
+            the_permit_lasts_until_it_is_withdrawn_or_its_client_disconnects,
+        );
+        sansio::mutant::set(None);
+        assert!(result.is_err(), "{name} survives");
+    }
+}

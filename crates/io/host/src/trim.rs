@@ -1,0 +1,39 @@
+//! Returns free memory to the kernel after large messages.
+//!
+//! A CIB or a transition graph needs many times its size while it is parsed, and the allocator
+//! would keep those pages for good.
+
+use std::time::Duration;
+
+use sansio::Mono;
+
+/// So much local traffic is worth a trim.
+const BYTES: usize = 64 << 10;
+/// Under steady load, this is also the least time between two trims.
+const DELAY: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Default)]
+pub(crate) struct HeapTrim {
+    bytes: usize,
+    due: Option<Mono>,
+}
+
+impl HeapTrim {
+    pub(crate) fn count(&mut self, now: Mono, bytes: usize) {
+        self.bytes = self.bytes.saturating_add(bytes);
+        if self.bytes >= BYTES {
+            self.due.get_or_insert(now + DELAY);
+        }
+    }
+
+    pub(crate) fn deadline(&self) -> Option<Mono> {
+        self.due
+    }
+
+    pub(crate) fn run_if_due(&mut self, now: Mono) {
+        if self.due.is_some_and(|due| due <= now) {
+            *self = Self::default();
+            crate::sys::give_memory_back();
+        }
+    }
+}

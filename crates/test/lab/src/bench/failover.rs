@@ -1,0 +1,51 @@
+//! `lab bench failover`: both stacks with `totem.fast_failover`, which upstream ignores.
+
+use std::path::Path;
+
+use observe::Event;
+
+use super::{HEAD, Options, Site, lose, median, seconds};
+use crate::layout::MachineLock;
+use crate::mix::Mix;
+use crate::requirements;
+
+const ROWS: [&str; 3] = [
+    "Power loss until the service runs elsewhere",
+    "The same if the DC loses power",
+    "SIGKILL to corosync until the new membership",
+];
+
+/// Measures both stacks and prints the table.
+pub(crate) fn run(program: &Path, options: &Options) -> Result<bool, String> {
+    requirements::check(crate::Kind::Light)?;
+    let _machine = MachineLock::acquire()?;
+    let (mut upstream, mut systole) = (Vec::new(), Vec::new());
+    for _ in 0..options.rounds {
+        upstream.push(measure(program, options, &Mix::default())?);
+        systole.push(measure(program, options, &options.mix)?);
+    }
+    println!("| Seconds | Upstream | Systole | Ratio |\n|---|---:|---:|---:|");
+    for (row, name) in ROWS.iter().enumerate() {
+        let [theirs, ours] =
+            [&upstream, &systole].map(|all| all.iter().map(|round| round[row]).collect::<Vec<_>>());
+        let (slow, fast) = (median(&theirs), median(&ours));
+        println!("| {name} | {slow:.2} {theirs:.2?} | {fast:.2} {ours:.2?} | {:.2} |", fast / slow);
+    }
+    Ok(true)
+}
+
+fn measure(program: &Path, options: &Options, mix: &Mix) -> Result<[f64; 3], String> {
+    let mut site =
+        Site::new(program, options, mix, &format!("{HEAD}corosync totem.fast_failover=yes\n"))?;
+    site.play(
+        "start all\nwithin 60s active service\n\
+         run n1 crm_attribute --type rsc_defaults --name resource-stickiness --update 100\n\
+         run n1 crm_resource --wait\n",
+    )?;
+    let (member, dc) = (lose(&mut site, false)?.0, lose(&mut site, true)?.0);
+    let (began, trace) = site.play("kill-daemon n2 corosync\nwithin 60s fenced n2\n")?;
+    let noticed = trace.iter().find(|seen| {
+        seen.at > began && matches!(&seen.event, Event::View { members, .. } if members.len() == 2)
+    });
+    Ok([member, dc, seconds(began, noticed.ok_or("no node reported a new membership")?.at)])
+}
