@@ -25,6 +25,12 @@ pub(super) struct Pace {
 }
 
 impl Pace {
+    /// A client that gets an event after each request may be waiting for it, and polling would
+    /// delay its next request. Only requests with no event between them make a burst.
+    pub(super) fn on_event(&mut self) {
+        self.burst = 0;
+    }
+
     /// Notices requests; whether there are many.
     fn is_fast(&mut self, requests: usize, now: Instant) -> bool {
         self.last = Some(now);
@@ -94,6 +100,15 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_client_that_waits_for_each_event_makes_no_burst() {
+        let (mut pace, now) = (Pace::default(), Instant::now());
+        for _ in 0..100 {
+            assert!(!pace.is_fast(1, now));
+            pace.on_event();
+        }
+    }
 
     #[test]
     fn many_requests_in_a_short_time_are_a_burst() {

@@ -253,6 +253,9 @@ impl Server {
         if connection.closing.is_some() {
             return Err(SendError::Gone);
         }
+        if channel == Channel::Event {
+            connection.pace.on_event();
+        }
         let was_announced = !connection.is_unannounced();
         let waited = connection.queued_bytes();
         match connection.send(channel, id, error, body, &self.config.limits) {
