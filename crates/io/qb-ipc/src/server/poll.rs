@@ -144,6 +144,9 @@ impl Server {
     fn handle_stream(&mut self, conn: Conn, flags: EpollFlags) {
         if flags.contains(EpollFlags::EPOLLOUT) {
             self.retry(conn);
+            // A later message may have sent the doorbells that were owed. The stream would then
+            // report that it is writable for ever.
+            self.update_interest(conn);
         }
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         if !flags.intersects(EpollFlags::EPOLLIN | EpollFlags::EPOLLHUP | EpollFlags::EPOLLERR) {

@@ -14,5 +14,6 @@ mod corpus;
 mod fake_server;
 mod filesystem;
 mod hostile;
+mod idle;
 mod support;
 mod users;
