@@ -5,6 +5,7 @@ use wire::{Malformed, Reader};
 
 const REQUEST_HEADER: usize = 16;
 const RESPONSE_HEADER: usize = 24;
+const SHORT_PAYLOAD: usize = 96;
 
 /// Bytes of a ring's identity inside a message between nodes.
 pub const RING_ID_LEN: usize = 12;
@@ -19,8 +20,9 @@ pub struct Layout {
 
 impl Layout {
     /// A message between nodes of `size` bytes with its header.
+    #[inline]
     pub fn message(id: i32, size: usize) -> Self {
-        let layout = Self { bytes: vec![0; size], base: 0 };
+        let layout = Self { bytes: zeros(size), base: 0 };
         let total = u32::try_from(size).expect("messages are bounded far below 4 GiB");
         layout.raw(0, &id.to_le_bytes()).u32(8, total)
     }
@@ -28,7 +30,7 @@ impl Layout {
     /// A request of `size` bytes; its header is written by the transport, so the
     /// result holds what follows it.
     pub fn request(size: usize) -> Self {
-        Self { bytes: vec![0; size - REQUEST_HEADER], base: REQUEST_HEADER }
+        Self { bytes: zeros(size - REQUEST_HEADER), base: REQUEST_HEADER }
     }
 
     /// Room for `more` bytes that [`Layout::then`] will append.
@@ -41,7 +43,7 @@ impl Layout {
     /// A response or event of `size` bytes; its header is written by the
     /// transport, so the result holds what follows it.
     pub fn response(size: usize) -> Self {
-        Self { bytes: vec![0; size - RESPONSE_HEADER], base: RESPONSE_HEADER }
+        Self { bytes: zeros(size - RESPONSE_HEADER), base: RESPONSE_HEADER }
     }
 
     /// Writes a `u8`.
@@ -52,18 +54,21 @@ impl Layout {
 
     /// Writes a `u32`.
     #[must_use]
+    #[inline]
     pub fn u32(self, at: usize, value: u32) -> Self {
         self.raw(at, &value.to_le_bytes())
     }
 
     /// Writes a count of things that are bounded far below 4 G.
     #[must_use]
+    #[inline]
     pub fn count(self, at: usize, count: usize) -> Self {
         self.u32(at, u32::try_from(count).unwrap_or(u32::MAX))
     }
 
     /// Writes a `u64`.
     #[must_use]
+    #[inline]
     pub fn u64(self, at: usize, value: u64) -> Self {
         self.raw(at, &value.to_le_bytes())
     }
@@ -73,6 +78,7 @@ impl Layout {
     /// # Panics
     /// When they lie outside the structure, which is a mistake in its writer.
     #[must_use]
+    #[inline]
     pub fn raw(mut self, at: usize, bytes: &[u8]) -> Self {
         let at = at - self.base;
         self.bytes[at..at + bytes.len()].copy_from_slice(bytes);
@@ -123,6 +129,14 @@ impl Layout {
     }
 }
 
+/// Leaves room for a short payload. `vec![0; len]` would call calloc(3), which bypasses glibc's
+/// thread cache, and would need a second allocation for the payload.
+fn zeros(len: usize) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(len + SHORT_PAYLOAD);
+    bytes.resize(len, 0);
+    bytes
+}
+
 /// A structure that is being read, by the same offsets.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
@@ -136,6 +150,7 @@ impl<'a> View<'a> {
     ///
     /// # Errors
     /// A header that is cut short or lies about the size.
+    #[inline]
     pub fn message(bytes: &'a [u8]) -> Result<(i32, Self), Malformed> {
         let view = Self { bytes, base: 0 };
         let id = view.i32(0, "a message id")?;
@@ -160,6 +175,7 @@ impl<'a> View<'a> {
     ///
     /// # Errors
     /// They are not there.
+    #[inline]
     pub fn raw(&self, at: usize, len: usize, wanted: &'static str) -> Result<&'a [u8], Malformed> {
         let mut reader = Reader::new(self.bytes);
         reader.take(at - self.base, wanted)?;
@@ -178,6 +194,7 @@ impl<'a> View<'a> {
     ///
     /// # Errors
     /// It is not there.
+    #[inline]
     pub fn u32(&self, at: usize, wanted: &'static str) -> Result<u32, Malformed> {
         Reader::new(self.raw(at, 4, wanted)?).u32(wanted)
     }
@@ -186,6 +203,7 @@ impl<'a> View<'a> {
     ///
     /// # Errors
     /// It is not there.
+    #[inline]
     pub fn i32(&self, at: usize, wanted: &'static str) -> Result<i32, Malformed> {
         Reader::new(self.raw(at, 4, wanted)?).i32(wanted)
     }
@@ -194,6 +212,7 @@ impl<'a> View<'a> {
     ///
     /// # Errors
     /// It is not there.
+    #[inline]
     pub fn u64(&self, at: usize, wanted: &'static str) -> Result<u64, Malformed> {
         Reader::new(self.raw(at, 8, wanted)?).u64(wanted)
     }

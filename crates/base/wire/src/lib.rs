@@ -35,6 +35,7 @@ pub struct Reader<'a> {
 macro_rules! read_int {
     ($name:ident, $ty:ty) => {
         #[doc = concat!("Reads a little-endian `", stringify!($ty), "`.")]
+        #[inline]
         pub fn $name(&mut self, wanted: &'static str) -> Result<$ty, Malformed> {
             let raw = self.take(size_of::<$ty>(), wanted)?;
             let mut buf = [0; size_of::<$ty>()];
@@ -68,6 +69,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Takes `len` bytes.
+    #[inline]
     pub fn take(&mut self, len: usize, wanted: &'static str) -> Result<&'a [u8], Malformed> {
         let end = self.at.checked_add(len).filter(|end| *end <= self.bytes.len());
         let end = end.ok_or(Malformed { at: self.at, wanted })?;
@@ -112,6 +114,7 @@ pub struct Writer {
 macro_rules! write_int {
     ($name:ident, $ty:ty) => {
         #[doc = concat!("Appends a little-endian `", stringify!($ty), "`.")]
+        #[inline]
         pub fn $name(&mut self, value: $ty) -> &mut Self {
             self.bytes.extend_from_slice(&value.to_le_bytes());
             self
