@@ -57,6 +57,7 @@ impl Names {
     }
 
     /// The number of a name that the document has.
+    #[inline]
     pub(crate) fn find(&self, name: &str) -> Option<Name> {
         match self.slots[self.place(name)] {
             0 => None,
@@ -89,6 +90,14 @@ impl Names {
     pub(crate) fn text(&self, name: Name) -> &str {
         let quoted = self.quoted(name);
         &quoted[1..quoted.len() - 2]
+    }
+
+    /// The name for comparisons, which need no check of character boundaries.
+    #[inline]
+    pub(crate) fn bytes_of(&self, name: Name) -> &[u8] {
+        let index = usize::from(name.0);
+        let start = index.checked_sub(1).map_or(0, |before| self.ends[before] as usize);
+        &self.quoted.as_bytes()[start + 1..self.ends[index] as usize - 2]
     }
 
     /// ` name="`
@@ -134,7 +143,7 @@ impl Names {
         let mut place = hash(name.as_bytes(), 0) & mask;
         loop {
             let number = self.slots[place];
-            if number == 0 || self.text(Name(number)) == name {
+            if number == 0 || self.bytes_of(Name(number)) == name.as_bytes() {
                 return place;
             }
             place = (place + 1) & mask;

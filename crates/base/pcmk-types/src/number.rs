@@ -27,7 +27,8 @@ pub fn leading_integer(text: &str) -> Option<LeadingInteger<'_>> {
 
 /// The leading integer, as `pcmk__scan_ll` reads it. A number beyond 64 bits is invalid.
 pub fn integer(text: &str) -> Option<i64> {
-    leading_integer(text).filter(|number| !number.is_clipped).map(|number| number.value)
+    let lenient = || leading_integer(text).filter(|number| !number.is_clipped);
+    text.parse().ok().or_else(|| lenient().map(|number| number.value))
 }
 
 /// The leading integer, clipped to 64 bits.

@@ -73,6 +73,7 @@ impl<'a> NodeRef<'a> {
     }
 
     /// Whether it is an element.
+    #[inline]
     pub fn is_element(self) -> bool {
         self.record().name > Name::COMMENT
     }
@@ -88,16 +89,19 @@ impl<'a> NodeRef<'a> {
     }
 
     /// Whether it is an element of this name.
+    #[inline]
     pub fn is(self, name: &str) -> bool {
-        self.is_element() && self.name() == name
+        self.is_element() && self.doc.names.bytes_of(self.record().name) == name.as_bytes()
     }
 
     /// An attribute's value.
+    #[inline]
     pub fn attr(self, name: &str) -> Option<&'a str> {
         self.attr_by(self.doc.find_name(name)?)
     }
 
     /// An attribute's value by the number of its name.
+    #[inline]
     pub fn attr_by(self, name: Name) -> Option<&'a str> {
         let attrs = self.doc.attr_records(self.record());
         let found = attrs.iter().find(|attr| attr.name == name && name != Name::NONE);

@@ -134,7 +134,7 @@ impl<'s> Builder<'s> {
     #[inline]
     pub(super) fn foresee(&self, previous: Name, bytes: &[u8]) -> Option<(Name, usize)> {
         let name = *self.next_names.get(usize::from(previous.0))?;
-        let text = self.names.text(name).as_bytes();
+        let text = self.names.bytes_of(name);
         let is_it = bytes.starts_with(text) && bytes.get(text.len()) == Some(&b'=');
         (is_it && !text.is_empty()).then_some((name, text.len()))
     }

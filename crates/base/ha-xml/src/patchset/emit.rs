@@ -1,6 +1,6 @@
 //! The document of a patchset, format 2.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::marks::{AttrChange, Marks};
 use super::version::FIELDS;
@@ -32,10 +32,15 @@ pub(super) fn patchset(
             patch.set_attr(change, "position", &position.to_string())?;
         }
     }
+    let mut last_created: Option<(NodeRef<'_>, usize)> = None;
     for node in in_order(marks, new) {
         match node {
             Visit::Enter(node) if marks.created.contains(&node.id()) => {
-                create(&mut patch, node)?;
+                // Counting the siblings again for each of many new neighbours would be quadratic.
+                let neighbour = last_created.filter(|last| node.prev_sibling() == Some(last.0));
+                let position = neighbour.map_or_else(|| node.position(), |last| last.1 + 1);
+                create(&mut patch, node, position)?;
+                last_created = node.is_element().then_some((node, position));
             }
             Visit::Enter(node) => {
                 if let Some(changes) = marks.attrs.get(&node.id()) {
@@ -59,10 +64,10 @@ fn add_change(patch: &mut Document, operation: &str, path: &str) -> Result<NodeI
     Ok(change)
 }
 
-fn create(patch: &mut Document, node: NodeRef<'_>) -> Result<(), EditError> {
+fn create(patch: &mut Document, node: NodeRef<'_>, position: usize) -> Result<(), EditError> {
     let parent = node.parent().map_or_else(String::new, NodeRef::path);
     let change = add_change(patch, "create", &parent)?;
-    patch.set_attr(change, "position", &node.position().to_string())?;
+    patch.set_attr(change, "position", &position.to_string())?;
     patch.insert_copy(change, None, node)?;
     Ok(())
 }
@@ -100,12 +105,14 @@ enum Visit<'a> {
 /// with something touched inside are looked at.
 fn in_order<'a>(marks: &Marks<'_>, new: &'a Document) -> Vec<Visit<'a>> {
     let touched: BTreeSet<NodeId> = marks.touched().collect();
-    let mut inside: BTreeSet<NodeId> = BTreeSet::new();
-    for node in &touched {
-        for above in new.node(*node).ancestors() {
-            if !inside.insert(above.id()) {
+    // The children of each element that are touched or lead to a touched node.
+    let mut inside: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
+    for mut child in touched.iter().copied() {
+        for above in new.node(child).ancestors() {
+            if !inside.entry(above.id()).or_default().insert(child) {
                 break;
             }
+            child = above.id();
         }
     }
     let mut out = Vec::new();
@@ -119,11 +126,17 @@ fn in_order<'a>(marks: &Marks<'_>, new: &'a Document) -> Vec<Visit<'a>> {
         if marks.moved.contains(&node.id()) && !is_new {
             waiting.push(Visit::Leave(node));
         }
-        if inside.contains(&node.id()) && !is_new {
-            let below =
-                |child: &NodeRef<'_>| touched.contains(&child.id()) || inside.contains(&child.id());
-            let children: Vec<_> = node.children().filter(below).collect();
-            waiting.extend(children.into_iter().rev().map(Visit::Enter));
+        match inside.get(&node.id()).filter(|_| !is_new) {
+            Some(only) if only.len() == 1 => {
+                waiting.extend(only.iter().map(|child| Visit::Enter(new.node(*child))));
+            }
+            Some(wanted) => {
+                // New children are usually the last ones, so this search ends early.
+                let backwards = std::iter::successors(node.last_child(), |it| it.prev_sibling());
+                let found = backwards.filter(|child| wanted.contains(&child.id()));
+                waiting.extend(found.take(wanted.len()).map(Visit::Enter));
+            }
+            None => {}
         }
         if touched.contains(&node.id()) {
             out.push(Visit::Enter(node));

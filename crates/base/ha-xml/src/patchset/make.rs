@@ -61,11 +61,13 @@ fn attr_changes<'a>(old: NodeRef<'a>, new: NodeRef<'a>) -> Vec<AttrChange<'a>> {
 fn deletions(gone: &[NodeRef<'_>]) -> Vec<Deletion> {
     let mut earlier: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
     let mut out = Vec::new();
+    let needs_positions = gone.iter().any(|node| node.kind() == Kind::Comment);
     for node in gone {
         let siblings = node.parent().map(|parent| earlier.entry(parent.id()).or_default());
-        let has_comments = node
-            .parent()
-            .is_some_and(|parent| parent.children().any(|child| child.kind() == Kind::Comment));
+        let has_comments = needs_positions
+            && node
+                .parent()
+                .is_some_and(|parent| parent.children().any(|child| child.kind() == Kind::Comment));
         let mut position = None;
         if has_comments && let Some(siblings) = siblings {
             let at = node.position();

@@ -329,13 +329,14 @@ fn compare_transitions(a: &Entry, b: &Entry) -> Ordering {
 pub fn read(document: &Arc<Document>, feature_set: FeatureSet) -> Histories {
     let mut histories = Histories { feature_set, ..Histories::default() };
     let Some(status) = document.root().child("status") else { return histories };
+    let fields = ENTRY_FIELDS.map(|name| document.find_name(name));
     for state in status.elements().filter(|n| n.is("node_state")) {
         let resources = state
             .child("lrm")
             .and_then(|lrm| lrm.child("lrm_resources"))
             .into_iter()
             .flat_map(|list| list.elements().filter(|n| n.is("lrm_resource")))
-            .map(|rsc| read_resource(&mut histories.entries, document, rsc))
+            .map(|rsc| read_resource(&mut histories.entries, document, fields, rsc))
             .collect();
         let transient = state.child("transient_attributes");
         let sets = |name| transient.map(|t| AttrSets::read(document, t, name)).unwrap_or_default();
@@ -351,15 +352,25 @@ pub fn read(document: &Arc<Document>, feature_set: FeatureSet) -> Histories {
     histories
 }
 
+/// The attributes that are read from every entry. Their names are looked up once.
+const ENTRY_FIELDS: [&str; 6] =
+    ["operation", "interval", "call-id", "op-status", "rc-code", "last-rc-change"];
+type EntryFields = [Option<ha_xml::Name>; ENTRY_FIELDS.len()];
+
 fn all_attrs(node: NodeRef<'_>) -> Vec<(Arc<str>, Arc<str>)> {
     node.attrs().map(|attr| (attr.name.into(), attr.value.into())).collect()
 }
 
-fn read_resource(arena: &mut Vec<Entry>, document: &Arc<Document>, rsc: NodeRef<'_>) -> RscHistory {
+fn read_resource(
+    arena: &mut Vec<Entry>,
+    document: &Arc<Document>,
+    fields: EntryFields,
+    rsc: NodeRef<'_>,
+) -> RscHistory {
     let end = |arena: &Vec<Entry>| u32::try_from(arena.len()).expect("bounded by the document");
     let first = end(arena);
     for op in rsc.elements().filter(|n| n.is("lrm_rsc_op")) {
-        let entry = read_entry(Element::of(document, op), arena.last());
+        let entry = read_entry(Element::of(document, op), fields, arena.last());
         arena.push(entry);
     }
     RscHistory {
@@ -370,21 +381,23 @@ fn read_resource(arena: &mut Vec<Entry>, document: &Arc<Document>, rsc: NodeRef<
 }
 
 /// Reads an entry's numbers, and shares its task with the entry before it where it is the same.
-fn read_entry(element: Element, before: Option<&Entry>) -> Entry {
+fn read_entry(element: Element, fields: EntryFields, before: Option<&Entry>) -> Entry {
     let op = element.get();
-    let integer = |name| op.attr(name).and_then(pcmk_types::number::integer);
-    let small = |name| integer(name).and_then(|n| i32::try_from(n).ok());
-    let task = op.attr("operation").map(|task| {
+    let [operation, interval, call_id, status, rc, last_change] =
+        fields.map(|name| op.attr_by(name?));
+    let integer = |text: Option<&str>| text.and_then(pcmk_types::number::integer);
+    let small = |text| integer(text).and_then(|n| i32::try_from(n).ok());
+    let task = operation.map(|task| {
         let known = before.and_then(|before| before.task.as_ref());
         known.filter(|known| ***known == *task).map_or_else(|| task.into(), Arc::clone)
     });
     Entry {
         task,
-        interval_ms: integer("interval").and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
-        call_id: small("call-id").unwrap_or(-1),
-        status: small("op-status").map(ExecStatus::from_history),
-        rc: small("rc-code"),
-        last_change: integer("last-rc-change"),
+        interval_ms: integer(interval).and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
+        call_id: small(call_id).unwrap_or(-1),
+        status: small(status).map(ExecStatus::from_history),
+        rc: small(rc),
+        last_change: integer(last_change),
         is_outdated: false,
         element,
     }

@@ -139,7 +139,11 @@ impl Cluster {
         let reports = Reports::after(view.said).with_info(view.with_info);
         let document = Arc::new(in_current_syntax(document, feature_set, &reports));
         let root = document.root();
-        let section = |name: &str| root.descendants().find(|n| n.is_element() && n.is(name));
+        let section = |name: &str| {
+            // A missing section would otherwise cost a walk through the whole status.
+            let name = document.find_name(name)?;
+            root.descendants().find(|element| element.name_number() == name)
+        };
         let defaults = |section: Option<NodeRef<'_>>, name: &str| {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };
