@@ -31,12 +31,12 @@ impl BenchCluster {
         program: &Path,
         mut spec: Spec,
         stack: Stack,
+        tools: Stack,
         limit: Duration,
         log_prefix: Option<PathBuf>,
     ) -> Result<Self, String> {
         let members: String = spec.members.iter().map(|node| format!("n{node}={stack},")).collect();
-        spec.mix =
-            Mix::parse(&format!("{members}all:{}={stack},all:tools=reference", REMOTED.name))?;
+        spec.mix = Mix::parse(&format!("{members}all:{}={stack},all:tools={tools}", REMOTED.name))?;
         // Corosync's default, because the lab's short timeout is meant for tests of failover.
         spec.corosync.push(("totem.token".into(), "3000".into()));
         // Each node sees the load average of the whole machine, which includes the previous

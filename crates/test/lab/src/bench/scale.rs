@@ -18,6 +18,7 @@ use usage::{Usage, breakdown};
 
 const AGENT: &str = include_str!("scale/agent.sh");
 const SOAK_SAMPLES: u32 = 6;
+const SOAK_PAUSE: Duration = Duration::from_secs(3);
 /// Memory is measured after the cluster has been idle for this long.
 const REST: Duration = Duration::from_secs(5);
 
@@ -57,7 +58,8 @@ fn measure(
     (spec.dist, spec.transport) = (Some(options.dist.clone()), options.transport.clone());
     spec.cib.fencing = false;
     let logs = options.logs.as_ref().map(|directory| directory.join(format!("{size}-{stack}")));
-    let cluster = BenchCluster::boot(program, spec, stack, options.limit, logs)?;
+    // Upstream's tools cannot receive the larger CIBs with their default buffer.
+    let cluster = BenchCluster::boot(program, spec, stack, stack, options.limit, logs)?;
     let run = ScaleRun { cluster, size };
     run.prepare()?;
     let ring = run.ring_id()?;
@@ -146,6 +148,7 @@ impl ScaleRun {
                 self.cluster.shell(1, &format!("{tool} --cleanup"))?;
                 self.settle()?;
                 rounds += 1;
+                std::thread::sleep(SOAK_PAUSE);
             }
             print!("after {} s and {rounds} failures, ", began.elapsed().as_secs());
             self.memory()?;

@@ -41,7 +41,7 @@ impl BenchCluster {
         spec.agents.push("ocf:heartbeat:Dummy".into());
         let name = format!("{}-{stack}", setup.part.name());
         let log_prefix = options.logs.as_ref().map(|directory| directory.join(name));
-        Self::boot(setup.program, spec, stack, options.start_limit, log_prefix)
+        Self::boot(setup.program, spec, stack, Stack::Reference, options.start_limit, log_prefix)
     }
 
     /// Configures all connections and resources in one update, and waits until they run. Each
