@@ -26,7 +26,7 @@ pub trait Executor {
         false
     }
 
-    /// Whether an action that is ready is initiated even after an abort.
+    /// Whether an action that is ready is initiated even after an abort. A refusal is final.
     fn survives_abort(&self, action: &Action) -> bool {
         action.header.kind == Kind::Pseudo
     }
@@ -104,6 +104,8 @@ pub struct Walk {
     ready: ReadyQueues,
     /// The synapses that were initiated and have neither completed nor failed.
     pending: BTreeSet<usize>,
+    /// The ready synapses that an abort has ruled out. Later passes do not visit them again.
+    abandoned: BTreeSet<usize>,
     confirmed_count: usize,
     failed_count: usize,
     batch_limit: i32,
@@ -148,6 +150,7 @@ impl Walk {
             places: BTreeMap::new(),
             ready: ReadyQueues::new(&graph),
             pending: BTreeSet::new(),
+            abandoned: BTreeSet::new(),
             confirmed_count: 0,
             failed_count: 0,
             batch_limit: graph.settings.batch_limit(),
@@ -329,7 +332,7 @@ impl Walk {
                 break;
             }
             from = synapse + 1;
-            if !self.may_fire(synapse, executor, &mut progress) {
+            if !self.may_fire(synapse, executor) {
                 continue;
             }
             match self.fire(synapse, executor) {
@@ -338,6 +341,7 @@ impl Walk {
             }
             progress.pending += usize::from(!self.synapses[synapse].confirmed);
         }
+        progress.skipped += self.abandoned.len();
         let begun = self.confirmed_count + self.failed_count + self.pending.len();
         progress.incomplete = refused + self.synapses.len() - begun;
         (self.judge(progress), progress)
@@ -370,16 +374,12 @@ impl Walk {
         }
     }
 
-    fn may_fire(
-        &self,
-        synapse: usize,
-        executor: &mut impl Executor,
-        progress: &mut Progress,
-    ) -> bool {
+    fn may_fire(&mut self, synapse: usize, executor: &mut impl Executor) -> bool {
         let Some(of) = self.graph.synapses.get(synapse) else { return false };
         for action in &of.actions {
             if of.priority < self.abort.priority && !executor.survives_abort(action) {
-                progress.skipped += 1;
+                self.ready.remove(synapse);
+                self.abandoned.insert(synapse);
                 return false;
             }
             if !executor.allows(self, action) {
@@ -465,6 +465,7 @@ impl Walk {
         self.failed_count += usize::from(!self.synapses[synapse].failed);
         self.synapses[synapse].failed = true;
         self.ready.remove(synapse);
+        self.abandoned.remove(&synapse);
         self.pending.remove(&synapse);
     }
 

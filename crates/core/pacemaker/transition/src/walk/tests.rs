@@ -126,6 +126,8 @@ fn an_abort_leaves_what_is_below_its_priority() {
     let mut doer = Doer::default();
     walk.pass(&mut doer);
     assert_eq!(doer.begun, [2, 3]);
+    walk.ready.resume_all();
+    assert_eq!(walk.ready.next(0, |_| false), None, "later passes have nothing to examine");
     walk.confirm(walk.find(2).expect("there"), false);
     let (pass, progress) = walk.pass(&mut doer);
     assert_eq!((pass, progress.skipped, progress.incomplete), (Pass::Complete, 1, 1));
