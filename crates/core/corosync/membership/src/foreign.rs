@@ -115,7 +115,8 @@ impl Membership {
             {
                 let sender = u32::from_le_bytes([a, b, c, d]);
                 let is_listed = self.listed_members().any(|member| member.node.0 == sender);
-                (!is_listed).then_some(Fault::UnlistedNode)
+                // A node that leaves cleanly sends a last join with the ID 0.
+                (!is_listed && sender != 0).then_some(Fault::UnlistedNode)
             }
             _ if failure_detector::is_probe(datagram) => None,
             [0x70, 0xc0, VERSION, kind, ..] if kind > LAST_TYPE => Some(Fault::WrongType),

@@ -114,3 +114,10 @@ fn a_recording_hides_the_key_in_any_encoding() {
         assert_eq!(recorded.keys.text("totem.key"), Some("012345"));
     }
 }
+
+#[test]
+fn the_join_of_a_leaving_node_is_not_taken_for_an_unlisted_one() {
+    let mut node = Node1::of(setup(&two_nodes()));
+    let warnings = node.warnings_after(datagram(2, &[0x70, 0xc0, 3, 3, 0, 0], 64));
+    assert!(!warnings.concat().contains("not in the nodelist"), "{warnings:?}");
+}
