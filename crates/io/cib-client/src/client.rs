@@ -160,8 +160,14 @@ impl Client {
         let answer = match &mut self.link {
             Link::Local(ipc) if call.options.has(CallOptions::SYNC_CALL) => {
                 let answer = ipc.request(&text, Some(self.timeout));
-                let answer = parse(&answer.map_err(Error::Communication)?.text);
-                let answer = answer.map_err(Error::NoAnswer)?;
+                let text = answer.map_err(Error::Communication)?.text;
+                if let Some((envelope, cib)) = split_large_reply(&text)
+                    && let Some(code) = Incoming(envelope.root()).result()
+                {
+                    self.is_ours(&envelope)?;
+                    return Ok(Reply::with(code, Some(cib)));
+                }
+                let answer = parse(&text).map_err(Error::NoAnswer)?;
                 self.is_ours(&answer)?;
                 answer
             }
@@ -271,7 +277,31 @@ impl Client {
     }
 }
 
+/// Parses a reply and its output as two documents, which saves copying a large CIB out of it.
+fn split_large_reply(text: &[u8]) -> Option<(Document, Document)> {
+    const LARGE: usize = 1 << 20;
+    let text = str::from_utf8(Some(text).filter(|text| text.len() >= LARGE)?).ok()?;
+    let (head, rest) = text.split_once("<cib_calldata>")?;
+    let (output, tail) = rest.rsplit_once("</cib_calldata>")?;
+    Some((parse([head, tail].concat().as_bytes()).ok()?, parse(output.as_bytes()).ok()?))
+}
+
 /// Parses a message. Text nodes are kept, because a tool prints what a query found.
 fn parse(text: &[u8]) -> Result<Document, String> {
     Document::parse_with(text, ParseOptions::keeping_text()).map_err(|why| why.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_split_reply_has_the_same_output() {
+        let content = "<a b='1'/><!-- </cib_calldata> -->".repeat(40_000);
+        let text = format!("<r cib_rc='0'><cib_calldata><cib>{content}</cib></cib_calldata></r>");
+        let (envelope, output) = split_large_reply(text.as_bytes()).unwrap();
+        let whole = Reply::read(parse(text.as_bytes()).unwrap()).unwrap();
+        assert_eq!(Incoming(envelope.root()).result(), Some(whole.code));
+        assert!(output.same_as(&whole.into_output().unwrap()));
+    }
 }
