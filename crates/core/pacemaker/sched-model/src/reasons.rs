@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pcmk_types::ExecStatus;
+use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::score::{INFINITY, add_scores};
 
@@ -45,6 +46,8 @@ pub struct Cause {
     pub takes_nodes: bool,
     /// It only follows from another cause, which an explanation states instead.
     pub is_derived: bool,
+    /// Another resource whose state is the reason, so that its explanation continues this one.
+    pub depends_on: Option<RscIdx>,
 }
 
 /// The kind of a change that nobody accounted for: a mistake of ours.
@@ -67,6 +70,7 @@ impl Cause {
             colocation: None,
             takes_nodes: false,
             is_derived: false,
+            depends_on: None,
         }
     }
 
@@ -75,6 +79,12 @@ impl Cause {
     pub fn with_remedy(mut self, remedy: impl Into<String>) -> Self {
         self.remedy = Some(remedy.into());
         self
+    }
+
+    /// Sets [`Cause::depends_on`].
+    #[must_use]
+    pub fn depending_on(self, depends_on: Option<RscIdx>) -> Self {
+        Self { depends_on, ..self }
     }
 
     /// With an element of the configuration that says so.
@@ -296,7 +306,7 @@ impl Cluster {
             return;
         }
         let base = self[node].score;
-        let own = known.is_none().then(|| {
+        let own = (known.is_none() && base != 0).then(|| {
             let text = format!("the base score of node {}", self[node].name);
             Arc::new(Cause::new("node", text).at(self, node))
         });
@@ -308,7 +318,7 @@ impl Cluster {
             account.steps.push(Step { node, change, cause: Arc::clone(cause) });
             change
         };
-        if let (Some(own), Some(_)) = (own.as_ref().filter(|_| base != 0), amount) {
+        if let (Some(own), Some(_)) = (own.as_ref(), amount) {
             // A node that was not considered comes with its own score.
             score = step(Change::Add(base), own).applied_to(score);
         }
@@ -395,7 +405,8 @@ impl Cluster {
             None => reason.to_owned(),
         };
         let Some(ledger) = &mut self.reasons else { return };
-        let mut cause = Cause::new("fencing", text);
+        let ticket = Some(&*ledger.cause).filter(|cause| cause.kind == "ticket");
+        let mut cause = Cause::new("fencing", text).after(ticket);
         for ((rsc, on), failure) in &ledger.failures {
             if *on == node && about.is_none_or(|about| about == *rsc) {
                 cause = cause.after(Some(&**failure));
@@ -455,7 +466,18 @@ impl Cluster {
 
     /// The cause that an entry of the history is.
     pub fn cause_of_entry(&self, entry: EntryId, rsc: RscIdx, node: NodeIdx) -> Cause {
-        let entry = &self.histories[entry];
+        self.cause_of_result(&self.histories[entry], rsc, node)
+    }
+
+    /// The latest failed operation of a resource on any node, even if it is ignored or a probe.
+    pub fn latest_failure(&self, rsc: RscIdx) -> Option<Cause> {
+        let own =
+            self.failed.iter().filter(|failure| clone_strip(&failure.rsc) == &*self[rsc].def.id);
+        let latest = own.max_by_key(|failure| failure.entry.last_change)?;
+        Some(self.cause_of_result(&latest.entry, rsc, self.node_named(&latest.node)?))
+    }
+
+    fn cause_of_result(&self, entry: &Entry, rsc: RscIdx, node: NodeIdx) -> Cause {
         let task = if entry.is_probe() { Some("probe") } else { entry.task.as_deref() };
         let operation = self.possessive(rsc, task.unwrap_or("operation"));
         let node = &self[node].name;

@@ -6,6 +6,12 @@ use crate::report::Once;
 use crate::role::Role;
 
 impl Cluster {
+    /// Whether a resource is in a promotable clone, and its target-role allows promotion.
+    pub fn wants_promotion(&self, rsc: RscIdx) -> bool {
+        let role = Role::parse(self[rsc].meta("target-role"));
+        self.top_is_promotable(rsc) && !matches!(role, Role::Stopped | Role::Unpromoted)
+    }
+
     /// The role that a resource is to have by configuration, where that limits it.
     pub fn target_role(&self, rsc: RscIdx) -> Option<Role> {
         const PLACE: &str = "get_target_role";

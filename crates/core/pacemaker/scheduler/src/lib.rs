@@ -25,6 +25,8 @@ mod plan;
 mod report;
 
 pub use constraints::{ConfiguredColocation, ConfiguredLocation};
-pub use explain::{ActionReport, Explanation, FenceReport, NodeReport, ResourceReport, Summary};
+pub use explain::{
+    ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Summary,
+};
 pub use plan::{Plan, Telling, Told};
 pub use report::{Change, NodeChange};

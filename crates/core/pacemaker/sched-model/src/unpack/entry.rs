@@ -48,7 +48,10 @@ impl Cluster {
         if expired && self.is_ignored_as_expired(&look, recorded_rc) {
             return;
         }
-        self.because(|cluster| cluster.cause_of_entry(entry, rsc, node));
+        // Nearly all entries of a large cluster are probes that found nothing, and cause nothing.
+        if look.status != ExecStatus::Done || recorded_rc != ocf::NOT_RUNNING {
+            self.because(|cluster| cluster.cause_of_entry(entry, rsc, node));
+        }
         let bundled = self.is_bundled(rsc);
         if !bundled && self.histories[entry].is_masked_probe() {
             self.reports.log_notice("mask_probe_failure", || {

@@ -103,6 +103,12 @@ fn in_current_syntax(cib: &Document, feature_set: FeatureSet, reports: &Reports)
     converted.unwrap_or_else(|| cib.snapshot())
 }
 
+/// Looks the name up first, because a missing section would cost a walk through the whole status.
+fn first_element<'a>(document: &'a Document, name: &str) -> Option<NodeRef<'a>> {
+    let name = document.find_name(name)?;
+    document.root().descendants().find(|element| element.name_number() == name)
+}
+
 impl Cluster {
     /// Reads a CIB as it is at this time, in seconds since the epoch, where local time
     /// is UTC.
@@ -139,11 +145,7 @@ impl Cluster {
         let reports = Reports::after(view.said).with_info(view.with_info);
         let document = Arc::new(in_current_syntax(document, feature_set, &reports));
         let root = document.root();
-        let section = |name: &str| {
-            // A missing section would otherwise cost a walk through the whole status.
-            let name = document.find_name(name)?;
-            root.descendants().find(|element| element.name_number() == name)
-        };
+        let section = |name: &str| first_element(&document, name);
         let defaults = |section: Option<NodeRef<'_>>, name: &str| {
             section.map(|s| AttrSets::read(&document, s, name)).unwrap_or_default()
         };

@@ -6,6 +6,7 @@
 //! `summary` words it for administrators.
 
 mod obstacles;
+mod restart;
 mod summary;
 
 use std::collections::BTreeSet;
@@ -14,7 +15,7 @@ use std::sync::Arc;
 use sched_model::reasons::{Cause, Ledger, Step};
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
-pub use self::summary::Summary;
+pub use self::summary::{NO_ACTION, Summary};
 use crate::placement::causes;
 use crate::plan::Plan;
 
@@ -110,6 +111,27 @@ impl Plan {
             self.explain_tree(ledger, rsc, &mut resources);
         }
         Some(Explanation { resources, fencing: self.explain_fencing(ledger) })
+    }
+
+    /// The report on one resource. `None` if no reasons were kept.
+    pub fn resource_report(&self, rsc: RscIdx) -> Option<ResourceReport> {
+        Some(self.explain_resource(self.reasons.as_deref()?, rsc))
+    }
+
+    /// The reports on all fencing and unfencing. Empty if no reasons were kept.
+    pub fn fence_reports(&self) -> Vec<FenceReport> {
+        self.reasons.as_deref().map(|ledger| self.explain_fencing(ledger)).unwrap_or_default()
+    }
+
+    /// Why a node cannot run resources, if it cannot.
+    pub fn unavailability(&self, node: NodeIdx) -> Option<Cause> {
+        (!self.is_available(node)).then(|| causes::unavailable(self, node))
+    }
+
+    /// The node on which a primitive is active once the transition has succeeded.
+    pub fn final_node(&self, rsc: RscIdx) -> Option<NodeIdx> {
+        let runs = self[rsc].next_role > Role::Stopped && self.impossible_start(rsc).is_none();
+        self[rsc].assigned_node().filter(|_| runs)
     }
 
     fn explain_tree(&self, ledger: &Ledger, rsc: RscIdx, into: &mut Vec<ResourceReport>) {
@@ -238,7 +260,8 @@ impl Plan {
         ActionReport { name: self.action_name(at), reason, waits_for, blocked }
     }
 
-    fn action_name(&self, at: ActionIdx) -> String {
+    /// Names an action, as in "start of web on n1".
+    pub fn action_name(&self, at: ActionIdx) -> String {
         let action = &self.actions[at];
         let node = action.node.map(|node| &*self[node].name);
         let on = node.map_or(String::new(), |node| format!(" on {node}"));

@@ -105,7 +105,8 @@ impl Plan {
     fn worded(&self, rsc: RscIdx, obstacle: &Obstacle<'_>) -> Cause {
         let (cause, nodes) = (obstacle.cause, self.node_list(&obstacle.nodes));
         if let Some(index) = cause.colocation {
-            return self.worded_colocation(rsc, &self.colocations[index], &nodes);
+            let worded = self.worded_colocation(rsc, &self.colocations[index], &nodes);
+            return Cause { origins: cause.origins.clone(), ..worded };
         }
         let text = &cause.text;
         let text = match cause.kind {
@@ -139,7 +140,8 @@ impl Plan {
                 format!("{other} {must} not run with it ({source}) and prefers {nodes}")
             } else {
                 format!("{other} {must} run with it ({source}) and avoids {nodes}")
-            });
+            })
+            .depending_on(Some(dependent));
         }
         let needs_promoted = colocation.primary_role == Role::Promoted;
         let role = if needs_promoted { "the promoted instance of " } else { "" };
@@ -153,9 +155,13 @@ impl Plan {
             "but no instance will be promoted"
         } else {
             let text = format!("it {must} {with}, which rules out {nodes}");
-            return Cause::new(FOLLOWS, text).with_remedy(ask_about(&self[primary].def.id));
+            return Cause::new(FOLLOWS, text)
+                .depending_on(Some(primary))
+                .with_remedy(ask_about(&self[primary].def.id));
         };
-        cause(format!("it {must} {with}, {lack}")).with_remedy(ask_about(&self[primary].def.id))
+        cause(format!("it {must} {with}, {lack}"))
+            .depending_on(Some(primary))
+            .with_remedy(ask_about(&self[primary].def.id))
     }
 
     /// The nodes on which all of a resource is placed. A group counts by its last member, as it
@@ -176,7 +182,9 @@ impl Plan {
         }
         if let Some(other) = reason.and_then(|reason| reason.strip_prefix("colocation with ")) {
             let text = format!("it must run with {other}, which cannot be started or promoted");
-            return Cause::new("colocation", text).with_remedy(ask_about(other));
+            return Cause::new("colocation", text)
+                .depending_on(self.find(other))
+                .with_remedy(ask_about(other));
         }
         self.blocked_by(at).first().map_or_else(Cause::default, |cause| Cause::clone(cause))
     }
@@ -204,7 +212,7 @@ impl Plan {
                 };
                 let text = format!("it is ordered after {name}, which is not possible");
                 let remedy = first.rsc.map(|other| ask_about(&self[other].def.id));
-                return Some(Cause { remedy, ..Cause::new("order", text) });
+                return Some(Cause { remedy, depends_on: first.rsc, ..Cause::new("order", text) });
             }
         }
         None
@@ -227,10 +235,10 @@ impl Plan {
         let first = waiter.get(&start).copied();
         let cycle = std::iter::successors(first, |at| waiter.get(at).copied());
         let mut cycle = cycle.take_while(|at| *at != start);
-        let other = cycle.find_map(|at| self.foreign_action(rsc, at))?;
+        let (at, other) = cycle.find_map(|at| Some((at, self.foreign_action(rsc, at)?)))?;
         let text = format!("its start and {other} wait for each other in an ordering loop");
         let remedy = "Remove or reverse an order constraint in the loop.";
-        Some(Cause::new("order", text).with_remedy(remedy))
+        Some(Cause::new("order", text).depending_on(self.actions[at].rsc).with_remedy(remedy))
     }
 
     /// Names a fencing, or an action that changes the state of a resource other than `rsc` and

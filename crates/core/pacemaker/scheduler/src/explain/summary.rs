@@ -6,13 +6,17 @@ use sched_model::role::NoQuorum;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx};
 
 use super::obstacles::{Exclusions, FOLLOWS, is_instance_limit, list, task_noun};
+use super::restart::changed;
 use super::{FenceReport, NodeReport, ResourceReport};
 use crate::placement::causes;
 use crate::plan::Plan;
 
 /// The number of causes that fit into the first sentence. The rest become details.
 const MOST_CAUSES: usize = 3;
-const NO_ACTION: &str = "No action is needed.";
+/// The kind of a cause that compares the scores of nodes.
+const PLACEMENT: &str = "placement";
+/// The next step if there is none.
+pub const NO_ACTION: &str = "No action is needed.";
 
 /// The explanation of one resource or one fencing, in the order in which it is printed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +27,8 @@ pub struct Summary {
     pub details: Vec<String>,
     /// What the administrator can do, in full sentences.
     pub next_step: String,
+    /// The causes that the answer rests on.
+    pub causes: Vec<Cause>,
 }
 
 /// What happens to a resource, and why.
@@ -51,7 +57,13 @@ impl FenceReport {
             // The causes are those of fencing the node, which may be scheduled as well.
             let why = self.reason.as_deref().unwrap_or("a resource requires unfencing");
             let answer = format!("Node {node} will be unfenced: {why}.");
-            return Summary { answer, details: Vec::new(), next_step: NO_ACTION.to_owned() };
+            let causes = vec![Cause::new("unfencing", why)];
+            return Summary {
+                answer,
+                details: Vec::new(),
+                next_step: NO_ACTION.to_owned(),
+                causes,
+            };
         }
         let remedy = self.causes.iter().find_map(|cause| cause.remedy.clone());
         let (mut details, mut active) = (Vec::new(), Vec::new());
@@ -67,6 +79,7 @@ impl FenceReport {
         Summary {
             answer: format!("Node {node} will be fenced ({task}): {}.", fencing_reason(&why)),
             details,
+            causes: self.causes.iter().take(1).map(|cause| Cause::clone(cause)).collect(),
             next_step: remedy.unwrap_or_else(|| {
                 format!("To see the result, run `stonith_admin --history {node}`.")
             }),
@@ -111,8 +124,9 @@ impl Plan {
             }
             remedies.extend(failure.remedy.clone());
         }
-        let lacks_node =
-            stated.iter().all(|cause| cause.kind == "node" || is_instance_limit(cause));
+        let lacks_node = stated
+            .iter()
+            .all(|cause| matches!(cause.kind, "node" | PLACEMENT) || is_instance_limit(cause));
         let next_step = if !remedies.is_empty() {
             distinct(remedies.into_iter()).join(" ")
         } else if report.to.is_none() && lacks_node {
@@ -122,7 +136,27 @@ impl Plan {
         } else {
             NO_ACTION.to_owned()
         };
-        Summary { answer, details, next_step }
+        let mut causes = why.main;
+        if causes.iter().any(|cause| cause.kind == PLACEMENT) {
+            causes.extend(self.preferences(rsc, &nodes));
+        }
+        Summary { answer, details, next_step, causes }
+    }
+
+    /// What favours the chosen node over the others.
+    fn preferences(&self, rsc: RscIdx, nodes: &[&NodeReport]) -> Vec<Cause> {
+        let Exclusions { main: mut found, others, .. } = self.exclusions(rsc, nodes);
+        found.extend(others);
+        for node in nodes.iter().filter(|node| node.ruled_out.is_empty()) {
+            for step in node.steps.iter().chain(&node.later) {
+                let amount = step.change.applied_to(0);
+                let favours = if node.chosen { amount > 0 } else { amount < 0 };
+                if favours && !step.cause.is_derived && !found.contains(&step.cause) {
+                    found.push(Cause::clone(&step.cause));
+                }
+            }
+        }
+        found
     }
 
     /// "is running on n1"
@@ -176,7 +210,10 @@ impl Plan {
         if resource.is(RscFlags::REMOVED) {
             let is_instance = resource.parent.is_some();
             let text = if is_instance { "a surplus instance" } else { "not in the configuration" };
-            return Verdict::new(stops, Cause::new("removed", format!("it is {text}")));
+            return Verdict::new(
+                stops,
+                Cause::new("removed", format!("it is {text}")).of(self, rsc),
+            );
         }
         if resource.kind() != Kind::Primitive {
             return Verdict::new(stops, Cause::new("instances", "it has no members or instances"));
@@ -266,14 +303,8 @@ impl Plan {
         if let Some(failure) = failure {
             return Verdict::new("will be recovered there", failure.clone());
         }
-        let changed = || Cause::new("action", "its configuration changed");
-        if let Some(start) = self.required(rsc, "stop").and(self.required(rsc, "start")) {
-            let cause = match self.actions[start].reason.as_deref() {
-                Some("resource definition change") => changed(),
-                Some(reason) => Cause::new("action", restart_reason(reason)),
-                None => Cause::new("action", "a resource or node that it depends on restarts"),
-            };
-            return Verdict::new("will be restarted", cause);
+        if let Some((stop, start)) = self.required(rsc, "stop").zip(self.required(rsc, "start")) {
+            return Verdict::new("will be restarted", self.restart_cause(rsc, on, stop, start));
         }
         if resource.is(RscFlags::RELOAD) {
             return Verdict::new("will be reloaded", changed());
@@ -307,7 +338,7 @@ impl Plan {
             Some(step) => step.cause.remedy.clone(),
             None => moves.then(|| "To keep it in place, raise its resource-stickiness.".to_owned()),
         };
-        Cause { remedy, ..Cause::new("node", text) }
+        Cause { remedy, ..Cause::new(PLACEMENT, text) }
     }
 
     /// Whether an instance of a promotable clone gets the promoted role, and why.
@@ -441,15 +472,6 @@ fn fencing_reason(reason: &str) -> &str {
     match reason {
         "deadman ticket was lost" => "a resource on it lost its ticket (loss-policy=fence)",
         other => other,
-    }
-}
-
-/// Words the reason of an action, such as "required db start".
-fn restart_reason(reason: &str) -> String {
-    let action = reason.strip_prefix("required ").and_then(|action| action.split_once(' '));
-    match action.and_then(|(id, task)| Some((id, task_noun(task)?))) {
-        Some((id, noun)) => format!("it is ordered after the {noun} of {id}"),
-        None => format!("the scheduler's reason is \"{reason}\""),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The causes of score changes and refusals: their wording, origins and remedies.
 
 use pcmk_types::boolean::is_true;
-use pcmk_types::score::INFINITY;
+use pcmk_types::score::{INFINITY, parse_score};
 use sched_model::node::Capacity;
 use sched_model::reasons::Cause;
 use sched_model::role::{Discovery, MultiplyActive};
@@ -25,9 +25,12 @@ pub(super) fn failures(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Cause {
     let name = &cluster[node].name;
     let known = cluster.last_failure_cause(rsc, node);
     let count = cluster.possessive(rsc, "fail count");
+    let start_failures = format!("fail-count-{}#start_0", cluster[rsc].def.id);
+    let is_fatal = cluster.own_attr(node, &start_failures).and_then(parse_score) == Some(INFINITY);
     let text = match known {
         // Without a threshold, one failed start or stop has banned it: that is the cause.
         Some(failure) if threshold >= INFINITY => failure.text.clone(),
+        Some(failure) if is_fatal => format!("{} (start-failure-is-fatal)", failure.text),
         None if threshold >= INFINITY => format!("{count} on {name} is INFINITY"),
         _ => format!("{count} on {name} reached migration-threshold={threshold}"),
     };
@@ -207,7 +210,12 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
         let confirm = format!("power {name} off and then run `stonith_admin --confirm {name}`");
         ("unclean and cannot be fenced", Some(format!("{fix}, or {confirm}.")))
     } else if of.pending {
-        ("still joining the cluster", Some(format!("Make sure that Pacemaker runs on {name}.")))
+        let state = if of.expected_up {
+            "still joining the cluster"
+        } else {
+            "not running Pacemaker, or is still joining"
+        };
+        (state, Some(format!("Make sure that Pacemaker runs on {name}.")))
     } else if of.maintenance {
         ("in maintenance", run(format!("crm_attribute -N {name} --name maintenance --delete")))
     } else if of.standby_onfail {
@@ -220,6 +228,9 @@ pub(crate) fn unavailable(cluster: &Cluster, node: NodeIdx) -> Cause {
         ("offline", Some(format!("To use {name}, bring it online.")))
     };
     let cause = Cause::new("node", format!("{name} is {state}")).at(cluster, node);
+    let ledger = cluster.reasons.iter().filter(|_| of.standby_onfail);
+    let failures = ledger.flat_map(|ledger| ledger.failures_on(node));
+    let cause = failures.fold(cause, |cause, (_, failure)| cause.after(Some(failure)));
     Cause { remedy, is_derived: true, ..cause }
 }
 

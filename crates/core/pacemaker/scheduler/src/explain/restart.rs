@@ -1,0 +1,89 @@
+//! Finds out why a healthy resource is restarted on the same node.
+
+use sched_model::digest::Verdict;
+use sched_model::reasons::Cause;
+use sched_model::{ActionIdx, NodeIdx, RscFlags, RscIdx};
+
+use super::obstacles::task_noun;
+use crate::plan::Plan;
+
+impl Plan {
+    pub(super) fn restart_cause(
+        &self,
+        rsc: RscIdx,
+        on: NodeIdx,
+        stop: ActionIdx,
+        start: ActionIdx,
+    ) -> Cause {
+        let stated = || [start, stop].iter().find_map(|at| self.actions[*at].reason.as_deref());
+        let found = stated().map(|reason| self.stated_cause(on, reason));
+        let found =
+            found.or_else(|| self.failed_content(rsc)).or_else(|| self.unfinished_start(rsc, on));
+        let found = found.or_else(|| self.has_new_parameters(rsc, on).then(changed));
+        found.or_else(|| self.restarted_host(rsc, on)).unwrap_or_default()
+    }
+
+    /// A container is restarted to recover a resource or guest connection in it.
+    fn failed_content(&self, container: RscIdx) -> Option<Cause> {
+        let mut inside = (0..self.resources.len()).map(RscIdx::new).filter(|rsc| {
+            let is_on_guest = self[*rsc]
+                .running_on
+                .iter()
+                .any(|node| self.guest_container(*node) == Some(container));
+            self[*rsc].is(RscFlags::FAILED)
+                && (is_on_guest || self[*rsc].container == Some(container))
+        });
+        let (rsc, failure) = inside.find_map(|rsc| Some((rsc, self.latest_failure(rsc)?)))?;
+        let text = format!("it contains {}, which has failed ({})", self[rsc].id, failure.text);
+        Some(Cause { text, ..failure })
+    }
+
+    /// The scheduler sets the same flag for a start without a result and for a changed agent.
+    fn unfinished_start(&self, rsc: RscIdx, on: NodeIdx) -> Option<Cause> {
+        let text = match self[rsc].pending_task {
+            Some(_) => "its last start is pending, and cannot be relied on",
+            None => "its agent changed",
+        };
+        let cause = Cause::new("changed", text);
+        let entry = self.last_entry(&self[on].name, &self[rsc].id);
+        let cause = entry.iter().fold(cause, |cause, entry| cause.done(&self[on].name, entry));
+        self[rsc].is(RscFlags::START_PENDING).then_some(cause)
+    }
+
+    /// Words the reason of an action, such as "required db start".
+    fn stated_cause(&self, on: NodeIdx, reason: &str) -> Cause {
+        let mut words = reason.split(' ');
+        let (first, id, noun) = (words.next(), words.next(), words.next().and_then(task_noun));
+        let text = match (reason, first, id.zip(noun)) {
+            ("resource definition change", ..) => return changed(),
+            ("required stonith", ..) => {
+                return Cause::new(
+                    "unfencing",
+                    format!("{} must be unfenced again", self[on].name),
+                );
+            }
+            (_, Some("required"), Some((id, noun))) => {
+                format!("it is ordered after the {noun} of {id}")
+            }
+            _ => format!("the scheduler's reason is \"{reason}\""),
+        };
+        Cause::new("order", text).depending_on(id.and_then(|id| self.find(id)))
+    }
+
+    /// Ordering can erase the reason that a change of parameters has given to the start.
+    fn has_new_parameters(&self, rsc: RscIdx, on: NodeIdx) -> bool {
+        self[on].digests.iter().any(|((of, _, interval_ms), digest)| {
+            (*of, *interval_ms) == (rsc, 0) && digest.verdict != Verdict::Match
+        })
+    }
+
+    fn restarted_host(&self, rsc: RscIdx, on: NodeIdx) -> Option<Cause> {
+        let host = self[rsc].container.or(self.guest_container(on)).or(self[on].connection)?;
+        let text = format!("it depends on {}, which is being recovered", self[host].id);
+        Some(Cause::new("order", text).of(self, host).depending_on(Some(host)))
+    }
+}
+
+pub(super) fn changed() -> Cause {
+    Cause::new("changed", "its configuration changed")
+}
