@@ -1,16 +1,11 @@
 //! Logs configuration changes as diffs, in upstream's format and with secrets masked [BASED-21].
 
+use cib::is_secret;
 use ha_xml::NodeRef;
 use ha_xml::patchset::Describer;
 
 /// The most lines that are logged for one change.
 pub(crate) const MAX_LINES: usize = 10_000;
-
-/// A name that contains one of these is taken to name a secret.
-const SECRET_PARTS: [&str; 7] =
-    ["passw", "passphrase", "passcode", "secret", "token", "credential", "community"];
-/// So is a name with a word that ends in one of these.
-const SECRET_ENDINGS: [&str; 6] = ["pass", "pw", "pwd", "pswd", "psk", "key"];
 
 /// The log lines for a patchset of format 2, without its changes to the status section.
 pub(crate) fn diff_lines(patch: NodeRef<'_>) -> Vec<String> {
@@ -28,29 +23,6 @@ pub(crate) fn diff_lines(patch: NodeRef<'_>) -> Vec<String> {
         lines.push(format!("The rest of this diff exceeds the limit of {MAX_LINES} logged lines"));
     }
     lines
-}
-
-fn is_secret(parameter: Option<&str>, value: &str) -> bool {
-    parameter.is_some_and(names_secret) || embeds_secret(value)
-}
-
-fn names_secret(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    let mut words = name.split(|c: char| !c.is_ascii_alphabetic());
-    SECRET_PARTS.iter().any(|part| name.contains(part))
-        || words.any(|word| SECRET_ENDINGS.iter().any(|ending| word.ends_with(ending)))
-}
-
-/// Whether a value holds something like `password=x`, `--password x` or `https://user:x@host`.
-fn embeds_secret(value: &str) -> bool {
-    let is_name = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
-    let mut names =
-        value.rsplit('=').skip(1).filter_map(|text| text.rsplit(|c| !is_name(c)).next());
-    let mut authorities = value.split("://").skip(1).filter_map(|rest| rest.split('/').next());
-    let mut options = value.split_whitespace().filter(|word| word.starts_with("--"));
-    names.any(names_secret)
-        || options.any(|option| option.split('=').next().is_some_and(names_secret))
-        || authorities.any(|text| text.rsplit_once('@').is_some_and(|(user, _)| user.contains(':')))
 }
 
 #[cfg(test)]
