@@ -97,6 +97,14 @@ impl SetupReader<'_> {
     pub fn get<T: Field>(&mut self) -> Result<T, SetupError> {
         T::get(self)
     }
+
+    /// Reads a field that a later release has appended. Older setups end before it.
+    ///
+    /// # Errors
+    /// As [`SetupReader::get`].
+    pub fn get_appended<T: Field + Default>(&mut self) -> Result<T, SetupError> {
+        if self.0.remaining() == 0 { Ok(T::default()) } else { self.get() }
+    }
 }
 
 /// The setup that consists of the fields that `write` appends.

@@ -31,6 +31,7 @@ mod names;
 mod queue;
 mod quorum;
 mod setup;
+mod side_group;
 #[cfg(test)]
 mod tests;
 mod watch;
@@ -45,6 +46,7 @@ use sansio::{Mono, Now, TimerId, TimerTable};
 use group::Group;
 use names::Names;
 use quorum::Quorum;
+pub use side_group::{SideEvent, SideGroup};
 use watch::Watch;
 
 /// Connection numbers that one conversation may use, from its first.
