@@ -14,6 +14,7 @@ mod agents;
 mod answers;
 mod checks;
 mod command;
+mod coverage;
 mod device;
 mod history;
 mod inspect;
@@ -46,6 +47,7 @@ use topology::Topology;
 use watchdog::Watchdog;
 
 pub use answers::Notice;
+pub use coverage::Reach;
 pub use device::WATCHDOG;
 pub use topology::{Level, Matches, Whom};
 
