@@ -156,7 +156,8 @@ fi
 # The RHEL family uses ID 189, also in the container images of bundles, which read the host's
 # authkey. An existing account is kept, and a free ID is chosen if this one is taken.
 systemd-sysusers --inline 'g haclient 189' \
-    'u hacluster 189:haclient "Cluster resource manager" /var/lib/pacemaker'
+    'u hacluster 189:haclient "Cluster resource manager" /var/lib/pacemaker' \
+    'u systole-web -:haclient "Cluster status page"'
 
 %posttrans cli
 # Erasing the distribution's packages removes those of these directories that are empty.

@@ -75,7 +75,7 @@ impl Timing {
     }
 
     /// Reads and computes; `members` is the number of nodes on link 0.
-    pub(crate) fn of(keys: &Keys, members: u32) -> Self {
+    pub fn of(keys: &Keys, members: u32) -> Self {
         let set = |name: &str| keys.u32(&format!("totem.{name}"));
         let or = |name: &str, default: u32| set(name).filter(|v| *v != 0).unwrap_or(default);
         let or_zero = |name: &str, default: u32| set(name).unwrap_or(default);

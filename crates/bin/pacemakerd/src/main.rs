@@ -144,6 +144,7 @@ fn core_config(
         fail_fast: is_on("fail_fast"),
         panic_action: PanicAction::parse(settings.option("panic_action")),
         sbd_sync: pcmk_daemon::sbd::syncs_startup(),
+        query_program: Some("/usr/sbin/systole".into()),
         shutdown_delay: delay.map(|ms| std::time::Duration::from_millis(ms.into())),
     }
 }

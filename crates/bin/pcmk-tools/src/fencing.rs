@@ -4,12 +4,9 @@
 
 use std::time::Duration;
 
+use fencer_client::{Client, Error};
 use ha_xml::Document;
-use pcmk_ipc::Client;
-use pcmk_proto::fencer::{
-    Command, HistoryEntry, HistoryState, Incoming, Request, SERVICE, Sender, options, registration,
-    subscription,
-};
+use pcmk_proto::fencer::{HistoryEntry, HistoryState};
 use pcmk_types::codes::ReturnCode;
 use status::{FenceEvent, FenceState, sort_fencing};
 
@@ -17,12 +14,10 @@ use crate::daemons::{code, unreachable};
 
 const WAIT: Duration = Duration::from_secs(180);
 const EPROTO: ReturnCode = ReturnCode(71);
-const HISTORY_TIMEOUT_S: i64 = 120;
 
 /// A connection to the fencer.
 pub(crate) struct Fencer {
     client: Client,
-    calls: i32,
 }
 
 impl Fencer {
@@ -31,18 +26,7 @@ impl Fencer {
     /// # Errors
     /// Nobody serves, or not as a fencer does.
     pub(crate) fn connect(tool: &str) -> Result<Self, ReturnCode> {
-        let client = Client::connect(SERVICE).map_err(|why| unreachable(&why))?;
-        let mut fencer = Self { client, calls: 0 };
-        let answer = fencer.ask(&registration(tool))?;
-        match Incoming(answer.root()).client_id() {
-            Some(_) => Ok(fencer),
-            None => Err(EPROTO),
-        }
-    }
-
-    fn ask(&mut self, text: &str) -> Result<Document, ReturnCode> {
-        let answer = self.client.request(text.as_bytes(), Some(WAIT)).map_err(|why| code(&why))?;
-        Document::parse(&answer.text).map_err(|_| EPROTO)
+        Ok(Self { client: Client::connect(tool, WAIT).map_err(return_code)? })
     }
 
     /// Lets the fencer tell of changes of this kind, as events.
@@ -50,7 +34,7 @@ impl Fencer {
     /// # Errors
     /// It does not answer.
     pub(crate) fn follow(&mut self, what: &str) -> Result<(), ReturnCode> {
-        self.ask(&subscription(Sender::Monitor, what)).map(drop)
+        self.client.subscribe(what).map_err(return_code)
     }
 
     /// Becomes readable when an event comes, or the end.
@@ -63,8 +47,7 @@ impl Fencer {
     /// # Errors
     /// None is there, or the fencer has ended.
     pub(crate) fn event(&mut self) -> Result<Document, ReturnCode> {
-        let event = self.client.event(Some(Duration::ZERO)).map_err(|why| code(&why))?;
-        Document::parse(&event.text).map_err(|_| EPROTO)
+        self.client.event().map_err(return_code)
     }
 
     /// All that it knows of fencing, sorted.
@@ -72,11 +55,17 @@ impl Fencer {
     /// # Errors
     /// It does not answer, or says that it failed.
     pub(crate) fn history(&mut self) -> Result<Vec<FenceEvent>, ReturnCode> {
-        self.calls += 1;
-        let command = Command::History(None);
-        let request = Request { command, options: options::SYNC, timeout_s: HISTORY_TIMEOUT_S };
-        let answer = self.ask(&request.to_xml(Sender::Monitor, self.calls))?;
-        Ok(sort_fencing(Incoming(answer.root()).history().map(event).collect()))
+        Ok(sort_fencing(
+            self.client.history().map_err(return_code)?.into_iter().map(event).collect(),
+        ))
+    }
+}
+
+fn return_code(error: Error) -> ReturnCode {
+    match error {
+        Error::Unreachable(why) => unreachable(&why),
+        Error::Communication(why) => code(&why),
+        Error::Protocol => EPROTO,
     }
 }
 

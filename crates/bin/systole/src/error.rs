@@ -98,3 +98,5 @@ impl<T> PathContext<T> for io::Result<T> {
         self.map_err(|error| Error::Io { path: path.to_owned(), error })
     }
 }
+
+impl std::error::Error for Error {}

@@ -1,7 +1,9 @@
 //! The `systole` command.
 
 mod apt;
+mod arguments;
 mod error;
+mod inspect;
 mod install;
 mod payload;
 mod record;
@@ -9,49 +11,25 @@ mod root;
 mod system;
 mod tree;
 mod uninstall;
+mod web;
 
-use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::Path;
 use std::process::ExitCode;
 
-use cli_help::{Arg, Opt, Reader};
+use arguments::{Args, Subcommand};
 use error::{Error, PathContext};
 use nix::sys::stat::{Mode, umask};
 use root::Root;
 
-const USAGE: &str = "\
-Usage: systole install [--root DIR] [--force] [--from DIR]
-       systole uninstall [--root DIR]
-
-install    Install or upgrade the daemons, tools, units, agents, schemas and man
-           pages. Existing configuration files are kept, and nothing is started.
-uninstall  Remove them, and restore the files that they replaced. The cluster's
-           configuration, keys and CIB are kept.
-";
-
-const INSTALL: &[Opt] = &[
-    Opt::long_only("force", "Move the files of other packages aside instead of refusing"),
-    Opt::long_only("from", "Install the tree that `cargo xtask dist` wrote to DIR").takes("DIR"),
-];
-
-const GENERAL: &[Opt] = &[
-    Opt::long_only("root", "Use DIR instead of /").takes("DIR"),
-    Opt::new("help", 'h', "Print this help and exit"),
-    Opt::long_only("version", "Print the version and exit"),
-];
+/// Scheduling makes many small allocations.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const EXIT_USAGE: u8 = 64;
 
-enum Command {
-    Help,
-    Version,
-    Install { root: PathBuf, from: Option<PathBuf>, force: bool },
-    Uninstall { root: PathBuf },
-}
-
 fn main() -> ExitCode {
-    let command = match parse(std::env::args_os()) {
-        Ok(command) => command,
+    let (command, args) = match arguments::parse(std::env::args_os()) {
+        Ok(parsed) => parsed,
         Err(why) => {
             eprintln!("systole: {why} (see systole --help)");
             return ExitCode::from(EXIT_USAGE);
@@ -59,61 +37,37 @@ fn main() -> ExitCode {
     };
     // The unprivileged daemons must be able to enter the new directories.
     umask(Mode::from_bits_truncate(0o022));
-    match run(command) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("systole: {why}");
+    run(command, &args).unwrap_or_else(|why| {
+        eprintln!("systole: {why}");
+        if command == Subcommand::Check {
+            inspect::check::EXIT_NOT_RUN.into()
+        } else {
             ExitCode::FAILURE
         }
-    }
+    })
 }
 
-fn run(command: Command) -> Result<(), Error> {
+fn run(command: Subcommand, args: &Args) -> Result<ExitCode, Box<dyn std::error::Error>> {
+    let root = args.root.as_deref().unwrap_or(Path::new("/"));
     match command {
-        Command::Help => {
-            let install = cli_help::section("Options for install", INSTALL);
-            print!("{USAGE}{install}{}", cli_help::section("General options", GENERAL));
-        }
-        Command::Version => println!("Systole {}", env!("CARGO_PKG_VERSION")),
-        Command::Install { root, from, force } => {
-            let mut entries = payload::load(from.as_deref())?;
-            std::fs::create_dir_all(&root).at(&root)?;
-            let root = Root::open(&root)?;
-            entries.extend(apt::guard(&root));
-            install::run(&root, &entries, force)?;
-        }
-        Command::Uninstall { root } => uninstall::run(&Root::open(&root)?)?,
+        Subcommand::Help => print!("{}", arguments::help()),
+        Subcommand::Version => println!("Systole {}", env!("CARGO_PKG_VERSION")),
+        Subcommand::Install => install_into(root, args)?,
+        Subcommand::Uninstall => uninstall::run(&Root::open(root)?)?,
+        Subcommand::Why => inspect::why::run(args)?,
+        Subcommand::Timeline => inspect::timeline::run(args)?,
+        Subcommand::Check => return Ok(inspect::check::run(args)?),
+        Subcommand::Metrics => web::print_metrics(args)?,
+        Subcommand::Web => web::run(args)?,
+        Subcommand::AnswerPeer => inspect::questions::answer_stdin()?,
     }
-    Ok(())
+    Ok(ExitCode::SUCCESS)
 }
 
-fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Command, cli_help::Error> {
-    let mut reader = Reader::new(&[INSTALL, GENERAL], arguments);
-    let (mut verb, mut root, mut from, mut force) = (None, PathBuf::from("/"), None, false);
-    while let Some(argument) = reader.next_argument()? {
-        match argument {
-            Arg::Operand(word) if verb.is_none() => verb = Some(word),
-            Arg::Operand(word) => return Err(cli_help::unexpected(word)),
-            Arg::Option(opt, value) => match (opt.long, value) {
-                // An unset shell variable must not select the running system.
-                (name, Some(value)) if value.is_empty() => {
-                    return Err(format!("--{name} needs a directory").into());
-                }
-                ("root", Some(path)) => root = path.into(),
-                ("from", path) => from = path.map(PathBuf::from),
-                ("force", _) => force = true,
-                ("version", _) => return Ok(Command::Version),
-                _ => return Ok(Command::Help),
-            },
-        }
-    }
-    match verb.as_deref().map(|verb| verb.to_string_lossy()).as_deref() {
-        Some("install") => Ok(Command::Install { root, from, force }),
-        Some("uninstall") if force || from.is_some() => {
-            Err("--force and --from apply only to install".into())
-        }
-        Some("uninstall") => Ok(Command::Uninstall { root }),
-        Some(other) => Err(format!("unknown command {other:?}").into()),
-        None => Err("a command is required: install or uninstall".into()),
-    }
+fn install_into(root: &Path, args: &Args) -> Result<(), Error> {
+    let mut entries = payload::load(args.from.as_deref())?;
+    std::fs::create_dir_all(root).at(root)?;
+    let root = Root::open(root)?;
+    entries.extend(apt::guard(&root));
+    install::run(&root, &entries, args.force)
 }

@@ -317,10 +317,8 @@ impl Whole {
     }
 }
 
-fn driven<D: sansio::edge::Daemon>(core: D) -> Box<dyn Machine>
-where
-    Silent<D>: 'static,
-{
+/// Wraps a core that reports no states, for use in a simulated node.
+pub fn driven<D: sansio::edge::Daemon + 'static>(core: D) -> Box<dyn Machine> {
     Box::new(Driven::new(Silent(core), None))
 }
 

@@ -27,6 +27,8 @@ const STEPS: &[Step] = &[
     ("tidy", |workspace| outcome(tidy::run(workspace, &[]))),
     ("cargo-deny", deny),
     ("shellcheck", shellcheck),
+    ("eslint", |workspace| page_tool(workspace, "eslint", "--format=unix")),
+    ("tsc", |workspace| page_tool(workspace, "tsc", "--project")),
     ("rustdoc", rustdoc),
 ];
 
@@ -108,6 +110,18 @@ fn deny(workspace: &Workspace) -> Outcome {
         "licenses",
         "sources",
     ])))
+}
+
+/// Runs one of Debian's JavaScript tools on the status page.
+fn page_tool(workspace: &Workspace, name: &str, option: &str) -> Outcome {
+    let program = PathBuf::from("/usr/bin").join(name);
+    if !program.exists() {
+        return Outcome::Skipped(format!("{name} is missing; run `cargo xtask setup`"));
+    }
+    let mut command = workspace.program(&program);
+    // A Node.js from another source does not look for Debian's modules.
+    command.env("NODE_PATH", "/usr/share/nodejs:/usr/lib/nodejs");
+    outcome(run_program(command.args([option, "crates/bin/systole/page"])))
 }
 
 fn shellcheck(workspace: &Workspace) -> Outcome {

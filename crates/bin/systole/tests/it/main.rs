@@ -1,6 +1,8 @@
 //! `systole install` and `systole uninstall` in a scratch root, with a small tree. The lab's
 //! `packages::` tests install the real one on running systems.
 
+mod files;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

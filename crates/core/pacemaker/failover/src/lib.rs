@@ -7,13 +7,13 @@
 //!  logs ─▶ line::read ─▶ facts in order of time ─▶ last() ─▶ Story: steps and sums
 //! ```
 //!
-//! A story begins with a cause (a node that is lost, a resource that failed, an order
-//! to leave) and ends with the last result before the cluster was idle or another
-//! story began. What several nodes tell is told once, by who said it first.
+//! A failover begins with a cause (a lost node, a failure, a shutdown or fencing) and ends when
+//! the cluster is idle again. An event that several nodes log appears once.
 //!
 //! Sources: the sentences of Corosync 3.1 and Pacemaker 2.1 that `crm history` reads,
 //! too; so the logs may be of either stack.
 
+mod episode;
 mod line;
 mod stamp;
 mod story;
@@ -22,4 +22,4 @@ mod tests;
 
 pub use line::{Fact, Said, read};
 pub use stamp::Stamp;
-pub use story::{Step, Story, last};
+pub use story::{Step, Story, all, last};

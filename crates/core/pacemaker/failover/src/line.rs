@@ -1,9 +1,11 @@
 //! What a line of a log says.
 
+use serde::{Deserialize, Serialize};
+
 use crate::Stamp;
 
-/// What was noticed, decided or done.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// What was noticed, decided or done. Nodes exchange these by the names of the variants.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Fact {
     /// A node gave no sign of life any more.
     Silent(String),
@@ -17,6 +19,14 @@ pub enum Fact {
     Back(String),
     /// A resource is not as it should be: node, resource, the monitor's result.
     Failed(String, String, String),
+    /// The partition has gained or lost quorum.
+    Quorum(bool),
+    /// The controller on this DC has left.
+    DcLost(String),
+    /// This node has become the DC.
+    Elected(String),
+    /// A change of the configuration or of a node attribute has triggered a transition.
+    Changed(String),
     /// Why something is to be done.
     Reason(String),
     /// What is to be done with a resource.
@@ -107,18 +117,27 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
             let (key, place) = rest.split_once(" on ")?;
             let key = key.split(' ').next()?;
             let node = place.split(' ').next()?;
-            return Some(Fact::Ordered(action(task, resource(key, task)), node.to_owned()));
+            let ordered = Fact::Ordered(action(task, resource(key, task)), node.to_owned());
+            // These would drown the actions that change something.
+            return (!matches!(task, "monitor" | "cancel" | "notify")).then_some(ordered);
         }
         if text.starts_with("Result of ") {
             return result(text);
         }
-        return text.ends_with("S_IDLE").then_some(Fact::Idle);
+        return cluster_state(text, by);
     }
     if is_of("pacemaker-fenced") && text.starts_with("Operation '") && text.contains(" by ") {
         let (_, end) = text.rsplit_once(": ")?;
         return Some(Fact::Fenced(between("targeting ", " ")?, end.to_owned()));
     }
+    if is_of("pacemaker-fenced") && text.contains(" wants to fence (") {
+        let is_manual = !text.starts_with("Client pacemaker-controld") && !text.contains("(on)");
+        return is_manual.then(|| Fact::Reason(text.to_owned()));
+    }
     if is_of("pacemaker-schedulerd") {
+        if let Some(node) = text.trim().strip_prefix("* Shutdown ") {
+            return Some(Fact::Leaves(node.to_owned()));
+        }
         if let Some(plan) = text.strip_prefix("Actions: ") {
             let plan = plan.split_whitespace().collect::<Vec<_>>().join(" ");
             return Some(Fact::Planned(plan));
@@ -130,6 +149,46 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
     None
 }
 
+fn cluster_state(text: &str, by: &str) -> Option<Fact> {
+    let word_after = |start| text.strip_prefix(start)?.split([' ', ')']).next().map(str::to_owned);
+    if let Some(node) = word_after("Creating shutdown request for ") {
+        return Some(Fact::Leaves(node));
+    }
+    if let Some(node) = word_after("Our peer on the DC (") {
+        return Some(Fact::DcLost(node));
+    }
+    if text.starts_with("Transition ") && text.contains("): expected '") {
+        return unexpected_result(text);
+    }
+    if let Some((_, source)) = text.split_once(" aborted by ") {
+        // Only the element is kept, because the rest can quote the value of a parameter.
+        let (source, reason) = source.rsplit_once(": ")?;
+        let element = source.trim_start_matches("deletion of ").split(' ').next()?;
+        let element = element.rsplit('\'').nth(1).unwrap_or(element);
+        let is_change = ["Configuration change", "Transient attribute change"].contains(&reason);
+        return is_change.then(|| Fact::Changed(format!("{reason}: {element}")));
+    }
+    match text {
+        "Quorum acquired" => Some(Fact::Quorum(true)),
+        "Quorum lost" => Some(Fact::Quorum(false)),
+        "State transition S_ELECTION -> S_INTEGRATION" => Some(Fact::Elected(by.to_owned())),
+        _ => text.ends_with("S_IDLE").then_some(Fact::Idle),
+    }
+}
+
+/// `Transition 4 action 7 (vip_start_0 on n3): expected 'ok' but got 'error'`
+///
+/// The DC logs this, so a failure is known even if its node cannot be asked.
+fn unexpected_result(text: &str) -> Option<Fact> {
+    let (key, rest) = text.split_once('(')?.1.split_once(" on ")?;
+    let (node, got) = (rest.split(')').next()?.to_owned(), rest.split('\'').nth(3)?.to_owned());
+    match pcmk_types::key::parse_op_key(key)? {
+        (_, "monitor", 0) => None,
+        (resource, "monitor", _) => Some(Fact::Failed(node, resource.to_owned(), got)),
+        (resource, task, _) => Some(Fact::Done(action(task, resource), node, got)),
+    }
+}
+
 /// `Result of start operation for vip on n3: ok`
 fn result(text: &str) -> Option<Fact> {
     let (task, rest) = text.strip_prefix("Result of ")?.split_once(" operation for ")?;
@@ -139,10 +198,11 @@ fn result(text: &str) -> Option<Fact> {
     let is_check = matches!(task, "monitor" | "probe") || task.starts_with("recurring");
     if is_check {
         // A probe may find any state, and a monitor is cancelled before every stop.
-        let is_bad = task != "probe" && !matches!(end, "ok" | "promoted" | "Cancelled");
+        let is_bad =
+            task != "probe" && !matches!(end, "ok" | "OK" | "Promoted" | "promoted" | "Cancelled");
         return is_bad.then(|| Fact::Failed(node.to_owned(), resource.to_owned(), end.to_owned()));
     }
-    Some(Fact::Done(action(task, resource), node.to_owned(), end.to_owned()))
+    (task != "notify").then(|| Fact::Done(action(task, resource), node.to_owned(), end.to_owned()))
 }
 
 fn action(task: &str, resource: &str) -> String {

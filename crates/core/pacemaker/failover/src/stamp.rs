@@ -36,6 +36,14 @@ impl Stamp {
         Some((Self(in_seconds * 1000 + thousandths.parse::<u64>().ok()?), rest))
     }
 
+    /// Milliseconds since the epoch if the log was written in `year`, and in UTC.
+    pub fn in_year(self, year: i32) -> i64 {
+        let day = self.0 / 86_400_000;
+        let lacks_leap_day = !ha_time::is_leap_year(year) && day >= days_before(3);
+        let days: i64 = (1970..year).map(|year| i64::from(ha_time::days_in_year(year))).sum();
+        (days - i64::from(lacks_leap_day)) * 86_400_000 + self.0.cast_signed()
+    }
+
     /// Milliseconds from an earlier time; 0 where it is a later one.
     pub fn since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)

@@ -1,13 +1,15 @@
 //! Facts of all nodes as one story.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::episode::last_failover;
 use crate::{Fact, Said, Stamp};
 
 /// What several nodes say within this time is one fact.
 const SAME_MS: u64 = 5_000;
-/// After so long a silence another cause begins another story.
-const PAUSE_MS: u64 = 60_000;
+/// The DC logs a cause on its own node twice within this time.
+const ECHO_MS: u64 = 500;
 
 /// One step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,78 +31,66 @@ pub struct Story {
     pub began: Stamp,
     /// In order of time.
     pub steps: Vec<Step>,
+    /// Whether an action is still pending, or a node still has to be fenced.
+    pub is_unfinished: bool,
 }
 
 /// The last story in what all nodes said, in whatever order; None where no node was
 /// lost, no resource failed and nobody left.
-pub fn last(mut said: Vec<Said>) -> Option<Story> {
-    said.sort();
-    let said = once(said);
-    let begin = beginning(&said)?;
-    let began = said[begin].at;
-    let end = said.iter().rposition(|said| matches!(said.fact, Fact::Done(..) | Fact::Fenced(..)));
-    let told = &said[begin..=end.unwrap_or(begin).max(begin)];
-    let steps = told.iter().filter(|said| said.fact != Fact::Idle).map(|said| Step {
-        after_ms: said.at.since(began),
-        by: said.by.clone(),
-        fact: said.fact.clone(),
-        took_ms: took(told, said),
+pub fn last(said: Vec<Said>) -> Option<Story> {
+    let events = merged(said);
+    let (events, is_unfinished) = last_failover(&events)?;
+    Some(Story { is_unfinished, ..story_of(events)? })
+}
+
+/// All events as one timeline, or `None` if there are none.
+pub fn all(said: Vec<Said>) -> Option<Story> {
+    story_of(&merged(said))
+}
+
+/// Sorts the events, and drops those that another node has logged shortly before.
+fn merged(mut events: Vec<Said>) -> Vec<Said> {
+    events.sort();
+    let mut latest: BTreeMap<Fact, (Stamp, String)> = BTreeMap::new();
+    events.retain(|event| {
+        let earlier = latest.get(&event.fact).filter(|_| event.fact != Fact::Idle);
+        let is_new = earlier.is_none_or(|(at, by)| {
+            let gap_ms = event.at.since(*at);
+            if *by == event.by {
+                !event.fact.is_cause() || gap_ms > ECHO_MS
+            } else {
+                gap_ms > SAME_MS
+            }
+        });
+        if is_new {
+            latest.insert(event.fact.clone(), (event.at, event.by.clone()));
+        }
+        is_new
     });
-    Some(Story { began, steps: steps.collect() })
+    events
 }
 
-/// Leaves out what another node has said shortly before.
-fn once(said: Vec<Said>) -> Vec<Said> {
-    let mut kept: Vec<Said> = Vec::new();
-    for next in said {
-        let same = |kept: &&Said| kept.fact == next.fact && kept.by != next.by;
-        let recent = kept.iter().rev().take_while(|kept| next.at.since(kept.at) <= SAME_MS);
-        if recent.clone().all(|kept| !same(&kept)) {
-            kept.push(next);
+fn story_of(events: &[Said]) -> Option<Story> {
+    let shown = || events.iter().filter(|event| event.fact != Fact::Idle);
+    let began = shown().next()?.at;
+    let mut initiated: BTreeMap<(&str, &str), Stamp> = BTreeMap::new();
+    let steps = shown().map(|event| {
+        let start = match &event.fact {
+            Fact::Ordered(action, node) => initiated.insert((action, node), event.at).and(None),
+            Fact::FencingAsked(node) => initiated.insert(("", node), event.at).and(None),
+            Fact::Done(action, node, _) => initiated.remove(&(action, node)),
+            Fact::Fenced(node, _) => initiated.remove(&("", node)),
+            _ => None,
+        };
+        let took_ms = start.map(|start| event.at.since(start));
+        Step {
+            after_ms: event.at.since(began),
+            by: event.by.clone(),
+            fact: event.fact.clone(),
+            took_ms,
         }
-    }
-    kept
-}
-
-fn is_cause(fact: &Fact) -> bool {
-    matches!(
-        fact,
-        Fact::Silent(_) | Fact::Left(_) | Fact::Lost(_) | Fact::Leaves(_) | Fact::Failed(..)
-    )
-}
-
-/// Where the last story begins: the first of the causes that no rest of the cluster
-/// and no long silence divides from the last one.
-fn beginning(said: &[Said]) -> Option<usize> {
-    let mut begin = said.iter().rposition(|said| is_cause(&said.fact))?;
-    let mut later = said[begin].at;
-    for (index, said) in said.iter().enumerate().take(begin).rev() {
-        if said.fact == Fact::Idle || later.since(said.at) > PAUSE_MS {
-            break;
-        }
-        later = said.at;
-        if is_cause(&said.fact) {
-            begin = index;
-        }
-    }
-    Some(begin)
-}
-
-/// How long an action took: from its last order before the result.
-fn took(told: &[Said], result: &Said) -> Option<u64> {
-    let (action, node) = match &result.fact {
-        Fact::Done(action, node, _) => (action, Some(node)),
-        Fact::Fenced(node, _) => (node, None),
-        _ => return None,
-    };
-    let ordered = told.iter().rev().filter(|said| said.at <= result.at).find(|said| {
-        match (&said.fact, node) {
-            (Fact::Ordered(what, place), Some(node)) => what == action && place == node,
-            (Fact::FencingAsked(target), None) => target == action,
-            _ => false,
-        }
-    })?;
-    Some(result.at.since(ordered.at))
+    });
+    Some(Story { began, steps: steps.collect(), is_unfinished: false })
 }
 
 impl fmt::Display for Fact {
@@ -112,7 +102,11 @@ impl fmt::Display for Fact {
             Self::Leaves(node) => write!(f, "Node {node} is shutting down"),
             Self::Back(node) => write!(f, "Node {node} rejoined"),
             Self::Failed(node, rsc, end) => write!(f, "Monitor of {rsc} on {node} failed: {end}"),
-            Self::Reason(why) => f.write_str(why),
+            Self::Quorum(true) => f.write_str("Quorum acquired"),
+            Self::Quorum(false) => f.write_str("Quorum lost"),
+            Self::DcLost(node) => write!(f, "The controller on the DC ({node}) has left"),
+            Self::Elected(node) => write!(f, "Node {node} is the DC"),
+            Self::Changed(why) | Self::Reason(why) => f.write_str(why),
             Self::Planned(what) => write!(f, "Scheduled: {what}"),
             Self::FencingAsked(node) => write!(f, "Requested fencing of {node}"),
             Self::Fenced(node, end) => write!(f, "Result of fencing {node}: {end}"),

@@ -112,3 +112,49 @@ fn a_fencing_request_is_read_in_both_wordings() {
         assert_eq!(read(&controller_line(1, &text))[0].fact, Fact::FencingAsked("n2".to_owned()));
     }
 }
+
+#[test]
+fn a_failover_ends_when_its_dc_is_idle() {
+    let idle = "State transition S_TRANSITION_ENGINE -> S_IDLE";
+    let log = [
+        controller_line(1, "Node n2 state is now lost"),
+        controller_line(2, "Initiating start operation web_start_0 locally on n1"),
+        controller_line(3, idle).replace(" n1 ", " n2 "),
+        controller_line(20, "Result of start operation for web on n1: ok"),
+        controller_line(21, idle),
+        controller_line(
+            40,
+            "Transition 3 aborted by db-p doing modify passwd=x: Configuration change",
+        ),
+        controller_line(41, "Result of start operation for db on n1: ok"),
+    ];
+    let events = read(&log.concat());
+    assert_eq!(last(events.clone()).unwrap().steps.last().unwrap().after_ms, 19_000);
+    assert_eq!(all(events).unwrap().steps[3].fact.to_string(), "Configuration change: db-p");
+}
+
+#[test]
+fn a_failed_stop_is_the_cause_and_failed_fencing_leaves_the_failover_open() {
+    let idle = "State transition S_TRANSITION_ENGINE -> S_IDLE";
+    let fenced = |second, result| {
+        let text = format!("Operation 'off' targeting n2 by n1 for x@n1: {result}");
+        controller_line(second, &text).replace("pacemaker-controld", "pacemaker-fenced")
+    };
+    let log = [
+        controller_line(
+            1,
+            "Transition 4 action 7 (web_stop_0 on n2): expected 'ok' but got 'error'",
+        ),
+        controller_line(2, "Requesting fencing (off) of node n2"),
+        fenced(3, "Error (No fence device)"),
+        controller_line(4, idle),
+        fenced(30, "OK (complete)"),
+        controller_line(31, idle),
+        controller_line(40, "Node n2 state is now lost"),
+    ];
+    for (lines, is_unfinished) in [(4, true), (7, false)] {
+        let story = last(read(&log[..lines].concat())).unwrap();
+        assert_eq!(story.steps[0].fact.to_string(), "Result of stop of web on n2: error");
+        assert_eq!(story.is_unfinished, is_unfinished);
+    }
+}

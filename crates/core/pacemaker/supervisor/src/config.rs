@@ -36,6 +36,8 @@ pub struct Config {
     pub sbd_sync: Option<bool>,
     /// Between the last daemon's end and our own (`PCMK_shutdown_delay`).
     pub shutdown_delay: Option<Duration>,
+    /// The program that answers queries from peers. Without one, none are answered.
+    pub query_program: Option<String>,
 }
 
 impl Config {
@@ -54,12 +56,13 @@ impl Config {
             panic_action,
             sbd_sync,
             shutdown_delay,
+            query_program,
         } = self;
         let PanicAction { reset, flush } = panic_action;
         setup::encode(|w| {
             w.put(programs).put_environment(environment).put(recordings).put(cluster_user);
             w.put(host_name).put(pid).put(buffer).put(seed).put(fail_fast);
-            w.put(reset).put(flush).put(sbd_sync).put(shutdown_delay);
+            w.put(reset).put(flush).put(sbd_sync).put(shutdown_delay).put(query_program);
         })
     }
 
@@ -82,6 +85,7 @@ impl Config {
                 panic_action: PanicAction { reset: r.get()?, flush: r.get()? },
                 sbd_sync: r.get()?,
                 shutdown_delay: r.get()?,
+                query_program: r.get_appended()?,
             })
         })
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use cpg_client::{Cluster, Event, Routed};
 use crm_ipc::{Clients, Codec, Users};
+use peer_query::Responder;
 use sansio::edge::{
     Conn, Credentials, Daemon, Input, Level, Output, ProcessEvent, ProcessId, ProcessOrder,
 };
@@ -126,6 +127,8 @@ pub struct Supervisor {
     pub(crate) stop_wanted: bool,
     /// From now on daemons that start replace others.
     pub(crate) respawning: bool,
+    /// Exists once the daemons have started.
+    pub(crate) responder: Option<Responder>,
     last_process: u64,
     pub(crate) out: Outbox<Output<NoJob>>,
 }
@@ -170,6 +173,7 @@ impl Supervisor {
             fatal: false,
             stop_wanted: false,
             respawning: false,
+            responder: None,
             last_process: 0,
             out: Outbox::with_bound(OUTBOX),
             config,
@@ -284,6 +288,9 @@ impl Core for Supervisor {
     type Output = Output<NoJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
+        if let Some(responder) = self.responder.as_mut().filter(|it| it.owns(&input)) {
+            return responder.handle(now, input);
+        }
         if self.phase == Phase::Farewell
             && matches!(&input, Input::Closed { conn, .. } if self.cluster.owns(*conn))
         {
@@ -314,16 +321,18 @@ impl Core for Supervisor {
             self.due(now, timer);
         } else {
             self.cluster.handle_timeout(now);
+            self.responder.iter_mut().for_each(|responder| responder.handle_timeout(now));
         }
         self.drain_cluster(now);
     }
 
     fn poll_output(&mut self) -> Option<Self::Output> {
-        self.out.pop()
+        self.out.pop().or_else(|| self.responder.as_mut()?.poll_output())
     }
 
     fn poll_timeout(&self) -> Option<Mono> {
-        let others = [self.probes.next_end(), self.cluster.poll_timeout()];
+        let responder = self.responder.as_ref().and_then(Responder::poll_timeout);
+        let others = [self.probes.next_end(), self.cluster.poll_timeout(), responder];
         self.timers.next().into_iter().chain(others.into_iter().flatten()).min()
     }
 }

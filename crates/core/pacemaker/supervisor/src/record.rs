@@ -19,6 +19,10 @@ impl Recorded for Supervisor {
     }
 
     fn summarize(&self, output: &Self::Output) -> Option<String> {
+        if let Output::Spawn(spawn) = output {
+            // The recorded setup lacks the values of the environment.
+            return Some(format!("{:?} {} {:?}", spawn.child, spawn.program, spawn.stdin));
+        }
         let Output::Process(ProcessOrder::Start { process, launch }) = output else { return None };
         let env = setup::without_inherited_values(&launch.env, &self.config.environment);
         Some(format!("{process:?} {:?}", Launch { env, ..launch.clone() }))

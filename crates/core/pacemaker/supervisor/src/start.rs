@@ -1,14 +1,17 @@
 //! Starting: at first one after the other, later whoever has ended.
 
 use pcmk_types::boolean::is_true;
+use peer_query::Responder;
 use sansio::Now;
-use sansio::edge::{Launch, Level, Output, ProcessId, ProcessOrder};
+use sansio::edge::{Conn, Launch, Level, Output, ProcessId, ProcessOrder};
 
 use crate::daemon::{Phase, Supervisor};
 use crate::ward::State;
 
 /// Names the folder of a daemon's flight recording.
 const RECORDING: &str = "SYSTOLE_RECORDING";
+/// Lies between the connection numbers of the cluster layer and those of the liveness checks.
+const RESPONDER_CONN: Conn = Conn(3 << 29);
 
 impl Supervisor {
     /// Starts those that do not run yet.
@@ -28,7 +31,16 @@ impl Supervisor {
         }
     }
 
-    fn started(&mut self, _now: Now) {
+    fn started(&mut self, now: Now) {
+        self.responder = self.config.query_program.clone().map(|program| {
+            Responder::new(
+                now,
+                self.config.pid,
+                RESPONDER_CONN,
+                program,
+                self.config.environment.clone(),
+            )
+        });
         self.phase = Phase::Running;
         self.respawning = true;
         self.out.push(Output::Ready);

@@ -258,6 +258,9 @@ const FILES: &[Entry] = &[
     file("/usr/lib/systemd/system/crm_mon.service", "systemd/crm_mon.service"),
     file("/usr/lib/systemd/system/pacemaker.service", "systemd/pacemaker.service"),
     file("/usr/lib/systemd/system/pacemaker_remote.service", "systemd/pacemaker_remote.service"),
+    file("/usr/lib/systemd/system/systole-web.service", "systemd/systole-web.service"),
+    folder("/usr/lib/systemd/system-preset"),
+    file("/usr/lib/systemd/system-preset/90-systole-web.preset", "systemd/systole-web.preset"),
     folder("/usr/lib/systole"),
     folder("/usr/lib/sysusers.d"),
     file("/usr/lib/sysusers.d/pacemaker.conf", "systemd/pacemaker.sysusers"),
@@ -325,6 +328,7 @@ const FILES: &[Entry] = &[
     folder("/usr/share/systole"),
     // Only a layout for Pacemaker 3 moves this. Pacemaker 2's libraries would require it of a CIB.
     schema("/usr/share/systole/pacemaker-4.0.rng", "pacemaker-4.0.rng"),
+    file("/usr/share/systole/systole-alerts.yml", "packaging/prometheus/systole-alerts.yml"),
     file("/usr/share/systole/upgrade-1.3.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-2.10.xsl", "packaging/upgrade.xsl"),
     file("/usr/share/systole/upgrade-3.10-0.xsl", "packaging/upgrade-3.10.xsl"),

@@ -44,7 +44,7 @@ fn package_of(path: &str) -> Option<&'static str> {
     let starts = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
     if path.starts_with("/etc/init.d/") || starts(&["miniatured"]) {
         None
-    } else if starts(&["systole"]) {
+    } else if starts(&["systole", "90-systole"]) {
         Some(ADMIN)
     } else if path.contains("corosync") || starts(&["votequorum", "cmap_keys"]) {
         Some("systole-corosync")

@@ -8,6 +8,7 @@ const AREAS: &[(&str, &[&str])] = &[
     ("executor", &["exec", "agent", "host ", "units::"]),
     ("fencing", &["fenc", "power::"]),
     ("harness", &["cleanup::", "faults::", "host_mounts::", "mix::", "scenarios::", "miniature"]),
+    ("inspection", &["inspect::", "diagnosis", "queries::"]),
     ("libvirt", &["libvirt::"]),
     (
         "membership",

@@ -67,6 +67,7 @@ pub(super) fn config() -> Config {
         panic_action: PanicAction::parse(None),
         sbd_sync: Some(false),
         shutdown_delay: None,
+        query_program: None,
     }
 }
 

@@ -1,0 +1,47 @@
+// Builds elements. Strings become text nodes, so nothing from the cluster is parsed as markup.
+
+/** @type {(namespace: string) => Builder} */
+const builder = (namespace) => (tag, attributes, ...children) => {
+  const element = document.createElementNS(namespace, tag);
+  for (const [name, value] of Object.entries(attributes)) {
+    element.setAttribute(name, String(value));
+  }
+  element.append(...children);
+  return element;
+};
+
+export const html = builder("http://www.w3.org/1999/xhtml");
+export const svg = builder("http://www.w3.org/2000/svg");
+
+/** @type {(id: string) => HTMLElement} */
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @type {(id: string) => string} */
+export const valueOf = (id) => /** @type {HTMLInputElement} */ (byId(id)).value;
+
+/** @type {(text: string) => Element} */
+export const note = (text) => html("p", { class: "note" }, text);
+
+/** @type {(name: string) => {href: string}} */
+export const whyTarget = (name) => ({ href: `#${new URLSearchParams({ why: name })}` });
+
+/** @type {(timeMs: number) => string} */
+export const timeOfDay = (timeMs) => new Date(timeMs).toTimeString().slice(0, 8);
+
+/**
+ * Replaces only the children that differ, which keeps the focus, the selection and a pending click.
+ * @param {string} id
+ * @param {Element[]} children
+ */
+export function update(id, children) {
+  const parent = byId(id);
+  const old = Array.from(parent.children);
+  children.forEach((child, index) => {
+    if (index >= old.length) {
+      parent.append(child);
+    } else if (!old[index].isEqualNode(child)) {
+      old[index].replaceWith(child);
+    }
+  });
+  old.slice(children.length).forEach((child) => child.remove());
+}

@@ -1,0 +1,104 @@
+//! `systole check`
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::ExitCode;
+
+use agent_metadata::{Metadata, Standard};
+use audit::{Evidence, NodeFacts, Report, Severity};
+use ha_xml::Document;
+use local_agents::{Installed, NoUnits};
+
+use super::questions::Question;
+use super::{InspectError, cib, facts, output, peers, settings};
+use crate::arguments::Args;
+
+/// The exit statuses are those of monitoring plugins.
+const EXIT_WARNINGS: u8 = 1;
+const EXIT_ERRORS: u8 = 2;
+pub(crate) const EXIT_NOT_RUN: u8 = 3;
+
+pub(crate) fn run(args: &Args) -> Result<ExitCode, InspectError> {
+    let (file, salt) = (cib::chosen_file(args), peers::random());
+    let is_live = file.is_none() && args.corosync_confs.is_empty() && args.sbd_config.is_none();
+    let cib =
+        if is_live { Some(cib::live()?) } else { file.as_deref().map(cib::read).transpose()? };
+    let (nodes, unanswered) = if is_live {
+        let replies = peers::ask::<NodeFacts>(&Question::Facts { salt }, args.timeout)?;
+        let nodes = replies.answers.into_iter().map(|(node, (facts, clock))| {
+            (
+                node,
+                NodeFacts {
+                    clock_ahead_ms: if clock.exceeds(0) { clock.ahead_ms } else { 0 },
+                    ..facts
+                },
+            )
+        });
+        (nodes.collect(), replies.unanswered)
+    } else {
+        (facts_in_files(args, salt)?, BTreeMap::new())
+    };
+    let metadata = cib.as_ref().map(local_metadata).unwrap_or_default();
+    let view = cib::view(cib.as_ref().filter(|_| !is_live).and_then(cib::execution_date));
+    let matches = pcmk_daemon::patterns::matches;
+    let report = Evidence { cib, view, matches, nodes, is_live, unanswered, metadata }.check()?;
+    output::print(args.json, &report, lines)?;
+    Ok(match report.findings.first().map(|finding| finding.severity) {
+        None => ExitCode::SUCCESS,
+        Some(Severity::Warning) => EXIT_WARNINGS.into(),
+        Some(Severity::Error) => EXIT_ERRORS.into(),
+    })
+}
+
+fn facts_in_files(args: &Args, salt: u64) -> Result<BTreeMap<String, NodeFacts>, InspectError> {
+    let mut found: BTreeMap<String, NodeFacts> = BTreeMap::new();
+    for path in &args.corosync_confs {
+        found.entry(path.display().to_string()).or_default().corosync =
+            Some(facts::corosync(&settings::corosync_conf(path)?, salt));
+    }
+    if let Some(path) = &args.sbd_config {
+        found.entry(path.display().to_string()).or_default().sbd = Some(facts::sbd(Some(path))?);
+    }
+    Ok(found)
+}
+
+fn local_metadata(cib: &Document) -> BTreeMap<String, Metadata> {
+    let environment = [("PATH".to_owned(), "/usr/sbin:/usr/bin:/sbin:/bin".to_owned())];
+    // A CIB from elsewhere must not be able to run a program outside the agents' directory.
+    let is_plain = |name: &str| Path::new(name).file_name().is_some_and(|file| file == name);
+    let agents = audit::agents_in(cib).into_iter().filter(|(class, provider, name)| {
+        *class == "ocf" && provider.is_some_and(is_plain) && is_plain(name)
+    });
+    let described = agents.filter_map(|agent| {
+        let text =
+            Installed { units: &NoUnits }.metadata(agent.0, agent.1, agent.2, &environment)?;
+        Some((audit::agent_name(agent), Metadata::read(Standard::Ocf, &text).ok()?.metadata))
+    });
+    described.collect()
+}
+
+fn lines(report: &Report) -> Vec<String> {
+    let mut lines = Vec::new();
+    for finding in &report.findings {
+        let severity = if finding.severity == Severity::Error { "error" } else { "warning" };
+        lines.extend([
+            format!("{severity} [{}]: {}", finding.code, finding.message),
+            format!("  {}", finding.next_step),
+            String::new(),
+        ]);
+    }
+    lines.extend(
+        report
+            .node_failures
+            .iter()
+            .map(|impact| format!("If {} failed now, {}.", impact.node, impact.summary())),
+    );
+    lines.extend(report.not_checked.iter().map(|what| format!("Not checked: {what}.")));
+    let errors =
+        report.findings.iter().filter(|finding| finding.severity == Severity::Error).count();
+    lines.push(match report.findings.len() {
+        0 => "No problems found.".to_owned(),
+        all => format!("Errors: {errors}. Warnings: {}.", all - errors),
+    });
+    lines
+}

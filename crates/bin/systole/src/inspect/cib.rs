@@ -1,0 +1,96 @@
+//! Reads the CIB from the cluster or from a file.
+
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use cib_client::{Channel, Client};
+use ha_xml::{Document, ParseOptions};
+use pcmk_proto::cib::{Call, CallOptions};
+use sched_model::View;
+
+use super::{CLIENT_NAME, InspectError, corosync, times};
+use crate::arguments::Args;
+
+const COROSYNC_WAIT: std::time::Duration = std::time::Duration::from_secs(3);
+
+/// The file that the option names, or else `CIB_file`.
+pub(crate) fn chosen_file(args: &Args) -> Option<PathBuf> {
+    args.xml_file
+        .clone()
+        .or_else(|| std::env::var_os("CIB_file").filter(|it| !it.is_empty()).map(PathBuf::from))
+}
+
+pub(crate) fn connect() -> Result<Client, InspectError> {
+    Ok(Client::connect(Channel::Query, CLIENT_NAME)?)
+}
+
+/// The quorum state is Corosync's, because only a DC updates the one in the CIB.
+pub(crate) fn live() -> Result<Document, InspectError> {
+    let mut cib = query(&mut connect()?, CallOptions::SYNC_CALL)?;
+    if corosync::is_quorate(COROSYNC_WAIT)? == Some(false) {
+        cib.set_attr(cib.root().id(), "have-quorum", "0").map_err(cib_client::Error::Call)?;
+    }
+    Ok(cib)
+}
+
+/// The local node's CIB, as far as this user's ACL allows.
+pub(crate) fn query(client: &mut Client, options: CallOptions) -> Result<Document, InspectError> {
+    let reply = client
+        .call(Call { options: options.with(CallOptions::SCOPE_LOCAL), ..Call::new("cib_query") })?;
+    let code = reply.code;
+    reply.into_output().filter(|_| code.0 >= 0).ok_or(InspectError::CibRefused(code.modern()))
+}
+
+/// Reads a plain or compressed file, or standard input for `-`.
+pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
+    let failed = |why: &dyn std::fmt::Display| InspectError::file(path, why);
+    if path.ends_with("cib.xml")
+        && let Ok(journal) = path.with_extension("journal").canonicalize()
+        && let Some(current) =
+            cib_files::current(journal.parent().unwrap_or(path)).map_err(|why| failed(&why))?
+    {
+        return Ok(current);
+    }
+    let options = ParseOptions::default();
+    let content =
+        read_at_most(if path == "-" { "/dev/stdin".as_ref() } else { path }, options.max_bytes)?;
+    let mut cib = xml_file::read(&content, options).map_err(|why| failed(&why))?.document;
+    if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
+        return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
+    }
+    let version = cib.root().attr("validate-with").and_then(schema::Version::named);
+    if version.is_some_and(|version| version < schema::Version::new(3, 0)) {
+        schema::upgrade(&mut cib, schema::Version::V3_10).map_err(|why| failed(&why))?;
+    }
+    Ok(cib)
+}
+
+pub(crate) fn read_at_most(path: &Path, limit: usize) -> Result<Vec<u8>, InspectError> {
+    let mut content = Vec::new();
+    let read = std::fs::File::open(path).and_then(|file| {
+        content.reserve(usize::try_from(file.metadata()?.len()).unwrap_or(0).min(limit) + 1);
+        file.take(limit as u64 + 1).read_to_end(&mut content)
+    });
+    match read.map_err(|why| InspectError::file(path, why))? {
+        len if len > limit => {
+            Err(InspectError::file(path, format!("it exceeds the limit of {limit} bytes")))
+        }
+        _ => Ok(content),
+    }
+}
+
+/// When the scheduler ran on a saved input.
+pub(crate) fn execution_date(cib: &Document) -> Option<i64> {
+    cib.root().attr("execution-date")?.parse::<u32>().ok().map(i64::from)
+}
+
+/// The scheduler's settings at a time, or now.
+pub(crate) fn view(time: Option<i64>) -> View {
+    let now = time.unwrap_or_else(times::now);
+    View {
+        now,
+        utc_offset_s: host::offset_at(now),
+        patterns: Some(&posix_regex::Extended),
+        ..View::default()
+    }
+}

@@ -1,0 +1,110 @@
+//! Samples the local Corosync. The calls wait for as long as the daemon is frozen.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use corosync_client::{Cfg, Cmap, CsError, Flags, Map, Quorum, Value, Votequorum};
+use dashboard::{LinkSample, RingSample};
+
+use super::InspectError;
+
+pub(crate) struct CorosyncClient {
+    cmap: Cmap,
+    stats: Cmap,
+    cfg: Cfg,
+    votes: Votequorum,
+}
+
+impl CorosyncClient {
+    pub(crate) fn connect() -> Result<Self, CsError> {
+        Ok(Self {
+            cmap: Cmap::open()?,
+            stats: Cmap::open_map(Map::Stats)?,
+            cfg: Cfg::open()?,
+            votes: Votequorum::open()?,
+        })
+    }
+
+    pub(crate) fn local_node(&mut self) -> Result<u32, CsError> {
+        self.cfg.local_node()
+    }
+
+    /// The node list's names by node ID.
+    pub(crate) fn node_names(&mut self) -> BTreeMap<u32, String> {
+        let entry = |index: u32| {
+            let key = |field| format!("nodelist.node.{index}.{field}").into_bytes();
+            let name = self
+                .cmap
+                .get_text(&key("name"))
+                .or_else(|_| self.cmap.get_text(&key("ring0_addr")));
+            Some((
+                self.cmap.get_u32(&key("nodeid")).ok()?,
+                String::from_utf8_lossy(&name.ok()?).into_owned(),
+            ))
+        };
+        (0..).map_while(entry).collect()
+    }
+
+    pub(crate) fn members(&mut self) -> Result<Vec<u32>, CsError> {
+        let entries = self.cmap.keys(b"runtime.members.")?;
+        let joined = entries.iter().filter_map(|entry| {
+            let id =
+                str::from_utf8(&entry.key).ok()?.strip_suffix(".status")?.rsplit('.').next()?;
+            id.parse()
+                .ok()
+                .filter(|_| self.cmap.get_text(&entry.key).is_ok_and(|it| it == b"joined"))
+        });
+        Ok(joined.collect())
+    }
+
+    pub(crate) fn sample(&mut self) -> Result<RingSample, CsError> {
+        let local = self.local_node()?;
+        let votes = self.votes.info(local)?;
+        let mut links = Vec::new();
+        for node_id in self.node_names().into_keys().filter(|node| *node != local) {
+            let statuses =
+                self.cfg.node_status(node_id).map(|status| status.links).unwrap_or_default();
+            for (link, status) in statuses.iter().enumerate().filter(|(_, status)| status.enabled) {
+                let latency_us =
+                    self.statistic(&format!("knet.node{node_id}.link{link}.latency_ave"));
+                let up = status.connected;
+                links.push(LinkSample {
+                    node_id,
+                    link,
+                    up,
+                    latency_us: latency_us.ok().filter(|_| up),
+                });
+            }
+        }
+        Ok(RingSample {
+            quorate: votes.flags.has(Flags::QUORATE),
+            votes: votes.total_votes,
+            expected_votes: votes.highest_expected,
+            quorum_votes: votes.quorum,
+            token_timeout_ms: self.cmap.get_u32(b"runtime.config.totem.token")?.into(),
+            token_rotation_ms: self.statistic("srp.mtt_rx_token")?,
+            token_age_ms: self.statistic("srp.time_since_token_last_received")?,
+            members: self.members()?,
+            links,
+            local,
+        })
+    }
+
+    fn statistic(&mut self, name: &str) -> Result<u64, CsError> {
+        match self.stats.get(format!("stats.{name}").as_bytes())? {
+            Value::U32(value) => Ok(value.into()),
+            Value::U64(value) => Ok(value),
+            _ => Err(CsError::INVALID_PARAM),
+        }
+    }
+}
+
+/// Whether the local Corosync has quorum, if this user may ask it.
+///
+/// # Errors
+/// It is frozen, so the other nodes may have moved on without the local CIB.
+pub(super) fn is_quorate(timeout: Duration) -> Result<Option<bool>, InspectError> {
+    let (sender, receiver) = std::sync::mpsc::channel();
+    std::thread::spawn(move || sender.send(Quorum::open().and_then(|mut it| it.is_quorate()).ok()));
+    receiver.recv_timeout(timeout).map_err(|_| InspectError::CorosyncFrozen)
+}

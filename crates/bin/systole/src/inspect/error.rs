@@ -1,0 +1,90 @@
+//! Why an inspection has no result.
+
+use std::path::{Path, PathBuf};
+use std::{fmt, io};
+
+use pcmk_types::codes::ReturnCode;
+
+#[derive(Debug)]
+pub(crate) enum InspectError {
+    File { path: PathBuf, why: String },
+    CibUnreachable(cib_client::Error),
+    CibRefused(ReturnCode),
+    CibTooNew(sched_model::TooNew),
+    UnknownSubject(String),
+    NoSavedInput { subject: String, time: String, unanswered: String },
+    NotPrivileged,
+    CorosyncFrozen,
+    InvalidQuestion(serde_json::Error),
+    CannotServe(String),
+    Io(io::Error),
+}
+
+impl InspectError {
+    pub(crate) fn file(path: &Path, why: impl fmt::Display) -> Self {
+        Self::File { path: path.to_owned(), why: why.to_string() }
+    }
+}
+
+impl fmt::Display for InspectError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::File { path, why } => write!(f, "{}: {why}", path.display()),
+            Self::CibUnreachable(why) => {
+                write!(
+                    f,
+                    "{why}. Check that Pacemaker runs on this node, and that this user is \
+                     root or in haclient"
+                )
+            }
+            Self::CibRefused(code) => write!(
+                f,
+                "the CIB manager refused the query ({}). Check this user's ACL",
+                code.text()
+            ),
+            Self::CibTooNew(why) => why.fmt(f),
+            Self::UnknownSubject(name) => {
+                write!(f, "there is no resource or node named {name:?}; `crm_mon -1 -r` lists them")
+            }
+            Self::NoSavedInput { subject, time, unanswered } => write!(
+                f,
+                "{unanswered}no saved scheduler input from {time} or earlier has a resource or \
+                 node named {subject:?}. Inputs are kept on the node that was the DC, \
+                 up to pe-input-series-max"
+            ),
+            Self::CorosyncFrozen => f.write_str(
+                "the local Corosync does not respond, so this node's CIB may be outdated. \
+                 Run the command on another node",
+            ),
+            Self::NotPrivileged => f.write_str(
+                "only root and hacluster may query the nodes, because no ACL applies to \
+                 their logs and files",
+            ),
+            Self::InvalidQuestion(why) => {
+                write!(f, "this node's release does not support the query ({why})")
+            }
+            Self::CannotServe(why) => write!(f, "cannot serve the status page: {why}"),
+            Self::Io(why) => why.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for InspectError {}
+
+impl From<io::Error> for InspectError {
+    fn from(why: io::Error) -> Self {
+        Self::Io(why)
+    }
+}
+
+impl From<cib_client::Error> for InspectError {
+    fn from(why: cib_client::Error) -> Self {
+        Self::CibUnreachable(why)
+    }
+}
+
+impl From<sched_model::TooNew> for InspectError {
+    fn from(why: sched_model::TooNew) -> Self {
+        Self::CibTooNew(why)
+    }
+}

@@ -1,0 +1,140 @@
+//! Puts a question to all nodes, and accounts for each one that does not answer.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
+use std::time::Duration;
+
+use peer_query::{Answer, ClockOffset, Inquiry};
+use qb_ipc::BlockingClient;
+use sansio::Core;
+use sansio::edge::{Conn, Input, Output};
+use serde::de::DeserializeOwned;
+
+use super::InspectError;
+use super::corosync::CorosyncClient;
+use super::questions::{self, Question};
+
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(15);
+/// Responses have no descriptor to wait on, so they are polled between events.
+const POLL: Duration = Duration::from_millis(2);
+
+/// The results by node name.
+pub(super) struct Replies<T> {
+    pub(super) answers: BTreeMap<String, (T, ClockOffset)>,
+    pub(super) unanswered: BTreeMap<String, String>,
+}
+
+pub(super) fn random() -> u64 {
+    RandomState::new().hash_one(std::process::id())
+}
+
+/// The local node answers even if its daemons are down, which is when its logs matter most.
+pub(super) fn ask<T: DeserializeOwned>(
+    question: &Question,
+    timeout: Option<Duration>,
+) -> Result<Replies<T>, InspectError> {
+    questions::require_privilege()?;
+    let timeout = timeout.unwrap_or(DEFAULT_TIMEOUT);
+    let text = serde_json::to_vec(question).map_err(InspectError::InvalidQuestion)?;
+    let (sender, receiver) = std::sync::mpsc::channel();
+    std::thread::spawn(move || sender.send(ask_cluster(text, timeout)));
+    let (local, mut results) = receiver
+        .recv_timeout(timeout + Duration::from_secs(1))
+        .ok()
+        .flatten()
+        .unwrap_or_else(without_cluster);
+    results.entry(local).or_insert_with(|| {
+        let bytes = questions::answer(question).map_err(|why| why.to_string())?;
+        Ok(Answer { bytes, clock: ClockOffset::default() })
+    });
+    let mut replies = Replies { answers: BTreeMap::new(), unanswered: BTreeMap::new() };
+    for (node, result) in results {
+        let decode = |answer: Answer| {
+            Ok((
+                questions::decode(&answer.bytes)
+                    .map_err(|why| format!("its answer is invalid ({why})"))?,
+                answer.clock,
+            ))
+        };
+        match result.and_then(decode) {
+            Ok(answer) => _ = replies.answers.insert(node, answer),
+            Err(why) => {
+                _ = replies.unanswered.insert(node, why.trim_start_matches("systole: ").to_owned());
+            }
+        }
+    }
+    Ok(replies)
+}
+
+pub(super) fn unanswered_lines(
+    unanswered: &BTreeMap<String, String>,
+) -> impl Iterator<Item = String> {
+    unanswered.iter().map(|(node, why)| format!("No answer from {node}: {why}."))
+}
+
+/// The local node's name and all results. The local node has none if it has no responder.
+type Outcome = (String, BTreeMap<String, Result<Answer, String>>);
+
+fn ask_cluster(question: Vec<u8>, timeout: Duration) -> Option<Outcome> {
+    let mut corosync = CorosyncClient::connect().ok()?;
+    let (names, local) = (corosync.node_names(), corosync.local_node().ok()?);
+    let inquiry = Inquiry::new(host::now(), std::process::id(), random(), question, timeout);
+    let replies = drive(inquiry).ok()?.into_results()?;
+    let members = corosync.members().unwrap_or_default();
+    let name = |id: u32| names.get(&id).cloned().unwrap_or_else(|| format!("node {id}"));
+    let absent = names.keys().chain(&members).filter(|id| **id != local).map(|id| {
+        let why = match members.contains(id) {
+            true => "its Pacemaker is stopped, or does not support queries",
+            false => "it is not a member of this partition",
+        };
+        (name(*id), Err(why.to_owned()))
+    });
+    let mut results: BTreeMap<_, _> = absent.collect();
+    results.extend(
+        replies
+            .into_iter()
+            .map(|(node, result)| (name(node.0), result.map_err(|why| why.to_string()))),
+    );
+    Some((name(local), results))
+}
+
+fn without_cluster() -> Outcome {
+    let local = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
+    let why = "the local Corosync is stopped or does not respond".to_owned();
+    (local, BTreeMap::from([("the other nodes".to_owned(), Err(why))]))
+}
+
+fn drive(mut inquiry: Inquiry) -> Result<Inquiry, qb_ipc::Error> {
+    let mut link: Option<(Conn, BlockingClient)> = None;
+    while let Some(due) = inquiry.poll_timeout() {
+        let now = host::now();
+        match (inquiry.poll_output(), &mut link) {
+            (Some(Output::Connect { conn, service }), _) => {
+                let client = BlockingClient::connect(&service, 1 << 20)?;
+                inquiry.handle(now, Input::Connected { conn, peer: client.server() });
+                link = Some((conn, client));
+            }
+            (Some(Output::Frame { conn, frame }), Some((_, client))) => {
+                // Corosync refuses requests while a membership forms. The inquiry then starts over.
+                if let Err(why) = client.send_request(frame.id, &frame.body) {
+                    inquiry.handle(now, Input::Closed { conn, why: why.to_string() });
+                }
+            }
+            (Some(_), _) => link = None,
+            (None, _) if due <= now.mono => inquiry.handle_timeout(now),
+            (None, None) => std::thread::sleep(due.since(now.mono)),
+            (None, Some((conn, client))) => {
+                match client
+                    .recv_response(Some(Duration::ZERO))
+                    .or_else(|_| client.recv_event(Some(POLL)))
+                {
+                    Err(qb_ipc::Error::TimedOut) => {}
+                    frame => {
+                        inquiry.handle(host::now(), Input::Frame { conn: *conn, frame: frame? });
+                    }
+                }
+            }
+        }
+    }
+    Ok(inquiry)
+}

@@ -1,0 +1,54 @@
+//! The questions that nodes answer [QUERY-5]. A question is JSON, and an answer is gzipped JSON.
+
+use std::io::{self, Read, Write};
+
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::{InspectError, facts, logs, saved_inputs};
+
+const DECODED_MAX: u64 = 16 << 20;
+
+/// No question names a file or a program. Times are in seconds since the epoch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "question", rename_all = "snake_case")]
+pub(super) enum Question {
+    Decisions { subject: String, at: Option<i64> },
+    Events { since: Option<i64>, until: Option<i64> },
+    Facts { salt: u64 },
+}
+
+pub(crate) fn answer_stdin() -> Result<(), InspectError> {
+    require_privilege()?;
+    let question = serde_json::from_reader(io::stdin()).map_err(InspectError::InvalidQuestion)?;
+    let mut out = io::stdout();
+    out.write_all(&answer(&question)?)?;
+    Ok(out.flush()?)
+}
+
+pub(super) fn require_privilege() -> Result<(), InspectError> {
+    let user = nix::unistd::geteuid();
+    let is_privileged =
+        user.is_root() || pcmk_ipc::ClusterUser::find().is_ok_and(|it| it.uid == user.as_raw());
+    is_privileged.then_some(()).ok_or(InspectError::NotPrivileged)
+}
+
+pub(super) fn answer(question: &Question) -> Result<Vec<u8>, InspectError> {
+    Ok(match question {
+        Question::Decisions { subject, at } => encode(&saved_inputs::search(subject, *at)?),
+        Question::Events { since, until } => encode(&logs::events(*since, *until)?),
+        Question::Facts { salt } => encode(&facts::of_this_node(*salt)),
+    }?)
+}
+
+pub(super) fn decode<T: DeserializeOwned>(answer: &[u8]) -> serde_json::Result<T> {
+    serde_json::from_reader(io::BufReader::new(GzDecoder::new(answer).take(DECODED_MAX)))
+}
+
+fn encode(answer: &impl Serialize) -> io::Result<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::default());
+    encoder.write_all(&serde_json::to_vec(answer)?)?;
+    encoder.finish()
+}

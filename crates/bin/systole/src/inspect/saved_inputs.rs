@@ -1,0 +1,112 @@
+//! Searches this node's saved scheduler inputs for the decisions about a resource or node.
+//!
+//! The inputs contain passwords, so they stay on the node and only the answers travel.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use diagnosis::{Answer, Diagnosis, Subject};
+use serde::{Deserialize, Serialize};
+
+use super::{InspectError, cib, times};
+
+const SEARCH_TIME: Duration = Duration::from_secs(8);
+/// An input is written after the scheduler has run on it.
+const WRITE_DELAY_S: i64 = 10;
+const ANSWERS_MAX: usize = 100;
+const DECISIONS_MAX: usize = 4;
+
+/// What one transition decided about the subject.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Decision {
+    pub(super) time: i64,
+    /// The node that has the file. The asking side fills it in.
+    pub(super) dc: String,
+    pub(super) file: PathBuf,
+    /// Whether the transition changes the subject's state.
+    pub(super) changes: bool,
+    pub(super) warnings: Vec<String>,
+    pub(super) answers: Vec<Answer>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Decisions {
+    /// The newest transition, if it leaves the subject as it is.
+    pub(super) state: Option<Decision>,
+    /// The transitions of the last change, oldest first.
+    pub(super) change: Vec<Decision>,
+    /// What the search had to leave out.
+    pub(super) gaps: Vec<String>,
+}
+
+pub(super) fn search(name: &str, at: Option<i64>) -> Result<Decisions, InspectError> {
+    let (at, began, mut found) = (at.unwrap_or(i64::MAX), Instant::now(), Decisions::default());
+    let (mut is_newest, mut damaged) = (true, Vec::new());
+    for (written, file) in
+        newest_first()?.into_iter().filter(|(written, _)| written - WRITE_DELAY_S <= at)
+    {
+        if began.elapsed() > SEARCH_TIME {
+            found.gaps.push(format!(
+                "the search stopped after {SEARCH_TIME:?}; continue it with --at '{}'",
+                times::show(written)
+            ));
+            break;
+        }
+        let Ok(input) = cib::read(&file) else {
+            damaged.push(file);
+            continue;
+        };
+        let time = cib::execution_date(&input).unwrap_or(written);
+        if time > at {
+            continue;
+        }
+        let diagnosis = Diagnosis::new(&input, cib::view(Some(time)))?;
+        let subjects = diagnosis.subjects(name);
+        let changed: Vec<Subject> =
+            subjects.iter().copied().filter(|it| diagnosis.is_changed(*it)).collect();
+        let decision = |subjects: &[Subject]| Decision {
+            time,
+            dc: String::new(),
+            file: file.clone(),
+            changes: !changed.is_empty(),
+            warnings: diagnosis.warnings(),
+            answers: subjects.iter().take(ANSWERS_MAX).map(|it| diagnosis.explain(*it)).collect(),
+        };
+        if !changed.is_empty() {
+            found.change.insert(0, decision(&changed));
+            // A bare start may be the rest of an aborted transition, which has the real cause.
+            if !changed.iter().all(|it| diagnosis.is_stopped(*it))
+                || found.change.len() == DECISIONS_MAX
+            {
+                break;
+            }
+        } else if !found.change.is_empty() {
+            break;
+        } else if is_newest && !subjects.is_empty() {
+            found.state = Some(decision(&subjects));
+        }
+        is_newest = false;
+    }
+    found.gaps.extend(damaged.first().map(|file| {
+        format!("{} of the inputs could not be read, such as {}", damaged.len(), file.display())
+    }));
+    Ok(found)
+}
+
+/// The numbers in the names wrap around and run in three series, so the files' times give the order.
+fn newest_first() -> Result<Vec<(i64, PathBuf)>, InspectError> {
+    let directory = Path::new(schedulerd::FOLDER);
+    let entries = directory.read_dir().map_err(|why| InspectError::file(directory, why))?;
+    let files = entries.flatten().filter_map(|entry| {
+        let number: u32 =
+            entry.file_name().to_str()?.strip_suffix(".bz2")?.rsplit('-').next()?.parse().ok()?;
+        let metadata = entry.metadata().ok().filter(std::fs::Metadata::is_file)?;
+        Some((metadata.mtime(), metadata.mtime_nsec(), number, entry.path()))
+    });
+    let mut files: Vec<_> = files.collect();
+    files.sort();
+    Ok(files.into_iter().rev().map(|(written, _, _, path)| (written, path)).collect())
+}

@@ -1,0 +1,47 @@
+//! Reads corosync.conf and the environment files of Pacemaker and sbd.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use corosync_conf::{Files, Host, Keys, Wanted};
+
+use super::InspectError;
+use super::cib::read_at_most;
+
+pub(super) const COROSYNC_CONF: &str = "/etc/corosync/corosync.conf";
+const FILE_MAX: usize = 16 << 20;
+
+pub(super) fn corosync_conf(path: &Path) -> Result<Keys, InspectError> {
+    let files = Files::main(path.display().to_string(), read_at_most(path, FILE_MAX)?);
+    // The file may be from another machine, so its users and groups are not looked up.
+    let Wanted { users, groups } = Wanted::of(&files);
+    let [users, groups] = [users, groups].map(|names| names.into_iter().zip(1..).collect());
+    let read = corosync_conf::read(&files, &Host { users, groups, ..Host::default() });
+    read.map(|document| document.keys).map_err(|why| InspectError::file(path, why.reference_text()))
+}
+
+/// The environment file of a service, in the directory that the distribution uses.
+pub(super) fn environment_path(service: &str) -> Option<PathBuf> {
+    ["/etc/default", "/etc/sysconfig"]
+        .iter()
+        .map(|it| Path::new(it).join(service))
+        .find(|path| path.exists())
+}
+
+pub(super) fn environment(path: &Path) -> Result<BTreeMap<String, String>, InspectError> {
+    let content = read_at_most(path, FILE_MAX)?;
+    let text = String::from_utf8_lossy(&corosync_conf::decode(&content)).replace('\u{feff}', "");
+    let assignments = text.split(['\n', '\r']).filter_map(|line| {
+        let (name, value) = line.trim().trim_start_matches("export ").split_once('=')?;
+        let value = value.split(" #").next()?.trim().trim_matches(['"', '\'']);
+        Some((name.trim().to_owned(), value.to_owned()))
+    });
+    Ok(assignments.collect())
+}
+
+/// A `PCMK_` setting. A process that pacemakerd has started inherits the value that is in effect.
+pub(super) fn pacemaker(name: &str, default: &str) -> String {
+    let name = format!("PCMK_{name}");
+    let configured = || environment(&environment_path("pacemaker")?).ok()?.remove(&name);
+    std::env::var(&name).ok().or_else(configured).unwrap_or_else(|| default.to_owned())
+}

@@ -1,0 +1,138 @@
+//! `systole timeline`
+
+use std::collections::BTreeMap;
+
+use failover::{Fact, Said, Stamp, Story};
+use serde::Serialize;
+
+use super::logs::LoggedEvents;
+use super::questions::Question;
+use super::{InspectError, output, peers, times};
+use crate::arguments::Args;
+
+/// A smaller clock offset is left alone, because it may not have applied at the time of the events.
+const CORRECTED_FROM_MS: i64 = 100;
+
+#[derive(Debug, Serialize)]
+struct Timeline {
+    /// What began the last failover. A time range has none.
+    cause: Option<String>,
+    /// From the first event to the last result.
+    duration_ms: u64,
+    unfinished: bool,
+    events: Vec<Event>,
+    warnings: Vec<String>,
+    unanswered: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Event {
+    time_ms: i64,
+    elapsed_ms: u64,
+    /// The node that logged it first.
+    node: String,
+    kind: &'static str,
+    text: String,
+    duration_ms: Option<u64>,
+}
+
+pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
+    let question = Question::Events { since: args.since, until: args.until };
+    let replies = peers::ask::<LoggedEvents>(&question, args.timeout)?;
+    let (mut logged, mut warnings) = (Vec::new(), Vec::new());
+    for (node, (found, clock)) in replies.answers {
+        let ahead_ms = if clock.exceeds(CORRECTED_FROM_MS) { clock.ahead_ms } else { 0 };
+        warnings.extend((ahead_ms != 0).then(|| {
+            format!("The clock of {node} differs by {ahead_ms:+} ms; its times are corrected.")
+        }));
+        warnings.extend(found.gaps.iter().map(|gap| format!("On {node}, {gap}.")));
+        logged.extend(found.events.into_iter().filter_map(|(time_ms, fact)| {
+            Some(Said {
+                at: Stamp(time_ms.checked_sub(ahead_ms)?.try_into().ok()?),
+                by: node.clone(),
+                fact,
+            })
+        }));
+    }
+    let is_range = args.since.is_some();
+    let story = if is_range { failover::all(logged) } else { failover::last(logged) };
+    let events = story.as_ref().map(events).unwrap_or_default();
+    let facts = || story.iter().flat_map(|story| &story.steps).map(|step| &step.fact);
+    let cause = facts().find(|fact| fact.is_root_cause()).or(facts().next());
+    let end = events.iter().rfind(|event| event.kind.ends_with("_result")).or(events.last());
+    let timeline = Timeline {
+        cause: cause
+            .filter(|_| !is_range)
+            .map(|fact| fact.to_string().trim_end_matches('.').to_owned()),
+        unfinished: story.as_ref().is_some_and(|story| story.is_unfinished),
+        duration_ms: end.map_or(0, |event| event.elapsed_ms),
+        events,
+        warnings,
+        unanswered: replies.unanswered,
+    };
+    output::print(args.json, &timeline, |timeline| timeline.lines(is_range))
+}
+
+fn events(story: &Story) -> Vec<Event> {
+    let events = story.steps.iter().map(|step| Event {
+        time_ms: (story.began.0 + step.after_ms).cast_signed(),
+        elapsed_ms: step.after_ms,
+        node: step.by.clone(),
+        kind: kind(&step.fact),
+        text: step.fact.to_string(),
+        duration_ms: step.took_ms,
+    });
+    events.collect()
+}
+
+fn kind(fact: &Fact) -> &'static str {
+    match fact {
+        Fact::Silent(_) => "token_lost",
+        Fact::Left(_) => "membership",
+        Fact::Lost(_) => "node_lost",
+        Fact::Leaves(_) => "shutdown",
+        Fact::Back(_) => "node_joined",
+        Fact::Failed(..) => "monitor_failed",
+        Fact::Quorum(_) => "quorum",
+        Fact::DcLost(_) | Fact::Elected(_) => "election",
+        Fact::Changed(_) => "change",
+        Fact::Reason(_) | Fact::Planned(_) => "decision",
+        Fact::FencingAsked(_) => "fencing",
+        Fact::Fenced(..) => "fencing_result",
+        Fact::Ordered(..) => "action",
+        Fact::Done(..) => "action_result",
+        Fact::Idle => "idle",
+    }
+}
+
+impl Timeline {
+    fn lines(&self, is_range: bool) -> Vec<String> {
+        let seconds = |ms: u64| format!("{}.{:03} s", ms / 1000, ms % 1000);
+        let width =
+            self.events.iter().map(|event| event.node.len()).fold("Log of".len(), usize::max);
+        let outcome = match self.unfinished {
+            true => "has not finished".to_owned(),
+            false => format!("took {}", seconds(self.duration_ms)),
+        };
+        let headline = |cause| format!("The last failover {outcome}. Cause: {cause}.");
+        let mut lines = Vec::from_iter(self.cause.iter().map(headline));
+        lines.push(match (self.events.is_empty(), is_range) {
+            (true, true) => "The logs have no events in this range.".into(),
+            (true, false) => {
+                "The available logs show no failover. --since shows all events.".into()
+            }
+            (false, _) => format!("{:23}  {:>10}  {:width$}  Event", "Time", "Elapsed", "Log of"),
+        });
+        for Event { time_ms, elapsed_ms, node, text, duration_ms, .. } in &self.events {
+            let (time, elapsed) = (times::show(time_ms / 1000), seconds(*elapsed_ms));
+            let took = duration_ms.map(|ms| format!(", took {}", seconds(ms))).unwrap_or_default();
+            lines.push(format!(
+                "{time}.{:03}  {elapsed:>10}  {node:width$}  {text}{took}",
+                time_ms % 1000
+            ));
+        }
+        lines
+            .extend(self.warnings.iter().cloned().chain(peers::unanswered_lines(&self.unanswered)));
+        lines
+    }
+}

@@ -1,0 +1,165 @@
+//! One thread for each daemon keeps the dashboard current, so a frozen daemon delays no other.
+
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use dashboard::{Dashboard, History, Overview, STALE_MS, Sampled};
+use diagnosis::Diagnosis;
+use pcmk_proto::cib::{CallOptions, DIFF_NOTIFY};
+
+use crate::inspect::corosync::CorosyncClient;
+use crate::inspect::{CLIENT_NAME, InspectError, cib, times};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Time-based rules change the answers without a change of the CIB.
+const REFRESH: Duration = Duration::from_secs(60);
+/// After reading the CIB, the collector rests this many times as long as that took.
+const REST_FACTOR: u32 = 4;
+
+/// A collector returns only when its connection has failed.
+type Failure = Result<Infallible, Box<dyn std::error::Error>>;
+
+pub(super) struct Collectors {
+    dashboard: Mutex<Dashboard>,
+    diagnosis: Mutex<Option<Diagnosis>>,
+}
+
+pub(super) fn monotonic_ms() -> u64 {
+    host::now().mono.0 / 1_000_000
+}
+
+impl Collectors {
+    /// Returns when each daemon has answered, refused or timed out once.
+    pub(super) fn start(history: Option<History>) -> Arc<Self> {
+        let dashboard = Mutex::new(Dashboard { history, ..Dashboard::default() });
+        let this = Arc::new(Self { dashboard, diagnosis: Mutex::default() });
+        this.spawn(Self::follow_cib, |dashboard| &mut dashboard.cib);
+        this.spawn(Self::follow_corosync, |dashboard| &mut dashboard.ring);
+        this.spawn(Self::follow_fencer, |dashboard| &mut dashboard.fencing);
+        this.spawn(Self::follow_controller, |dashboard| &mut dashboard.controller);
+        let deadline_ms = monotonic_ms() + STALE_MS / 2;
+        let is_waiting = |it: &Dashboard| {
+            [
+                it.cib.confirmed_ms,
+                it.ring.confirmed_ms,
+                it.fencing.confirmed_ms,
+                it.controller.confirmed_ms,
+            ]
+            .contains(&0)
+        };
+        while is_waiting(&this.dashboard()) && monotonic_ms() < deadline_ms {
+            sleep(Duration::from_millis(2));
+        }
+        this
+    }
+
+    pub(super) fn dashboard(&self) -> MutexGuard<'_, Dashboard> {
+        self.dashboard.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn diagnosis(&self) -> MutexGuard<'_, Option<Diagnosis>> {
+        self.diagnosis.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn spawn<T: 'static>(
+        self: &Arc<Self>,
+        follow: fn(&Self) -> Failure,
+        slot: fn(&mut Dashboard) -> &mut Sampled<T>,
+    ) {
+        let this = Arc::clone(self);
+        std::thread::spawn(move || {
+            loop {
+                let Err(why) = follow(&this);
+                *slot(&mut this.dashboard()) = sampled(Err(why.to_string()));
+                sleep(INTERVAL);
+            }
+        });
+    }
+
+    fn follow_corosync(&self) -> Failure {
+        let describe = |why| {
+            format!("{why}. Check that it runs, and that this user's primary group is haclient")
+        };
+        let mut corosync = CorosyncClient::connect().map_err(describe)?;
+        loop {
+            let sample = corosync.sample().map_err(describe)?;
+            self.dashboard().ring = sampled(Ok(sample));
+            sleep(INTERVAL);
+        }
+    }
+
+    fn follow_fencer(&self) -> Failure {
+        let mut fencer = fencer_client::Client::connect(CLIENT_NAME, REFRESH)?;
+        loop {
+            let history = fencer.history()?;
+            self.dashboard().fencing = sampled(Ok(history));
+            sleep(INTERVAL);
+        }
+    }
+
+    /// Accepting a connection shows that the event loop runs, as in pacemakerd's own check.
+    fn follow_controller(&self) -> Failure {
+        loop {
+            pcmk_ipc::Client::connect("crmd")?;
+            self.dashboard().controller = sampled(Ok(()));
+            sleep(2 * INTERVAL);
+        }
+    }
+
+    /// A notification only triggers a query, because upstream applies no ACL to its patchset.
+    fn follow_cib(&self) -> Failure {
+        let mut client = cib::connect()?;
+        client.notify(DIFF_NOTIFY, true)?;
+        loop {
+            let began = Instant::now();
+            let document = cib::query(&mut client, CallOptions::SYNC_CALL)?;
+            self.publish(times::now_ms(), Diagnosis::new(&document, cib::view(None))?);
+            let rest = (began.elapsed() * REST_FACTOR).min(2 * INTERVAL);
+            self.await_change(&mut client, Instant::now() + rest)?;
+        }
+    }
+
+    fn await_change(
+        &self,
+        client: &mut cib_client::Client,
+        earliest: Instant,
+    ) -> Result<(), InspectError> {
+        let mut due = earliest + REFRESH;
+        while let Some(left) = due.checked_duration_since(Instant::now()) {
+            match client.notification(left.min(INTERVAL)) {
+                Ok(_) => {
+                    due = earliest;
+                    self.dashboard()
+                        .history
+                        .iter_mut()
+                        .for_each(|history| history.cib_updates += 1);
+                }
+                // Silence could also mean a frozen daemon or a revoked permission.
+                Err(cib_client::Error::TimedOut) if due != earliest => {
+                    cib::query(client, CallOptions::SYNC_CALL.with(CallOptions::NO_CHILDREN))?;
+                    self.dashboard().cib.confirmed_ms = monotonic_ms();
+                }
+                Err(cib_client::Error::TimedOut) => {}
+                Err(why) => return Err(why.into()),
+            }
+        }
+        Ok(())
+    }
+
+    fn publish(&self, time_ms: i64, diagnosis: Diagnosis) {
+        let overview = Overview::of(&diagnosis);
+        let mut dashboard = self.dashboard();
+        let Dashboard { cib, history, .. } = &mut *dashboard;
+        if let Some(history) = history {
+            history.observe(time_ms, cib.result.as_ref().ok(), &overview, &diagnosis);
+        }
+        *cib = sampled(Ok(overview));
+        *self.diagnosis() = Some(diagnosis);
+    }
+}
+
+fn sampled<T>(result: Result<T, String>) -> Sampled<T> {
+    Sampled { result, confirmed_ms: monotonic_ms() }
+}

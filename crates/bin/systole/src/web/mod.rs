@@ -1,0 +1,82 @@
+//! `systole web` and `systole metrics`
+
+mod collect;
+mod routes;
+mod server;
+
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::sync::Arc;
+
+use dashboard::{History, MetricsFormat};
+use host::privileges::{Capabilities, Privileges};
+use nix::unistd::{User, geteuid};
+use pcmk_ipc::{CLUSTER_GROUP, CLUSTER_USER};
+
+use crate::arguments::Args;
+use crate::inspect::{InspectError, output};
+use collect::Collectors;
+use routes::Site;
+
+const DEFAULT_PORT: u16 = 9665;
+const SERVICE_USER: &str = "systole-web";
+
+pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
+    let address = args.listen.unwrap_or(SocketAddr::from((Ipv4Addr::LOCALHOST, DEFAULT_PORT)));
+    let listener = TcpListener::bind(address)
+        .map_err(|why| InspectError::CannotServe(format!("{address}: {why}")))?;
+    let user = drop_privileges(args.user.as_deref())?;
+    let url = format!("http://{}/", listener.local_addr()?);
+    let collectors = Collectors::start(Some(History::default()));
+    output::print(args.json, &serde_json::json!({ "url": url, "user": user }), |_| {
+        vec![format!("Listening on {url} as user {user}")]
+    })?;
+    let site = Arc::new(Site { collectors, allowed_hosts: args.allowed_hosts.clone() });
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    Ok(runtime.block_on(server::serve(listener, site))?)
+}
+
+/// A single sample has no counters and no durations.
+pub(crate) fn print_metrics(args: &Args) -> Result<(), InspectError> {
+    let collectors = Collectors::start(None);
+    let metrics = collectors.dashboard().metrics(collect::monotonic_ms());
+    output::print(args.json, &metrics, |metrics| {
+        metrics.to_text(MetricsFormat::OpenMetrics).lines().map(String::from).collect()
+    })
+}
+
+/// Returns the name of the user whose ACL applies.
+fn drop_privileges(wanted: Option<&str>) -> Result<String, InspectError> {
+    let refuse = |why: String| Err(InspectError::CannotServe(why));
+    if geteuid().is_root() {
+        // A tree that was only copied into place has no service user.
+        let has_service_user = matches!(User::from_name(SERVICE_USER), Ok(Some(_)));
+        let privileges = Privileges {
+            user: Some(
+                wanted.unwrap_or(if has_service_user { SERVICE_USER } else { "nobody" }).to_owned(),
+            ),
+            group: Some(CLUSTER_GROUP.to_owned()),
+            supplementary_groups: Vec::new(),
+            capabilities: Capabilities::Keep(Vec::new()),
+            no_new_privs: true,
+            dumpable: false,
+        };
+        privileges.apply().map_err(|why| InspectError::CannotServe(why.to_string()))?;
+    }
+    // The process holds the CIB, which must not reach a core dump.
+    nix::sys::prctl::set_dumpable(false).map_err(std::io::Error::from)?;
+    let name = User::from_uid(geteuid())
+        .ok()
+        .flatten()
+        .map_or_else(|| geteuid().to_string(), |user| user.name);
+    if geteuid().is_root() || name == CLUSTER_USER {
+        return refuse(format!(
+            "no ACL applies to {name}; use an unprivileged user such as {SERVICE_USER}"
+        ));
+    }
+    match wanted {
+        Some(wanted) if wanted != name => {
+            refuse(format!("only root can switch to the user {wanted}"))
+        }
+        _ => Ok(name),
+    }
+}

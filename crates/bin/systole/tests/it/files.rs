@@ -1,0 +1,151 @@
+//! `systole why` and `systole check` on the healthy cluster in `tests/files`, after an edit with sed.
+
+use serde_json::Value;
+
+use crate::Scratch;
+
+const CHECK: &str =
+    "systole check --json -x cib.xml --corosync-conf corosync.conf --sbd-config sbd";
+const DEVICE: &str = r"s/two_node: 1/device {\nmodel: net\nsync_timeout: 9000\ntimeout: 5000\n}/";
+const WATCHDOG: &str = r#"s/stonith-enabled" value="true/stonith-watchdog-timeout" value="20s/"#;
+
+fn run(scratch: &Scratch, edit: &str, command: &str) -> (i32, String) {
+    let files = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files");
+    let result = scratch.run(&format!(
+        "cp '{files}'/* .; cp corosync.conf original.conf; sed -i '{edit}' cib.xml \
+         corosync.conf sbd; {command}"
+    ));
+    assert!(!result.1.contains("hunter2"), "{}", result.1);
+    result
+}
+
+#[track_caller]
+fn assert_findings(scratch: &Scratch, edit: &str, command: &str, expected: (i32, &str)) {
+    let (status, text) = run(scratch, edit, command);
+    let report: Value = serde_json::from_str(&text).expect(&text);
+    let codes: Vec<&str> = report["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| it["code"].as_str().unwrap())
+        .collect();
+    assert_eq!((status, codes.join(" ").as_str()), expected, "{edit}\n{text}");
+}
+
+#[test]
+fn check_finds_faults_in_the_cib() {
+    let scratch = Scratch::new("check-cib");
+    let level = r#"s|</constraints>|&<fencing-topology><fencing-level id="l" target="n1" index="1" devices="pdu,ups"/></fencing-topology>|"#;
+    for (edit, status, codes) in [
+        ("", 0, ""),
+        (r"/<status/,/<.status/d; s/have-quorum=.1.//", 0, ""),
+        ("s/n1:1;//", 2, "unfenceable-node node-failure"),
+        (
+            r#"s/rsc="db" node="n1" score="100"/rsc="pdu" node="n2" score="-1"/"#,
+            2,
+            "unfenceable-node node-failure",
+        ),
+        (level, 2, "unfenceable-node node-failure"),
+        ("s/n1:10s/10s/", 2, "fence-race"),
+        ("s/n1:10s/10s/; s/delay_base/delay_max/", 0, ""),
+        (&format!("/pdu-delay/d; {DEVICE}"), 0, ""),
+        ("/stonith-enabled/s/true/false/", 2, "fencing-disabled"),
+        ("s/have-quorum=.1.//", 2, "no-quorum"),
+        ("s/<nodes>/&<typo\\/>/", 2, "invalid-configuration"),
+        (
+            "s/fence_apc/fence_kdump/",
+            2,
+            "unfenceable-node unfenceable-node node-failure node-failure",
+        ),
+        ("/<node /d; /<status/,/<.status/d; s/n1:1;//", 2, "unfenceable-node node-failure"),
+        ("s/stonith-enabled/maintenance-mode/", 1, "maintenance node-failure"),
+        ("/uname=.n2/s/true/false/", 2, "unclean-node node-failure"),
+        ("s/rc-code=.0/rc-code=\"6/", 1, "resource-down"),
+        (r#"s|<constraints>|&<rsc_order id="back" first="web" then="db"/>|"#, 2, "ordering-loop"),
+        ("s/60s/5s/", 1, "operation-timeout"),
+        ("s/db-on-n1/cli-prefer-db/", 1, "leftover-constraint"),
+        (r#"s/"n1" score="100"/"n2" score="-INFINITY"/"#, 1, "node-failure"),
+    ] {
+        assert_findings(&scratch, edit, CHECK, (status, codes));
+    }
+    let (_, text) =
+        run(&scratch, r#"s/"n1" score="100"/"n2" score="-INFINITY"/"#, "systole check -x cib.xml");
+    assert!(text.contains("If n1 failed now, db, web would stop"), "{text}");
+}
+
+#[test]
+fn check_finds_faults_in_links_votes_and_timeouts() {
+    let scratch = Scratch::new("check-conf");
+    for (edit, status, codes) in [
+        ("/ring1_addr/d", 1, "single-link"),
+        ("/two_node/d", 1, "node-failure node-failure"),
+        ("s/two_node/auto_tie_breaker/", 1, "node-failure"),
+        (r"s/token: 3000/&\nconsensus: 3000/", 1, "consensus-timeout"),
+        ("s/token: 3000/token: 10000/", 1, "sbd-timeout"),
+        (&format!("{DEVICE}; s/9000/4000/"), 1, "qdevice-timeout"),
+        (&format!("{DEVICE}; s/9000/30000/"), 2, "qdevice-timeout"),
+        (&format!("{DEVICE}; {WATCHDOG}; s/n1:1;//"), 0, ""),
+        (&format!("{DEVICE}; {WATCHDOG}; s/20s/8s/"), 2, "sbd-timeout"),
+        (WATCHDOG, 2, "sbd-no-reset"),
+        (&format!("{DEVICE}; {WATCHDOG}; s/^SBD_DEVICE.*/SBD_PACEMAKER=no/"), 2, "sbd-no-reset"),
+    ] {
+        assert_findings(&scratch, edit, CHECK, (status, codes));
+    }
+    let compare = format!("{CHECK} --corosync-conf original.conf");
+    assert_findings(&scratch, r"s/^totem/# A comment\n&/", &compare, (0, ""));
+    assert_findings(
+        &scratch,
+        r"s/version: 2/&\nkey: hunter2/",
+        &compare,
+        (2, "corosync-conf-differs"),
+    );
+}
+
+#[test]
+fn why_ends_in_the_line_or_the_event() {
+    let scratch = Scratch::new("why");
+    let failure = r#"s/rc-code="0"/rc-code="6"/; s/exit-reason="/&login with hunter2 failed/"#;
+    for (edit, subject, parts) in [
+        ("", "db", &["db is running on n1", "line 31: <rsc_location id=\"db-on-n1\""][..]),
+        (
+            "s/Started/Stopped/",
+            "web",
+            &[
+                "line 32: <rsc_order",
+                "line 22: <nvpair id=\"db-role\"",
+                "Next step: For db: To start it",
+            ],
+        ),
+        (
+            failure,
+            "web",
+            &["start of db on n1: not configured (login with ***** failed)", "--cleanup -r db"],
+        ),
+        (
+            "/uname=.n1/s/true/false/",
+            "db",
+            &["will move to n2", "Cause for n1", "line 36: <node_state"],
+        ),
+        (
+            "s/have-quorum=.1/have-quorum=\"0/",
+            "web",
+            &["Warning: This partition has no quorum", "<cib have-quorum=\"0\"/>"],
+        ),
+        ("", "n1", &["n1 is online and is the DC", "Active there: db"]),
+    ] {
+        let (status, text) = run(&scratch, edit, &format!("systole why {subject} -x cib.xml"));
+        assert!(status == 0 && parts.iter().all(|part| text.contains(part)), "{edit}\n{text}");
+    }
+}
+
+#[test]
+fn bad_input_gets_a_clear_error() {
+    let scratch = Scratch::new("inspect-errors");
+    run(&scratch, "", "echo '<resources/>' > part.xml");
+    scratch.fails("systole why nothing -x cib.xml", 1, "no resource or node named \"nothing\"");
+    scratch.fails("systole why db -x part.xml", 1, "part.xml: this is not a whole CIB");
+    scratch.fails("systole why db --at soon", 64, "--at");
+    scratch.fails("systole timeline --at now", 64, "--at does not apply to timeline");
+    scratch.fails("systole check -x missing.xml", 3, "missing.xml: No such file");
+    scratch.fails("systole check --corosync-conf cib.xml", 3, "cib.xml");
+}

@@ -1,0 +1,115 @@
+//! What a node reports about itself. These types travel between nodes, so fields may only be added.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+/// The facts of one node. They contain no key and no resource parameter.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NodeFacts {
+    /// Its corosync.conf.
+    pub corosync: Option<CorosyncFacts>,
+    /// A salted fingerprint of each key that it has, by the key's purpose.
+    pub keys: BTreeMap<String, String>,
+    /// A digest of each configured agent, or `None` if it is not installed.
+    pub agents: BTreeMap<String, Option<String>>,
+    /// The file systems that the daemons write to.
+    pub disks: Vec<DiskFacts>,
+    /// sbd's settings, if it runs.
+    pub sbd: Option<SbdFacts>,
+    /// Its links to members that are down, as "link 1 to n2".
+    pub links_down: Vec<String>,
+    /// The devices that its fencer would use for each target.
+    pub fence_devices: BTreeMap<String, Vec<String>>,
+    /// How far its clock is ahead of the asking node's, if the difference is certain.
+    pub clock_ahead_ms: i64,
+    /// What it could not find out.
+    pub errors: Vec<String>,
+}
+
+/// The content of a corosync.conf.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CorosyncFacts {
+    /// The settings by their cmap keys. Secret values are replaced by fingerprints.
+    pub settings: BTreeMap<String, String>,
+    /// The token timeout, including the coefficient.
+    pub token_ms: u32,
+    /// The consensus timeout.
+    pub consensus_ms: u32,
+}
+
+/// The space on one file system.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DiskFacts {
+    /// A directory on it.
+    pub path: String,
+    /// The share of its blocks that is in use.
+    pub used_percent: u64,
+    /// The share of its inodes that is in use.
+    pub inodes_percent: u64,
+    /// The space that is left for unprivileged users.
+    pub free_mib: u64,
+}
+
+/// The timeouts of sbd.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SbdFacts {
+    /// The watchdog's timeout. A disk's header overrides the configuration file.
+    pub watchdog_ms: u32,
+    /// Whether `SBD_WATCHDOG_DEV` is /dev/null.
+    pub lacks_watchdog: bool,
+    /// Whether `SBD_PACEMAKER` is off.
+    pub ignores_cluster: bool,
+    /// The shared disks.
+    pub disks: Vec<SbdDisk>,
+}
+
+/// A shared disk of sbd.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SbdDisk {
+    /// The device.
+    pub path: String,
+    /// How long a fencing waits for the target to read its message, if the header was readable.
+    pub msgwait_ms: Option<u32>,
+}
+
+impl CorosyncFacts {
+    pub(crate) fn number(&self, key: &str) -> Option<u32> {
+        self.settings.get(key)?.parse().ok()
+    }
+
+    pub(crate) fn has_device(&self) -> bool {
+        self.settings.contains_key("quorum.device.model")
+    }
+
+    /// Whether each of two nodes keeps quorum alone.
+    pub(crate) fn is_two_node(&self) -> bool {
+        self.is_on("quorum.two_node")
+            && !self.is_on("quorum.auto_tie_breaker")
+            && !self.has_device()
+            && self.nodes().len() <= 2
+    }
+
+    pub(crate) fn is_on(&self, key: &str) -> bool {
+        self.number(key).is_some_and(|value| value != 0)
+    }
+
+    /// The key prefixes of the node list's entries, such as `nodelist.node.0`.
+    pub(crate) fn nodes(&self) -> BTreeSet<&str> {
+        let keys = self.settings.keys().filter(|key| key.starts_with("nodelist.node."));
+        keys.filter_map(|key| Some(key.rsplit_once('.')?.0)).collect()
+    }
+
+    pub(crate) fn link_count(&self) -> usize {
+        let fields = self.settings.keys().filter_map(|key| key.rsplit('.').next());
+        fields
+            .filter(|field| field.starts_with("ring") && field.ends_with("_addr"))
+            .collect::<BTreeSet<_>>()
+            .len()
+    }
+}

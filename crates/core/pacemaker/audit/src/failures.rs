@@ -1,0 +1,170 @@
+//! Simulates the failure of each node, and compares the result with the present plan.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ha_xml::{Document, NodeRef};
+use sched_model::node::NodeKind;
+use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, TooNew};
+use scheduler::Plan;
+
+use crate::report::list;
+use crate::{CorosyncFacts, Evidence, FailureImpact, Report, schedule};
+
+const LOST: [(&str, &str); 3] = [("in_ccm", "false"), ("crmd", "offline"), ("join", "down")];
+
+pub(crate) fn check(
+    evidence: &Evidence,
+    plan: &Plan,
+    unfenceable: &BTreeSet<NodeIdx>,
+    report: &mut Report,
+) -> Result<(), TooNew> {
+    let before = services(plan, None);
+    for &node in plan.node_order.iter().filter(|node| plan[**node].online && !plan.is_guest(**node))
+    {
+        let name = &plan[node].name;
+        let keeps_quorum = plan.quorate
+            && (plan[node].is_remote() || keeps_quorum(evidence.corosync(), plan, node));
+        let mut cluster = Cluster::unpack_at(&without(plan, node, keeps_quorum), evidence.view)?;
+        // The scheduler would plan to reconnect a failed remote node and use it again.
+        cluster[node].standby |= plan[node].is_remote();
+        let mut recovery = schedule(cluster);
+        let after = services(&recovery, Some(node));
+        let is_blocked = unfenceable.contains(&node);
+        let mut impact =
+            FailureImpact { node: name.to_string(), keeps_quorum, ..FailureImpact::default() };
+        let restarts = recovery
+            .changes()
+            .into_iter()
+            .filter(|it| it.change == "Restart" && it.from != Some(node));
+        impact.restarts = restarts.map(|it| recovery[it.rsc].shown_id().to_owned()).collect();
+        impact.restarts.dedup();
+        for (service, places) in &before {
+            // A resource that is about to move is still exposed to the node that it is on.
+            let single = plan.find(service).filter(|rsc| plan[*rsc].is(RscFlags::UNIQUE));
+            let active = single.map_or(&[][..], |rsc| &plan[rsc].running_on);
+            let is_hit =
+                if active.is_empty() { places.iter().eq([&node]) } else { active == [node] };
+            let is_new = |place| !places.contains(place) && !active.contains(place);
+            match after.get(service) {
+                None => impact.stops.push(service.clone()),
+                Some(_) if is_blocked => impact.stops.extend(is_hit.then(|| service.clone())),
+                Some(new) if is_hit || new.iter().any(is_new) => impact.moves.push(service.clone()),
+                Some(_) => {}
+            }
+        }
+        if !impact.stops.is_empty() {
+            let (why, next_step) = obstacle(plan, &impact, is_blocked);
+            report.warn(
+                "node-failure",
+                format!("If {name} failed, {} would stop: {why}.", list(&impact.stops)),
+                next_step,
+            );
+        }
+        report.node_failures.push(impact);
+    }
+    Ok(())
+}
+
+/// Why the resources would not be recovered, and what to do about it.
+fn obstacle(plan: &Plan, impact: &FailureImpact, is_blocked: bool) -> (&'static str, &'static str) {
+    let is_unmanaged =
+        |id: &String| plan.find(id).is_some_and(|rsc| !plan[rsc].is(RscFlags::MANAGED));
+    if !impact.keeps_quorum {
+        (
+            "the other nodes would have no quorum",
+            "Add a node or a quorum device, or start the nodes that are down.",
+        )
+    } else if impact.stops.iter().all(is_unmanaged) {
+        (
+            "the cluster recovers nothing that is unmanaged",
+            "End the maintenance, or set is-managed=true.",
+        )
+    } else if is_blocked {
+        ("recovery would wait for fencing that cannot succeed", "Add a fence device for the node.")
+    } else {
+        (
+            "no other node could take over",
+            "Run `systole why RESOURCE` to see what rules the other nodes out.",
+        )
+    }
+}
+
+/// The nodes of each service after the transition. The instances of an anonymous clone are one
+/// service, and its promoted role is another.
+fn services(plan: &Plan, failed: Option<NodeIdx>) -> BTreeMap<String, BTreeSet<NodeIdx>> {
+    let mut found: BTreeMap<String, BTreeSet<NodeIdx>> = BTreeMap::new();
+    for rsc in (0..plan.resources.len()).map(RscIdx::new) {
+        let resource = &plan[rsc];
+        let bundle = resource.parent.filter(|parent| plan[*parent].as_bundle().is_some());
+        // A fence device works without being started.
+        let is_service = resource.children.is_empty() && !resource.is(RscFlags::FENCE_DEVICE);
+        let Some(node) = plan.final_node(rsc).filter(|node| is_service && Some(*node) != failed)
+        else {
+            continue;
+        };
+        let name = bundle.map_or(resource.shown_id(), |bundle| &plan[bundle].id);
+        found.entry(name.to_owned()).or_default().insert(node);
+        if resource.next_role == Role::Promoted {
+            found.entry(format!("{name} (promoted)")).or_default().insert(node);
+        }
+    }
+    found
+}
+
+fn without(plan: &Plan, node: NodeIdx, keeps_quorum: bool) -> Document {
+    let (mut cib, root) = (plan.document.snapshot(), plan.document.root());
+    let state =
+        root.child("status").and_then(|status| status.child_with_id("node_state", &plan[node].id));
+    let state = state.filter(|_| !plan[node].is_remote()).map(NodeRef::id);
+    let lost = state.into_iter().flat_map(|state| LOST.map(|attr| (state, attr)));
+    for (element, (name, value)) in
+        lost.chain([(root.id(), ("have-quorum", if keeps_quorum { "1" } else { "0" }))])
+    {
+        // Only an element at the limit of 1,024 attributes can refuse these.
+        let _ = cib.set_attr(element, name, value);
+    }
+    cib
+}
+
+/// Counts the votes as votequorum does. A quorum device is assumed to vote for the survivors.
+fn keeps_quorum(conf: Option<&CorosyncFacts>, plan: &Plan, failed: NodeIdx) -> bool {
+    let members = || plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+    let survivors = || members().filter(|node| node.online && node.id != plan[failed].id);
+    let Some(conf) = conf else {
+        return 2 * survivors().count() > members().count()
+            || (members().count(), survivors().count()) == (2, 1);
+    };
+    let entries = conf.nodes();
+    let votes =
+        |entry: &&str| u64::from(conf.number(&format!("{entry}.quorum_votes")).unwrap_or(1));
+    let votes_of = |id: &str| {
+        let is_it = |entry: &&&str| {
+            conf.settings.get(&format!("{entry}.nodeid")).is_some_and(|it| it == id)
+        };
+        entries.iter().find(is_it).map_or(1, votes)
+    };
+    let listed = entries.iter().map(votes).sum::<u64>();
+    let is_lms = conf.settings.get("quorum.device.net.algorithm").is_some_and(|it| it == "lms");
+    let device = match conf.number("quorum.device.votes") {
+        _ if !conf.has_device() => 0,
+        Some(votes) => votes.into(),
+        None if is_lms => listed.saturating_sub(1),
+        None => 1,
+    };
+    let left: u64 = survivors().map(|node| votes_of(&node.id)).sum();
+    // The expected votes never stay below those that are present.
+    let present = left + votes_of(&plan[failed].id) + device;
+    let configured = conf.number("quorum.expected_votes").map_or(listed + device, u64::from);
+    let expected =
+        if conf.is_on("quorum.last_man_standing") { present } else { configured.max(present) };
+    let ids = || members().filter_map(|node| node.id.parse::<u32>().ok());
+    let tie_breaker = match conf.settings.get("quorum.auto_tie_breaker_node").map(String::as_str) {
+        None | Some("lowest") => ids().min(),
+        Some("highest") => ids().max(),
+        Some(ids) => ids.split_whitespace().next().and_then(|id| id.parse().ok()),
+    };
+    let wins_ties = conf.is_two_node()
+        || (conf.is_on("quorum.auto_tie_breaker")
+            && survivors().any(|node| node.id.parse().ok() == tie_breaker));
+    left > 0 && 2 * (left + device) + u64::from(wins_ties) > expected
+}

@@ -1,0 +1,199 @@
+//! Checks that every node can be fenced, and that no two nodes can fence each other at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use fenced::engine::{Reach, WATCHDOG};
+use fenced::{Configured, Reading};
+use sansio::{Cancel, Job};
+use sched_model::NodeIdx;
+use sched_model::node::NodeKind;
+use sched_model::role::NoQuorum;
+use scheduler::Plan;
+
+use crate::report::list;
+use crate::{CorosyncFacts, Evidence, Report};
+
+/// The configuration as the fencer of each cluster node reads it.
+struct Fencers<'a> {
+    evidence: &'a Evidence,
+    by_node: BTreeMap<&'a str, Configured>,
+}
+
+/// Returns the nodes that cannot be fenced.
+pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BTreeSet<NodeIdx> {
+    let mut unfenceable = BTreeSet::new();
+    if !plan.options.fencing {
+        let message =
+            "Fencing is disabled, so a resource can run twice when a node is lost.".into();
+        report.error(
+            "fencing-disabled",
+            message,
+            "Configure fence devices, and set stonith-enabled=true.",
+        );
+        return unfenceable;
+    }
+    if !plan.options.startup_fencing {
+        let message =
+            "startup-fencing is false, so a node that was never seen is assumed to run nothing."
+                .into();
+        report.warn("fencing-disabled", message, "Remove that option.");
+    }
+    let fencers = Fencers::read(evidence, plan);
+    if fencers.by_node.len() < 2 {
+        report
+            .not_checked
+            .push("the targets of fence devices: there are fewer than two nodes".into());
+        if !plan.options.have_fencing {
+            report.error("unfenceable-node", "There is no fence device.".into(), "Configure one.");
+        }
+    }
+    // A guest node is fenced by stopping its resource.
+    for &node in plan
+        .node_order
+        .iter()
+        .filter(|node| !plan.is_guest(**node) && plan[**node].kind != NodeKind::Ping)
+    {
+        let name = &*plan[node].name;
+        if let Some(why) = fencers.obstacle(name, report) {
+            unfenceable.insert(node);
+            report.error(
+                "unfenceable-node",
+                format!("No device can fence {name}: {why}."),
+                "Check the devices' pcmk_host_list, pcmk_host_map, target-role and location \
+                 constraints, and the fencing levels.",
+            );
+        }
+    }
+    check_races(&fencers, plan, report);
+    unfenceable
+}
+
+fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
+    let names: Vec<&str> = fencers.by_node.keys().copied().collect();
+    let is_two_node =
+        fencers.evidence.corosync().map_or(names.len() == 2, CorosyncFacts::is_two_node);
+    if !is_two_node && plan.options.no_quorum != NoQuorum::Ignore {
+        return;
+    }
+    let priority = |name: &str| plan.node_named(name).map(|node| plan[node].priority);
+    // In a file without a status, no resource is active yet to give its node a priority.
+    let will_differ = plan.nodes.iter().all(|node| node.running.is_empty())
+        && plan.resources.iter().any(|rsc| rsc.priority > 0);
+    let races = |&(one, other): &(&str, &str)| {
+        let extra_s = plan.options.priority_fencing_delay;
+        let lead_s = extra_s.saturating_mul(priority(other).cmp(&priority(one)) as i64);
+        let fixed = |from, to| {
+            fencers.delay_s(from, to).filter(|it| it.start() == it.end()).map(|it| *it.start())
+        };
+        let delays = fixed(one, other).zip(fixed(other, one));
+        !(will_differ && extra_s > 0)
+            && delays.is_some_and(|(first, second)| first.saturating_add(lead_s) == second)
+    };
+    let pairs = names
+        .iter()
+        .enumerate()
+        .flat_map(|(at, one)| names[at + 1..].iter().map(|other| (*one, *other)));
+    let racing: Vec<String> =
+        pairs.filter(races).map(|(one, other)| format!("{one} and {other}")).collect();
+    if !racing.is_empty() {
+        report.error(
+            "fence-race",
+            format!(
+                "After a network split, these nodes can fence each other at the same moment: {}.",
+                list(&racing)
+            ),
+            "Give one target a delay with pcmk_delay_base, set pcmk_delay_max, or let a \
+             quorum device decide.",
+        );
+    }
+}
+
+impl<'a> Fencers<'a> {
+    fn read(evidence: &'a Evidence, plan: &'a Plan) -> Self {
+        let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+        let by_node = members.filter_map(|node| {
+            let reading = Reading {
+                cib: plan.document.snapshot(),
+                patterns: plan.patterns,
+                own: node.name.to_string(),
+                now: plan.now,
+                utc_offset_s: plan.utc_offset_s,
+                // Any value makes a negative stonith-watchdog-timeout count as enabled.
+                sbd_timeout_ms: Some(1),
+            };
+            Some((&*node.name, reading.run(&Cancel::new(&|| false)).ok()?))
+        });
+        Self { evidence, by_node: by_node.collect() }
+    }
+
+    /// Why the other nodes cannot fence a target. A failed node cannot be relied on to fence itself.
+    fn obstacle(&self, target: &str, report: &mut Report) -> Option<&'static str> {
+        let peers = || self.by_node.iter().filter(|(node, _)| **node != target);
+        let (_, configured) = peers().next()?;
+        let devices: Vec<Reach<'_>> =
+            peers().flat_map(|(peer, _)| self.devices(peer, target)).collect();
+        let lacks_sbd = self.evidence.is_live
+            && self.evidence.nodes.get(target).is_some_and(|facts| facts.sbd.is_none());
+        let has_watchdog = configured.has_watchdog(target);
+        let levels = configured.levels_for(target, self.evidence.matches);
+        let works = |trusts_agents: bool| {
+            let usable = devices.iter().filter(|reach| trusts_agents || !reach.needs_agent);
+            let mut ids: Vec<&str> =
+                usable.map(|reach| pcmk_types::key::clone_strip(&reach.device.id)).collect();
+            ids.extend((has_watchdog && !lacks_sbd).then_some(WATCHDOG));
+            let is_complete =
+                |level: &Vec<String>| level.iter().all(|id| ids.contains(&id.as_str()));
+            if levels.is_empty() { !ids.is_empty() } else { levels.iter().any(is_complete) }
+        };
+        if works(true) {
+            if !works(false) {
+                report.not_checked.push(format!(
+                    "the fencing of {target}: only the fence agent knows its targets"
+                ));
+            }
+            None
+        } else if !levels.is_empty() {
+            Some("each of its fencing levels names a device that no other node can use for it")
+        } else if has_watchdog {
+            Some("it relies on watchdog fencing, but sbd is not running there")
+        } else {
+            Some("no other node may use a device that has it as a target")
+        }
+    }
+
+    /// Where a live fencer has asked the agents, its answer settles the open cases.
+    fn devices(&self, node: &str, target: &str) -> Vec<Reach<'_>> {
+        let mut devices = self.by_node[node].devices_for(target);
+        // fence_kdump only waits for a crashed node, and takes no node's power.
+        devices.retain(|reach| reach.device.agent != "fence_kdump");
+        if let Some(confirmed) =
+            self.evidence.nodes.get(node).and_then(|facts| facts.fence_devices.get(target))
+        {
+            devices.retain_mut(|reach| {
+                !std::mem::take(&mut reach.needs_agent) || confirmed.contains(&reach.device.id)
+            });
+        }
+        devices
+    }
+
+    /// How long `node` waits before it fences `target`, including the agent's own delay.
+    fn delay_s(&self, node: &str, target: &str) -> Option<RangeInclusive<i64>> {
+        let devices = self.devices(node, target);
+        let levels = self.by_node[node].levels_for(target, self.evidence.matches);
+        let delay = |reach: &Reach<'_>| {
+            let own =
+                reach.device.param("delay").and_then(pcmk_types::number::integer).unwrap_or(0);
+            (reach.delay_s.start().saturating_add(own), reach.delay_s.end().saturating_add(own))
+        };
+        let of_level = |level: &Vec<String>| {
+            devices.iter().filter(|it| level.contains(&it.device.id)).map(delay).max()
+        };
+        let (least, most) = if levels.is_empty() {
+            devices.iter().map(delay).min()
+        } else {
+            levels.iter().find_map(of_level)
+        }?;
+        Some(least..=most)
+    }
+}

@@ -1,0 +1,98 @@
+//! The result of the checks. Its field names are those of `systole check --json`.
+
+use serde::Serialize;
+
+const NAMES_MAX: usize = 8;
+
+/// All findings, the most severe first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Report {
+    /// What is wrong.
+    pub findings: Vec<Finding>,
+    /// What the failure of each online node would cause.
+    pub node_failures: Vec<FailureImpact>,
+    /// The checks that lacked their input.
+    pub not_checked: Vec<String>,
+}
+
+/// How urgent a finding is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Severity {
+    /// It makes an outage more likely.
+    Warning,
+    /// It endangers data or prevents recovery.
+    Error,
+}
+
+/// One problem.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Finding {
+    /// How urgent it is.
+    pub severity: Severity,
+    /// A stable name for its kind.
+    pub code: &'static str,
+    /// What is wrong, and where.
+    pub message: String,
+    /// What to do about it.
+    pub next_step: String,
+}
+
+/// The simulated failure of one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct FailureImpact {
+    /// The node.
+    pub node: String,
+    /// Whether the other nodes would have quorum.
+    pub keeps_quorum: bool,
+    /// The resources that would run nowhere, or have no promoted instance.
+    pub stops: Vec<String>,
+    /// The resources that would be recovered on another node.
+    pub moves: Vec<String>,
+    /// The resources that would be restarted where they are.
+    pub restarts: Vec<String>,
+}
+
+impl Report {
+    pub(crate) fn error(&mut self, code: &'static str, message: String, next_step: &str) {
+        self.add(Finding { severity: Severity::Error, code, message, next_step: next_step.into() });
+    }
+
+    pub(crate) fn warn(&mut self, code: &'static str, message: String, next_step: &str) {
+        self.add(Finding {
+            severity: Severity::Warning,
+            code,
+            message,
+            next_step: next_step.into(),
+        });
+    }
+
+    fn add(&mut self, finding: Finding) {
+        if !self.findings.contains(&finding) {
+            self.findings.push(finding);
+        }
+    }
+}
+
+impl FailureImpact {
+    /// The impact in words.
+    pub fn summary(&self) -> String {
+        let stops = if self.stops.is_empty() { "nothing".to_owned() } else { list(&self.stops) };
+        let quorum = if self.keeps_quorum { "" } else { "there would be no quorum; " };
+        let others = [(&self.moves, "move"), (&self.restarts, "restart")]
+            .into_iter()
+            .filter(|(names, _)| !names.is_empty());
+        let others: String =
+            others.map(|(names, verb)| format!("; {} would {verb}", list(names))).collect();
+        format!("{quorum}{stops} would stop{others}")
+    }
+}
+
+/// Joins names, and counts those that would make the text too long.
+pub(crate) fn list(names: &[impl AsRef<str>]) -> String {
+    let shown: Vec<&str> = names.iter().take(NAMES_MAX).map(AsRef::as_ref).collect();
+    match names.len() - shown.len() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}

@@ -1,0 +1,172 @@
+//! The data of the status page and the metrics.
+//!
+//! Collectors feed a [`Dashboard`] with samples from the CIB manager, Corosync and the fencer.
+//! Requests only read it, so no number of clients adds work for a cluster daemon.
+
+mod exposition;
+mod health;
+mod history;
+mod metrics;
+mod overview;
+
+use pcmk_proto::fencer::HistoryEntry;
+use serde::Serialize;
+
+pub use exposition::{Metrics, MetricsFormat};
+pub use health::Health;
+pub use history::{History, TimelineEvent, TransitionRecord};
+pub use overview::{NodeRow, Overview, ResourceRow};
+
+/// A sample that has not been confirmed for this long is no longer shown.
+pub const STALE_MS: u64 = 5000;
+
+/// What Corosync on the local node reports.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct RingSample {
+    /// Whether this partition has quorum.
+    pub quorate: bool,
+    /// The votes of its members and the quorum device.
+    pub votes: u32,
+    /// The votes of the whole cluster.
+    pub expected_votes: u32,
+    /// The votes that quorum needs.
+    pub quorum_votes: u32,
+    /// The token timeout.
+    pub token_timeout_ms: u64,
+    /// The mean time of a token rotation.
+    pub token_rotation_ms: u64,
+    /// The time since the token was last received.
+    pub token_age_ms: u64,
+    /// The ID of the local node.
+    #[serde(skip)]
+    pub local: u32,
+    /// The node IDs of the members.
+    #[serde(skip)]
+    pub members: Vec<u32>,
+    /// The links to the other nodes.
+    #[serde(skip)]
+    pub links: Vec<LinkSample>,
+}
+
+/// One link from the local node to another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct LinkSample {
+    /// The ID of the other node.
+    pub node_id: u32,
+    /// The link's number.
+    pub link: usize,
+    /// Whether it is connected.
+    pub up: bool,
+    /// Its mean latency, which only knet measures.
+    pub latency_us: Option<u64>,
+}
+
+/// The latest result from one daemon.
+#[derive(Debug)]
+pub struct Sampled<T> {
+    /// The sample, or why there is none.
+    pub result: Result<T, String>,
+    /// When the daemon last confirmed it, on a monotonic clock.
+    pub confirmed_ms: u64,
+}
+
+impl<T> Default for Sampled<T> {
+    fn default() -> Self {
+        Self { result: Err("it has not answered yet".into()), confirmed_ms: 0 }
+    }
+}
+
+impl<T> Sampled<T> {
+    /// The sample if it is current.
+    ///
+    /// # Errors
+    /// Why it is not.
+    pub fn current(&self, now_ms: u64) -> Result<&T, String> {
+        let sample = self.result.as_ref().map_err(String::clone)?;
+        match now_ms.saturating_sub(self.confirmed_ms) {
+            ..STALE_MS => Ok(sample),
+            age_ms => Err(format!("it has not answered for {} s", age_ms / 1000)),
+        }
+    }
+}
+
+/// Everything that the collectors have found.
+#[derive(Debug, Default)]
+pub struct Dashboard {
+    /// The CIB, as far as the user's ACL allows.
+    pub cib: Sampled<Overview>,
+    /// Quorum, links and the token.
+    pub ring: Sampled<RingSample>,
+    /// The fencer's history.
+    pub fencing: Sampled<Vec<HistoryEntry>>,
+    /// Whether the local controller responds.
+    pub controller: Sampled<()>,
+    /// What has changed since the collectors started. `None` after a single sample.
+    pub history: Option<History>,
+}
+
+/// The content of `/api/status`. It has no data that may be outdated.
+#[derive(Debug, Serialize)]
+pub struct Status<'a> {
+    /// The overall state.
+    pub health: Health,
+    /// That state in a sentence.
+    pub message: String,
+    /// Nodes and resources.
+    pub cluster: Option<&'a Overview>,
+    /// Votes and token times.
+    pub corosync: Option<&'a RingSample>,
+    /// The links to the nodes that the user may see.
+    pub links: Vec<&'a LinkSample>,
+}
+
+impl Dashboard {
+    /// The state at `now_ms` on the monotonic clock.
+    pub fn status(&self, now_ms: u64) -> Status<'_> {
+        let cib = self.cib.current(now_ms).map_err(|why| format!("The CIB cannot be read: {why}."));
+        let ring =
+            self.ring.current(now_ms).map_err(|why| format!("Corosync cannot be queried: {why}."));
+        // Without Corosync, the local CIB is cut off from the cluster.
+        match cib.and_then(|cluster| Ok((cluster, ring?))) {
+            Ok((cluster, ring)) => {
+                let (health, message) =
+                    health::assess(cluster, ring, self.controller.current(now_ms).is_ok());
+                let links =
+                    ring.links.iter().filter(|link| cluster.node(link.node_id).is_some()).collect();
+                Status { health, message, cluster: Some(cluster), corosync: Some(ring), links }
+            }
+            Err(message) => Status {
+                health: Health::Unknown,
+                message,
+                cluster: None,
+                corosync: None,
+                links: Vec::new(),
+            },
+        }
+    }
+
+    /// The fencing history of the nodes that the user may see. The fencer applies no ACLs.
+    fn visible_fencing(&self, now_ms: u64) -> Option<Vec<&HistoryEntry>> {
+        let (cluster, entries) =
+            (self.cib.current(now_ms).ok()?, self.fencing.current(now_ms).ok()?);
+        Some(
+            entries
+                .iter()
+                .filter(|entry| cluster.nodes.iter().any(|node| node.name == entry.target))
+                .collect(),
+        )
+    }
+
+    /// The recent events in order of time.
+    pub fn timeline(&self, now_ms: u64) -> Vec<TimelineEvent> {
+        let Some(history) = self.history.as_ref().filter(|_| self.cib.current(now_ms).is_ok())
+        else {
+            return Vec::new();
+        };
+        let fencing = self.visible_fencing(now_ms).unwrap_or_default();
+        let mut events: Vec<TimelineEvent> = history.events.iter().cloned().collect();
+        events.extend(fencing.into_iter().filter_map(|entry| history.fencing_event(entry)));
+        events.sort_by_key(|event| event.start_ms);
+        events
+    }
+}

@@ -1,0 +1,68 @@
+//! Answers "why?" for a resource or node, as data that can be printed or sent to another node.
+//!
+//! The scheduler words each decision. This crate follows it through the resources and nodes that
+//! it depends on, and cites the CIB elements where it ends. No answer contains a resource parameter.
+
+mod actions;
+mod answer;
+mod fencing;
+mod redact;
+mod sources;
+mod subjects;
+
+use std::collections::BTreeMap;
+
+use ha_xml::Document;
+use sched_model::{ActionIdx, Cluster, TooNew, View};
+use scheduler::{Plan, Telling};
+
+pub use actions::GraphAction;
+pub use answer::{Answer, Cause, PlannedAction, Source, SourceKind};
+pub use fencing::last_fencing;
+pub use subjects::Subject;
+
+/// The scheduler's decisions for one CIB, with their reasons.
+#[derive(Debug)]
+pub struct Diagnosis {
+    plan: Plan,
+    /// The actions of the transition, without pseudo-actions.
+    actions: BTreeMap<Subject, Vec<ActionIdx>>,
+    cites_lines: bool,
+}
+
+impl Diagnosis {
+    /// Runs the scheduler.
+    ///
+    /// # Errors
+    /// The CIB's feature set is not supported.
+    pub fn new(cib: &Document, view: View) -> Result<Self, TooNew> {
+        let cluster = Cluster::unpack_with_reasons(&redact::exit_reasons(cib), view)?;
+        let plan = Plan::make(cluster, Telling::default());
+        Ok(Self { actions: actions::by_subject(&plan), plan, cites_lines: false })
+    }
+
+    /// Adds line numbers to the sources, for a CIB that was read from a file.
+    #[must_use]
+    pub fn with_lines(self) -> Self {
+        Self { cites_lines: true, ..self }
+    }
+
+    /// The scheduler's result. Secrets in its exit reasons are masked.
+    pub fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
+    /// Conditions of the whole cluster that qualify every answer.
+    pub fn warnings(&self) -> Vec<String> {
+        let has_dc = self.plan.nodes.iter().any(|node| node.is_dc && node.online);
+        let conditions = [
+            (
+                self.plan.options.maintenance,
+                "The cluster is in maintenance mode, and recovers nothing.",
+            ),
+            (!self.plan.quorate, "This partition has no quorum."),
+            (!has_dc, "There is no DC, so no action is executed and the status may be outdated."),
+        ];
+        conditions.iter().filter(|(holds, _)| *holds).map(|(_, text)| (*text).to_owned()).collect()
+    }
+}
