@@ -66,12 +66,17 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
         Ok(())
     };
     let options = RunOptions { mix, dist, ..RunOptions::new(program) };
-    let outcome = runner::run_scenario(&scenario, &options, Some(watch), ready);
+    let mut explanations = None;
+    let finish = |lab: &Lab| explanations = lab.spec().mix.is_all_ours().then(|| explain(lab));
+    let outcome = runner::run_scenario(&scenario, &options, Some(watch), ready, finish);
     story.over.store(true, Ordering::Relaxed);
     drop(ping);
     story.print(u64::MAX);
     let outcome = outcome?;
     conclude(&outcome, &story);
+    let logged = std::mem::take(&mut *story.said.lock().unwrap_or_else(PoisonError::into_inner));
+    let from_logs = || failover::last(logged).map(|last| format!("\n{last}")).unwrap_or_default();
+    println!("{}", explanations.transpose()?.unwrap_or_else(from_logs));
     match dir {
         Some(dir) if dir.path().exists() => {
             println!("The demo's files remain in {}", dir.path().display());
@@ -79,6 +84,15 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
         _ => println!("The demo's nodes and files have been removed."),
     }
     Ok(outcome.passed())
+}
+
+/// What an administrator would run after the failover, and its output.
+fn explain(lab: &Lab) -> Result<String, String> {
+    let run = |command: &str| {
+        let output = lab.run_in(1, &command.split(' ').collect::<Vec<_>>())?;
+        Ok(format!("\nn1# {command}\n{}\n", output.trim_end()))
+    };
+    ["systole why app", "systole timeline"].into_iter().map(run).collect()
 }
 
 /// Says whose daemons are seen at work.
@@ -322,10 +336,6 @@ fn conclude(outcome: &Outcome, story: &Story) {
         let found = outcome.trace.iter().find(|s| s.at > killed.at && pick(&s.event));
         found.map_or("never".into(), |s| seconds(s.at - killed.at))
     };
-    let said = std::mem::take(&mut *story.said.lock().unwrap_or_else(PoisonError::into_inner));
-    if let Some(last) = failover::last(said) {
-        println!("Timeline from the nodes' logs, as systole-replay failover prints it:\n{last}");
-    }
     println!("Time from the kill until:");
     println!("  a new membership formed           {}", after(&|e| matches!(e, Event::View { .. })));
     println!(

@@ -115,7 +115,7 @@ pub fn run_text(text: &str, options: &RunOptions) -> Result<Outcome, String> {
     }
     let watch: Option<Watch> =
         options.verbose.then(|| Box::new(|seen: &Observation| println!("    {seen}")) as Watch);
-    run_scenario(&scenario, options, watch, |_| Ok(()))
+    run_scenario(&scenario, options, watch, |_| Ok(()), |_| {})
 }
 
 /// Runs a scenario that somebody watches; `ready` is called when its nodes have
@@ -125,6 +125,7 @@ pub(crate) fn run_scenario(
     options: &RunOptions,
     watch: Option<Watch>,
     ready: impl FnOnce(&Lab) -> Result<(), String>,
+    finish: impl FnOnce(&Lab),
 ) -> Result<Outcome, String> {
     for mix in [Some(&options.mix), options.upgrade.as_ref()].into_iter().flatten() {
         requirements::check_for(options.kind, mix)?;
@@ -142,6 +143,7 @@ pub(crate) fn run_scenario(
     if !outcome.passed() {
         outcome.diagnosis = diagnosis::of(&cluster.lab);
     }
+    finish(&cluster.lab);
     if options.keep.is_some() {
         cluster.lab.detach()?;
     }

@@ -70,6 +70,10 @@ fn measure(
     let refresh_s = run.step("refresh", "crm_resource --refresh", "probes", size.probes())?;
     println!("stops caused by the refresh: {}", run.count("stops") - stops);
     let memory_mib = run.memory()?;
+    if stack == Stack::Ours {
+        run.share("inspect.sh", include_str!("scale/inspect.sh"))?;
+        print!("{}", run.cluster.shell(1, &format!("sh {NODE_SHARE}/inspect.sh"))?);
+    }
     if !options.soak.is_zero() {
         run.soak(options)?;
     }

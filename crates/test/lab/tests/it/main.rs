@@ -21,6 +21,7 @@ mod fenced;
 mod full;
 mod guides;
 mod host_mounts;
+mod inspect;
 mod keys;
 mod knet;
 mod large;

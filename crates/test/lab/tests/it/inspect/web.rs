@@ -1,0 +1,136 @@
+//! The status server, as seen by curl, Prometheus and Chromium.
+
+use lab::NODE_SHARE;
+
+use super::browser::Browser;
+use super::fixture::{Background, InspectedCluster, SITE, get};
+
+const MARKUP: &str = "<img src=x onerror=document.body.remove()>";
+const ACL: &str = "<acls><acl_role id='viewer'><acl_permission id='all' kind='read' xpath='/cib'/>\
+    <acl_permission id='no-web' kind='deny' reference='web'/></acl_role>\
+    <acl_target id='nobody'><role id='viewer'/></acl_target></acls>";
+
+#[test]
+fn acls_hosts_and_frozen_daemons() {
+    let cluster = InspectedCluster::start("ours", |_| {});
+    cluster.shows("systole web --user hacluster", &["no ACL applies to hacluster"]);
+    let _server = cluster.serve();
+    cluster.shows("ps -o user= -C systole; ss -Hltn sport 9665", &["nobody", "127.0.0.1:9665"]);
+    for (options, status) in [
+        ("-H 'Host: localhost:8000'", "200"),
+        ("-H 'Host: status.example.org'", "200"),
+        ("-H 'Host: localhost.example.org'", "403"),
+        ("-H 'Host:'", "403"),
+        ("-X POST", "405"),
+    ] {
+        cluster.shows(
+            &format!("{} {options} -o /dev/null -w '%{{http_code}}'", get("/metrics")),
+            &[status],
+        );
+    }
+    let idle = "for i in {1..300}; do exec {fd}<>/dev/tcp/127.0.0.1/9665; done";
+    cluster.shows(&format!("bash -c \"{idle}; {}\"", get("/metrics")), &["systole_quorate 1"]);
+
+    for daemon in ["pacemaker-based", "pacemaker-fenced"] {
+        cluster.sh(1, &format!("kill -STOP $(pidof pacemakerd {daemon})"));
+        cluster.until(&get("/metrics"), &format!("systole_up{{daemon=\"{}\"}} 0", &daemon[10..]));
+    }
+    cluster.shows(&get("/api/status"), &[r#""health":"unknown""#, r#""cluster":null"#]);
+    cluster.sh(1, "kill -CONT $(pidof pacemaker-based pacemaker-fenced pacemakerd)");
+    cluster.until(&get("/api/status"), r#""health":"ok""#);
+    cluster.sh(1, "crm_resource --restart -r web");
+    cluster.until(&get("/api/timeline"), "start of web");
+
+    let everything =
+        ["/api/status", "/api/timeline", "/api/transitions", "/api/why?name=shop", "/metrics"]
+            .map(get)
+            .join("; ");
+    cluster.sh(1, "crm_attribute -n enable-acl -v true");
+    cluster.until(&get("/api/status"), "Permission denied");
+    assert!(!cluster.output(&everything).contains("n3"));
+    cluster.sh(1, &format!("cibadmin -C -o configuration -X \"{ACL}\""));
+    cluster.until(&get("/api/status"), r#""id":"db""#);
+    assert!(!cluster.output(&everything).contains("web"));
+
+    cluster.lab.order(&["kill", "2"]).unwrap();
+    cluster.lab.order(&["kill", "3"]).unwrap();
+    cluster.until(&get("/api/status"), r#""health":"no_quorum""#);
+    cluster.shows("systole metrics", &["systole_quorate 0", "# EOF"]);
+}
+
+#[test]
+fn prometheus_and_chromium_follow_a_failover() {
+    let cluster = InspectedCluster::start("ours", |_| {});
+    let _servers = (cluster.serve(), start_prometheus(&cluster));
+    let query =
+        |expression: &str| format!("promtool query instant http://127.0.0.1:9090 '{expression}'");
+    cluster.until(&query("systole_resource_role{resource=\"web\"}"), "node=\"n3\"");
+    assert_eq!(cluster.output(&query("ALERTS")).trim(), "");
+    let browser = Browser::open(&cluster, SITE);
+    browser.until("#health.ok", "has quorum");
+    browser.until("#nodes", "link 1 up");
+
+    cluster.fail_n3();
+    cluster.until(&query("ALERTS{alertstate=\"firing\", node=\"n3\"}"), "SystoleNodeFenced");
+    cluster.until(&query("systole_resource_role{resource=\"web\", node=~\"n1|n2\"}"), "Started");
+    cluster.until(&query("systole_transition_duration_seconds_count > 0"), "=>");
+    browser.until("#nodes", "n3 offline");
+    browser.until("#timeline svg", "fencing of n3 (off): ok");
+    browser.until("#timeline svg", "start of web");
+    browser.until("#graph svg", "start of web");
+    browser.click("#resources a[href='#why=db']");
+    browser.until("#why", "db is running on");
+    browser.save_screenshot();
+
+    // Debian's symlink agent quotes its parameter in the exit reason.
+    let link = format!("/run/{MARKUP}").replace('<', "&lt;");
+    (1..=2).for_each(|node| _ = cluster.sh(node, &format!("touch '/run/{MARKUP}'")));
+    cluster.sh(1, &format!(
+        "cibadmin -C -o resources -X \"<primitive id='odd' class='ocf' provider='heartbeat' type='symlink'><instance_attributes id='o'>\
+         <nvpair id='o-l' name='link' value='{link}'/><nvpair id='o-t' name='target' value='/etc'/></instance_attributes></primitive>\""
+    ));
+    browser.until("#resources", MARKUP);
+    browser.click("#resources a[href='#why=odd']");
+    browser.until("#why", MARKUP);
+    assert_eq!(browser.evaluate("document.images.length"), 0);
+    cluster.sh(
+        1,
+        &format!(
+            "{} | promtool check metrics; systole metrics | promtool check metrics",
+            get("/metrics")
+        ),
+    );
+    cluster.shows(&query("min_over_time(up[1h])"), &["=> 1 "]);
+
+    cluster.lab.order(&["kill", "2"]).unwrap();
+    browser.until("#health.no_quorum", "no quorum");
+    cluster.sh(1, "kill $(pidof systole)");
+    browser.until("#health.unknown", "does not answer");
+    assert_eq!(browser.evaluate("document.querySelectorAll('#resources tr').length"), 0);
+}
+
+fn start_prometheus(cluster: &InspectedCluster) -> Background {
+    let share = cluster.lab.dir().share();
+    for name in ["systole-alerts.yml", "alerts-test.yml"] {
+        std::fs::copy(
+            testkit::checkout().join("packaging/prometheus").join(name),
+            share.join(name),
+        )
+        .unwrap();
+    }
+    let config = "global: {scrape_interval: 2s, evaluation_interval: 1s}\n\
+                  rule_files: [/usr/share/systole/systole-alerts.yml]\n\
+                  scrape_configs: [{job_name: systole, static_configs: [{targets: ['localhost:9665']}]}]\n";
+    std::fs::write(share.join("prometheus.yml"), config).unwrap();
+    cluster.sh(
+        1,
+        &format!(
+            "cd {NODE_SHARE}; promtool check config --lint-fatal prometheus.yml; promtool test \
+         rules alerts-test.yml"
+        ),
+    );
+    cluster.spawn(&format!(
+        "prometheus --config.file={NODE_SHARE}/prometheus.yml --storage.tsdb.path=/tmp/tsdb \
+         --web.listen-address=127.0.0.1:9090 --log.level=warn"
+    ))
+}
