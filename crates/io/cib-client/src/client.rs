@@ -116,7 +116,24 @@ impl Client {
     /// # Errors
     /// [`Error::Unreachable`], [`Error::Registration`], [`Error::Communication`].
     pub fn connect(channel: Channel, name: &str) -> Result<Self, Error> {
-        let mut ipc = pcmk_ipc::Client::connect(channel.service()).map_err(Error::Unreachable)?;
+        Self::register(
+            pcmk_ipc::Client::connect(channel.service()).map_err(Error::Unreachable)?,
+            name,
+        )
+    }
+
+    /// Connects for queries of a whole CIB, with a larger buffer if there is room for one.
+    ///
+    /// # Errors
+    /// As [`Client::connect`].
+    pub fn connect_for_whole_cib(name: &str) -> Result<Self, Error> {
+        match pcmk_ipc::Client::connect_with_buffer(Channel::Query.service(), 1 << 20) {
+            Ok(ipc) => Self::register(ipc, name),
+            Err(_) => Self::connect(Channel::Query, name),
+        }
+    }
+
+    fn register(mut ipc: pcmk_ipc::Client, name: &str) -> Result<Self, Error> {
         let hello = registration(name);
         let answer = ipc.request(hello.as_bytes(), None).map_err(Error::Communication)?;
         let answer = parse(&answer.text).map_err(Error::Registration)?;

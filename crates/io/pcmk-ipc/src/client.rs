@@ -64,8 +64,18 @@ impl Client {
     /// # Errors
     /// Nobody serves it, or nobody that may be trusted.
     pub fn connect(service: &str) -> Result<Self, Error> {
+        Self::connect_with_buffer(service, 0)
+    }
+
+    /// Connects with a buffer of at least this size. A server waits about 2 ms each time that the
+    /// buffer is full, so a larger one speeds up long replies. Requests must still fit the server's.
+    ///
+    /// # Errors
+    /// As [`Client::connect`], or there is not enough shared memory.
+    pub fn connect_with_buffer(service: &str, bytes: u32) -> Result<Self, Error> {
         let user = ClusterUser::find().map_err(Error::Users)?;
-        let options = crate::connect_options(user);
+        let mut options = crate::connect_options(user);
+        options.max_msg_size = options.max_msg_size.max(bytes);
         let connection = BlockingClient::connect_with(service, &options)?;
         let buffer = usize::try_from(connection.max_msg_size()).unwrap_or(usize::MAX);
         let parts = Parts::expecting(crate::header());
@@ -107,7 +117,7 @@ impl Client {
             let left = end.map(|end| end.saturating_duration_since(Instant::now()));
             let frame = self.connection.recv_response(left)?;
             let Some(message) = self.parts.join(frame)? else { continue };
-            let answer = self.codec.read(&message)?;
+            let answer = Codec::take(message)?;
             if answer.id >= number {
                 return Ok(answer);
             }

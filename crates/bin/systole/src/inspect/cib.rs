@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use cib_client::{Channel, Client};
+use cib_client::Client;
 use ha_xml::{Document, ParseOptions};
 use pcmk_proto::cib::{Call, CallOptions};
 use sched_model::View;
@@ -21,7 +21,7 @@ pub(crate) fn chosen_file(args: &Args) -> Option<PathBuf> {
 }
 
 pub(crate) fn connect() -> Result<Client, InspectError> {
-    Ok(Client::connect(Channel::Query, CLIENT_NAME)?)
+    Ok(Client::connect_for_whole_cib(CLIENT_NAME)?)
 }
 
 /// The quorum state is Corosync's, because only a DC updates the one in the CIB.

@@ -72,7 +72,12 @@ pub(crate) fn reply(request: &Request, done: &Done) -> String {
         .with_number("cib_callopt", request.options().0)
         .with_number("cib_rc", done.code);
     match &done.answer {
-        Some(answer) => head.around(&format!("<cib_calldata>{answer}</cib_calldata>")),
+        Some(answer) => {
+            // The answer can be the whole CIB, so it is copied only once.
+            let envelope = head.around("");
+            let (start, end) = envelope.split_at(envelope.len() - "</cib-reply>".len());
+            [start, "<cib_calldata>", answer, "</cib_calldata>", end].concat()
+        }
         None => head.empty(),
     }
 }

@@ -6,6 +6,8 @@
 //!   16  the text with its NUL, or its compressed bytes
 //! ```
 
+use std::borrow::Cow;
+use std::ffi::CStr;
 use std::fmt;
 
 use messages::{CompressError, TEXT_MAX, compress, decompress};
@@ -186,6 +188,26 @@ impl Codec {
     /// # Errors
     /// All but [`IpcError::TooLong`].
     pub fn read(&self, frame: &Frame) -> Result<Text, IpcError> {
+        let (flags, text) = Self::view(frame)?;
+        Ok(Text { id: frame.id, flags, text: text.into_owned() })
+    }
+
+    /// As [`Codec::read`], but reuses the frame's memory, which can hold a whole CIB.
+    ///
+    /// # Errors
+    /// All but [`IpcError::TooLong`].
+    pub fn take(mut frame: Frame) -> Result<Text, IpcError> {
+        let (flags, len) = match Self::view(&frame)? {
+            (flags, Cow::Owned(text)) => return Ok(Text { id: frame.id, flags, text }),
+            (flags, Cow::Borrowed(text)) => (flags, text.len()),
+        };
+        frame.body.drain(..header_offset(frame.channel) + HEAD);
+        frame.body.truncate(len);
+        Ok(Text { id: frame.id, flags, text: frame.body })
+    }
+
+    /// The flags and the text, which is borrowed unless it was compressed.
+    pub(crate) fn view(frame: &Frame) -> Result<(Flags, Cow<'_, [u8]>), IpcError> {
         let mut r = Reader::new(&frame.body);
         r.take(header_offset(frame.channel), "the rest of a header")?;
         let (len, packed_len) = (r.u32("a length")?, r.u32("a compressed length")?);
@@ -196,8 +218,7 @@ impl Codec {
             return Err(IpcError::Version(version));
         }
         let payload = r.take(r.remaining(), "a text")?;
-        let text = read_text(payload, len, packed_len)?;
-        Ok(Text { id: frame.id, flags, text })
+        Ok((flags, read_text(payload, len, packed_len)?))
     }
 
     fn body(&self, mut flags: Flags, text: &[u8]) -> Result<Vec<u8>, IpcError> {
@@ -239,25 +260,25 @@ pub fn uncompressed(
     let len = u32::try_from(text.len() + 1).ok().filter(|_| text.len() < TEXT_MAX);
     let mut body = Writer::new();
     body.raw(&[0; 8][..header_offset(channel)]).u32(len.ok_or(IpcError::AboveLimit)?).u32(0);
-    body.u32(flags.0).u8(VERSION).raw(&[0; 3]).raw(text).u8(0);
-    Ok(Frame { channel, id, error: 0, body: body.finish() })
+    body.u32(flags.0).u8(VERSION).raw(&[0; 3]);
+    Ok(Frame { channel, id, error: 0, body: [&body.finish(), text, &[0]].concat() })
 }
 
-fn read_text(payload: &[u8], len: u32, packed_len: u32) -> Result<Vec<u8>, IpcError> {
+fn read_text(payload: &[u8], len: u32, packed_len: u32) -> Result<Cow<'_, [u8]>, IpcError> {
     let len = usize::try_from(len).unwrap_or(usize::MAX);
     let packed_len = usize::try_from(packed_len).unwrap_or(usize::MAX);
-    let mut text = if packed_len > 0 {
-        let packed = payload.get(..packed_len).ok_or(IpcError::Length)?;
-        decompress(packed, len, TEXT_MAX).map_err(IpcError::Compressed)?
-    } else {
-        payload.get(..len).ok_or(IpcError::Length)?.to_vec()
+    let text_len = |text: &[u8]| {
+        let string = CStr::from_bytes_until_nul(text).ok().filter(|_| text.last() == Some(&0));
+        string.map(CStr::count_bytes).ok_or(IpcError::NoEnd)
     };
-    if text.last() != Some(&0) {
-        return Err(IpcError::NoEnd);
+    if packed_len == 0 {
+        let text = payload.get(..len).ok_or(IpcError::Length)?;
+        return Ok(Cow::Borrowed(&text[..text_len(text)?]));
     }
-    let end = text.iter().position(|byte| *byte == 0).unwrap_or_default();
-    text.truncate(end);
-    Ok(text)
+    let packed = payload.get(..packed_len).ok_or(IpcError::Length)?;
+    let mut text = decompress(packed, len, TEXT_MAX).map_err(IpcError::Compressed)?;
+    text.truncate(text_len(&text)?);
+    Ok(Cow::Owned(text))
 }
 
 #[cfg(test)]

@@ -84,14 +84,14 @@ impl Parts {
             // Upstream receives into a buffer of this size, whatever the connection allows.
             Header::Multipart => buffer.min(BUFFER_DEFAULT),
         };
-        let message = Codec { buffer }.read(&frame)?;
-        let flags = message.flags.0 & !Flags::COMPRESSED.0;
-        if fits(message.text.len() + 1, buffer) {
-            return Ok(vec![multipart_frame(&frame, flags, 0, &message.text)]);
+        let (flags, text) = Codec::view(&frame)?;
+        let flags = flags.0 & !Flags::COMPRESSED.0;
+        if fits(text.len() + 1, buffer) {
+            return Ok(vec![multipart_frame(&frame, flags, 0, &text)]);
         }
         // Upstream crashes on a message whose first part is also its last.
         let size = buffer.saturating_sub(LIBQB_HEADER + HEAD + 1);
-        let pieces = message.text.chunks(size.min(message.text.len().saturating_sub(1)).max(1));
+        let pieces = text.chunks(size.min(text.len().saturating_sub(1)).max(1));
         let last = u16::try_from(pieces.len().saturating_sub(1)).map_err(|_| too_long)?;
         let part = |(number, piece)| {
             let flags = flags | PART | if number == last { LAST_PART } else { 0 };
@@ -149,8 +149,9 @@ fn multipart_frame(message: &Frame, flags: u32, number: u16, text: &[u8]) -> Fra
     let len = u32::try_from(text.len() + 1).unwrap_or(u32::MAX);
     let mut body = Writer::new();
     body.raw(&[0; 8][..header_offset(message.channel)]).u32(len).u32(flags).u8(VERSION).u8(0);
-    body.raw(&number.to_le_bytes()).u32(0).raw(text).u8(0);
-    Frame { channel: message.channel, id: message.id, error: message.error, body: body.finish() }
+    body.raw(&number.to_le_bytes()).u32(0);
+    let body = [&body.finish(), text, &[0]].concat();
+    Frame { channel: message.channel, id: message.id, error: message.error, body }
 }
 
 fn marked(mut frame: Frame) -> Frame {
