@@ -52,6 +52,29 @@ pub(crate) fn is_plain(b: u8) -> bool {
     PLAIN[usize::from(b)]
 }
 
+/// The number of leading bytes for which [`is_plain`] holds.
+#[inline]
+pub(crate) fn plain_prefix_len(bytes: &[u8]) -> usize {
+    const ONES: u64 = u64::MAX / 255;
+    let (words, rest) = bytes.as_chunks::<8>();
+    for (index, word) in words.iter().enumerate() {
+        // Each term sets the top bit of a byte that is not plain. A carry can set further bits, but
+        // only in later bytes.
+        let word = u64::from_le_bytes(*word);
+        let equals = |byte: u8, ignored_bits: u64| {
+            ((word | (ONES * ignored_bits)) ^ (ONES * u64::from(byte))).wrapping_sub(ONES)
+        };
+        let unprintable = word | word.wrapping_add(ONES) | word.wrapping_sub(ONES * 0x20);
+        // `"` differs from `&` in one bit, as `<` does from `>`.
+        let markup = equals(b'&', 4) | equals(b'>', 2) | equals(b'\'', 0);
+        let found = (unprintable | markup) & (ONES * 0x80);
+        if found != 0 {
+            return index * 8 + found.trailing_zeros() as usize / 8;
+        }
+    }
+    words.len() * 8 + rest.iter().take_while(|byte| is_plain(**byte)).count()
+}
+
 static PLAIN: [bool; 256] = plain();
 
 const fn plain() -> [bool; 256] {

@@ -94,10 +94,16 @@ impl Names {
 
     /// The name for comparisons, which need no check of character boundaries.
     #[inline]
-    pub(crate) fn bytes_of(&self, name: Name) -> &[u8] {
+    fn bytes_of(&self, name: Name) -> &[u8] {
         let index = usize::from(name.0);
         let start = index.checked_sub(1).map_or(0, |before| self.ends[before] as usize);
         &self.quoted.as_bytes()[start + 1..self.ends[index] as usize - 2]
+    }
+
+    #[inline]
+    pub(crate) fn is(&self, name: Name, text: &str) -> bool {
+        let known = self.bytes_of(name);
+        known.len() == text.len() && starts_with(known, text.as_bytes())
     }
 
     /// ` name="`
@@ -143,12 +149,28 @@ impl Names {
         let mut place = hash(name.as_bytes(), 0) & mask;
         loop {
             let number = self.slots[place];
-            if number == 0 || self.bytes_of(Name(number)) == name.as_bytes() {
+            if number == 0 || self.is(Name(number), name) {
                 return place;
             }
             place = (place + 1) & mask;
         }
     }
+}
+
+/// `<[u8]>::starts_with` without its call of `memcmp`, which costs more than comparing a name.
+#[inline]
+pub(crate) fn starts_with(bytes: &[u8], prefix: &[u8]) -> bool {
+    #[inline]
+    fn same_ends<const N: usize>(one: &[u8], two: &[u8]) -> bool {
+        one.first_chunk::<N>() == two.first_chunk() && one.last_chunk::<N>() == two.last_chunk()
+    }
+    bytes.get(..prefix.len()).is_some_and(|head| match prefix.len() {
+        2..=3 => same_ends::<2>(head, prefix),
+        4..=7 => same_ends::<4>(head, prefix),
+        8..=15 => same_ends::<8>(head, prefix),
+        16..=32 => same_ends::<16>(head, prefix),
+        _ => head == prefix,
+    })
 }
 
 /// A quick hash of a short text; `seed` keeps strangers from choosing texts
@@ -168,9 +190,7 @@ pub(crate) fn hash(bytes: &[u8], seed: u64) -> usize {
         mix(u64::from_le_bytes(*word));
     }
     if !rest.is_empty() {
-        let mut word = [0; 8];
-        word[..rest.len()].copy_from_slice(rest);
-        mix(u64::from_le_bytes(word));
+        mix(rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)));
     }
     #[expect(clippy::cast_possible_truncation, reason = "the low bits are as good as all")]
     let folded = (state ^ (state >> 32)) as usize;

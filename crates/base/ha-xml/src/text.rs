@@ -51,7 +51,7 @@ impl TextRef {
 
 #[derive(Debug, Clone)]
 pub(crate) struct Texts {
-    pages: Arc<Vec<Arc<str>>>,
+    pages: Arc<Vec<Arc<String>>>,
     /// What has the number after the last page.
     tail: Arc<String>,
     /// Whether the first page is the source that was parsed.
@@ -66,7 +66,7 @@ impl Texts {
     }
 
     /// With the source as page 0 and what was decoded from it as page 1.
-    pub(crate) fn parsed(source: Arc<str>, decoded: &str) -> Self {
+    pub(crate) fn parsed(source: Arc<String>, decoded: String) -> Self {
         let mut pages = vec![source];
         if !decoded.is_empty() {
             pages.push(decoded.into());
@@ -76,12 +76,12 @@ impl Texts {
 
     /// The source, with which offsets of nodes are turned into lines.
     pub(crate) fn source(&self) -> Option<&str> {
-        self.pages.first().filter(|_| self.has_source).map(|page| &**page)
+        self.pages.first().filter(|_| self.has_source).map(|page| page.as_str())
     }
 
     #[inline]
     pub(crate) fn text(&self, text: TextRef) -> &str {
-        let page: &str = self.pages.get(usize::from(text.page)).map_or(&self.tail, |page| page);
+        let page: &str = self.pages.get(usize::from(text.page)).unwrap_or(&self.tail);
         let at = text.at as usize;
         &page[at..at + text.len()]
     }
@@ -94,11 +94,11 @@ impl Texts {
         self.added += text.len();
         if text.len() > TAIL_BYTES - self.tail.len() && !self.tail.is_empty() {
             let tail = std::mem::take(&mut self.tail);
-            Arc::make_mut(&mut self.pages).push(tail.as_str().into());
+            Arc::make_mut(&mut self.pages).push(Arc::new(tail.as_str().to_owned()));
         }
         let page = u16::try_from(self.pages.len()).expect("compacted before MOST_PAGES");
         if text.len() > TAIL_BYTES {
-            Arc::make_mut(&mut self.pages).push(text.into());
+            Arc::make_mut(&mut self.pages).push(Arc::new(text.to_owned()));
             return made(page, 0, text);
         }
         let tail = Arc::make_mut(&mut self.tail);

@@ -54,6 +54,20 @@ pub fn read(content: &[u8], options: ParseOptions) -> Result<Parsed, ReadError> 
     parse(&bytes, options, Ending::MayBeTruncated)
 }
 
+/// As [`read`], but keeps the buffer of a file that Pacemaker wrote instead of copying it.
+///
+/// # Errors
+/// The cause, with its line.
+pub fn read_owned(content: Vec<u8>, options: ParseOptions) -> Result<Parsed, ReadError> {
+    match Document::adopt(content, options) {
+        Ok(mut document) => {
+            namespaces::remove_unused(&mut document);
+            Ok(Parsed { document, repairs: Vec::new() })
+        }
+        Err(content) => read(&content, options),
+    }
+}
+
 /// Reads a command-line argument. Unlike a file, it may lack the root's end tag.
 ///
 /// # Errors

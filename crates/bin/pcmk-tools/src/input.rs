@@ -70,7 +70,7 @@ fn stream(source: impl Read, name: &str, expected_len: usize) -> Result<Document
     // One byte beyond the limit is enough to refuse an endless pipe.
     let read = source.take(options.max_bytes as u64 + 1).read_to_end(&mut content);
     read.map_err(|why| format!("{name}: {}", of_system(&why)))?;
-    accept(xml_file::read(&content, options), name)
+    accept(xml_file::read_owned(content, options), name)
 }
 
 /// The document, or the message for its error. Only a repair that involves a

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use crm_ipc::Flags;
@@ -178,11 +179,12 @@ impl Client {
             Link::Local(ipc) if call.options.has(CallOptions::SYNC_CALL) => {
                 let answer = ipc.request(&text, Some(self.timeout));
                 let text = answer.map_err(Error::Communication)?.text;
-                if let Some((envelope, cib)) = split_large_reply(&text)
+                if let Some((envelope, output)) = split_large_reply(&text)
                     && let Some(code) = Incoming(envelope.root()).result()
                 {
                     self.is_ours(&envelope)?;
-                    return Ok(Reply::with(code, Some(cib)));
+                    let output = parse_range(text, output).map_err(Error::NoAnswer)?;
+                    return Ok(Reply::with(code, Some(output)));
                 }
                 let answer = parse(&text).map_err(Error::NoAnswer)?;
                 self.is_ours(&answer)?;
@@ -294,13 +296,22 @@ impl Client {
     }
 }
 
-/// Parses a reply and its output as two documents, which saves copying a large CIB out of it.
-fn split_large_reply(text: &[u8]) -> Option<(Document, Document)> {
+/// The envelope of a reply that holds a large CIB, and the position of that CIB.
+fn split_large_reply(text: &[u8]) -> Option<(Document, Range<usize>)> {
     const LARGE: usize = 1 << 20;
     let text = str::from_utf8(Some(text).filter(|text| text.len() >= LARGE)?).ok()?;
     let (head, rest) = text.split_once("<cib_calldata>")?;
     let (output, tail) = rest.rsplit_once("</cib_calldata>")?;
-    Some((parse([head, tail].concat().as_bytes()).ok()?, parse(output.as_bytes()).ok()?))
+    let start = text.len() - rest.len();
+    let envelope = parse([head, tail].concat().as_bytes()).ok()?;
+    output.ends_with("</cib>").then_some((envelope, start..start + output.len()))
+}
+
+/// Parses a part of a reply without copying it.
+fn parse_range(mut text: Vec<u8>, range: Range<usize>) -> Result<Document, String> {
+    text.truncate(range.end);
+    text[..range.start].fill(b' ');
+    Document::adopt(text, ParseOptions::keeping_text()).or_else(|text| parse(&text))
 }
 
 /// Parses a message. Text nodes are kept, because a tool prints what a query found.
@@ -319,6 +330,7 @@ mod tests {
         let (envelope, output) = split_large_reply(text.as_bytes()).unwrap();
         let whole = Reply::read(parse(text.as_bytes()).unwrap()).unwrap();
         assert_eq!(Incoming(envelope.root()).result(), Some(whole.code));
+        let output = parse_range(text.into_bytes(), output).unwrap();
         assert!(output.same_as(&whole.into_output().unwrap()));
     }
 }

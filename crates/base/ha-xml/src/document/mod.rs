@@ -124,7 +124,7 @@ pub struct Document {
 pub(crate) struct Parts {
     pub(crate) nodes: Vec<Record>,
     pub(crate) attrs: Paged<AttrRecord, ATTRIBUTES_PAGE>,
-    pub(crate) source: Arc<str>,
+    pub(crate) source: Arc<String>,
     pub(crate) decoded: String,
     pub(crate) names: Names,
     pub(crate) depth_limit: u32,
@@ -162,7 +162,7 @@ impl Document {
             count: u32::try_from(nodes.len() - 1).expect("bounded by the parser"),
             nodes: Paged::from_slice(&nodes),
             attrs,
-            texts: Texts::parsed(source, &decoded),
+            texts: Texts::parsed(source, decoded),
             names: Arc::new(names),
             root: NodeId::from_index(1),
             depth_limit,

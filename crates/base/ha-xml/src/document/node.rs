@@ -40,14 +40,17 @@ impl PartialEq for NodeRef<'_> {
 }
 
 impl<'a> NodeRef<'a> {
+    #[inline]
     pub(crate) fn new(doc: &'a Document, id: NodeId) -> Self {
         Self { doc, id }
     }
 
+    #[inline]
     fn record(self) -> &'a Record {
         self.doc.record(self.id)
     }
 
+    #[inline]
     fn at(self, id: Option<NodeId>) -> Option<Self> {
         id.map(|id| Self { doc: self.doc, id })
     }
@@ -91,7 +94,7 @@ impl<'a> NodeRef<'a> {
     /// Whether it is an element of this name.
     #[inline]
     pub fn is(self, name: &str) -> bool {
-        self.is_element() && self.doc.names.bytes_of(self.record().name) == name.as_bytes()
+        self.is_element() && self.doc.names.is(self.record().name, name)
     }
 
     /// An attribute's value.
@@ -147,6 +150,7 @@ impl<'a> NodeRef<'a> {
     }
 
     /// Its first child of any kind.
+    #[inline]
     pub fn first_child(self) -> Option<Self> {
         self.at(self.record().first)
     }
@@ -157,6 +161,7 @@ impl<'a> NodeRef<'a> {
     }
 
     /// The node behind it in its parent.
+    #[inline]
     pub fn next_sibling(self) -> Option<Self> {
         self.at(self.record().next)
     }
@@ -273,6 +278,7 @@ pub struct Children<'a> {
 impl<'a> Iterator for Children<'a> {
     type Item = NodeRef<'a>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         let node = self.next?;
         self.next = node.next_sibling();

@@ -15,8 +15,13 @@ pub(super) struct Seen {
 }
 
 impl Seen {
+    pub(super) fn begin_element(&mut self) {
+        self.element += 1;
+    }
+
     /// Notes a name of the element; says whether it was there.
-    fn note(&mut self, name: Name) -> bool {
+    #[inline]
+    pub(super) fn note(&mut self, name: Name) -> bool {
         let index = usize::from(name.0);
         if index >= self.by_name.len() {
             self.by_name.resize(index + 64, 0);
@@ -53,15 +58,8 @@ const fn classes() -> [u8; 256] {
 
 /// Reads what stands behind the name in a start tag, which lies at `at` of the
 /// source, onto the builder's attributes.
-pub(super) fn read(
-    builder: &mut Builder<'_>,
-    element: Name,
-    tag: &str,
-    at: usize,
-) -> Result<(), Fault> {
+pub(super) fn read(builder: &mut Builder<'_>, tag: &str, at: usize) -> Result<(), Fault> {
     let bytes = tag.as_bytes();
-    builder.seen.element += 1;
-    let mut previous = element;
     let mut i = 0;
     loop {
         let before = i;
@@ -75,21 +73,10 @@ pub(super) fn read(
             return Err(Fault::new(at + i, "white space is missing before an attribute"));
         }
         let name_at = i;
-        let name = match builder.foresee(previous, &bytes[i..]) {
-            Some((name, len)) => {
-                i += len;
-                name
-            }
-            None => {
-                while i < bytes.len() && bytes[i] != b'=' && !is_space(bytes[i]) {
-                    i += 1;
-                }
-                let name = builder.name(&tag[name_at..i], at + name_at)?;
-                builder.followed_by(previous, name);
-                name
-            }
-        };
-        previous = name;
+        while i < bytes.len() && bytes[i] != b'=' && !is_space(bytes[i]) {
+            i += 1;
+        }
+        let name = builder.name(&tag[name_at..i], at + name_at)?;
         let no_value = |i: usize| {
             let text = &tag[name_at..i];
             Fault::new(at + i, format!("attribute {text} has no value in quotes"))
@@ -122,7 +109,7 @@ fn value_start(bytes: &[u8], mut i: usize) -> Option<usize> {
 }
 
 /// Reads a value up to its closing quote; how long it is in the source.
-fn value(
+pub(super) fn value(
     builder: &mut Builder<'_>,
     name: Name,
     tag: &str,

@@ -65,6 +65,15 @@ impl<'s> Builder<'s> {
         self.after_cdata = does;
     }
 
+    pub(super) fn keeps_text(&self) -> bool {
+        self.options.text == TextMode::Keep
+    }
+
+    /// The name of the innermost open element.
+    pub(super) fn open_name(&self) -> Option<&str> {
+        self.open.last().map(|(open, _)| self.names.text(self.nodes[open.index()].name))
+    }
+
     pub(super) fn is_outside(&self) -> bool {
         self.open.is_empty()
     }
@@ -77,6 +86,13 @@ impl<'s> Builder<'s> {
         at: usize,
         end: usize,
     ) -> Result<(), Fault> {
+        let (_, node) = self.begin_tag(&tag[..name_len], at)?;
+        attrs::read(self, &tag[name_len..], at + 1 + name_len)?;
+        self.finish_tag(node, at, end)
+    }
+
+    /// Adds an element. The caller pushes its attributes, and then calls [`Self::finish_tag`].
+    pub(super) fn begin_tag(&mut self, name: &str, at: usize) -> Result<(Name, NodeId), Fault> {
         self.flush_text()?;
         if self.open.is_empty() && self.nodes.len() > 1 {
             return Err(Fault::new(at, "more than one root element"));
@@ -85,9 +101,12 @@ impl<'s> Builder<'s> {
             let what = format!("elements nested deeper than {} levels", self.options.max_depth);
             return Err(Fault::new(at, what));
         }
-        let name = self.name(&tag[..name_len], at + 1)?;
-        let node = self.push(name);
-        attrs::read(self, name, &tag[name_len..], at + 1 + name_len)?;
+        let name = self.name(name, at + 1)?;
+        self.seen.begin_element();
+        Ok((name, self.push(name)))
+    }
+
+    pub(super) fn finish_tag(&mut self, node: NodeId, at: usize, end: usize) -> Result<(), Fault> {
         let len = self.attrs.open_len();
         if len > self.options.max_attributes.min(ATTRIBUTES_PAGE) {
             return Err(Fault::new(at, format!("too many attributes ({len}) in one element")));
@@ -129,18 +148,14 @@ impl<'s> Builder<'s> {
         })
     }
 
-    /// The name that stood behind `previous` the last time, if it stands at
-    /// the start of `bytes` again; with its length.
+    /// The attribute that followed `previous` the last time, or [`Name::NONE`].
     #[inline]
-    pub(super) fn foresee(&self, previous: Name, bytes: &[u8]) -> Option<(Name, usize)> {
-        let name = *self.next_names.get(usize::from(previous.0))?;
-        let text = self.names.bytes_of(name);
-        let is_it = bytes.starts_with(text) && bytes.get(text.len()) == Some(&b'=');
-        (is_it && !text.is_empty()).then_some((name, text.len()))
+    pub(super) fn likely_attribute(&self, element: Name, previous: Name) -> Name {
+        self.next_names.get(prediction_slot(element, previous)).copied().unwrap_or(Name::NONE)
     }
 
-    pub(super) fn followed_by(&mut self, previous: Name, name: Name) {
-        let index = usize::from(previous.0);
+    pub(super) fn note_attribute(&mut self, element: Name, previous: Name, name: Name) {
+        let index = prediction_slot(element, previous);
         if index >= self.next_names.len() {
             self.next_names.resize(index + 64, Name::NONE);
         }
@@ -323,9 +338,8 @@ impl<'s> Builder<'s> {
         part.as_ptr().addr() - self.source.as_ptr().addr()
     }
 
-    pub(super) fn finish(mut self, source: &Arc<str>, at: usize) -> Result<Document, Fault> {
-        if let Some((open, _)) = self.open.last() {
-            let name = self.names.text(self.nodes[open.index()].name);
+    pub(super) fn finish(mut self, source: &Arc<String>, at: usize) -> Result<Document, Fault> {
+        if let Some(name) = self.open_name() {
             return Err(Fault::new(at, format!("the document ends before <{name}> is closed")));
         }
         if self.nodes.len() == 1 {
@@ -340,5 +354,14 @@ impl<'s> Builder<'s> {
             names: self.names,
             depth_limit: self.options.max_depth,
         }))
+    }
+}
+
+/// Nearly all elements have an `id`, so the element predicts the attribute after it.
+#[inline]
+fn prediction_slot(element: Name, previous: Name) -> usize {
+    match previous {
+        Name::ID => usize::from(element.0) * 2 + 1,
+        _ => usize::from(previous.0) * 2,
     }
 }

@@ -1,4 +1,4 @@
-//! From text to tree, in one pass over quick-xml's events.
+//! From text to tree, in one pass over quick-xml's events unless [`simple`] can read the text.
 //!
 //! What libxml2 refuses is refused; document types and any entity but the five
 //! of XML as well. Nothing is ever expanded beyond its own length.
@@ -8,7 +8,9 @@ mod builder;
 mod encoding;
 mod refs;
 mod runs;
+mod simple;
 
+use std::string::FromUtf8Error;
 use std::sync::Arc;
 
 use quick_xml::Reader;
@@ -18,6 +20,8 @@ use crate::chars::{first_bad_char, is_blank};
 use crate::document::Document;
 use crate::error::ParseError;
 use builder::Builder;
+
+const MOST_BYTES: usize = 1 << 30;
 
 /// What is done with character data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -98,19 +102,27 @@ impl Document {
     /// # Errors
     /// With line, column and what is wrong.
     pub fn parse_with(source: &[u8], options: ParseOptions) -> Result<Self, ParseError> {
-        let most = options.max_bytes.min(1 << 30);
+        let most = options.max_bytes.min(MOST_BYTES);
         if source.len() > most {
             let what =
                 format!("the document has {} bytes, more than the {most} allowed", source.len());
             return Err(ParseError { line: 1, column: 1, what });
         }
-        let text = encoding::decode(source)?;
-        if let Some((at, c)) = first_bad_char(&text) {
-            let what = format!("character U+{:04X} is not allowed in XML", u32::from(c));
-            return Err(located(&text, Fault::new(at, what)));
+        let source = Arc::new(encoding::decode(source)?.into_owned());
+        let general = || read(&source, options).map_err(|fault| located(&source, fault));
+        simple::read(&source, options).map_or_else(general, Ok)
+    }
+
+    /// Reads XML in the form that Pacemaker writes, and keeps its buffer instead of a copy.
+    ///
+    /// # Errors
+    /// Returns any other source unchanged, for [`Document::parse_with`] to read or reject.
+    pub fn adopt(source: Vec<u8>, options: ParseOptions) -> Result<Self, Vec<u8>> {
+        if source.len() > options.max_bytes.min(MOST_BYTES) {
+            return Err(source);
         }
-        let source: Arc<str> = text.into();
-        read(&source, options).map_err(|fault| located(&source, fault))
+        let source = Arc::new(String::from_utf8(source).map_err(FromUtf8Error::into_bytes)?);
+        simple::read(&source, options).ok_or_else(|| Arc::unwrap_or_clone(source).into_bytes())
     }
 }
 
@@ -130,7 +142,11 @@ fn located(source: &str, fault: Fault) -> ParseError {
 }
 
 /// The event loop.
-fn read(source: &Arc<str>, options: ParseOptions) -> Result<Document, Fault> {
+fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, Fault> {
+    if let Some((at, c)) = first_bad_char(source) {
+        let what = format!("character U+{:04X} is not allowed in XML", u32::from(c));
+        return Err(Fault::new(at, what));
+    }
     let mut reader = Reader::from_str(source);
     reader.config_mut().check_comments = true;
     let mut builder = Builder::new(source, options);

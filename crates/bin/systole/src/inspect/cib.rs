@@ -54,7 +54,7 @@ pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
     let options = ParseOptions::default();
     let content =
         read_at_most(if path == "-" { "/dev/stdin".as_ref() } else { path }, options.max_bytes)?;
-    let mut cib = xml_file::read(&content, options).map_err(|why| failed(&why))?.document;
+    let mut cib = xml_file::read_owned(content, options).map_err(|why| failed(&why))?.document;
     if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
         return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
     }
