@@ -97,7 +97,7 @@ pub fn unplanned_transition_key(call_id: impl Into<i64>, target_rc: i32) -> Stri
 
 /// A transition key taken apart: action, transition, expected status, UUID.
 pub fn parse_transition_key(key: &str) -> Option<(i64, i64, i32, &str)> {
-    let mut parts = key.splitn(4, ':');
+    let mut parts = key.splitn(4, [':']);
     let action = parts.next()?.parse().ok()?;
     let transition = parts.next()?.parse().ok()?;
     let target_rc = parts.next()?.parse().ok()?;

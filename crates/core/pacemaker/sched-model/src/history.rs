@@ -1,18 +1,25 @@
 //! What has been done on the nodes, as the status section tells it.
 
+mod read;
+
 use std::cell::OnceCell;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use ha_xml::{Document, NodeRef};
 use pcmk_types::FeatureSet;
 use pcmk_types::key::{key_of_magic, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
 
 use crate::attributes::{AttrSets, Element};
 use crate::sort::merge_sort;
+
+pub use read::read;
+
+/// The attributes that name a resource's agent.
+const AGENT_ATTRS: [&str; 3] = ["type", "class", "provider"];
+type Agent = Arc<[Option<Box<str>>; AGENT_ATTRS.len()]>;
 
 /// An entry's place in the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +45,9 @@ pub struct Entry {
     /// The digest of parameters that need a restart is another from now on, so that the
     /// operation is set up anew.
     pub is_outdated: bool,
+    pub(crate) has_id: bool,
+    pub(crate) is_last_failure: bool,
+    target_rc: i32,
 }
 
 macro_rules! texts {
@@ -107,10 +117,7 @@ impl Entry {
 
     /// The exit status that was expected, -1 where nobody said.
     pub fn target_rc(&self) -> i32 {
-        match self.transition_key() {
-            None => -1,
-            Some(key) => parse_transition_key(key).map_or(-1, |(_, _, rc, _)| rc),
-        }
+        self.target_rc
     }
 }
 
@@ -119,12 +126,18 @@ impl Entry {
 pub struct RscHistory {
     /// The name of the resource.
     pub id: Option<Arc<str>>,
+    agent: Agent,
     element: Element,
     /// Its entries, which lie side by side.
     entries: Range<u32>,
 }
 
 impl RscHistory {
+    /// The names and values of the attributes that identify the agent.
+    pub fn agent(&self) -> impl Iterator<Item = (&'static str, Option<&str>)> {
+        AGENT_ATTRS.into_iter().zip(self.agent.iter().map(Option::as_deref))
+    }
+
     /// An attribute of the element.
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.element.get().attr(name)
@@ -322,83 +335,5 @@ fn compare_transitions(a: &Entry, b: &Entry) -> Ordering {
         Ordering::Less
     } else {
         Ordering::Greater
-    }
-}
-
-/// Reads the status section.
-pub fn read(document: &Arc<Document>, feature_set: FeatureSet) -> Histories {
-    let mut histories = Histories { feature_set, ..Histories::default() };
-    let Some(status) = document.root().child("status") else { return histories };
-    let fields = ENTRY_FIELDS.map(|name| document.find_name(name));
-    for state in status.elements().filter(|n| n.is("node_state")) {
-        let resources = state
-            .child("lrm")
-            .and_then(|lrm| lrm.child("lrm_resources"))
-            .into_iter()
-            .flat_map(|list| list.elements().filter(|n| n.is("lrm_resource")))
-            .map(|rsc| read_resource(&mut histories.entries, document, fields, rsc))
-            .collect();
-        let transient = state.child("transient_attributes");
-        let sets = |name| transient.map(|t| AttrSets::read(document, t, name)).unwrap_or_default();
-        histories.states.push(NodeState {
-            id: state.attr("id").map(Into::into),
-            name: state.attr("uname").map(Into::into),
-            attrs: all_attrs(state),
-            transient: sets("instance_attributes"),
-            utilization: sets("utilization"),
-            resources,
-        });
-    }
-    histories
-}
-
-/// The attributes that are read from every entry. Their names are looked up once.
-const ENTRY_FIELDS: [&str; 6] =
-    ["operation", "interval", "call-id", "op-status", "rc-code", "last-rc-change"];
-type EntryFields = [Option<ha_xml::Name>; ENTRY_FIELDS.len()];
-
-fn all_attrs(node: NodeRef<'_>) -> Vec<(Arc<str>, Arc<str>)> {
-    node.attrs().map(|attr| (attr.name.into(), attr.value.into())).collect()
-}
-
-fn read_resource(
-    arena: &mut Vec<Entry>,
-    document: &Arc<Document>,
-    fields: EntryFields,
-    rsc: NodeRef<'_>,
-) -> RscHistory {
-    let end = |arena: &Vec<Entry>| u32::try_from(arena.len()).expect("bounded by the document");
-    let first = end(arena);
-    for op in rsc.elements().filter(|n| n.is("lrm_rsc_op")) {
-        let entry = read_entry(Element::of(document, op), fields, arena.last());
-        arena.push(entry);
-    }
-    RscHistory {
-        id: rsc.attr("id").map(Into::into),
-        element: Element::of(document, rsc),
-        entries: first..end(arena),
-    }
-}
-
-/// Reads an entry's numbers, and shares its task with the entry before it where it is the same.
-fn read_entry(element: Element, fields: EntryFields, before: Option<&Entry>) -> Entry {
-    let op = element.get();
-    let [operation, interval, call_id, status, rc, last_change] =
-        fields.map(|name| op.attr_by(name?));
-    let integer = |text: Option<&str>| text.and_then(pcmk_types::number::integer);
-    let small = |text| integer(text).and_then(|n| i32::try_from(n).ok());
-    let task = operation.map(|task| {
-        let known = before.and_then(|before| before.task.as_ref());
-        known.filter(|known| ***known == *task).map_or_else(|| task.into(), Arc::clone)
-    });
-    Entry {
-        task,
-        interval_ms: integer(interval).and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
-        call_id: small(call_id).unwrap_or(-1),
-        status: small(status).map(ExecStatus::from_history),
-        rc: small(rc),
-        last_change: integer(last_change),
-        is_outdated: false,
-        element,
     }
 }

@@ -91,18 +91,18 @@ impl Cluster {
 
     fn look_at(&self, rsc: RscIdx, node: NodeIdx, entry: EntryId) -> Option<Look> {
         let read = &self.histories[entry];
-        let ignored = |which: &str, why: &str| {
+        let ignored = |why: &str| {
+            let which = read.id().map(|id| format!(" {id}")).unwrap_or_default();
             let (rsc, node) = (&self[rsc].id, &self[node].name);
             let text = format!("Ignoring resource history entry{which} for {rsc} on {node} {why}");
             self.reports.tolerated_error("unpack_rsc_op", text);
         };
-        let Some(id) = read.id() else {
-            ignored("", "without ID");
+        if !read.has_id {
+            ignored("without ID");
             return None;
-        };
-        let which = format!(" {id}");
+        }
         let Some(task) = read.task.clone() else {
-            ignored(&which, "without operation");
+            ignored("without operation");
             return None;
         };
         let is_strict = self.feature_set.ignores_invalid_input();
@@ -111,12 +111,12 @@ impl Cluster {
         }
         let Some(status) = read.status.filter(|status| status.is_valid_in_history()) else {
             let word = read.status.map(|status| status.number().to_string()).unwrap_or_default();
-            ignored(&which, &format!("with invalid op-status '{word}'"));
+            ignored(&format!("with invalid op-status '{word}'"));
             return None;
         };
         let rc = read.rc.filter(|rc| (0..=255).contains(rc));
         if is_strict && rc.is_none() {
-            ignored(&which, "with invalid rc-code");
+            ignored("with invalid rc-code");
             return None;
         }
         Some(Look {

@@ -18,10 +18,7 @@ impl Cluster {
         if look.status == ExecStatus::NotInstalled {
             return false;
         }
-        let is_last_failure = {
-            let id = self.histories[entry].id().unwrap_or_default();
-            id.ends_with("_last_failure_0")
-        };
+        let is_last_failure = self.histories[entry].is_last_failure;
         let (mut expired, mut unexpired) = (false, 0);
         let effective = Counting { effective: true, fillers: false };
         if self[rsc].failure_timeout > 0

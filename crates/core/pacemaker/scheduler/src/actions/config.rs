@@ -75,8 +75,8 @@ impl Plan {
         let history = &self.histories.states[state].resources[entry];
         let def = &self[rsc].def;
         let mut changes = 0;
-        for name in ["type", "class", "provider"] {
-            let (old, new) = (history.attr(name), def.attr(name));
+        for (name, old) in history.agent() {
+            let new = def.attr(name);
             changes += usize::from(old != new);
             if old != new && active {
                 self.reports.log_notice("pcmk__rsc_agent_changed", || {
