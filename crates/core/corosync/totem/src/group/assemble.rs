@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use ha_types::Node;
 use wire::{Malformed, Reader};
 
@@ -59,12 +59,19 @@ impl Assembler {
     ) -> Result<(), Malformed> {
         let frame = FrameView::decode(body, swapped)?;
         let set = if self.syncing { &mut self.sync } else { &mut self.ordinary };
-        let mut assembly = set.remove(&from).unwrap_or_default();
-        let messages = assembly.take(&frame);
-        if frame.fragmented != 0 {
-            set.insert(from, assembly);
-        }
-        for message in messages {
+        let is_complete = frame.fragmented == 0;
+        let messages = match is_complete {
+            true => set.remove(&from).unwrap_or_default().take(frame),
+            false => set.entry(from).or_default().take(frame),
+        };
+        for mut message in messages {
+            // Nearly all messages are for the services alone, which needs no list of groups.
+            let group = Group::Services;
+            if !swapped && message.starts_with(group.prefix()) {
+                message.advance(group.prefix().len());
+                deliver(Delivery { from, group, bytes: message, swapped });
+                continue;
+            }
             let (groups, bytes) = Group::strip(&message, swapped)?;
             for group in groups {
                 deliver(Delivery { from, group, bytes: bytes.clone(), swapped });
@@ -82,25 +89,25 @@ impl Assembler {
 
 impl Assembly {
     /// [TOTEM-8] Only what continues the last fragment completes it.
-    fn take(&mut self, frame: &FrameView) -> Vec<Bytes> {
+    fn take(&mut self, frame: FrameView) -> Vec<Bytes> {
         let fits = frame.continuation == self.expected
             || sansio::mutant::active("TOTEM-8/remove")
             || (sansio::mutant::active("TOTEM-8/weaken") && frame.continuation > 1);
+        let ends_message = !frame.whole.is_empty();
         let mut messages = Vec::new();
         if self.throwing_away {
             self.throwing_away = frame.fragmented > 1;
         } else if fits {
             self.expected = frame.fragmented;
-            messages = self.complete(frame);
+            messages = self.complete(frame.whole);
         } else {
             self.throwing_away = true;
         }
         if let Some(rest) = frame.rest.as_ref().filter(|_| !self.throwing_away) {
-            if frame.whole.is_empty() {
-                self.data.extend_from_slice(rest);
-            } else {
-                self.data = rest.to_vec();
+            if ends_message {
+                self.data.clear();
             }
+            self.data.extend_from_slice(rest);
         }
         if self.data.len() > ASSEMBLY_MAX {
             *self = Self { throwing_away: true, ..Self::default() };
@@ -108,9 +115,10 @@ impl Assembly {
         messages
     }
 
-    fn complete(&mut self, frame: &FrameView) -> Vec<Bytes> {
-        let mut messages = frame.whole.clone();
+    fn complete(&mut self, mut messages: Vec<Bytes>) -> Vec<Bytes> {
         if let Some(first) = messages.first_mut().filter(|_| !self.data.is_empty()) {
+            // Without spare capacity, `Bytes` needs no allocation of its own.
+            self.data.reserve_exact(first.len());
             self.data.extend_from_slice(first);
             *first = std::mem::take(&mut self.data).into();
         }
