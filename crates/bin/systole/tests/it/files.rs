@@ -8,6 +8,12 @@ const CHECK: &str =
     "systole check --json -x cib.xml --corosync-conf corosync.conf --sbd-config sbd";
 const DEVICE: &str = r"s/two_node: 1/device {\nmodel: net\nsync_timeout: 9000\ntimeout: 5000\n}/";
 const WATCHDOG: &str = r#"s/stonith-enabled" value="true/stonith-watchdog-timeout" value="20s/"#;
+/// Makes db a promotable clone, and lets web run only with its promoted instance.
+const PROMOTABLE: &str = concat!(
+    r#"s|<primitive id="db"|<clone id="dbs"><meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>&|; "#,
+    r#"s|<primitive id="web"|</clone>&|; /db-on-n1/d; "#,
+    r#"s|<rsc_order.*|<rsc_colocation id="c" rsc="web" with-rsc="dbs" with-rsc-role="Promoted" score="INFINITY"/>|"#,
+);
 
 fn run(scratch: &Scratch, edit: &str, command: &str) -> (i32, String) {
     let files = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/files");
@@ -135,6 +141,29 @@ fn why_ends_in_the_line_or_the_event() {
     ] {
         let (status, text) = run(&scratch, edit, &format!("systole why {subject} -x cib.xml"));
         assert!(status == 0 && parts.iter().all(|part| text.contains(part)), "{edit}\n{text}");
+    }
+}
+
+#[test]
+fn why_gives_a_step_for_a_resource_that_cannot_run() {
+    let scratch = Scratch::new("why-stuck");
+    let ban = concat!(
+        r#"s|<rsc_order.*|<rsc_colocation id="c" rsc="web" with-rsc="db" score="INFINITY"/>"#,
+        r#"<rsc_location id="cli-ban-web-on-n1" rsc="web" node="n1" score="-INFINITY"/>|; "#,
+        r#"s/"n1" score="100"/"n2" score="-INFINITY"/"#,
+    );
+    let capacity = concat!(
+        r#"s/stonith-enabled" value="true/placement-strategy" value="balanced/; "#,
+        r#"s|<operations>|<utilization id="u"><nvpair id="db-ram" name="ram" value="5"/></utilization>&|"#,
+    );
+    for (edit, part) in [
+        (ban, "Next step: To undo the move or ban, run `crm_resource --clear -r web`"),
+        (&format!("{ban}; s/cli-ban/never/"), "Next step: To "),
+        (PROMOTABLE, "its agent has set no promotion score"),
+        (capacity, "<nvpair id=\"db-ram\""),
+    ] {
+        let (status, text) = run(&scratch, edit, "systole why web -x cib.xml");
+        assert!(status == 0 && text.contains(part), "{edit}\n{text}");
     }
 }
 

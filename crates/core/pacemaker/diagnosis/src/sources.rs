@@ -125,6 +125,13 @@ impl Diagnosis {
             (Subject::Resource(rsc), "promotion") => {
                 self.promotion_scores(rsc).chain(self.definitions(rsc).last()).collect()
             }
+            (Subject::Resource(rsc), "capacity") => {
+                let nodes = self.nodes_of(cause).filter_map(|node| {
+                    self.section("nodes")?.child_with_id("node", &self.plan[node].id)
+                });
+                let sets = self.definitions(rsc).chain(nodes).flat_map(NodeRef::elements);
+                sets.filter(|set| set.is("utilization")).flat_map(NodeRef::elements).collect()
+            }
             (Subject::Resource(rsc), "placement" | "changed" | "instances") => {
                 self.definitions(rsc).take(1).collect()
             }

@@ -51,10 +51,7 @@ impl Diagnosis {
         // The remedy of a dependency would only be to ask about the other resource.
         let is_indirect = chain[0].1.iter().any(|cause| cause.depends_on.is_some());
         if is_indirect && let [_, .., (root, _)] = &chain[..] {
-            next_step = match self.summary(*root).next_step {
-                step if step == NO_ACTION => step,
-                step => format!("For {}: {step}", self.name(*root)),
-            };
+            next_step = self.indirect_step(subject, &chain[0].1, *root);
         }
         if chain.len() > 2 * CHAIN_ENDS {
             chain.drain(CHAIN_ENDS..chain.len() - CHAIN_ENDS);
@@ -106,6 +103,34 @@ impl Diagnosis {
         }
     }
 
+    /// The next step for a subject whose `causes` lead to `root`. If the subject cannot run, its
+    /// own obstacles count too, because nothing need be wrong with what it depends on.
+    fn indirect_step(&self, subject: Subject, causes: &[Cause], root: Subject) -> String {
+        let stuck = match subject {
+            Subject::Resource(rsc) if self.plan.final_node(rsc).is_none() => Some(rsc),
+            _ => None,
+        };
+        let own = causes.iter().filter(|cause| stuck.is_some() && cause.depends_on.is_none());
+        let mut steps: Vec<String> = Vec::new();
+        for remedy in own.filter_map(|cause| cause.remedy.as_ref()) {
+            if !steps.contains(remedy) {
+                steps.push(remedy.clone());
+            }
+        }
+        let step = self.summary(root).next_step;
+        if step != NO_ACTION && !steps.contains(&step) {
+            steps.push(format!("For {}: {step}", self.name(root)));
+        }
+        match stuck {
+            _ if !steps.is_empty() => steps.join(" "),
+            Some(rsc) => format!(
+                "To review its constraints, run `crm_resource -A -r {}`.",
+                self.plan[rsc].def.id
+            ),
+            None => NO_ACTION.to_owned(),
+        }
+    }
+
     /// The subject and everything that its causes lead to, nearest first.
     fn chain(&self, subject: Subject, causes: Vec<Cause>) -> Vec<(Subject, Vec<Cause>)> {
         let (mut chain, mut seen) = (Vec::new(), BTreeSet::from([subject]));
@@ -123,11 +148,30 @@ impl Diagnosis {
 
     fn continuation(&self, cause: &Cause) -> Option<Subject> {
         if let Some(other) = cause.depends_on {
-            return Some(Subject::Resource(self.decisive_member(other)));
+            let unpromoted =
+                self.unpromoted_member(other).filter(|_| cause.text.contains("promot"));
+            return Some(Subject::Resource(
+                unpromoted.unwrap_or_else(|| self.decisive_member(other)),
+            ));
         }
         let node = self.nodes_of(cause).next().filter(|_| cause.kind == "node")?;
         let connection = self.plan[node].connection.filter(|_| !self.plan[node].online);
         self.plan[node].unclean.then_some(Subject::Node(node)).or(connection.map(Subject::Resource))
+    }
+
+    /// An instance that shows why a clone will have no promoted one. It must keep running, because
+    /// the answer for any other instance is about its placement.
+    fn unpromoted_member(&self, clone: RscIdx) -> Option<RscIdx> {
+        let plan = &self.plan;
+        let members = || self.primitives().filter(|rsc| plan.is_inside(*rsc, clone));
+        if members().any(|rsc| plan[rsc].next_role == Role::Promoted) {
+            return None;
+        }
+        let stays = |rsc: &RscIdx| {
+            plan.top_is_promotable(*rsc)
+                && plan.final_node(*rsc).is_some_and(|node| plan[*rsc].running_on == [node])
+        };
+        members().filter(stays).min_by_key(|rsc| !self.is_changed(Subject::Resource(*rsc)))
     }
 
     /// The member of a collective that best explains its effect on other resources.
