@@ -16,6 +16,8 @@ use crate::arguments::Args;
 const SMALL_CLUSTER: usize = 1000;
 /// How long an answer about the present waits for its supplements.
 const BRIEF_WAIT: Duration = Duration::from_secs(2);
+const NO_STATUS: &str = "The file has no status, so this answer assumes that all nodes have just \
+                         joined. For the present state, save the CIB with `cibadmin --query`.";
 
 #[derive(Debug, Default, Serialize)]
 struct WhyReport {
@@ -37,7 +39,13 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
     if let Some(file) = cib::chosen_file(args) {
         let input = cib::read(&file)?;
         let view = cib::view(args.at.or(cib::execution_date(&input)));
-        report.add_present(&Diagnosis::new(&input, view)?.with_lines())?;
+        // The scheduler would plan to fence every node of a file without a status.
+        let started = audit::as_started(&input);
+        report
+            .add_present(&Diagnosis::new(started.as_ref().unwrap_or(&input), view)?.with_lines())?;
+        if started.is_some() {
+            report.warnings = vec![NO_STATUS.to_owned()];
+        }
     } else if let Some(at) = args.at {
         let state = report.add_past(Some(at), args.timeout)?;
         report.transitions.extend(state);

@@ -80,6 +80,23 @@ fn check_finds_faults_in_the_cib() {
 }
 
 #[test]
+fn a_file_without_a_status_stands_for_a_started_cluster() {
+    let scratch = Scratch::new("no-status");
+    let strip = "/<status/,/<.status/d";
+    let ticket = r#"s|<constraints>|&<rsc_ticket id="site" rsc="web" ticket="a"/>|"#;
+    let ping = r#"s|<constraints>|&<rsc_location id="net" rsc="web"><rule id="r" score="-INFINITY"><expression id="e" attribute="pingd" operation="not_defined"/></rule></rsc_location>|"#;
+    for edit in [PROMOTABLE, ticket, ping] {
+        assert_findings(&scratch, edit, CHECK, (1, "resource-down"));
+        assert_findings(&scratch, &format!("{strip}; {edit}"), CHECK, (0, ""));
+    }
+    let (_, text) = run(&scratch, &format!("{strip}; {ping}"), "systole check -x cib.xml");
+    assert!(text.contains("Not checked: the effect of net"), "{text}");
+    let (_, text) = run(&scratch, strip, "systole why db -x cib.xml");
+    let parts = ["has no status", "will start on n1", "line 31: <rsc_location"];
+    assert!(parts.iter().all(|part| text.contains(part)), "{text}");
+}
+
+#[test]
 fn check_finds_faults_in_links_votes_and_timeouts() {
     let scratch = Scratch::new("check-conf");
     for (edit, status, codes) in [

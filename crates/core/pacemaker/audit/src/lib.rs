@@ -20,6 +20,7 @@ use sched_model::{Cluster, TooNew, View};
 use scheduler::{Plan, Telling};
 
 pub use facts::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
+pub use offline::as_started;
 pub use report::{FailureImpact, Finding, Report, Severity};
 pub use resources::{agent_name, agents_in};
 
@@ -57,6 +58,14 @@ impl Evidence {
         timeouts::check(self, plan.as_ref(), &mut report);
         if let Some((cib, plan)) = cib.zip(plan.as_mut()) {
             resources::check(self, &cib, plan, &mut report);
+            let lacks_status = !self.is_live && !self.cib.iter().any(offline::has_status);
+            if lacks_status && let Some((rest, ids)) = offline::without_runtime_constraints(&cib) {
+                report.not_checked.push(format!(
+                    "the effect of {}: only a running cluster has the tickets or node attributes",
+                    report::list(&ids)
+                ));
+                *plan = schedule(Cluster::unpack_at(&rest, self.view)?);
+            }
             state::check(self, plan, &mut report);
             let unfenceable = fencing::check(self, plan, &mut report);
             failures::check(self, plan, &unfenceable, &mut report)?;

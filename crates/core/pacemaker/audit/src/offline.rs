@@ -1,6 +1,8 @@
 //! Completes a CIB file to what a started cluster would have.
 
-use ha_xml::Document;
+use std::collections::BTreeSet;
+
+use ha_xml::{Document, NodeId, NodeRef};
 
 use crate::CorosyncFacts;
 
@@ -8,7 +10,30 @@ const ONLINE: [(&str, &str); 4] =
     [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")];
 
 pub(crate) fn completed(cib: &Document, conf: Option<&CorosyncFacts>) -> Document {
-    with_status(conf.and_then(|conf| with_nodes(cib, conf)).as_ref().unwrap_or(cib))
+    let listed = conf.and_then(|conf| with_nodes(cib, conf)).unwrap_or_else(|| cib.snapshot());
+    as_started(&listed).unwrap_or(listed)
+}
+
+pub(crate) fn has_status(cib: &Document) -> bool {
+    cib.root().child("status").is_some_and(|status| status.child("node_state").is_some())
+}
+
+/// Removes the constraints that need a ticket, or a node attribute that an agent would set, such as
+/// `pingd`. Returns the rest of the CIB and their IDs, if there are any.
+pub(crate) fn without_runtime_constraints(cib: &Document) -> Option<(Document, Vec<&str>)> {
+    let permanent = permanent_attributes(cib);
+    let is_unknown = |it: NodeRef<'_>| {
+        let name = it.attr("attribute").filter(|_| it.is("expression"));
+        name.is_some_and(|name| !name.starts_with('#') && !permanent.contains(name))
+    };
+    let (mut rest, mut ids) = (cib.snapshot(), Vec::new());
+    for constraint in cib.root().child("configuration")?.child("constraints")?.elements() {
+        if constraint.is("rsc_ticket") || constraint.descendants().any(is_unknown) {
+            rest.remove(constraint.id()).ok()?;
+            ids.extend(constraint.xml_id());
+        }
+    }
+    (!ids.is_empty()).then_some((rest, ids))
 }
 
 /// The DC adds each node of Corosync's node list.
@@ -28,30 +53,52 @@ fn with_nodes(cib: &Document, conf: &CorosyncFacts) -> Option<Document> {
     Some(copy)
 }
 
-/// A CIB without a status, such as cib.xml, is checked as if all its cluster nodes had just joined.
-fn with_status(cib: &Document) -> Document {
-    let started = || {
-        let (mut copy, root) = (cib.snapshot(), cib.root());
-        let status = match root.child("status") {
-            Some(status) if status.child("node_state").is_some() => return None,
-            Some(status) => status.id(),
-            None => copy.add_element(root.id(), "status").ok()?,
-        };
-        copy.set_attr(root.id(), "have-quorum", "1").ok()?;
-        for node in root
-            .child("configuration")?
-            .child("nodes")?
-            .elements()
-            .filter(|it| it.attr("type") != Some("remote"))
-        {
-            let state = copy.add_element(status, "node_state").ok()?;
-            for (name, value) in
-                [("id", node.xml_id()?), ("uname", node.attr("uname")?)].into_iter().chain(ONLINE)
-            {
-                copy.set_attr(state, name, value).ok()?;
-            }
-        }
-        Some(copy)
+/// A CIB without a status, such as cib.xml, as if all its cluster nodes had just joined and could
+/// promote every clone. Returns `None` for a CIB that has a status.
+pub fn as_started(cib: &Document) -> Option<Document> {
+    let (mut copy, root) = (cib.snapshot(), cib.root());
+    let status = match root.child("status") {
+        _ if has_status(cib) => return None,
+        Some(status) => status.id(),
+        None => copy.add_element(root.id(), "status").ok()?,
     };
-    started().unwrap_or_else(|| cib.snapshot())
+    copy.set_attr(root.id(), "have-quorum", "1").ok()?;
+    let scores = promotion_attributes(cib);
+    let nodes = root.child("configuration")?.child("nodes")?.elements();
+    for node in nodes.filter(|it| it.attr("type") != Some("remote")) {
+        let (id, name) = (node.xml_id()?, node.attr("uname")?);
+        let attrs = [&[("id", id), ("uname", name)][..], &ONLINE].concat();
+        let state = add(&mut copy, status, "node_state", &attrs)?;
+        let sets = add(&mut copy, state, "transient_attributes", &[("id", id)])?;
+        let set = add(&mut copy, sets, "instance_attributes", &[("id", &format!("status-{id}"))])?;
+        for score in &scores {
+            let pair = format!("assumed-{id}-{score}");
+            add(&mut copy, set, "nvpair", &[("id", &pair), ("name", score), ("value", "1")])?;
+        }
+    }
+    Some(copy)
+}
+
+/// The names of the promotion scores that agents would set. Only promotable clones read them.
+fn promotion_attributes(cib: &Document) -> Vec<String> {
+    let permanent = permanent_attributes(cib);
+    let resources = cib.root().child("configuration").and_then(|it| it.child("resources"));
+    let clones = resources
+        .into_iter()
+        .flat_map(NodeRef::elements)
+        .filter(|it| ["clone", "master", "bundle"].contains(&it.name()));
+    let primitives = clones.flat_map(NodeRef::descendants).filter(|it| it.is("primitive"));
+    let names = primitives.filter_map(|it| Some(format!("master-{}", it.xml_id()?)));
+    names.filter(|name| !permanent.contains(name.as_str())).collect()
+}
+
+fn permanent_attributes(cib: &Document) -> BTreeSet<&str> {
+    let nodes = cib.root().child("configuration").and_then(|it| it.child("nodes"));
+    nodes.into_iter().flat_map(NodeRef::descendants).filter_map(|it| it.attr("name")).collect()
+}
+
+fn add(cib: &mut Document, parent: NodeId, name: &str, attrs: &[(&str, &str)]) -> Option<NodeId> {
+    let element = cib.add_element(parent, name).ok()?;
+    cib.replace_attrs(element, attrs.iter().copied()).ok()?;
+    Some(element)
 }
