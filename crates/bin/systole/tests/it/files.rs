@@ -154,6 +154,11 @@ fn why_ends_in_the_line_or_the_event() {
             "web",
             &["Warning: This partition has no quorum", "<cib have-quorum=\"0\"/>"],
         ),
+        (
+            r#"s/call-id="1" rc-code="0" op-status="0"/call-id="-1" rc-code="193" op-status="-1"/"#,
+            "db",
+            &["db is starting on n1", "start of db on n1: pending"],
+        ),
         ("", "n1", &["n1 is online and is the DC", "Active there: db"]),
     ] {
         let (status, text) = run(&scratch, edit, &format!("systole why {subject} -x cib.xml"));

@@ -43,6 +43,16 @@ fn golden_cases_end_in_a_cause() {
             if !ends_in_the_cib(&answer.causes) || answer.next_step.is_empty() {
                 faults.push(format!("{case}: {} {:?}", answer.subject, answer.causes.last()));
             }
+            if let Subject::Resource(rsc) = subject {
+                let plan = diagnosis.plan();
+                let is_stuck = plan.final_node(rsc).is_none() && !plan.is_removed(rsc);
+                let is_idle = answer.answer.contains(" will stay there");
+                if (is_stuck && answer.next_step == scheduler::NO_ACTION)
+                    || (is_idle && diagnosis.is_changed(subject))
+                {
+                    faults.push(format!("{case}: {} {}", answer.answer, answer.next_step));
+                }
+            }
             for action in answer.actions {
                 if action.cause.is_none() || ends_in_the_cib(action.cause.as_slice()) {
                     unexplained.remove(&action.id);

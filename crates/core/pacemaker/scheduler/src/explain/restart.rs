@@ -23,6 +23,35 @@ impl Plan {
         found.or_else(|| self.restarted_host(rsc, on)).unwrap_or_default()
     }
 
+    /// The outcome and the cause for a resource that stays on its node, but whose start or migration
+    /// has not completed.
+    pub(super) fn unfinished_change(&self, rsc: RscIdx, on: NodeIdx) -> Option<(String, Cause)> {
+        let cited = |node: NodeIdx, text: &str| {
+            let (name, cause) = (&self[node].name, Cause::new("pending", text).of(self, rsc));
+            let entry = self.last_entry(name, &self[rsc].id);
+            entry.iter().fold(cause, |cause, entry| cause.done(name, entry))
+        };
+        if self.is_starting(rsc) {
+            let cause = cited(on, "its start is pending")
+                .with_remedy("Wait until the start completes or times out.");
+            return Some(("is not ready yet".to_owned(), cause));
+        }
+        if self.required(rsc, "start").is_some() {
+            return Some(("will be started there again".to_owned(), self.latest_failure(rsc)?));
+        }
+        let source = *self[rsc].dangling.first()?;
+        let cause =
+            cited(source, "it has migrated, and a migration ends with a stop on the source");
+        Some((format!("will be stopped on {}", self[source].name), cause))
+    }
+
+    /// A changed agent sets the same flag, but it also requires a stop.
+    pub(super) fn is_starting(&self, rsc: RscIdx) -> bool {
+        self[rsc].is(RscFlags::START_PENDING)
+            && self[rsc].is(RscFlags::MANAGED)
+            && self.required(rsc, "stop").is_none()
+    }
+
     /// A container is restarted to recover a resource or guest connection in it.
     fn failed_content(&self, container: RscIdx) -> Option<Cause> {
         let mut inside = (0..self.resources.len()).map(RscIdx::new).filter(|rsc| {

@@ -171,6 +171,8 @@ impl Plan {
             "is blocked"
         } else if resource.is(RscFlags::FAILED) {
             "has failed"
+        } else if self.is_starting(rsc) {
+            "is starting"
         } else if resource.role == Role::Promoted {
             "is promoted"
         } else {
@@ -306,6 +308,9 @@ impl Plan {
         if let Some((stop, start)) = self.required(rsc, "stop").zip(self.required(rsc, "start")) {
             return Verdict::new("will be restarted", self.restart_cause(rsc, on, stop, start));
         }
+        if let Some((outcome, cause)) = self.unfinished_change(rsc, on) {
+            return Verdict::new(outcome, cause);
+        }
         if resource.is(RscFlags::RELOAD) {
             return Verdict::new("will be reloaded", changed());
         }
@@ -436,7 +441,7 @@ impl Plan {
     }
 
     /// An action of a resource that the transition needs.
-    fn required(&self, rsc: RscIdx, task: &str) -> Option<ActionIdx> {
+    pub(super) fn required(&self, rsc: RscIdx, task: &str) -> Option<ActionIdx> {
         self[rsc].actions.iter().copied().find(|at| {
             let action = &self.actions[*at];
             &*action.task == task && action.node.is_some() && !action.is(ActionFlags::OPTIONAL)
