@@ -42,6 +42,11 @@ fn assert_findings(scratch: &Scratch, edit: &str, command: &str, expected: (i32,
 fn check_finds_faults_in_the_cib() {
     let scratch = Scratch::new("check-cib");
     let level = r#"s|</constraints>|&<fencing-topology><fencing-level id="l" target="n1" index="1" devices="pdu,ups"/></fencing-topology>|"#;
+    let fallback =
+        r#"s|</fencing-topology>|<fencing-level id="l2" target="n1" index="2" devices="pdu"/>&|"#;
+    let delayed = r#"/pdu-delay/d; s/pdu,ups/slow,ups/; s|<resources>|&<primitive id="slow" class="stonith" type="fence_apc"><instance_attributes id="s"><nvpair id="s1" name="delay" value="9"/></instance_attributes></primitive>|"#;
+    let heuristics =
+        r#"s|<resources>|&<primitive id="ping" class="stonith" type="fence_heuristics_ping"/>|"#;
     for (edit, status, codes) in [
         ("", 0, ""),
         (r"/<status/,/<.status/d; s/have-quorum=.1.//", 0, ""),
@@ -51,7 +56,11 @@ fn check_finds_faults_in_the_cib() {
             2,
             "unfenceable-node node-failure",
         ),
-        (level, 2, "unfenceable-node node-failure"),
+        (level, 2, "unfenceable-node fencing-level node-failure"),
+        (&format!("{level}; {fallback}"), 1, "fencing-level"),
+        (&format!("{level}; {fallback}; {delayed}"), 2, "fence-race fencing-level"),
+        (&format!("{level}; s/pdu,ups/pdu,ping/; {heuristics}"), 0, ""),
+        (&format!("s/n1:1;//; {heuristics}"), 2, "unfenceable-node node-failure"),
         ("s/n1:10s/10s/", 2, "fence-race"),
         ("s/n1:10s/10s/; s/delay_base/delay_max/", 0, ""),
         (&format!("/pdu-delay/d; {DEVICE}"), 0, ""),
@@ -80,6 +89,31 @@ fn check_finds_faults_in_the_cib() {
 }
 
 #[test]
+fn only_a_priority_that_favours_one_node_prevents_a_fence_race() {
+    let scratch = Scratch::new("check-priority");
+    let priority = concat!(
+        r#"/<status/,/<.status/d; /pdu-delay/d; s/target-role" value="Started/priority" value="1/; "#,
+        r#"s/stonith-enabled" value="true/priority-fencing-delay" value="15s/"#,
+    );
+    let promotable = format!("{priority}; {PROMOTABLE}");
+    let plain = format!(r#"{promotable}; s/"promotable"/"interleave"/; /<rsc_colocation/d"#);
+    assert_findings(&scratch, priority, CHECK, (0, ""));
+    assert_findings(&scratch, &promotable, CHECK, (0, ""));
+    assert_findings(&scratch, &plain, CHECK, (2, "fence-race"));
+}
+
+#[test]
+fn a_node_in_maintenance_is_named_as_the_obstacle() {
+    let scratch = Scratch::new("check-maintenance");
+    let edit = r#"s|<node id="1" uname="n1"/>|<node id="1" uname="n1"><instance_attributes id="a"><nvpair id="a1" name="maintenance" value="on"/></instance_attributes></node>|"#;
+    let (_, text) = run(&scratch, edit, "systole check -x cib.xml");
+    assert!(
+        text.contains("db, web would stop: the cluster recovers nothing that is unm"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_file_without_a_status_stands_for_a_started_cluster() {
     let scratch = Scratch::new("no-status");
     let strip = "/<status/,/<.status/d";
@@ -101,6 +135,8 @@ fn check_finds_faults_in_links_votes_and_timeouts() {
     let scratch = Scratch::new("check-conf");
     for (edit, status, codes) in [
         ("/ring1_addr/d", 1, "single-link"),
+        ("/198.51.100.2/d", 2, "invalid-configuration"),
+        ("/provider:/d", 2, "invalid-configuration"),
         ("/two_node/d", 1, "node-failure node-failure"),
         ("s/two_node/auto_tie_breaker/", 1, "node-failure"),
         (r"s/token: 3000/&\nconsensus: 3000/", 1, "consensus-timeout"),

@@ -74,7 +74,10 @@ fn obstacle(plan: &Plan, impact: &FailureImpact, is_blocked: bool) -> (&'static 
             "the other nodes would have no quorum",
             "Add a node or a quorum device, or start the nodes that are down.",
         )
-    } else if impact.stops.iter().all(is_unmanaged) {
+    } else if impact.stops.iter().all(is_unmanaged)
+        // The other resources may stop only because they depend on an unmanaged one.
+        || (!is_blocked && impact.stops.iter().any(is_unmanaged))
+    {
         (
             "the cluster recovers nothing that is unmanaged",
             "End the maintenance, or set is-managed=true.",

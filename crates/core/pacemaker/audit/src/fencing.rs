@@ -5,14 +5,19 @@ use std::ops::RangeInclusive;
 
 use fenced::engine::{Reach, WATCHDOG};
 use fenced::{Configured, Reading};
+use ha_xml::NodeRef;
+use pcmk_types::score::parse_score;
 use sansio::{Cancel, Job};
-use sched_model::NodeIdx;
 use sched_model::node::NodeKind;
 use sched_model::role::NoQuorum;
+use sched_model::{NodeIdx, RscFlags, RscIdx};
 use scheduler::Plan;
 
 use crate::report::list;
 use crate::{CorosyncFacts, Evidence, Report};
+
+/// These agents only test a condition, so they fence nothing without another device in their level.
+const HEURISTICS: &str = "fence_heuristics_";
 
 /// The configuration as the fencer of each cluster node reads it.
 struct Fencers<'a> {
@@ -65,8 +70,31 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
             );
         }
     }
+    check_levels(plan, report);
     check_races(&fencers, plan, report);
     unfenceable
+}
+
+/// A later level hides such an error until the day on which that level fails too.
+fn check_levels(plan: &Plan, report: &mut Report) {
+    let configuration = plan.document.root().child("configuration");
+    let topology = configuration.and_then(|it| it.child("fencing-topology"));
+    let exists = |id: &str| {
+        id == WATCHDOG
+            || plan.resources.iter().any(|rsc| &*rsc.def.id == id && rsc.is(RscFlags::FENCE_DEVICE))
+    };
+    for level in topology.into_iter().flat_map(NodeRef::elements) {
+        let id = level.xml_id().unwrap_or_default();
+        let devices = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
+        let missing: Vec<&str> = devices.filter(|it| !it.is_empty() && !exists(it)).collect();
+        if !missing.is_empty() {
+            report.warn(
+                "fencing-level",
+                format!("The fencing level {id} names an unknown device: {}.", list(&missing)),
+                "Correct the level, or configure the device.",
+            );
+        }
+    }
 }
 
 fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
@@ -78,8 +106,18 @@ fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
     }
     let priority = |name: &str| plan.node_named(name).map(|node| plan[node].priority);
     // In a file without a status, no resource is active yet to give its node a priority.
+    // The scheduler reuses the `priority` field of a promotable instance for its promotion score.
+    let has_priority = |rsc: RscIdx| plan[rsc].meta("priority").and_then(parse_score) > Some(0);
+    // A clone that runs everywhere and has no promoted role favours neither node.
+    let favours_one = |rsc: RscIdx| {
+        let clone = plan[plan.uber_parent(rsc)].as_clone();
+        has_priority(rsc)
+            && (plan.top_is_promotable(rsc)
+                || clone.is_none()
+                || plan[plan.uber_parent(rsc)].children.len() < names.len())
+    };
     let will_differ = plan.nodes.iter().all(|node| node.running.is_empty())
-        && plan.resources.iter().any(|rsc| rsc.priority > 0);
+        && (0..plan.resources.len()).map(RscIdx::new).any(favours_one);
     let races = |&(one, other): &(&str, &str)| {
         let extra_s = plan.options.priority_fencing_delay;
         let lead_s = extra_s.saturating_mul(priority(other).cmp(&priority(one)) as i64);
@@ -142,9 +180,20 @@ impl<'a> Fencers<'a> {
             let mut ids: Vec<&str> =
                 usable.map(|reach| pcmk_types::key::clone_strip(&reach.device.id)).collect();
             ids.extend((has_watchdog && !lacks_sbd).then_some(WATCHDOG));
-            let is_complete =
-                |level: &Vec<String>| level.iter().all(|id| ids.contains(&id.as_str()));
-            if levels.is_empty() { !ids.is_empty() } else { levels.iter().any(is_complete) }
+            let fences = |id: &str| {
+                !devices
+                    .iter()
+                    .any(|it| it.device.id == id && it.device.agent.starts_with(HEURISTICS))
+            };
+            let is_complete = |level: &Vec<String>| {
+                level.iter().all(|id| ids.contains(&id.as_str()))
+                    && level.iter().any(|id| fences(id))
+            };
+            if levels.is_empty() {
+                ids.iter().any(|id| fences(id))
+            } else {
+                levels.iter().any(is_complete)
+            }
         };
         if works(true) {
             if !works(false) {
@@ -187,10 +236,13 @@ impl<'a> Fencers<'a> {
             (reach.delay_s.start().saturating_add(own), reach.delay_s.end().saturating_add(own))
         };
         let of_level = |level: &Vec<String>| {
-            devices.iter().filter(|it| level.contains(&it.device.id)).map(delay).max()
+            // A level with an unusable device is skipped, so its delays do not apply.
+            let delays =
+                level.iter().map(|id| devices.iter().find(|it| it.device.id == *id).map(delay));
+            delays.collect::<Option<Vec<_>>>()?.into_iter().max()
         };
         let (least, most) = if levels.is_empty() {
-            devices.iter().map(delay).min()
+            devices.iter().filter(|it| !it.device.agent.starts_with(HEURISTICS)).map(delay).min()
         } else {
             levels.iter().find_map(of_level)
         }?;

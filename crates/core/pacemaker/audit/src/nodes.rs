@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use pcmk_types::interval::readable_interval;
 
 use crate::report::list;
-use crate::{Evidence, NodeFacts, Report};
+use crate::{CorosyncFacts, Evidence, NodeFacts, Report};
 
+/// The most links that knet supports.
+const LINKS_MAX: u8 = 8;
 const SKEW_MAX_MS: u64 = 1000;
 const USED_MAX_PERCENT: u64 = 90;
 /// A large file system is not nearly full while it has this much room.
@@ -23,6 +25,7 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
     compare_files(evidence, report);
     for (node, facts) in &evidence.nodes {
         check_machine(node, facts, report);
+        facts.corosync.iter().for_each(|conf| check_startable(node, conf, report));
     }
     match evidence.corosync() {
         Some(conf) if conf.link_count() < 2 && conf.nodes().len() != 1 => report.warn(
@@ -51,6 +54,32 @@ pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
         report
             .not_checked
             .push("keys, installed agents, clocks and disks: these need a live cluster".into());
+    }
+}
+
+/// Finds the settings with which the cluster cannot start.
+fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
+    if !conf.settings.contains_key("quorum.provider") {
+        report.error(
+            "invalid-configuration",
+            format!("{source}: Corosync has no quorum provider, so Pacemaker cannot start."),
+            "Add `provider: corosync_votequorum` to the quorum section.",
+        );
+    }
+    let entries = conf.nodes();
+    for link in 0..LINKS_MAX {
+        let lacks =
+            |entry: &&&str| !conf.settings.contains_key(&format!("{entry}.ring{link}_addr"));
+        let lacking = entries.iter().filter(lacks).count();
+        if lacking > 0 && lacking < entries.len() {
+            report.error(
+                "invalid-configuration",
+                format!(
+                    "{source}: only some nodes in Corosync's node list have a ring{link}_addr."
+                ),
+                "Give every node an address on each link.",
+            );
+        }
     }
 }
 
