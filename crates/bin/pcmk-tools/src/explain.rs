@@ -86,7 +86,7 @@ pub(crate) fn of_cib(
     asked: &Asked,
 ) -> Result<Option<(Entry, Element)>, String> {
     let cluster = Cluster::unpack_with_reasons(cib, view).map_err(|why| why.to_string())?;
-    let plan = Plan::make(cluster, Telling { scores: true, utilization: false });
+    let plan = crate::planning::plan(cluster, Telling { scores: true, utilization: false });
     let Some(explanation) = plan.explanation() else { return Ok(None) };
     let (entries, element) = explained(&plan, &explanation, asked)?;
     let is_any = !entries.is_empty();

@@ -22,6 +22,7 @@ mod launcher;
 mod nodes;
 mod option_lists;
 mod output;
+mod planning;
 mod print;
 mod reports;
 mod resources;

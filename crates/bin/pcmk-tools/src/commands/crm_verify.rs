@@ -17,7 +17,7 @@ use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::report::{Kind, Report, Reports};
 use sched_model::{Cluster, View};
-use scheduler::{Plan, Telling};
+use scheduler::Telling;
 use schema::{Version, Violation};
 
 use crate::arguments::{Opt, Parsed};
@@ -250,8 +250,11 @@ fn schedule(cib: &Document, without_status: bool, findings: &mut Findings<'_>) -
             return Found::Errors;
         }
     };
-    let plan =
-        if without_status { Plan::check(cluster) } else { Plan::make(cluster, Telling::default()) };
+    let plan = if without_status {
+        crate::planning::check(cluster)
+    } else {
+        crate::planning::plan(cluster, Telling::default())
+    };
     let reports = &plan.cluster().reports;
     findings.report(reports);
     let list = reports.list();

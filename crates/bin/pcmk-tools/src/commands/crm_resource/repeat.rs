@@ -54,7 +54,7 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
             output.info("warning: wait option may not work properly in mixed-version cluster");
             warned = true;
         }
-        let plan = Plan::make(cluster, Telling::default());
+        let plan = crate::planning::plan(cluster, Telling::default());
         let pending = pending_actions(&plan);
         left.extend(pending.iter().rev().map(|(_, action)| action.clone()));
         let is_late = Instant::now() >= end;

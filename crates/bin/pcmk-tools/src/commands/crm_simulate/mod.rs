@@ -144,7 +144,7 @@ fn work(
     }
     let telling = Telling { scores: settings.scores, utilization: settings.utilization };
     let known = cluster.reports.count();
-    let mut plan = Plan::make(cluster, telling);
+    let mut plan = crate::planning::plan(cluster, telling);
     screen.log.tell(&plan.cluster().reports, known);
     tell(settings, &plan, screen);
     save_graph(settings, &plan)?;
@@ -191,7 +191,7 @@ fn explain(settings: &Settings<'_>, plan: &Plan, screen: &mut Screen<'_>) -> Res
 /// that cannot be done.
 pub(crate) fn outcome(cluster: &Cluster) -> Option<Document> {
     let mut imagined = Imagined::new(cluster.document.snapshot(), cluster.feature_set);
-    let plan = Plan::make(cluster.clone(), Telling::default());
+    let plan = crate::planning::plan(cluster.clone(), Telling::default());
     let mut said = Lines::default();
     let (cluster, graph) = (plan.cluster(), plan.graph());
     execute::run(&mut imagined, cluster, graph, Vec::new(), cluster.now, &mut said).ok()?;

@@ -108,7 +108,7 @@ fn planned(
     telling: Telling,
 ) -> Result<Plan, String> {
     let cluster = Cluster::unpack_at(document, moment.view(settings));
-    cluster.map(|cluster| Plan::make(cluster, telling)).map_err(|why| why.to_string())
+    cluster.map(|cluster| crate::planning::plan(cluster, telling)).map_err(|why| why.to_string())
 }
 
 fn processor_time() -> Duration {

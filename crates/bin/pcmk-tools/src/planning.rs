@@ -1,0 +1,32 @@
+//! Runs the scheduler for a tool.
+
+use sched_model::Cluster;
+use scheduler::{Plan, Telling};
+
+/// The scheduler recurses along groups and chains of constraints. With more resources than this,
+/// the main thread's stack might not be enough.
+const MANY_RESOURCES: usize = 2000;
+/// As much as pacemaker-schedulerd has. Only the pages in use take memory.
+const STACK_BYTES: usize = 256 << 20;
+
+/// [`Plan::make`], on a stack that is large enough for the cluster.
+pub(crate) fn plan(cluster: Cluster, telling: Telling) -> Plan {
+    run(cluster, |cluster| Plan::make(cluster, telling))
+}
+
+/// [`Plan::check`], on a stack that is large enough for the cluster.
+pub(crate) fn check(cluster: Cluster) -> Plan {
+    run(cluster, Plan::check)
+}
+
+fn run(cluster: Cluster, schedule: impl FnOnce(Cluster) -> Plan + Send) -> Plan {
+    if cluster.resources.len() <= MANY_RESOURCES {
+        return schedule(cluster);
+    }
+    std::thread::scope(|scope| {
+        let builder = std::thread::Builder::new().stack_size(STACK_BYTES);
+        let thread = builder.spawn_scoped(scope, || schedule(cluster));
+        let result = thread.expect("no memory for the scheduler's stack").join();
+        result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
