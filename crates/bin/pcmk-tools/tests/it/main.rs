@@ -20,6 +20,7 @@ mod fixtures;
 mod help;
 mod iso8601;
 mod journal;
+mod large_groups;
 mod live;
 mod pacemaker3;
 mod restart;

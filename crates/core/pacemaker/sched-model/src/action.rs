@@ -109,7 +109,7 @@ pub struct Actions {
     /// How pairs are related already.
     pairs: BTreeMap<(ActionIdx, ActionIdx), Relation>,
     /// The actions that were borrowed for a change, while that is tracked.
-    touched: Option<Vec<ActionIdx>>,
+    changes: Option<Vec<ActionIdx>>,
 }
 
 impl std::ops::Index<ActionIdx> for Actions {
@@ -123,17 +123,36 @@ impl std::ops::Index<ActionIdx> for Actions {
 impl std::ops::IndexMut<ActionIdx> for Actions {
     #[inline]
     fn index_mut(&mut self, at: ActionIdx) -> &mut Action {
-        if let Some(touched) = &mut self.touched {
-            touched.push(at);
+        if let Some(changes) = &mut self.changes {
+            changes.push(at);
         }
         &mut self.table[at.at()]
     }
 }
 
 impl Actions {
-    /// An action that may have changed since it was last returned. The first call starts the tracking.
-    pub fn pop_touched(&mut self) -> Option<ActionIdx> {
-        self.touched.get_or_insert_default().pop()
+    /// Starts or stops the recording of [`Actions::changes`].
+    pub fn track_changes(&mut self, is_on: bool) {
+        self.changes = is_on.then(Vec::new);
+    }
+
+    /// The actions that may have changed, oldest first and with repetitions.
+    pub fn changes(&self) -> &[ActionIdx] {
+        self.changes.as_deref().unwrap_or_default()
+    }
+
+    /// Whether [`Actions::changes`] are being recorded.
+    pub fn tracks_changes(&self) -> bool {
+        self.changes.is_some()
+    }
+
+    /// Sets or clears a flag, which counts as a change only if it had the other value.
+    pub fn set_flag(&mut self, at: ActionIdx, flag: ActionFlags, value: bool) {
+        match (self[at].is(flag), value) {
+            (false, true) => self[at].flags.set(flag),
+            (true, false) => self[at].flags.clear(flag),
+            _ => {}
+        }
     }
 
     /// All of them, the last first, as the reference looks at them.

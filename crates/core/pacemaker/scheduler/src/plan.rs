@@ -17,7 +17,7 @@ use transition::Graph;
 
 use crate::actions::notify::CloneNotes;
 use crate::graph::{Draft, Words};
-use crate::ordering::MemberTallies;
+use crate::ordering::{Blocking, MemberTallies, TrackedInputs};
 use crate::placement::group_tail::GroupTail;
 use crate::placement::walks::Walks;
 
@@ -233,6 +233,8 @@ pub struct Plan {
     pub(crate) walks: Walks,
     pub(crate) group_tail: Option<GroupTail>,
     pub(crate) tallies: MemberTallies,
+    pub(crate) tracked_inputs: BTreeMap<ActionIdx, TrackedInputs>,
+    pub(crate) last_blocking: Option<Blocking>,
 }
 
 /// What a resource has of the tables of relations.
@@ -305,6 +307,8 @@ impl Plan {
             walks: Walks::default(),
             group_tail: None,
             tallies: MemberTallies::default(),
+            tracked_inputs: BTreeMap::new(),
+            last_blocking: None,
         }
     }
 

@@ -5,6 +5,15 @@ use sched_model::{ActionFlags, ActionIdx, Role, RscIdx};
 
 use crate::plan::Plan;
 
+/// A search for dependents to block. Each member of a group or clone would repeat it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Blocking {
+    primary: RscIdx,
+    starts: bool,
+    /// The number of actions and of their changes before the search.
+    version: (usize, usize),
+}
+
 impl Plan {
     /// Blocks what is colocated with a resource that cannot start, or be promoted.
     pub(crate) fn block_colocation_dependents(&mut self, at: ActionIdx) {
@@ -18,6 +27,11 @@ impl Plan {
         };
         let outer = self.uber_parent(reason);
         let rsc = self[outer].parent.unwrap_or(outer);
+        let version = (self.actions.len(), self.actions.changes().len());
+        let blocking = Blocking { primary: rsc, starts, version };
+        if self.actions.tracks_changes() && self.last_blocking.replace(blocking) == Some(blocking) {
+            return;
+        }
         let can = |child: &RscIdx| {
             let found = self.latest_action(*child, &task, None);
             found.is_none_or(|found| self.actions[found].is(ActionFlags::RUNNABLE))

@@ -25,11 +25,11 @@ impl Plan {
         let task = atomic_task(&self.actions[action].task, true);
         if members.required > 0 {
             flags.clear(ActionFlags::OPTIONAL);
-            self.actions[action].flags.clear(ActionFlags::OPTIONAL);
+            self.actions.set_flag(action, ActionFlags::OPTIONAL, false);
         }
         if members.unrunnable > 0 && task != &*self.actions[action].task {
             flags.clear(ActionFlags::RUNNABLE);
-            self.actions[action].flags.clear(ActionFlags::RUNNABLE);
+            self.actions.set_flag(action, ActionFlags::RUNNABLE, false);
         }
         if members.is_incomplete {
             flags.clear(ActionFlags::RUNNABLE);
@@ -100,14 +100,14 @@ impl Plan {
             let of_instance = self.action_flags(instance, found, node);
             if flags.has(ActionFlags::OPTIONAL) && !of_instance.has(ActionFlags::OPTIONAL) {
                 flags.clear(ActionFlags::OPTIONAL);
-                self.actions[action].flags.clear(ActionFlags::OPTIONAL);
+                self.actions.set_flag(action, ActionFlags::OPTIONAL, false);
             }
             any_runnable |= of_instance.has(ActionFlags::RUNNABLE);
         }
         if !any_runnable {
             flags.clear(ActionFlags::RUNNABLE);
             if node.is_none() {
-                self.actions[action].flags.clear(ActionFlags::RUNNABLE);
+                self.actions.set_flag(action, ActionFlags::RUNNABLE, false);
             }
         }
         flags
@@ -210,6 +210,7 @@ impl Plan {
                         )
                     });
                     self.refuse(then_instance);
+                    (self.tracked_inputs, self.last_blocking) = Default::default();
                     changed.then = true;
                 }
                 continue;

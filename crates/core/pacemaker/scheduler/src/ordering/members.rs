@@ -39,6 +39,8 @@ impl MemberTally {
 pub(crate) struct MemberTallies {
     /// The number of all actions when the tallies were made. A new action outdates them.
     actions: usize,
+    /// How many entries of [`sched_model::action::Actions::changes`] have been counted.
+    changes_seen: usize,
     by_group_action: BTreeMap<ActionIdx, MemberTally>,
     /// For each member's action, the group's actions that count it, with the flags as counted.
     counted: BTreeMap<ActionIdx, Vec<(ActionIdx, CountedAction)>>,
@@ -54,7 +56,8 @@ impl Plan {
         action: ActionIdx,
         node: Option<NodeIdx>,
     ) -> MemberTally {
-        if node.is_some() || self[group].children.len() < LARGE_GROUP {
+        let is_large = self[group].children.len() >= LARGE_GROUP;
+        if node.is_some() || !is_large || !self.actions.tracks_changes() {
             return self.read_members(group, action, node, |_, _| {});
         }
         self.update_tallies();
@@ -98,11 +101,13 @@ impl Plan {
     }
 
     fn update_tallies(&mut self) {
-        let (actions, tallies) = (&mut self.cluster.actions, &mut self.tallies);
+        let (actions, tallies) = (&self.cluster.actions, &mut self.tallies);
+        let unseen = &actions.changes()[tallies.changes_seen..];
         if tallies.actions != actions.len() {
             *tallies = MemberTallies { actions: actions.len(), ..MemberTallies::default() };
         }
-        while let Some(touched) = actions.pop_touched() {
+        tallies.changes_seen = actions.changes().len();
+        for touched in unseen.iter().copied() {
             let flags = actions[touched].flags;
             for (group_action, old) in tallies.counted.get_mut(&touched).into_iter().flatten() {
                 let tally = tallies.by_group_action.entry(*group_action).or_default();

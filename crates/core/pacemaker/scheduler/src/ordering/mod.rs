@@ -8,6 +8,7 @@
 
 mod blocked;
 mod collective;
+mod inputs;
 mod invalid;
 mod members;
 mod probes;
@@ -15,6 +16,8 @@ mod update;
 
 use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
 
+pub(crate) use self::blocked::Blocking;
+pub(crate) use self::inputs::TrackedInputs;
 pub(crate) use self::members::MemberTallies;
 use crate::plan::{End, Order, Plan};
 
@@ -42,15 +45,24 @@ impl Plan {
         for order in &orders {
             self.apply_order(order);
         }
+        self.track_changes(true);
         for action in self.actions.latest_first() {
             self.block_colocation_dependents(action);
         }
+        self.track_changes(false);
         self.order_probes(&orders);
+        self.track_changes(true);
         self.orders = orders;
         for action in self.actions.latest_first() {
             self.update_for_orderings(action);
         }
         self.disable_invalid_orderings();
+    }
+
+    /// The results that are kept to save time rely on the record of changes, and end with it.
+    fn track_changes(&mut self, is_on: bool) {
+        self.actions.track_changes(is_on);
+        (self.tallies, self.tracked_inputs, self.last_blocking) = Default::default();
     }
 
     fn apply_order(&mut self, order: &Order) {

@@ -35,8 +35,10 @@ impl Plan {
             action.flags.clear(RUNNABLE);
         }
         let mut changed = Changed::default();
-        for at in (0..self.actions[then].before.len()).rev() {
+        let mut end = self.actions[then].before.len();
+        while let Some(at) = self.next_input(then, end) {
             self.look_at(then, at, &mut changed);
+            end = at;
         }
         if counts {
             changed.then = last != self.actions[then].flags;
@@ -185,10 +187,10 @@ impl Plan {
             && how.has(Relation::FIRST_IMPLIES_THEN_GRAPHED)
             && !first_flags.has(OPTIONAL)
         {
-            self.actions[then].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
+            self.actions.set_flag(then, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
         if how.has(Relation::THEN_IMPLIES_FIRST_GRAPHED) && !then_flags.has(OPTIONAL) {
-            self.actions[first].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
+            self.actions.set_flag(first, ActionFlags::ALWAYS_IN_GRAPH, true);
         }
         let binds = Relation::FIRST_IMPLIES_THEN
             | Relation::THEN_IMPLIES_FIRST

@@ -1,0 +1,94 @@
+//! Finds the inputs of a group's action that need to be evaluated again.
+//!
+//! A group's "running" and "stopped" actions follow all members, and a change of any member leads
+//! to them. Evaluating all their inputs each time would take quadratic time. An evaluation whose
+//! facts are unchanged has no effect, so skipping it gives the same plan.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sched_model::action::Actions;
+use sched_model::{ActionIdx, Kind};
+
+use super::members::MemberTally;
+use crate::plan::Plan;
+
+/// Fewer inputs than this are evaluated faster than they are tracked.
+const MANY_INPUTS: usize = 8;
+
+/// The inputs of one action, by their position in its `before` list.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TrackedInputs {
+    /// How many entries of [`Actions::changes`] have been considered.
+    changes_seen: usize,
+    /// The number of all actions, and whether any member is required and any is unrunnable.
+    facts: (usize, bool, bool),
+    positions: BTreeMap<ActionIdx, Vec<usize>>,
+    /// Inputs from groups, clones and bundles, whose flags depend on further actions.
+    collective: BTreeSet<usize>,
+    outdated: BTreeSet<usize>,
+}
+
+impl TrackedInputs {
+    /// Marks the inputs that have changed. The result is false if all of them must be evaluated.
+    fn catch_up(&mut self, actions: &Actions, then: ActionIdx) -> bool {
+        let changes = &actions.changes()[self.changes_seen..];
+        if changes.len() > actions[then].before.len() || changes.contains(&then) {
+            return false;
+        }
+        self.outdated.extend(changes.iter().filter_map(|at| self.positions.get(at)).flatten());
+        self.changes_seen += changes.len();
+        true
+    }
+
+    fn take_before(&mut self, end: usize) -> Option<usize> {
+        let last = |set: &BTreeSet<usize>| set.range(..end).next_back().copied();
+        let next = last(&self.outdated).max(last(&self.collective))?;
+        self.outdated.remove(&next);
+        Some(next)
+    }
+}
+
+impl Plan {
+    /// The position of the last input before `end` whose evaluation may have an effect.
+    pub(super) fn next_input(&mut self, then: ActionIdx, end: usize) -> Option<usize> {
+        let Some(tally) = self.tally_if_tracked(then) else { return end.checked_sub(1) };
+        let facts = (self.actions.len(), tally.required > 0, tally.unrunnable > 0);
+        if let Some(inputs) = self.tracked_inputs.get_mut(&then)
+            && inputs.facts == facts
+            && inputs.catch_up(&self.cluster.actions, then)
+        {
+            return inputs.take_before(end);
+        }
+        let mut inputs = TrackedInputs { facts, ..self.all_inputs(then) };
+        let next = inputs.take_before(end);
+        self.tracked_inputs.insert(then, inputs);
+        next
+    }
+
+    /// A group hands the inputs of its start or stop down to its members, so these are not tracked.
+    fn tally_if_tracked(&mut self, then: ActionIdx) -> Option<MemberTally> {
+        let action = &self.actions[then];
+        let group = action.rsc.filter(|rsc| {
+            action.before.len() >= MANY_INPUTS
+                && self.actions.tracks_changes()
+                && self[*rsc].kind() == Kind::Group
+                && self[*rsc].children.len() >= MANY_INPUTS
+        })?;
+        Some(self.member_tally(group, then, None)).filter(|tally| !tally.shares_task)
+    }
+
+    fn all_inputs(&self, then: ActionIdx) -> TrackedInputs {
+        let changes_seen = self.actions.changes().len();
+        let mut inputs = TrackedInputs { changes_seen, ..TrackedInputs::default() };
+        for (position, input) in self.actions[then].before.iter().enumerate() {
+            if self.actions[input.action].rsc.is_some_and(|rsc| self[rsc].kind() != Kind::Primitive)
+            {
+                inputs.collective.insert(position);
+            } else {
+                inputs.positions.entry(input.action).or_default().push(position);
+                inputs.outdated.insert(position);
+            }
+        }
+        inputs
+    }
+}
