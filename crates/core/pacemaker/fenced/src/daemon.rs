@@ -277,7 +277,7 @@ impl Fencer {
             self.changed = true;
         }
         if !matches!(event, copy::Event::Changed { configuration: false }) {
-            self.update_permit(*event != copy::Event::Lost);
+            self.update_permit(*event != copy::Event::Outdated);
         }
     }
 

@@ -12,7 +12,7 @@
 //! ```
 //!
 //! The CIB manager may go away and come back: the last copy stays meanwhile, and
-//! [`Event::Lost`] says so.
+//! [`Event::Outdated`] says so.
 //!
 //! Source: how `lib/cib` of Pacemaker 2.1.9 keeps the copies of its daemons.
 
@@ -20,6 +20,7 @@
 mod tests;
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use cib::Operation;
 use crm_ipc::Codec;
@@ -33,6 +34,8 @@ use super::{DIFF_NOTIFY, Incoming};
 
 /// So many tries to connect are made in silence: the CIB manager may be starting, too.
 const PATIENCE: u32 = 5;
+/// The wait before a failed query is repeated.
+const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// What happens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,8 +45,9 @@ pub enum Event {
         /// Whether anything below `<configuration>` may have changed.
         configuration: bool,
     },
-    /// The CIB manager has exited or failed a query. The copy may be outdated until the next change.
-    Lost,
+    /// The copy may be outdated until the next [`Event::Changed`], because the CIB manager has
+    /// exited or the whole CIB is being fetched again.
+    Outdated,
 }
 
 /// An output in the owner's hands.
@@ -62,6 +66,8 @@ pub struct CibCopy {
     document: Option<Document>,
     /// The call that fetches the whole: patches are of no use until it is there.
     fetching: Option<i32>,
+    /// Set while the last query has failed. Patches are of no use then either.
+    retry_at: Option<Mono>,
     out: VecDeque<Said>,
 }
 
@@ -80,6 +86,7 @@ impl CibCopy {
             session: Session::new(codec, name, &[DIFF_NOTIFY], first_conn),
             document: None,
             fetching: None,
+            retry_at: None,
             out: VecDeque::new(),
         }
     }
@@ -106,12 +113,15 @@ impl CibCopy {
 
     /// When [`CibCopy::handle_timeout`] wants to be called.
     pub fn poll_timeout(&self) -> Option<Mono> {
-        self.session.poll_timeout()
+        self.session.poll_timeout().into_iter().chain(self.retry_at).min()
     }
 
-    /// Tries to connect again, if it is time to.
+    /// Tries to connect or query again, if it is time to.
     pub fn handle_timeout(&mut self, now: Now) {
         self.session.handle_timeout(now);
+        if self.retry_at.is_some_and(|at| at <= now.mono) {
+            self.fetch(now);
+        }
     }
 
     /// The next thing to do, or to know.
@@ -138,14 +148,14 @@ impl CibCopy {
             session::Event::Notice(notice) => self.notified(now, notice.root()),
             session::Event::Answer { call, rc, message } if self.fetching == Some(call) => {
                 self.fetching = None;
-                self.fetched(rc, message.as_ref().map(Document::root));
+                self.fetched(now, rc, message.as_ref().map(Document::root));
             }
             session::Event::Answer { .. } => {}
             session::Event::Lost { why } => {
-                self.fetching = None;
+                (self.fetching, self.retry_at) = (None, None);
                 let text = format!("Lost connection to the CIB manager ({why}), reconnecting");
                 self.log(Level::Error, text);
-                self.out.push_back(Said::Event(Event::Lost));
+                self.out.push_back(Said::Event(Event::Outdated));
             }
             session::Event::Unreachable { attempts, why } => {
                 if attempts.is_multiple_of(PATIENCE) {
@@ -165,12 +175,16 @@ impl CibCopy {
     }
 
     fn fetch(&mut self, now: Now) {
+        self.retry_at = None;
+        if self.document.is_some() {
+            self.out.push_back(Said::Event(Event::Outdated));
+        }
         if self.fetching.is_none() {
             self.fetching = self.session.call(now, Call::local(Operation::Query));
         }
     }
 
-    fn fetched(&mut self, rc: i32, answer: Option<NodeRef<'_>>) {
+    fn fetched(&mut self, now: Now, rc: i32, answer: Option<NodeRef<'_>>) {
         let data = answer.and_then(|root| Incoming(root).output());
         match data.filter(|data| rc == 0 && data.is("cib")) {
             Some(cib) => {
@@ -178,9 +192,9 @@ impl CibCopy {
                 self.changed(true);
             }
             None => {
-                let text = format!("Could not retrieve the CIB from the CIB manager | rc={rc}");
+                let text = format!("Could not retrieve the CIB (will retry) | rc={rc}");
                 self.log(Level::Error, text);
-                self.out.push_back(Said::Event(Event::Lost));
+                self.retry_at = Some(now.mono + RETRY_AFTER);
             }
         }
     }
@@ -188,7 +202,7 @@ impl CibCopy {
     /// A change that failed changes nothing; one that does not fit makes the copy useless.
     fn notified(&mut self, now: Now, root: NodeRef<'_>) {
         let notification = Incoming(root);
-        if notification.reports_failure() || self.fetching.is_some() {
+        if notification.reports_failure() || self.fetching.is_some() || self.retry_at.is_some() {
             return;
         }
         let (Some(patch), Some(document)) = (notification.patchset(), &mut self.document) else {

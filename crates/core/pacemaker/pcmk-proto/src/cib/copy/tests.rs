@@ -145,12 +145,28 @@ fn a_lost_manager_is_looked_for_and_the_copy_stays() {
     let mut talk = Talk::with(CIB);
     let conn = talk.conn();
     talk.input(Input::Closed { conn, why: "it ended".into() });
-    assert_eq!(talk.events.pop(), Some(Event::Lost));
+    assert_eq!(talk.events.pop(), Some(Event::Outdated));
     assert!(talk.copy.document().is_some());
     let at = talk.copy.poll_timeout().expect("it tries again");
     talk.copy.handle_timeout(Now { mono: at, ..NOW });
     talk.drain();
     assert_eq!(talk.connects, 2);
+}
+
+#[test]
+fn the_copy_is_outdated_until_a_query_succeeds() {
+    let mut talk = Talk::with(CIB);
+    talk.notify(&patch(7, 8, NEW_SECTION));
+    assert_eq!(talk.events.last(), Some(&Event::Outdated));
+    let call = talk.last("cib_callid");
+    talk.say(Channel::Event, &format!("<cib-reply t='cib' cib_callid='{call}' cib_rc='-62'/>"));
+    let queries = talk.asked.len();
+    let at = talk.copy.poll_timeout().expect("the query is repeated");
+    talk.copy.handle_timeout(Now { mono: at, ..NOW });
+    talk.drain();
+    assert_eq!((talk.asked.len(), talk.events.last()), (queries + 1, Some(&Event::Outdated)));
+    talk.whole(CIB);
+    assert_eq!(talk.events.last(), Some(&Event::Changed { configuration: true }));
 }
 
 #[test]
