@@ -18,6 +18,7 @@ use std::process::ExitCode;
 
 use arguments::{Args, Subcommand};
 use error::{Error, PathContext};
+use inspect::stack;
 use nix::sys::stat::{Mode, umask};
 use root::Root;
 
@@ -54,12 +55,12 @@ fn run(command: Subcommand, args: &Args) -> Result<ExitCode, Box<dyn std::error:
         Subcommand::Version => println!("Systole {}", env!("CARGO_PKG_VERSION")),
         Subcommand::Install => install_into(root, args)?,
         Subcommand::Uninstall => uninstall::run(&Root::open(root)?)?,
-        Subcommand::Why => inspect::why::run(args)?,
+        Subcommand::Why => stack::run(|| inspect::why::run(args))?,
         Subcommand::Timeline => inspect::timeline::run(args)?,
-        Subcommand::Check => return Ok(inspect::check::run(args)?),
+        Subcommand::Check => return Ok(stack::run(|| inspect::check::run(args))?),
         Subcommand::Metrics => web::print_metrics(args)?,
         Subcommand::Web => web::run(args)?,
-        Subcommand::AnswerPeer => inspect::questions::answer_stdin()?,
+        Subcommand::AnswerPeer => stack::run(inspect::questions::answer_stdin)?,
     }
     Ok(ExitCode::SUCCESS)
 }

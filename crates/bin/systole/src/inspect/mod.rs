@@ -11,6 +11,7 @@ mod peers;
 pub(crate) mod questions;
 mod saved_inputs;
 mod settings;
+pub(crate) mod stack;
 pub(crate) mod timeline;
 pub(crate) mod times;
 pub(crate) mod why;

@@ -1,6 +1,7 @@
 //! One thread for each daemon keeps the dashboard current, so a frozen daemon delays no other.
 
 use std::convert::Infallible;
+use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -10,7 +11,7 @@ use diagnosis::Diagnosis;
 use pcmk_proto::cib::{CallOptions, DIFF_NOTIFY};
 
 use crate::inspect::corosync::CorosyncClient;
-use crate::inspect::{CLIENT_NAME, InspectError, cib, times};
+use crate::inspect::{CLIENT_NAME, InspectError, cib, stack, times};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Time-based rules change the answers without a change of the CIB.
@@ -32,13 +33,13 @@ pub(super) fn monotonic_ms() -> u64 {
 
 impl Collectors {
     /// Returns when each daemon has answered, refused or timed out once.
-    pub(super) fn start(history: Option<History>) -> Arc<Self> {
+    pub(super) fn start(history: Option<History>) -> io::Result<Arc<Self>> {
         let dashboard = Mutex::new(Dashboard { history, ..Dashboard::default() });
         let this = Arc::new(Self { dashboard, diagnosis: Mutex::default() });
-        this.spawn(Self::follow_cib, |dashboard| &mut dashboard.cib);
-        this.spawn(Self::follow_corosync, |dashboard| &mut dashboard.ring);
-        this.spawn(Self::follow_fencer, |dashboard| &mut dashboard.fencing);
-        this.spawn(Self::follow_controller, |dashboard| &mut dashboard.controller);
+        this.spawn(Self::follow_cib, |dashboard| &mut dashboard.cib)?;
+        this.spawn(Self::follow_corosync, |dashboard| &mut dashboard.ring)?;
+        this.spawn(Self::follow_fencer, |dashboard| &mut dashboard.fencing)?;
+        this.spawn(Self::follow_controller, |dashboard| &mut dashboard.controller)?;
         let deadline_ms = monotonic_ms() + STALE_MS / 2;
         let is_waiting = |it: &Dashboard| {
             [
@@ -52,7 +53,7 @@ impl Collectors {
         while is_waiting(&this.dashboard()) && monotonic_ms() < deadline_ms {
             sleep(Duration::from_millis(2));
         }
-        this
+        Ok(this)
     }
 
     pub(super) fn dashboard(&self) -> MutexGuard<'_, Dashboard> {
@@ -67,15 +68,16 @@ impl Collectors {
         self: &Arc<Self>,
         follow: fn(&Self) -> Failure,
         slot: fn(&mut Dashboard) -> &mut Sampled<T>,
-    ) {
+    ) -> io::Result<()> {
         let this = Arc::clone(self);
-        std::thread::spawn(move || {
+        stack::builder().spawn(move || {
             loop {
                 let Err(why) = follow(&this);
                 *slot(&mut this.dashboard()) = sampled(Err(why.to_string()));
                 sleep(INTERVAL);
             }
-        });
+        })?;
+        Ok(())
     }
 
     fn follow_corosync(&self) -> Failure {

@@ -13,7 +13,7 @@ use nix::unistd::{User, geteuid};
 use pcmk_ipc::{CLUSTER_GROUP, CLUSTER_USER};
 
 use crate::arguments::Args;
-use crate::inspect::{InspectError, output};
+use crate::inspect::{InspectError, output, stack};
 use collect::Collectors;
 use routes::Site;
 
@@ -26,18 +26,21 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         .map_err(|why| InspectError::CannotServe(format!("{address}: {why}")))?;
     let user = drop_privileges(args.user.as_deref())?;
     let url = format!("http://{}/", listener.local_addr()?);
-    let collectors = Collectors::start(Some(History::default()));
+    let collectors = Collectors::start(Some(History::default()))?;
     output::print(args.json, &serde_json::json!({ "url": url, "user": user }), |_| {
         vec![format!("Listening on {url} as user {user}")]
     })?;
     let site = Arc::new(Site { collectors, allowed_hosts: args.allowed_hosts.clone() });
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    Ok(runtime.block_on(server::serve(listener, site))?)
+    // Capabilities belong to a thread, so no thread may start before they have been dropped.
+    stack::run(|| {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        Ok(runtime.block_on(server::serve(listener, site))?)
+    })
 }
 
 /// A single sample has no counters and no durations.
 pub(crate) fn print_metrics(args: &Args) -> Result<(), InspectError> {
-    let collectors = Collectors::start(None);
+    let collectors = Collectors::start(None)?;
     let metrics = collectors.dashboard().metrics(collect::monotonic_ms());
     output::print(args.json, &metrics, |metrics| {
         metrics.to_text(MetricsFormat::OpenMetrics).lines().map(String::from).collect()

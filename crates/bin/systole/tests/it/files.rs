@@ -226,6 +226,19 @@ fn why_gives_a_step_for_a_resource_that_cannot_run() {
 }
 
 #[test]
+fn a_long_group_does_not_overflow_the_stack() {
+    let scratch = Scratch::new("long-group");
+    // A small main stack makes a short group enough.
+    let group = r#"seq -f '<primitive id="r%g" class="ocf" provider="heartbeat" type="Dummy"/>' 2000 > members
+        sed -i -e '/<resources>/{s/$/<group id="g">/; r members' -e '}' -e 's|<primitive id="pdu"|</group>&|' cib.xml
+        ulimit -s 256"#;
+    for command in ["why r2000", "check"] {
+        let (status, text) = run(&scratch, "", &format!("{group}; systole {command} -x cib.xml"));
+        assert_eq!(status, 0, "{text}");
+    }
+}
+
+#[test]
 fn bad_input_gets_a_clear_error() {
     let scratch = Scratch::new("inspect-errors");
     run(&scratch, "", "echo '<resources/>' > part.xml");
