@@ -9,6 +9,7 @@ use pcmk_types::codes::ReturnCode;
 pub(crate) enum InspectError {
     File { path: PathBuf, why: String },
     CibUnreachable(cib_client::Error),
+    CibFrozen,
     CibRefused(ReturnCode),
     CibTooNew(sched_model::TooNew),
     UnknownSubject(String),
@@ -37,6 +38,10 @@ impl fmt::Display for InspectError {
                      root or in haclient"
                 )
             }
+            Self::CibFrozen => f.write_str(
+                "the local CIB manager does not respond: it is frozen or overloaded. Run the \
+                 command on another node, and look for pacemaker-based in pacemaker.log",
+            ),
             Self::CibRefused(code) => write!(
                 f,
                 "the CIB manager refused the query ({}). Check this user's ACL",
@@ -79,12 +84,34 @@ impl From<io::Error> for InspectError {
 
 impl From<cib_client::Error> for InspectError {
     fn from(why: cib_client::Error) -> Self {
-        Self::CibUnreachable(why)
+        use cib_client::Error::{Communication, TimedOut, Unreachable};
+        use pcmk_ipc::Error::Connection;
+        match why {
+            TimedOut
+            | Unreachable(Connection(qb_ipc::Error::TimedOut))
+            | Communication(Connection(qb_ipc::Error::TimedOut)) => Self::CibFrozen,
+            _ => Self::CibUnreachable(why),
+        }
     }
 }
 
 impl From<sched_model::TooNew> for InspectError {
     fn from(why: sched_model::TooNew) -> Self {
         Self::CibTooNew(why)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_is_not_blamed_on_permissions() {
+        let advice = |why| {
+            let why = cib_client::Error::Unreachable(pcmk_ipc::Error::Connection(why));
+            InspectError::from(why).to_string()
+        };
+        assert!(advice(qb_ipc::Error::TimedOut).contains("does not respond"));
+        assert!(advice(qb_ipc::Error::Refused(13)).contains("haclient"));
     }
 }
