@@ -33,11 +33,22 @@ impl From<&HistoryEntry> for Source {
 
 impl Answer {
     /// The scheduler assumes that fencing will succeed. If the answer depends on one that has
-    /// failed, that becomes its last cause.
+    /// failed and is not being retried, that becomes its last cause.
     pub fn note_failed_fencing(&mut self, history: &[HistoryEntry]) {
         let targets = self.causes.iter().filter(|cause| cause.kind == "fencing");
-        let mut attempts = targets.filter_map(|cause| last_fencing(history, &cause.subject));
-        let Some(failed) = attempts.find(|entry| entry.state == HistoryState::Failed) else {
+        let attempts = targets.filter_map(|cause| last_fencing(history, &cause.subject));
+        let (retried, abandoned): (Vec<_>, Vec<_>) = attempts
+            .filter(|entry| entry.state == HistoryState::Failed)
+            .partition(|entry| is_pending(history, &entry.target));
+        let Some(&failed) = abandoned.first() else {
+            // The failure may belong to an earlier incident, so it is no cause of this one.
+            if let Some(node) = retried.first().map(|entry| &entry.target) {
+                self.answer += &format!(" An attempt to fence {node} is pending.");
+                self.next_step = format!(
+                    "Wait for its result. An earlier attempt has failed; \
+                     `stonith_admin --history {node}` shows when and why."
+                );
+            }
             return;
         };
         let node = &failed.target;
@@ -53,5 +64,41 @@ impl Answer {
             text,
             sources: vec![failed.into()],
         });
+    }
+}
+
+fn is_pending(history: &[HistoryEntry], node: &str) -> bool {
+    let mut pending = history.iter().filter(|it| matches!(it.state, HistoryState::Pending(_)));
+    pending.any(|entry| entry.target == node && entry.action != "on")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer_after(attempts: &[(&str, HistoryState)]) -> Answer {
+        let entry = |&(target, state): &(&str, HistoryState)| HistoryEntry {
+            target: target.into(),
+            action: "reboot".into(),
+            origin: "n1".into(),
+            client: "pacemaker-controld".into(),
+            delegate: None,
+            reason: None,
+            state,
+            completed: (0, 0),
+        };
+        let (subject, kind) = ("n2".into(), "fencing".into());
+        let cause = Cause { subject, kind, text: String::new(), sources: Vec::new() };
+        let mut answer = Answer { causes: vec![cause], ..Answer::default() };
+        answer.note_failed_fencing(&attempts.iter().map(entry).collect::<Vec<_>>());
+        answer
+    }
+
+    #[test]
+    fn a_failure_is_no_cause_while_a_new_attempt_is_pending() {
+        let (failed, pending) = (("n2", HistoryState::Failed), HistoryState::Pending(1));
+        let retried = answer_after(&[failed, ("n2", pending)]);
+        assert!(retried.causes.len() == 1 && retried.answer.contains("is pending"), "{retried:?}");
+        assert_eq!(answer_after(&[failed, ("n3", pending)]).causes[1].kind, "fencing-failed");
     }
 }
