@@ -89,6 +89,57 @@ fn check_finds_faults_in_the_cib() {
 }
 
 #[test]
+fn check_finds_references_to_unknown_nodes() {
+    let scratch = Scratch::new("check-unknown-nodes");
+    let rack = r#"s|<node id="1" uname="n1"/>|<node id="1" uname="n1"><instance_attributes id="a"><nvpair id="a1" name="rack" value="1"/></instance_attributes></node>|"#;
+    for (target, expected) in [
+        (r#"target="N1""#, (0, "")),
+        (r#"target="n1.example.org""#, (1, "fencing-level")),
+        (r#"target-pattern="^n[0-9]""#, (0, "")),
+        (r#"target-pattern="^node""#, (1, "fencing-level")),
+        (r#"target-attribute="rack" target-value="1""#, (0, "")),
+        (r#"target-attribute="rack" target-value="2""#, (1, "fencing-level")),
+    ] {
+        let level = format!(r#"<fencing-level id="l" {target} index="1" devices="pdu"/>"#);
+        let edit =
+            format!("{rack}; s|</constraints>|&<fencing-topology>{level}</fencing-topology>|");
+        assert_findings(&scratch, &edit, CHECK, expected);
+    }
+    let third = r#"/<status/,/<.status/d; s|</nodes>|<node id="3" uname="n3"/>&|; s/n2:2/&;n3:3/; s/n1:10s/&;n2:5s/"#;
+    assert_findings(&scratch, third, CHECK, (1, "unlisted-node"));
+}
+
+#[test]
+fn check_simulates_the_failure_of_a_guest_and_of_its_host() {
+    let scratch = Scratch::new("check-guest");
+    let guest = concat!(
+        r#"s|<nvpair id="db-role"|<nvpair id="g" name="remote-node" value="vm"/>&|; "#,
+        r#"s|<rsc_order.*|<rsc_location id="a" rsc="web" node="n1" score="-INFINITY"/>"#,
+        r#"<rsc_location id="b" rsc="web" node="n2" score="-INFINITY"/>|"#,
+    );
+    let monitor = r#"s|<operations>|&<op id="m" name="monitor" interval="10s" timeout="60s"/>|"#;
+    let threshold = r#"s|<nvpair id="g"|<nvpair id="t" name="migration-threshold" value="1"/>&|"#;
+    let fatal = r#"s/name="monitor"/& on-fail="stop"/"#;
+    for status in ["", "/<status/,/<.status/d"] {
+        for (edit, part) in [
+            ("", "If n1 failed now, nothing would stop; db would move; web would restart."),
+            ("", "If vm failed now, nothing would stop; db, web would restart."),
+            ("s/n1:1;//", "If n1 failed now, db, web would stop."),
+            (monitor, "If vm failed now, nothing would stop; db, web would restart."),
+            (
+                &format!("{monitor}; {threshold}"),
+                "If vm failed now, nothing would stop; db would move",
+            ),
+            (&format!("{monitor}; {fatal}"), "If vm failed, db, web would stop"),
+        ] {
+            let edit = format!("{guest}; {status}; {edit}");
+            let (_, text) = run(&scratch, &edit, "systole check -x cib.xml");
+            assert!(text.contains(part), "{edit}\n{text}");
+        }
+    }
+}
+
+#[test]
 fn only_a_priority_that_favours_one_node_prevents_a_fence_race() {
     let scratch = Scratch::new("check-priority");
     let priority = concat!(

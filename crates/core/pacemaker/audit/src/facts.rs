@@ -105,6 +105,21 @@ impl CorosyncFacts {
         keys.filter_map(|key| Some(key.rsplit_once('.')?.0)).collect()
     }
 
+    /// Whether the node list rules out a node. Without a list, or with an entry that has neither
+    /// an ID nor a name, any node may be a member.
+    pub(crate) fn excludes(&self, id: &str, name: &str) -> bool {
+        let is_another = |entry: &&str| {
+            let field = |field: &str| self.settings.get(&format!("{entry}.{field}"));
+            let is_named = |key| field(key).is_some_and(|it| it.eq_ignore_ascii_case(name));
+            field("nodeid").or(field("name")).is_some()
+                && field("nodeid").is_none_or(|it| it != id)
+                && !is_named("name")
+                && !is_named("ring0_addr")
+        };
+        let entries = self.nodes();
+        !entries.is_empty() && entries.iter().all(is_another)
+    }
+
     pub(crate) fn link_count(&self) -> usize {
         let fields = self.settings.keys().filter_map(|key| key.rsplit('.').next());
         fields

@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ha_xml::{Document, NodeRef};
-use sched_model::node::NodeKind;
+use ha_xml::{Document, NodeId, NodeRef};
+use sched_model::node::{Node, NodeKind};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, TooNew};
 use scheduler::Plan;
 
+use crate::offline::add;
 use crate::report::list;
 use crate::{CorosyncFacts, Evidence, FailureImpact, Report, schedule};
 
 const LOST: [(&str, &str); 3] = [("in_ccm", "false"), ("crmd", "offline"), ("join", "down")];
+
+type Services = BTreeMap<String, BTreeSet<NodeIdx>>;
 
 pub(crate) fn check(
     evidence: &Evidence,
@@ -19,39 +22,28 @@ pub(crate) fn check(
     report: &mut Report,
 ) -> Result<(), TooNew> {
     let before = services(plan, None);
-    for &node in plan.node_order.iter().filter(|node| plan[**node].online && !plan.is_guest(**node))
-    {
+    // A bundle's replica is a resource to the administrator, not a node.
+    let can_fail = |node: &&NodeIdx| plan[**node].online && !plan.is_bundle_node(**node);
+    for &node in plan.node_order.iter().filter(can_fail) {
         let name = &plan[node].name;
         let keeps_quorum = plan.quorate
             && (plan[node].is_remote() || keeps_quorum(evidence.corosync(), plan, node));
-        let mut cluster = Cluster::unpack_at(&without(plan, node, keeps_quorum), evidence.view)?;
+        let cib = match plan.guest_container(node) {
+            Some(container) => with_failed_guest(plan, node, container),
+            None => Some(without(plan, node, keeps_quorum)),
+        };
+        let Some(cib) = cib else {
+            report.not_checked.push(format!("the failure of {name}: it has no known host"));
+            continue;
+        };
+        let mut cluster = Cluster::unpack_at(&cib, evidence.view)?;
         // The scheduler would plan to reconnect a failed remote node and use it again.
-        cluster[node].standby |= plan[node].is_remote();
-        let mut recovery = schedule(cluster);
-        let after = services(&recovery, Some(node));
+        cluster[node].standby |= plan.is_remote_node(node);
         let is_blocked = unfenceable.contains(&node);
-        let mut impact =
-            FailureImpact { node: name.to_string(), keeps_quorum, ..FailureImpact::default() };
-        let restarts = recovery
-            .changes()
-            .into_iter()
-            .filter(|it| it.change == "Restart" && it.from != Some(node));
-        impact.restarts = restarts.map(|it| recovery[it.rsc].shown_id().to_owned()).collect();
-        impact.restarts.dedup();
-        for (service, places) in &before {
-            // A resource that is about to move is still exposed to the node that it is on.
-            let single = plan.find(service).filter(|rsc| plan[*rsc].is(RscFlags::UNIQUE));
-            let active = single.map_or(&[][..], |rsc| &plan[rsc].running_on);
-            let is_hit =
-                if active.is_empty() { places.iter().eq([&node]) } else { active == [node] };
-            let is_new = |place| !places.contains(place) && !active.contains(place);
-            match after.get(service) {
-                None => impact.stops.push(service.clone()),
-                Some(_) if is_blocked => impact.stops.extend(is_hit.then(|| service.clone())),
-                Some(new) if is_hit || new.iter().any(is_new) => impact.moves.push(service.clone()),
-                Some(_) => {}
-            }
-        }
+        let impact = FailureImpact {
+            keeps_quorum,
+            ..compare(plan, &before, &mut schedule(cluster), node, is_blocked)
+        };
         if !impact.stops.is_empty() {
             let (why, next_step) = obstacle(plan, &impact, is_blocked);
             report.warn(
@@ -63,6 +55,48 @@ pub(crate) fn check(
         report.node_failures.push(impact);
     }
     Ok(())
+}
+
+fn compare(
+    plan: &Plan,
+    before: &Services,
+    recovery: &mut Plan,
+    node: NodeIdx,
+    is_blocked: bool,
+) -> FailureImpact {
+    let container = plan.guest_container(node);
+    // The cluster restarts a failed guest itself, so its resources can return to it.
+    let after = services(recovery, container.is_none().then_some(node));
+    let mut impact = FailureImpact { node: plan[node].name.to_string(), ..Default::default() };
+    let changes = recovery.changes().into_iter();
+    let restarts = changes.filter(|it| it.change == "Restart" && it.from != Some(node));
+    let mut restarts: BTreeSet<String> =
+        restarts.map(|it| recovery[it.rsc].shown_id().to_owned()).collect();
+    let is_lost = |place: &NodeIdx| *place == node || host_of(plan, *place) == Some(node);
+    for (service, places) in before {
+        // A resource that is about to move is still exposed to the node that it is on.
+        let single = plan.find(service).filter(|rsc| plan[*rsc].is(RscFlags::UNIQUE));
+        let active = single.map_or(&[][..], |rsc| &plan[rsc].running_on);
+        let from = if active.is_empty() { places } else { &active.iter().copied().collect() };
+        let is_hit = from.iter().all(is_lost) || (single.is_some() && single == container);
+        let is_new = |place| !places.contains(place) && !active.contains(place);
+        match after.get(service) {
+            None => impact.stops.push(service.clone()),
+            Some(_) if is_blocked => impact.stops.extend(is_hit.then(|| service.clone())),
+            Some(new) if is_hit && new.is_subset(from) => _ = restarts.insert(service.clone()),
+            Some(new) if is_hit || new.iter().any(is_new) => impact.moves.push(service.clone()),
+            Some(_) => {}
+        }
+    }
+    impact.stops.iter().for_each(|service| _ = restarts.remove(service));
+    impact.restarts = restarts.into_iter().collect();
+    impact
+}
+
+/// The node on which a guest runs, or else will start.
+fn host_of(plan: &Plan, guest: NodeIdx) -> Option<NodeIdx> {
+    let container = plan.guest_container(guest)?;
+    plan[container].running_on.first().copied().or_else(|| plan.final_node(container))
 }
 
 /// Why the resources would not be recovered, and what to do about it.
@@ -94,13 +128,15 @@ fn obstacle(plan: &Plan, impact: &FailureImpact, is_blocked: bool) -> (&'static 
 
 /// The nodes of each service after the transition. The instances of an anonymous clone are one
 /// service, and its promoted role is another.
-fn services(plan: &Plan, failed: Option<NodeIdx>) -> BTreeMap<String, BTreeSet<NodeIdx>> {
-    let mut found: BTreeMap<String, BTreeSet<NodeIdx>> = BTreeMap::new();
+fn services(plan: &Plan, failed: Option<NodeIdx>) -> Services {
+    let mut found = Services::new();
     for rsc in (0..plan.resources.len()).map(RscIdx::new) {
         let resource = &plan[rsc];
         let bundle = resource.parent.filter(|parent| plan[*parent].as_bundle().is_some());
-        // A fence device works without being started.
-        let is_service = resource.children.is_empty() && !resource.is(RscFlags::FENCE_DEVICE);
+        // A fence device works without being started, and a guest's connection is implicit.
+        let is_service = resource.children.is_empty()
+            && !resource.is(RscFlags::FENCE_DEVICE)
+            && !(resource.is_remote_node && resource.container.is_some());
         let Some(node) = plan.final_node(rsc).filter(|node| is_service && Some(*node) != failed)
         else {
             continue;
@@ -129,9 +165,63 @@ fn without(plan: &Plan, node: NodeIdx, keeps_quorum: bool) -> Document {
     cib
 }
 
+/// Records that a monitor has found a guest's resource stopped, so that its `on-fail` and
+/// `migration-threshold` apply. Without such a monitor, that of the connection notices the failure.
+fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<Document> {
+    let monitored = |rsc: RscIdx| {
+        let mut ops = plan[rsc].def.ops.iter().filter(|op| op.enabled && op.interval_ms > 0);
+        Some((rsc, ops.find(|op| op.name.as_deref() == Some("monitor"))?.interval_ms))
+    };
+    let (rsc, interval_ms) = monitored(container).or_else(|| monitored(plan[guest].connection?))?;
+    let (id, (class, provider, agent)) = (&*plan[rsc].id, plan[rsc].def.agent()?);
+    let (mut cib, host) = (plan.document.snapshot(), &*plan[host_of(plan, guest)?].id);
+    let state = plan.document.root().child("status")?.child_with_id("node_state", host)?;
+    let mut history = state.id();
+    for (name, id) in [("lrm", Some(host)), ("lrm_resources", None), ("lrm_resource", Some(id))] {
+        history = child_or_new(&mut cib, history, name, id)?;
+    }
+    for (name, value) in [("class", Some(class)), ("provider", provider), ("type", Some(agent))] {
+        value.map(|value| cib.set_attr(history, name, value)).transpose().ok()?;
+    }
+    let (now, interval) = (plan.now.to_string(), interval_ms.to_string());
+    let failure = [
+        ("id", "simulated-failure"),
+        ("operation", "monitor"),
+        ("interval", &interval),
+        ("call-id", "2000000000"),
+        ("rc-code", "7"),
+        ("op-status", "0"),
+        ("last-rc-change", &now),
+        ("transition-key", "1:1:0:00000000-0000-0000-0000-000000000000"),
+    ];
+    add(&mut cib, history, "lrm_rsc_op", &failure)?;
+    // The scheduler adds up the fail counts of all operations, so this is one more failure.
+    let sets = child_or_new(&mut cib, state.id(), "transient_attributes", None)?;
+    let set = add(&mut cib, sets, "instance_attributes", &[("id", "simulated")])?;
+    for (prefix, value) in [("fail-count", "1"), ("last-failure", &now)] {
+        let name = format!("{prefix}-{id}#simulated_0");
+        add(&mut cib, set, "nvpair", &[("id", prefix), ("name", &name), ("value", value)])?;
+    }
+    Some(cib)
+}
+
+fn child_or_new(
+    cib: &mut Document,
+    parent: NodeId,
+    name: &str,
+    id: Option<&str>,
+) -> Option<NodeId> {
+    let is_it = |it: &NodeRef<'_>| it.is(name) && (id.is_none() || it.xml_id() == id);
+    let found = cib.node(parent).elements().find(is_it).map(NodeRef::id);
+    found.or_else(|| add(cib, parent, name, id.map(|id| ("id", id)).as_slice()))
+}
+
 /// Counts the votes as votequorum does. A quorum device is assumed to vote for the survivors.
 fn keeps_quorum(conf: Option<&CorosyncFacts>, plan: &Plan, failed: NodeIdx) -> bool {
-    let members = || plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+    let is_member = |node: &&Node| {
+        node.kind == NodeKind::Cluster && !conf.is_some_and(|it| it.excludes(&node.id, &node.name))
+    };
+    let members = || plan.nodes.iter().filter(is_member);
     let survivors = || members().filter(|node| node.online && node.id != plan[failed].id);
     let Some(conf) = conf else {
         return 2 * survivors().count() > members().count()

@@ -70,13 +70,13 @@ pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BT
             );
         }
     }
-    check_levels(plan, report);
+    check_levels(evidence, plan, report);
     check_races(&fencers, plan, report);
     unfenceable
 }
 
 /// A later level hides such an error until the day on which that level fails too.
-fn check_levels(plan: &Plan, report: &mut Report) {
+fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     let configuration = plan.document.root().child("configuration");
     let topology = configuration.and_then(|it| it.child("fencing-topology"));
     let exists = |id: &str| {
@@ -94,7 +94,34 @@ fn check_levels(plan: &Plan, report: &mut Report) {
                 "Correct the level, or configure the device.",
             );
         }
+        if let Some(why) = target_fault(evidence, plan, level).filter(|_| !plan.nodes.is_empty()) {
+            report.warn(
+                "fencing-level",
+                format!("The fencing level {id} applies to no node: {why}."),
+                "Correct its target, or remove it. A node without levels is fenced by any one \
+                 device.",
+            );
+        }
     }
+}
+
+fn target_fault(evidence: &Evidence, plan: &Plan, level: NodeRef<'_>) -> Option<String> {
+    let mut names = plan.nodes.iter().map(|node| &*node.name);
+    if let Some(target) = level.attr("target") {
+        let is_known = names.any(|name| name.eq_ignore_ascii_case(target));
+        return (!is_known).then(|| format!("there is no node named {target}"));
+    }
+    if let Some(pattern) = level.attr("target-pattern") {
+        let is_known = names.any(|name| (evidence.matches)(pattern, name) == Some(true));
+        return (!is_known).then(|| format!("no name matches {pattern}"));
+    }
+    let (name, value) = level.attr("target-attribute").zip(level.attr("target-value"))?;
+    // The fencer reads no transient attributes.
+    let nodes = plan.document.root().child("configuration")?.child("nodes")?;
+    let is_known = nodes
+        .descendants()
+        .any(|it| it.attr("name") == Some(name) && it.attr("value") == Some(value));
+    (!is_known).then(|| format!("none has the permanent attribute {name} with that value"))
 }
 
 fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {

@@ -2,15 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sched_model::node::NodeKind;
 use sched_model::{Role, RscFlags, RscIdx};
 use scheduler::Plan;
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Pass, Walk};
 
 use crate::report::list;
-use crate::{Evidence, Report};
+use crate::{CorosyncFacts, Evidence, Report};
 
 pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
     check_nodes(evidence, plan, report);
+    evidence.corosync().iter().for_each(|conf| check_listed(conf, plan, report));
     if plan.options.maintenance {
         let message = "The cluster is in maintenance mode, and recovers nothing.".into();
         report.warn(
@@ -67,6 +69,17 @@ fn check_nodes(evidence: &Evidence, plan: &Plan, report: &mut Report) {
             "files, clocks and disks of {}: remote nodes answer no queries",
             list(&remotes)
         ));
+    }
+}
+
+fn check_listed(conf: &CorosyncFacts, plan: &Plan, report: &mut Report) {
+    let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+    for name in members.filter(|node| conf.excludes(&node.id, &node.name)).map(|node| &node.name) {
+        report.warn(
+            "unlisted-node",
+            format!("{name} is in the CIB but not in Corosync's node list, so it cannot join."),
+            &format!("Add it to corosync.conf, or run `crm_node --force --remove {name}`."),
+        );
     }
 }
 
