@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use agent_metadata::standard::{Agent, Standard};
 use audit::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
-use corosync_conf::Keys;
 use corosync_conf::timing::Timing;
 use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::parse_boolean;
@@ -18,7 +17,7 @@ use sansio::edge::ChildEvent;
 use zeroize::Zeroizing;
 
 use super::corosync::CorosyncClient;
-use super::{CLIENT_NAME, InspectError, cib, settings};
+use super::{CLIENT_NAME, InspectError, cib, settings, startable};
 
 const DIRECTORIES: [&str; 6] = [
     "/var/lib/pacemaker/cib",
@@ -44,12 +43,15 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
         "Pacemaker Remote key",
         settings::pacemaker("authkey_location", "/etc/pacemaker/authkey"),
     )];
-    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).map(|keys| {
+    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).map(|conf| {
         key_files.push((
             "Corosync key",
-            keys.text("totem.keyfile").unwrap_or(corosync_conf::secrets::DEFAULT_FILE).to_owned(),
+            conf.keys
+                .text("totem.keyfile")
+                .unwrap_or(corosync_conf::secrets::DEFAULT_FILE)
+                .to_owned(),
         ));
-        facts.corosync = Some(corosync(&keys, salt));
+        facts.corosync = Some(corosync(&conf, salt));
     });
     for (purpose, file) in key_files.iter().filter(|(_, file)| Path::new(file).exists()) {
         match cib::read_at_most(file.as_ref(), 1 << 20).map(Zeroizing::new) {
@@ -71,7 +73,8 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
     facts
 }
 
-pub(super) fn corosync(keys: &Keys, salt: u64) -> CorosyncFacts {
+pub(super) fn corosync(conf: &corosync_conf::Document, salt: u64) -> CorosyncFacts {
+    let keys = &conf.keys;
     let settings = keys.iter().map(|(key, value)| {
         let text = Zeroizing::new(value.to_string());
         // A command of the quorum device's heuristics may contain a password.
@@ -89,7 +92,12 @@ pub(super) fn corosync(keys: &Keys, salt: u64) -> CorosyncFacts {
         .take_while(|index| keys.with_prefix(&format!("nodelist.node.{index}.")).next().is_some());
     let Timing { token_ms, consensus_ms, .. } =
         Timing::of(keys, members.last().map_or(0, |last| last + 1));
-    CorosyncFacts { settings: settings.collect(), token_ms, consensus_ms }
+    CorosyncFacts {
+        settings: settings.collect(),
+        token_ms,
+        consensus_ms,
+        refusal: startable::refusal(conf),
+    }
 }
 
 /// Without a file, sbd runs with its defaults.

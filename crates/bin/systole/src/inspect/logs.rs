@@ -36,8 +36,8 @@ pub(super) fn events(since: Option<i64>, until: Option<i64>) -> Result<LoggedEve
         ));
     }
     found.add(&pacemaker, since, until).map_err(|why| InspectError::file(&pacemaker, why))?;
-    let keys = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
-    let corosync = keys.as_ref().and_then(|keys| keys.text("logging.logfile")).map(Path::new);
+    let conf = settings::corosync_conf(settings::COROSYNC_CONF.as_ref()).ok();
+    let corosync = conf.as_ref().and_then(|conf| conf.keys.text("logging.logfile")).map(Path::new);
     if corosync.is_none_or(|path| path != pacemaker && found.add(path, since, until).is_err()) {
         found.gaps.push("Corosync has no readable log file, so its events are missing".into());
     }

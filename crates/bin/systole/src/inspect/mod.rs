@@ -12,6 +12,7 @@ pub(crate) mod questions;
 mod saved_inputs;
 mod settings;
 pub(crate) mod stack;
+mod startable;
 pub(crate) mod timeline;
 pub(crate) mod times;
 pub(crate) mod why;

@@ -38,6 +38,8 @@ pub struct CorosyncFacts {
     pub token_ms: u32,
     /// The consensus timeout.
     pub consensus_ms: u32,
+    /// Why Corosync would not start with it.
+    pub refusal: Option<String>,
 }
 
 /// The space on one file system.

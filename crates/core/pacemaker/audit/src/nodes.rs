@@ -66,12 +66,13 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
             "Add `provider: corosync_votequorum` to the quorum section.",
         );
     }
-    let entries = conf.nodes();
+    let (entries, mut is_complete) = (conf.nodes(), true);
     for link in 0..LINKS_MAX {
         let lacks =
             |entry: &&&str| !conf.settings.contains_key(&format!("{entry}.ring{link}_addr"));
         let lacking = entries.iter().filter(lacks).count();
         if lacking > 0 && lacking < entries.len() {
+            is_complete = false;
             report.error(
                 "invalid-configuration",
                 format!(
@@ -80,6 +81,14 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
                 "Give every node an address on each link.",
             );
         }
+    }
+    // Corosync's own message for a missing address does not name the cause.
+    if let Some(why) = conf.refusal.as_ref().filter(|_| is_complete) {
+        report.error(
+            "invalid-configuration",
+            format!("{source}: Corosync would not start: {}.", why.trim_end_matches('.')),
+            "Correct the file before any node restarts.",
+        );
     }
 }
 
