@@ -10,9 +10,9 @@ use sansio::Core;
 use sansio::edge::{Conn, Input, Output};
 use serde::de::DeserializeOwned;
 
-use super::InspectError;
 use super::corosync::CorosyncClient;
 use super::questions::{self, Question};
+use super::{InspectError, stack};
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(15);
 /// Responses have no descriptor to wait on, so they are polled between events.
@@ -43,10 +43,7 @@ pub(super) fn ask<T: DeserializeOwned>(
         .ok()
         .flatten()
         .unwrap_or_else(without_cluster);
-    results.entry(local).or_insert_with(|| {
-        let bytes = questions::answer(question).map_err(|why| why.to_string())?;
-        Ok(Answer { bytes, clock: ClockOffset::default() })
-    });
+    results.entry(local).or_insert_with(|| ask_locally(question.clone(), timeout));
     let mut replies = Replies { answers: BTreeMap::new(), unanswered: BTreeMap::new() };
     for (node, result) in results {
         let decode = |answer: Answer| {
@@ -96,6 +93,15 @@ fn ask_cluster(question: Vec<u8>, timeout: Duration) -> Option<Outcome> {
             .map(|(node, result)| (name(node.0), result.map_err(|why| why.to_string()))),
     );
     Some((name(local), results))
+}
+
+/// A read from a failing disk cannot be interrupted, so a thread is left behind after the timeout.
+fn ask_locally(question: Question, timeout: Duration) -> Result<Answer, String> {
+    let (sender, receiver) = std::sync::mpsc::channel();
+    let answer = move || sender.send(questions::answer(&question).map_err(|why| why.to_string()));
+    stack::builder().spawn(answer).map_err(|why| why.to_string())?;
+    let bytes = receiver.recv_timeout(timeout).map_err(|_| "the query timed out")??;
+    Ok(Answer { bytes, clock: ClockOffset::default() })
 }
 
 fn without_cluster() -> Outcome {
