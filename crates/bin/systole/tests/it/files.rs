@@ -140,6 +140,14 @@ fn check_simulates_the_failure_of_a_guest_and_of_its_host() {
 }
 
 #[test]
+fn the_primitive_of_a_bundle_moves_with_it() {
+    let scratch = Scratch::new("check-bundle");
+    let bundle = r#"/<status/,/<.status/d; s|<resources>|&<bundle id="b"><podman image="i"/><network control-port="3121"/><primitive id="inner" class="ocf" provider="heartbeat" type="Dummy"/></bundle>|"#;
+    let (_, text) = run(&scratch, bundle, "systole check -x cib.xml");
+    assert!(text.contains("inner would move.") && !text.contains("restart"), "{text}");
+}
+
+#[test]
 fn only_a_priority_that_favours_one_node_prevents_a_fence_race() {
     let scratch = Scratch::new("check-priority");
     let priority = concat!(
@@ -189,6 +197,7 @@ fn check_finds_faults_in_links_votes_and_timeouts() {
         ("/198.51.100.2/d", 2, "invalid-configuration"),
         ("/provider:/d", 2, "invalid-configuration"),
         ("s/nodeid: 2/nodeid: 1/", 2, "invalid-configuration"),
+        ("s/name: n2/name: n1/", 2, "invalid-configuration"),
         ("/nodeid: 2/d", 2, "invalid-configuration"),
         ("s/token: 3000/transport: udpu/", 2, "invalid-configuration"),
         ("s/token: 3000/crypto_cipher: aes256/", 2, "invalid-configuration"),

@@ -80,15 +80,17 @@ fn compare(
         let from = if active.is_empty() { places } else { &active.iter().copied().collect() };
         let is_hit = from.iter().all(is_lost) || (single.is_some() && single == container);
         let is_new = |place| !places.contains(place) && !active.contains(place);
+        // A bundle's replica keeps its node name when it moves to another host.
+        let is_same = |place: &NodeIdx| from.contains(place) && !plan.is_bundle_node(*place);
         match after.get(service) {
             None => impact.stops.push(service.clone()),
             Some(_) if is_blocked => impact.stops.extend(is_hit.then(|| service.clone())),
-            Some(new) if is_hit && new.is_subset(from) => _ = restarts.insert(service.clone()),
+            Some(new) if is_hit && new.iter().all(is_same) => _ = restarts.insert(service.clone()),
             Some(new) if is_hit || new.iter().any(is_new) => impact.moves.push(service.clone()),
             Some(_) => {}
         }
     }
-    impact.stops.iter().for_each(|service| _ = restarts.remove(service));
+    impact.stops.iter().chain(&impact.moves).for_each(|service| _ = restarts.remove(service));
     impact.restarts = restarts.into_iter().collect();
     impact
 }

@@ -67,6 +67,15 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
         );
     }
     let (entries, mut is_complete) = (conf.nodes(), true);
+    let mut seen = BTreeSet::new();
+    let names = entries.iter().filter_map(|entry| conf.settings.get(&format!("{entry}.name")));
+    for name in names.filter(|name| !seen.insert(name.to_ascii_lowercase())) {
+        report.error(
+            "invalid-configuration",
+            format!("{source}: the name {name} appears twice in Corosync's node list."),
+            "Give every node its own name. Fencing and constraints identify nodes by name.",
+        );
+    }
     for link in 0..LINKS_MAX {
         let lacks =
             |entry: &&&str| !conf.settings.contains_key(&format!("{entry}.ring{link}_addr"));
@@ -86,7 +95,7 @@ fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
     if let Some(why) = conf.refusal.as_ref().filter(|_| is_complete) {
         report.error(
             "invalid-configuration",
-            format!("{source}: Corosync would not start: {}.", why.trim_end_matches('.')),
+            format!("{source}: Corosync would not start: {}.", why.trim_end_matches(['.', '!'])),
             "Correct the file before any node restarts.",
         );
     }
