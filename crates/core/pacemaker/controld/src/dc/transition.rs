@@ -388,7 +388,10 @@ impl Transition {
         walk.limit_batch(batch_limit);
         let has_stopped_probing = execution.probes_until.is_some_and(|until| until <= now);
         // One node's queue could use up the whole batch limit.
-        let queues_probes = limits.queues_probes && batch_limit <= 0 && !has_stopped_probing;
+        let queues_probes = limits.queues_probes
+            && batch_limit <= 0
+            && !has_stopped_probing
+            && !index.is_recovering(walk);
         let limits = Limits { queues_probes, ..limits };
         let mut gate =
             Gate::new(limits, &self.holds, reconnects, index, jobs, &execution.returns, walk);

@@ -4,13 +4,20 @@ use super::kit::{Kit, action, message, plan};
 use crate::dc::transition::Abort;
 
 fn probing(supporters: &[u32], settings: &str) -> Kit {
+    probing_beside("", supporters, settings)
+}
+
+fn probing_beside(others: &str, supporters: &[u32], settings: &str) -> Kit {
     let mut kit = Kit::decides();
     for node in supporters {
         kit.core.nodes.roster_mut().set_queues_probes(*node, true);
     }
     let probes: String =
         (1..=40).map(|id| action(id, "monitor", &format!("id='web{id}'"), 1, "")).collect();
-    kit.plan(&plan(50, &probes).replace("cluster-delay", &format!("{settings} cluster-delay")));
+    kit.plan(
+        &plan(50, &(probes + others))
+            .replace("cluster-delay", &format!("{settings} cluster-delay")),
+    );
     kit
 }
 
@@ -30,6 +37,31 @@ fn an_older_node_or_a_batch_limit_prevents_batches() {
     for mut kit in [probing(&[2], ""), probing(&[2, 3], "batch-limit='30'")] {
         assert_eq!((kit.count("peer", &["queue_probes"]), counts(&mut kit)), (0, (4, 4)));
     }
+}
+
+#[test]
+fn batches_wait_until_a_recovery_has_completed() {
+    let restart =
+        action(41, "stop", "id='web40'", 2, "") + &action(42, "start", "id='web40'", 2, "41");
+    for (others, ids) in [(restart, &[41, 42][..]), (action(41, "start", "id='db'", 2, ""), &[41])]
+    {
+        let mut kit = probing_beside(&others, &[2, 3], "");
+        for (probe, id) in (1..).zip(ids) {
+            assert_eq!(kit.count("peer", &["queue_probes"]), 0);
+            for completed in [probe, *id] {
+                let index = kit.core.transition.find(completed).unwrap();
+                kit.core.transition.confirm(index, false);
+            }
+            kit.run();
+        }
+        assert_eq!(kit.count("peer", &["queue_probes"]), 1);
+    }
+}
+
+#[test]
+fn the_start_of_a_probed_resource_prevents_no_batch() {
+    let start = action(41, "start", "id='web40'", 2, "40");
+    assert_eq!(probing_beside(&start, &[2, 3], "").count("peer", &["queue_probes"]), 1);
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! Lookup tables for one graph, so that handling a result never scans all actions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use transition::{ActionIx, Walk};
+use transition::{Action, ActionIx, Walk};
 
-use super::gate::{clone_name, is_connection, router, taken_over};
+use super::gate::{clone_name, is_connection, is_unfencing, router, taken_over};
 
 /// Actions by a name, each list in the order of the graph.
 #[derive(Debug, Default)]
@@ -33,6 +33,8 @@ pub(super) struct GraphIndex {
     pub(super) downing: ActionTable,
     /// By operation key.
     pub(super) cancellations: ActionTable,
+    /// The actions that recover or move a resource. Completed ones are dropped from the end.
+    recovery: Vec<ActionIx>,
 }
 
 impl GraphIndex {
@@ -54,6 +56,37 @@ impl GraphIndex {
                 tables.downing.add(node.to_string(), index);
             }
         }
+        tables.recovery = tables.find_recovery(walk);
         tables
+    }
+
+    /// [CTRL-59] Whether an action is outstanding that must not wait behind a batch of probes.
+    pub(super) fn is_recovering(&mut self, walk: &Walk) -> bool {
+        while self.recovery.pop_if(|at| !walk.is_outstanding(*at)).is_some() {}
+        !self.recovery.is_empty()
+    }
+
+    /// The start of a resource that is still being probed belongs to the probing, unless it follows
+    /// a stop or the fencing of a node.
+    fn find_recovery(&self, walk: &Walk) -> Vec<ActionIx> {
+        let actions = || walk.actions().map(|(_, action)| action);
+        let has_fencing =
+            actions().any(|action| &*action.header.operation == "stonith" && !is_unfencing(action));
+        let stops = actions().filter(|action| &*action.header.operation == "stop");
+        let stopped: BTreeSet<_> =
+            stops.filter_map(|action| action.resource.as_ref().map(clone_name)).collect();
+        let is_recovery = |action: &Action| {
+            let Some(resource) = &action.resource else { return false };
+            match &*action.header.operation {
+                "stop" | "demote" | "migrate_to" | "migrate_from" => true,
+                "start" | "promote" => {
+                    let name = clone_name(resource);
+                    let is_probed = self.probes_of.get(&name).next().is_some();
+                    has_fencing || !is_probed || stopped.contains(&name)
+                }
+                _ => false,
+            }
+        };
+        walk.actions().filter(|(_, action)| is_recovery(action)).map(|(at, _)| at).collect()
     }
 }
