@@ -3,6 +3,7 @@
 use observe::{Event, Node, PowerCause};
 use sansio::edge::Input;
 
+use super::unable::Impediment;
 use super::{What, World};
 use crate::disk::DiskWeather;
 
@@ -88,7 +89,7 @@ impl World {
                 self.forget_connections(pid);
             }
         }
-        self.able_again(node);
+        self.clear_impediments(node);
         let is_remote = self.is_remote(node);
         let state = self.nodes.get_mut(&node).expect("it was there a moment ago");
         let crash = state.disk.power_lost(&mut self.rng.disk);
@@ -140,7 +141,7 @@ impl World {
         }
         state.frozen = true;
         self.counters.count("fault: node frozen");
-        self.not_able(node);
+        self.add_impediment(node, Impediment::Frozen);
         for slot in 0..self.stack.daemons().len() {
             if let Some(pid) = self.pid(node, slot) {
                 self.pause(pid);
@@ -161,7 +162,7 @@ impl World {
         for what in stalled {
             self.after(0, what);
         }
-        self.able(node);
+        self.remove_impediment(node, Impediment::Frozen);
         for slot in 0..self.stack.daemons().len() {
             if let Some(pid) = self.pid(node, slot) {
                 self.resume(pid);
@@ -300,43 +301,5 @@ impl World {
     /// without power.
     pub fn is_calm(&self) -> bool {
         self.network.is_calm() && self.nodes.values().all(|state| state.disk.is_calm())
-    }
-
-    pub(super) fn not_able(&mut self, node: Node) {
-        let now = self.now;
-        let (count, since) = &mut self.node(node).unable;
-        if *count == 0 {
-            *since = now;
-        }
-        *count += 1;
-    }
-
-    pub(super) fn able(&mut self, node: Node) {
-        let (count, since) = &mut self.node(node).unable;
-        if *count == 0 {
-            return; // the first start
-        }
-        *count -= 1;
-        let from = *since;
-        if *count == 0 {
-            self.unable.push(checkers::Interval { node, from, to: self.now });
-        }
-    }
-
-    fn able_again(&mut self, node: Node) {
-        while self.node(node).unable.0 > 0 {
-            self.able(node);
-        }
-    }
-
-    /// Stretches in which nodes could not act, up to now.
-    pub fn unable(&self) -> Vec<checkers::Interval> {
-        let open = self.nodes.iter().filter(|(_, state)| state.unable.0 > 0);
-        let open = open.map(|(node, state)| checkers::Interval {
-            node: *node,
-            from: state.unable.1,
-            to: self.now,
-        });
-        self.unable.iter().copied().chain(open).collect()
     }
 }

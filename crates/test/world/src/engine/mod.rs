@@ -15,6 +15,7 @@ mod observe;
 mod output;
 mod process;
 mod streams;
+mod unable;
 
 use std::collections::BTreeMap;
 

@@ -8,6 +8,7 @@ use sansio::{JobId, Mono, NoJob, Rng};
 
 use super::What;
 use super::agents::Agent;
+use super::unable::Impediments;
 use crate::Machine;
 use crate::clock::Clock;
 use crate::disk::Disk;
@@ -57,8 +58,7 @@ pub(super) struct NodeState {
     pub(super) stalled: Vec<What>,
     pub(super) plants: Plants,
     pub(super) last: Last,
-    /// How many reasons there are why the node cannot act, and since when.
-    pub(super) unable: (u32, u64),
+    pub(super) impediments: Impediments,
 }
 
 /// Violations planted on a node.
@@ -146,7 +146,7 @@ impl NodeState {
             stalled: Vec::new(),
             plants: Plants::default(),
             last: Last::default(),
-            unable: (0, 0),
+            impediments: Impediments::default(),
         }
     }
 }

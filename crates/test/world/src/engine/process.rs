@@ -5,6 +5,7 @@ use sansio::edge::Input;
 use sansio::{JobId, Now};
 
 use super::node::{Item, Slot};
+use super::unable::Impediment;
 use super::{What, World};
 use crate::Machine;
 use crate::local::Pid;
@@ -196,7 +197,7 @@ impl World {
         *slot = Slot { life: Some(life), machine: Some(machine), ..Slot::default() };
         let place = self.place(pid);
         self.line(place, format_args!("starts (life {life})"));
-        self.able(node);
+        self.remove_impediment(node, Impediment::Down(index));
         // What the core wants done from the beginning.
         if let Some(mut machine) = self.slot(pid).and_then(|slot| slot.machine.take())
             && self.drain(pid, machine.as_mut())
@@ -224,8 +225,10 @@ impl World {
         let state = self.node(pid.node);
         let (boot, stopping, enabled) = (state.boot, state.stopping, state.enabled);
         if !stopping {
-            self.not_able(pid.node);
-        } else if !self.is_needed_for_stop(pid.node, pid.slot) {
+            self.add_impediment(pid.node, Impediment::Down(pid.slot));
+        }
+        self.remove_impediment(pid.node, Impediment::Paused(pid.slot));
+        if stopping && !self.is_needed_for_stop(pid.node, pid.slot) {
             return self.stop_next(pid.node);
         }
         if enabled || stopping {
@@ -272,7 +275,7 @@ impl World {
         let now = self.now;
         if let Some(slot) = self.slot(pid).filter(|slot| slot.paused_at.is_none()) {
             slot.paused_at = Some(now);
-            self.not_able(pid.node);
+            self.add_impediment(pid.node, Impediment::Paused(pid.slot));
         }
     }
 
@@ -288,7 +291,7 @@ impl World {
         let Some(slot) = self.slot(pid) else { return };
         let inbox = std::mem::take(&mut slot.inbox);
         let limit = slot.machine.as_ref().and_then(|machine| machine.pause_limit());
-        self.able(pid.node);
+        self.remove_impediment(pid.node, Impediment::Paused(pid.slot));
         let gap = std::time::Duration::from_nanos(now - since);
         if limit.is_some_and(|limit| gap > limit) {
             let ms = u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);

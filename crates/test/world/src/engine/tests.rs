@@ -11,6 +11,7 @@ use crate::stack::{AgentCall, Boot, Coverage, DaemonSpec, Verb};
 use crate::{DiskWeather, Machine};
 
 mod streams;
+mod unable;
 
 const MS: u64 = 1_000_000;
 
