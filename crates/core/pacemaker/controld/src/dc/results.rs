@@ -208,7 +208,8 @@ impl Results<'_> {
             // [CTRL-58] After a refresh, each active resource would otherwise cost a transition.
             let is_discovery = action.is_probe()
                 && !is_connection(action)
-                && matches!(result.rc, ocf::OK | ocf::PROMOTED);
+                && matches!(result.rc, ocf::OK | ocf::PROMOTED)
+                && !self.transition.is_found_elsewhere(action);
             let abort = Abort::restart("Event failed").by(result.key).below(priority);
             self.transition.confirm(index, true);
             self.abort(abort.sparing_probes(is_discovery));

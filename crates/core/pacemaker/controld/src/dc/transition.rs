@@ -33,9 +33,6 @@ use crate::runtime::{Runtime, Timer};
 /// The delay before the scheduler is asked again after an invalid reply.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// [CTRL-58] How long probes continue after one of them has found an active resource.
-const PROBING_AFTER_ABORT: Duration = Duration::from_secs(5);
-
 /// Why the current graph expects a node to go down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PlannedDown {
@@ -352,6 +349,15 @@ impl Transition {
         new_host.unwrap_or(router(action))
     }
 
+    /// Whether another probe of this graph has found the resource, which may run only once.
+    pub(crate) fn is_found_elsewhere(&self, probe: &Action) -> bool {
+        let Some((execution, resource)) = self.current.as_ref().zip(probe.resource.as_ref()) else {
+            return false;
+        };
+        let mut probes = execution.index.probes_of.get(&gate::clone_name(resource));
+        probe.meta("clone_max").is_none() && probes.any(|at| execution.walk.is_failed(at))
+    }
+
     /// The action that cancels a recurring operation, on the node with this ID.
     pub(crate) fn cancellation(&self, key: &str, node_id: Option<&str>) -> Option<ActionIx> {
         let Execution { walk, index, .. } = self.current.as_ref()?;
@@ -519,8 +525,8 @@ impl Transition {
         let (number, is_complete) = (self.number(), self.is_complete());
         let mut level = Level::Info;
         if let Some(execution) = self.current.as_mut().filter(|_| !is_complete) {
-            let until =
-                rt.now().mono + if spares_probes { PROBING_AFTER_ABORT } else { Duration::ZERO };
+            let grace = spares_probes.then(|| execution.index.probing_after_abort());
+            let until = rt.now().mono + grace.unwrap_or_default();
             execution.probes_until = Some(execution.probes_until.map_or(until, |at| at.min(until)));
             if execution.walk.abort(priority, next, reason) {
                 level = Level::Notice;

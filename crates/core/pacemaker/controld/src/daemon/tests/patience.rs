@@ -132,13 +132,6 @@ fn only_probes_continue_after_a_probe_finds_an_active_resource() {
         let actions = actions
             .map(|(id, task, after)| action(id, task, &format!("id='r{id}'"), 2 + id % 2, after));
         kit.plan(&plan(50, &actions.concat()));
-        let report = |kit: &mut Kit, id: u32, rc: i32| {
-            let key = format!("{id}:50:7:{}", super::kit::UUID);
-            let entry =
-                element("lrm_rsc_op", &[("rc-code", &rc.to_string()), ("transition-key", &key)]);
-            kit.core.results().on_entry(entry.root(), None);
-            kit.run();
-        };
         report(&mut kit, 1, rc);
         kit.pass(wait_s);
         if is_aborted_again {
@@ -148,6 +141,53 @@ fn only_probes_continue_after_a_probe_finds_an_active_resource() {
         assert_eq!(kit.count("log", &["Initiating monitor"]), 2 + usize::from(continues));
         assert_eq!(kit.count("log", &["Initiating start"]), 0);
     }
+}
+
+/// [CTRL-58]
+#[test]
+fn probes_continue_for_longer_in_a_large_graph() {
+    for (wait_s, continues) in [(6, true), (8, false)] {
+        let mut kit = Kit::decides();
+        let after = |id: u32| match id {
+            1 | 2 => "",
+            3 => "2",
+            _ => "3",
+        };
+        let probe = |id| action(id, "monitor", &format!("id='r{id}'"), 2 + id % 2, after(id));
+        kit.plan(&plan(50, &(1..=7000).map(probe).collect::<String>()));
+        report(&mut kit, 1, 8);
+        kit.pass(wait_s);
+        report(&mut kit, 2, 7);
+        assert_eq!(kit.count("log", &["Initiating monitor"]), 2 + usize::from(continues));
+    }
+}
+
+/// [CTRL-58]
+#[test]
+fn probing_ends_when_a_primitive_is_found_on_two_nodes() {
+    for (meta, continues) in [("", false), ("CRM_meta_clone_max='2' ", true)] {
+        let mut kit = Kit::decides();
+        let actions = [(1, "web", ""), (2, "web", ""), (3, "db", "4"), (4, "ip", "")];
+        let actions = actions.map(|(id, rsc, after)| {
+            action(id, "monitor", &format!("id='{rsc}'"), 2 + id % 2, after)
+        });
+        kit.plan(&plan(
+            50,
+            &actions.concat().replace("<attributes ", &format!("<attributes {meta}")),
+        ));
+        for (id, rc) in [(1, 0), (2, 0), (4, 7)] {
+            report(&mut kit, id, rc);
+        }
+        assert_eq!(kit.count("log", &["Initiating monitor"]), 3 + usize::from(continues));
+    }
+}
+
+/// Delivers the result of a probe in transition 50.
+fn report(kit: &mut Kit, id: u32, rc: i32) {
+    let key = format!("{id}:50:7:{}", super::kit::UUID);
+    let entry = element("lrm_rsc_op", &[("rc-code", &rc.to_string()), ("transition-key", &key)]);
+    kit.core.results().on_entry(entry.root(), None);
+    kit.run();
 }
 
 #[test]

@@ -1,10 +1,14 @@
 //! Lookup tables for one graph, so that handling a result never scans all actions.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use transition::{Action, ActionIx, Walk};
 
 use super::gate::{clone_name, is_connection, is_unfencing, router, taken_over};
+
+/// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
+const PROBING_MS: (u64, u64) = (5_000, 20_000);
 
 /// Actions by a name, each list in the order of the graph.
 #[derive(Debug, Default)]
@@ -35,6 +39,7 @@ pub(super) struct GraphIndex {
     pub(super) cancellations: ActionTable,
     /// The actions that recover or move a resource. Completed ones are dropped from the end.
     recovery: Vec<ActionIx>,
+    probe_count: u64,
 }
 
 impl GraphIndex {
@@ -42,6 +47,7 @@ impl GraphIndex {
         let mut tables = Self::default();
         for (index, action) in walk.actions() {
             if action.is_probe() {
+                tables.probe_count += 1;
                 tables.probes_on.add(router(action).to_lowercase(), index);
                 tables.connection_probes.extend(is_connection(action).then_some(index));
                 if let Some(resource) = &action.resource {
@@ -58,6 +64,13 @@ impl GraphIndex {
         }
         tables.recovery = tables.find_recovery(walk);
         tables
+    }
+
+    /// [CTRL-58] How long probes continue after one of them has found an active resource. Each
+    /// scheduler run costs time in proportion to the probes, so a fixed time would make a refresh
+    /// quadratic.
+    pub(super) fn probing_after_abort(&self) -> Duration {
+        Duration::from_millis(self.probe_count.clamp(PROBING_MS.0, PROBING_MS.1))
     }
 
     /// [CTRL-59] Whether an action is outstanding that must not wait behind a batch of probes.
