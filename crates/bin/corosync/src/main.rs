@@ -53,6 +53,9 @@ const SERVICES: [&str; 5] = ["cmap", "cfg", "cpg", "quorum", "votequorum"];
 /// How late the requests of a client that sends many are taken: about as long as
 /// the token takes to come round.
 const PATIENCE: Duration = Duration::from_micros(200);
+/// [CPG-12]
+const CPG_BRAKE: qb_ipc::BrakeLimits =
+    qb_ipc::BrakeLimits { requests: 2048, timeout: Duration::from_millis(100) };
 /// The highest priority of SCHED_RR.
 const PRIORITY: i32 = 99;
 /// The nice values with the highest and the lowest priority.
@@ -294,6 +297,7 @@ fn service(name: &str, ipc_type: IpcType, allowed: &qb_ipc::UidGidTable) -> Serv
     config.limits.queue_bytes = QUEUE_BYTES;
     config.limits.queue_messages = QUEUE_MESSAGES;
     config.limits.queue_bytes_of_all = QUEUE_BYTES_OF_ALL;
+    config.limits.brake = (name == "cpg").then_some(CPG_BRAKE);
     // Real-time processes that look for what comes keep others from sending it.
     config.spin = Duration::ZERO;
     config.patience = PATIENCE;

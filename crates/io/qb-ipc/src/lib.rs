@@ -68,6 +68,6 @@ pub use message::{
 };
 pub use name::Naming;
 pub use sansio::edge::{Channel, Conn, Credentials, Frame};
-pub use server::{ConnNumbers, Event, Limits, SendError, Server, ServerConfig};
+pub use server::{BrakeLimits, ConnNumbers, Event, Limits, SendError, Server, ServerConfig};
 pub use stats::{ConnectionStats, ServiceStats};
 pub use transport::Transport;

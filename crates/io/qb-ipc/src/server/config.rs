@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use sansio::edge::Conn;
 
+use super::BrakeLimits;
 use crate::directory::SHM;
 use crate::message::CONNECTION_RESPONSE_SIZE;
 use crate::name::Naming;
@@ -55,6 +56,8 @@ pub struct Limits {
     /// Bytes that may wait for all clients together; more cost the connection for
     /// which most waits.
     pub queue_bytes_of_all: usize,
+    /// When a client that sends faster than it reads is slowed down. By default it never is.
+    pub brake: Option<BrakeLimits>,
     /// How long a connection that was closed may take to accept what is queued.
     pub linger_time: Duration,
 }
@@ -73,6 +76,7 @@ impl Default for Limits {
             queue_bytes: 16 << 20,
             queue_messages: 4096,
             queue_bytes_of_all: 256 << 20,
+            brake: None,
             linger_time: Duration::from_secs(2),
         }
     }

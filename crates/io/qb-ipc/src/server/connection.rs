@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use sansio::edge::{Channel, Conn, Frame};
 
+use super::brake::Brake;
 use super::calm::Pace;
 use super::config::Limits;
 use super::queue::{Message, Pressure, Queue};
@@ -59,7 +60,9 @@ pub(super) struct Connection {
     pub(super) max_msg_size: u32,
     pub(super) stats: ConnectionStats,
     queue: Queue,
+    /// The level that the application has set.
     flow_control: u8,
+    brake: Brake,
     /// Events in the ring that are to be announced when the turn ends.
     unannounced: usize,
     /// Doorbells that the stream had no room for.
@@ -93,6 +96,7 @@ impl Connection {
             stats: ConnectionStats { client_pid, ..ConnectionStats::default() },
             queue: Queue::default(),
             flow_control: 0,
+            brake: Brake::default(),
             unannounced: 0,
             bells_owed: 0,
             runnable: false,
@@ -132,6 +136,9 @@ impl Connection {
             Ok(Some((ID_DISCONNECT, _))) => Taken::End("the client disconnected".into()),
             Ok(Some((id, body))) if id >= 0 => {
                 self.stats.requests += 1;
+                if self.has_queue() {
+                    self.brake.on_request();
+                }
                 self.stats.bytes_received += (REQUEST_HEADER_SIZE + body.len()) as u64;
                 Taken::Request(Frame { channel: Channel::Request, id, error: 0, body })
             }
@@ -175,7 +182,7 @@ impl Connection {
 
     /// Sends what waits, as far as there is room. Says whether anything went.
     pub(super) fn flush(&mut self, limits: &Limits) -> Result<(bool, Pressure), Broken> {
-        let (mut progress, mut pressure) = (false, Pressure::Same);
+        let (queued, mut pressure) = (self.queue.len(), Pressure::Same);
         for channel in [Channel::Response, Channel::Event] {
             while let Some(message) = self.queue.front(channel) {
                 let header = response_header(message.id, message.error, message.body.len());
@@ -196,13 +203,18 @@ impl Connection {
                         );
                     }
                 }
-                progress = true;
                 if self.queue.pop(channel, limits) == Pressure::Writable {
                     pressure = Pressure::Writable;
                 }
             }
         }
-        Ok((progress, pressure))
+        let read = queued - self.queue.len();
+        match limits.brake {
+            Some(limits) if self.has_queue() => self.brake.on_flush(read, limits, Instant::now()),
+            _ => self.brake = Brake::default(),
+        }
+        self.publish_flow_control();
+        Ok((read > 0, pressure))
     }
 
     fn put(&mut self, channel: Channel, id: i32, error: i32, body: &[u8]) -> io::Result<Sent> {
@@ -256,8 +268,15 @@ impl Connection {
 
     /// Sets the flow control level, for the client to see.
     pub(super) fn set_flow_control(&mut self, level: u8) {
-        if self.flow_control != level {
-            self.flow_control = level;
+        self.flow_control = level;
+        self.publish_flow_control();
+    }
+
+    fn publish_flow_control(&mut self) {
+        // Level 1 refuses more kinds of requests than level 2.
+        let level =
+            if self.flow_control == 0 && self.brake.is_applied() { 2 } else { self.flow_control };
+        if self.stats.flow_control_state != level {
             self.stats.flow_control_state = level;
             self.stats.flow_control_count += 1;
             self.channels.set_flow_control(level);

@@ -6,6 +6,7 @@
 //! several clients in turn.
 
 mod accept;
+mod brake;
 mod calm;
 mod config;
 mod connection;
@@ -33,6 +34,7 @@ use crate::spin::Spin;
 use crate::stats::{ConnectionStats, ServiceStats};
 use crate::syscall;
 
+pub use brake::BrakeLimits;
 pub use config::{ConnNumbers, Limits, ServerConfig};
 pub use connection::SendError;
 use connection::{Connection, Taken};

@@ -10,6 +10,7 @@
 )]
 
 mod against_c;
+mod brake;
 mod corpus;
 mod fake_server;
 mod filesystem;
