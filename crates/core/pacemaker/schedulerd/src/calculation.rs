@@ -1,25 +1,19 @@
 //! One calculation: from a request to its reply, the saved input and the log.
 
-use ha_xml::{Document, EditError, Form, NodeRef, digest};
+use ha_xml::{Document, EditError, NodeRef, digest};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
-use sansio::{Cancel, Job};
 use sched_model::report::{Kind, Report, Reports};
 use sched_model::{Cluster, NodeIdx, Patterns, RscFlags, View};
 use scheduler::{Plan, Telling};
 use schema::Version;
 use status::{Planned, Show};
 
-use crate::Series;
 use crate::reply::{Reply, Verdict};
+use crate::{Series, compression};
 
 /// The language that documents have at least.
 const OLDEST_USABLE: Version = Version::new(3, 0);
-/// libbzip2's largest block, in steps of [`BLOCK_STEP`], and its work factor, as the
-/// reference compresses files.
-const BLOCKS: u32 = 5;
-const BLOCK_STEP: usize = 100_000;
-const WORK: u32 = 30;
 /// Lines about resources that are logged of one transition.
 const MOST_LINES: usize = 10_000;
 
@@ -63,32 +57,13 @@ pub struct Outcome {
     pub counted: bool,
     /// The digest of the input, and the file in which it is kept.
     pub seen: Option<(String, Option<String>)>,
-    /// What is to be kept: in which series, how many files that has, and the bytes.
-    pub keep: Option<(Series, i32, Vec<u8>)>,
+    /// Set if the input is to be saved: the series, its number of files, and for a small input the
+    /// file's content.
+    pub keep: Option<(Series, i32, Option<Vec<u8>>)>,
     /// Which warnings have been told by now.
     pub said: u32,
     /// For the log, in this order.
     pub log: Vec<(Level, String)>,
-}
-
-impl Job for Calculation {
-    type Outcome = Outcome;
-
-    fn kind(&self) -> &'static str {
-        "calculation"
-    }
-
-    fn run(&self, _: &Cancel<'_>) -> Outcome {
-        self.outcome().unwrap_or_else(|why| Outcome {
-            seen: self.before.clone(),
-            said: self.said,
-            log: vec![(
-                Level::Error,
-                format!("Could not build the reply to a scheduler request: {why}"),
-            )],
-            ..Outcome::default()
-        })
-    }
 }
 
 /// What was found out about an input.
@@ -104,6 +79,18 @@ struct Found {
 }
 
 impl Calculation {
+    pub(crate) fn run(&self) -> Outcome {
+        self.outcome().unwrap_or_else(|why| Outcome {
+            seen: self.before.clone(),
+            said: self.said,
+            log: vec![(
+                Level::Error,
+                format!("Could not build the reply to a scheduler request: {why}"),
+            )],
+            ..Outcome::default()
+        })
+    }
+
     fn outcome(&self) -> Result<Outcome, EditError> {
         let Some(cib) = input(self.request.root()) else {
             return Ok(Outcome {
@@ -116,7 +103,7 @@ impl Calculation {
                 ..Outcome::default()
             });
         };
-        let mut cib = Document::from_node(cib);
+        let cib = Document::from_node(cib);
         let digest = digest::v2(cib.root(), ha_xml::Escaping::default()).to_string();
         let found = self.plan(&cib)?;
         let have = |kind| found.reports.iter().any(|report| report.kind == kind);
@@ -147,10 +134,8 @@ impl Calculation {
             if found.counted { self.number(level_of(cib.root())) } else { self.transition };
         log.extend(Self::conclusion(&verdict, number, same, max));
         let keep = (max != 0 && !same).then(|| {
-            let root = cib.root().id();
-            // A CIB of a permitted size has room for it.
-            let _ = cib.set_attr(root, "execution-date", &self.now.to_string());
-            (series, max, compressed(cib.to_text(Form::FORMATTED).as_bytes()))
+            let is_small = compression::is_small(cib.root());
+            (series, max, is_small.then(|| compression::file_content(cib, self.now)))
         });
         let digest = match &self.before {
             // An input that cannot be read is no other than the one before.
@@ -391,31 +376,4 @@ fn lines(found: &Found) -> Vec<(Level, String)> {
     let reports = found.reports.iter().map(|report| (level(report.kind), report.text.clone()));
     let actions = found.actions.iter().map(|line| (Level::Notice, line.clone()));
     reports.chain(actions).collect()
-}
-
-/// The smallest block that takes a text whole. libbzip2 fills memory for a whole one
-/// first, which costs more than a small cluster's decision. A text may grow by a quarter
-/// before it is sorted.
-fn blocks(len: usize) -> u32 {
-    let steps = (len + len / 4) / BLOCK_STEP + 1;
-    u32::try_from(steps).map_or(BLOCKS, |steps| steps.min(BLOCKS))
-}
-
-/// As the reference compresses files.
-pub(crate) fn compressed(text: &[u8]) -> Vec<u8> {
-    const STEP: usize = 64 * 1024;
-    let mut out = Vec::with_capacity(text.len() / 8 + STEP);
-    let block = bzip2::Compression::new(blocks(text.len()));
-    let mut stream = bzip2::Compress::new(block, WORK);
-    let mut done = 0;
-    loop {
-        let before = stream.total_in();
-        let status = stream.compress_vec(&text[done..], &mut out, bzip2::Action::Finish);
-        done += usize::try_from(stream.total_in() - before).unwrap_or(usize::MAX);
-        match status {
-            Ok(bzip2::Status::StreamEnd) => return out,
-            Ok(_) => out.reserve(STEP),
-            Err(error) => unreachable!("bzip2 refuses to finish a stream: {error}"),
-        }
-    }
 }

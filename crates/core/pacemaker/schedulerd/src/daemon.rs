@@ -17,7 +17,8 @@ use sched_model::Patterns;
 use crate::calculation::{self, Calculation, Outcome};
 use crate::config::Config;
 use crate::reply::{Reply, Verdict};
-use crate::{SERVICE, Series};
+use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
+use crate::{Compression, JobResult, SERVICE, SchedulerJob, Series, compression};
 
 /// Worst case of one handler: the log of one calculation, which is bounded.
 const OUTBOX: usize = 1 << 16;
@@ -49,8 +50,8 @@ struct Waiting {
 pub struct Schedulerd {
     clients: Clients,
     waiting: VecDeque<Waiting>,
-    /// The request that is worked on.
-    current: Option<Waiting>,
+    /// The request that is worked on, and the date of its calculation.
+    current: Option<(Waiting, i64)>,
     job: JobSlot,
     /// The next transition's number.
     transition: u32,
@@ -59,12 +60,13 @@ pub struct Schedulerd {
     before: Option<(String, Option<String>)>,
     said: u32,
     patterns: &'static dyn Patterns,
+    unsaved: SaveQueue,
     /// Programs of file steps that are under way.
     writing: BTreeSet<FilesId>,
     last_files: u64,
     /// The end, once it has been asked for.
     ends_at: Option<Mono>,
-    out: Outbox<Output<Calculation>>,
+    out: Outbox<Output<SchedulerJob>>,
 }
 
 /// Names of users do not matter here: privilege is by number.
@@ -91,6 +93,7 @@ impl Schedulerd {
             before: None,
             said: 0,
             patterns,
+            unsaved: SaveQueue::default(),
             writing: BTreeSet::new(),
             last_files: START.0,
             ends_at: None,
@@ -219,7 +222,7 @@ impl Schedulerd {
 
     /// Begins with the next request, unless one is being worked on.
     fn begin(&mut self, now: Now) {
-        if self.job.is_busy() {
+        if self.job.is_busy() || self.unsaved.is_full() {
             return;
         }
         let Some(first) = self.waiting.front() else { return };
@@ -234,15 +237,15 @@ impl Schedulerd {
             said: self.said,
             patterns: self.patterns,
         };
-        self.current = self.waiting.pop_front();
-        self.out.push(Output::Job { id, job });
+        self.current = self.waiting.pop_front().map(|waiting| (waiting, job.now));
+        self.out.push(Output::Job { id, job: SchedulerJob::Calculate(job) });
     }
 
     fn calculated(&mut self, now: Now, id: JobId, outcome: Outcome) {
         if !self.job.finish(id, 0) {
             return;
         }
-        let Some(Waiting { conn, .. }) = self.current.take() else { return };
+        let Some((Waiting { conn, request }, date)) = self.current.take() else { return };
         let Outcome { reply, counted, seen, keep, said, log } = outcome;
         for (level, text) in log.into_iter().take(MOST_LINES) {
             self.log(level, text);
@@ -252,10 +255,8 @@ impl Schedulerd {
         }
         (self.before, self.said) = (seen, said);
         if let Some((series, max, bytes)) = keep {
-            let number = self.next[series.at()];
-            let next = Series::next(number, max);
-            self.next[series.at()] = next;
-            self.keep(series.keep(number, next, bytes));
+            let large = Content::Uncompressed(Compression { request, date });
+            self.save(series, max, bytes.map_or(large, Content::Compressed));
         }
         if let Some(reply) = reply {
             self.tell(conn, &reply);
@@ -269,7 +270,7 @@ impl Schedulerd {
         if !self.job.finish(id, 0) {
             return;
         }
-        let Some(Waiting { conn, request }) = self.current.take() else { return };
+        let Some((Waiting { conn, request }, _)) = self.current.take() else { return };
         self.log(
             Level::Error,
             format!(
@@ -280,11 +281,8 @@ impl Schedulerd {
         let keep = calculation::input(request.root())
             .map(|cib| Document::from_node(cib).to_text(Form::FORMATTED));
         let file = keep.map(|text| {
-            let number = self.next[Series::Error.at()];
-            let next = Series::next(number, Series::Error.default_max());
-            self.next[Series::Error.at()] = next;
-            self.keep(Series::Error.keep(number, next, calculation::compressed(text.as_bytes())));
-            Series::Error.path(number)
+            let content = Content::Compressed(compression::compressed(text.as_bytes()));
+            Series::Error.path(self.save(Series::Error, Series::Error.default_max(), content))
         });
         self.before = None;
         let verdict = Verdict { file, errors: true, ..Verdict::default() };
@@ -314,11 +312,35 @@ impl Schedulerd {
         }
     }
 
-    fn keep(&mut self, steps: Vec<sansio::edge::FileStep>) {
-        self.last_files += 1;
-        let id = FilesId(self.last_files);
-        self.writing.insert(id);
-        self.out.push(Output::Files { id, lane: LANE, steps });
+    /// Returns the number of the input in a series of `max` files.
+    fn save(&mut self, series: Series, max: i32, content: Content) -> u32 {
+        let number = self.next[series.at()];
+        let next = Series::next(number, max);
+        self.next[series.at()] = next;
+        self.unsaved.push(InputFile { series, number, next }, content);
+        self.continue_saving();
+        number
+    }
+
+    fn continue_saving(&mut self) {
+        while let Some(step) = self.unsaved.next_step() {
+            let output = match step {
+                SaveStep::Compress(id, job) => Output::Job { id, job: SchedulerJob::Compress(job) },
+                SaveStep::Write(steps) => {
+                    self.last_files += 1;
+                    let id = FilesId(self.last_files);
+                    self.writing.insert(id);
+                    Output::Files { id, lane: LANE, steps }
+                }
+            };
+            self.out.push(output);
+        }
+    }
+
+    fn after_compression(&mut self, now: Now) {
+        self.continue_saving();
+        self.begin(now);
+        self.end_if_written();
     }
 
     fn files_done(&mut self, id: FilesId, outcome: &FilesOutcome) {
@@ -372,7 +394,7 @@ impl Schedulerd {
     }
 
     fn end_if_written(&mut self) {
-        if self.ends_at.is_some() && self.writing.is_empty() {
+        if self.ends_at.is_some() && self.unsaved.is_empty() && self.writing.is_empty() {
             self.out.push(Output::Exit { code: 0 });
         }
     }
@@ -386,16 +408,32 @@ fn reason(error: FileError) -> String {
 }
 
 impl Core for Schedulerd {
-    type Input = Input<Outcome>;
-    type Output = Output<Calculation>;
+    type Input = Input<JobResult>;
+    type Output = Output<SchedulerJob>;
 
     fn handle(&mut self, now: Now, input: Self::Input) {
         match input {
             Input::Accepted { conn, service, peer } => self.accepted(conn, &service, peer),
             Input::Frame { conn, frame } => self.frame(now, conn, &frame),
             Input::Closed { conn, .. } => self.closed(conn),
-            Input::JobDone { id, outcome } => self.calculated(now, id, outcome),
-            Input::JobFailed { id, why } => self.failed(now, id, &why),
+            Input::JobDone { id, outcome: JobResult::Calculated(outcome) } => {
+                self.calculated(now, id, outcome);
+            }
+            Input::JobDone { id, outcome: JobResult::Compressed(bytes) } => {
+                self.unsaved.on_compressed(id, bytes);
+                self.after_compression(now);
+            }
+            Input::JobFailed { id, why } => match self.unsaved.remove(id) {
+                Some(InputFile { series, number, .. }) => {
+                    let path = series.path(number);
+                    self.log(
+                        Level::Error,
+                        format!("Could not save the scheduler input {path}: {why}"),
+                    );
+                    self.after_compression(now);
+                }
+                None => self.failed(now, id, &why),
+            },
             Input::FilesDone { id, outcome } => self.files_done(id, &outcome),
             Input::Stop => self.stop(now),
             Input::Reload => self.out.push(Output::ReopenLogs),
@@ -442,7 +480,7 @@ impl Core for Schedulerd {
 }
 
 impl Daemon for Schedulerd {
-    type Jobs = Calculation;
+    type Jobs = SchedulerJob;
 }
 
 #[cfg(test)]

@@ -7,9 +7,9 @@
 //!              [Calculation] ─▶ reply (an event), saved input, log lines
 //! ```
 //!
-//! A calculation is a [`sansio::Job`]: it reads the CIB of the request, plans, writes the
-//! graph and compresses the input that is to be kept. Inputs are kept as numbered files
-//! of three series, by how much was wrong ([`Series`]); the daemon knows each series'
+//! A calculation is a [`sansio::Job`]: it reads the CIB of the request, plans and writes the
+//! graph. A large input is compressed after the reply ([`Compression`]). Inputs are saved as
+//! numbered files of three series, by how much was wrong ([`Series`]); the daemon knows each series'
 //! next number from the file `SERIES.last` that it reads at its start.
 //!
 //! Nobody waits for a disk: a reply names the file that is being written.
@@ -18,15 +18,20 @@
 //! Debian's daemon as observed (`crates/bin/pacemaker-schedulerd/tests`).
 
 mod calculation;
+mod compression;
 mod config;
 mod daemon;
+mod jobs;
 mod record;
 mod reply;
+mod save_queue;
 mod series;
 
 pub use calculation::{Calculation, Outcome};
+pub use compression::Compression;
 pub use config::Config;
 pub use daemon::Schedulerd;
+pub use jobs::{JobResult, SchedulerJob};
 pub use series::Series;
 
 /// The service's name.

@@ -5,10 +5,13 @@ use sansio::edge::{self, Input, Level, Output};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};
 use wire::{Malformed, Reader, Writer};
 
-use crate::{Calculation, Outcome, Schedulerd, Series};
+use crate::{Calculation, JobResult, Outcome, SchedulerJob, Schedulerd, Series};
 
 /// No recorded field is longer; a longer one is a damaged file.
 const MOST: usize = 1 << 30;
+
+/// Starts the result of a compression. That of a calculation starts with a flag, 0 or 1.
+const COMPRESSED: u8 = 2;
 
 /// Log levels in the order of their codes in a recording.
 const LEVELS: [Level; 7] = [
@@ -23,25 +26,43 @@ const LEVELS: [Level; 7] = [
 
 impl Recorded for Schedulerd {
     fn redact(input: &<Self as Core>::Input, _: &mut Secrets) -> Record {
-        edge::record(input, write)
+        edge::record(input, write_result)
     }
 
     fn restore(
         kind: &str,
         body: &[u8],
         elided: Option<Elided>,
-    ) -> Result<Input<Outcome>, RecordError> {
+    ) -> Result<Input<JobResult>, RecordError> {
         if elided.is_some() {
             return Err(RecordError::Elided);
         }
-        edge::restore(kind, body, |bytes| Ok(read(bytes)?))
+        edge::restore(kind, body, |bytes| Ok(read_result(bytes)?))
     }
 
     /// A calculation's request is a recorded input, and too large to format on the event loop.
     fn summarize(&self, output: &Self::Output) -> Option<String> {
         let Output::Job { id, job } = output else { return None };
+        let job = match job {
+            SchedulerJob::Calculate(job) => job,
+            SchedulerJob::Compress(job) => return Some(format!("{:?}", (id, job.date))),
+        };
         let Calculation { transition, now, utc_offset_s, next, before, said, .. } = job;
         Some(format!("{:?}", (id, transition, now, utc_offset_s, next, before, said)))
+    }
+}
+
+fn write_result(result: &JobResult) -> Vec<u8> {
+    match result {
+        JobResult::Calculated(outcome) => write(outcome),
+        JobResult::Compressed(bytes) => [&[COMPRESSED], &bytes[..]].concat(),
+    }
+}
+
+fn read_result(bytes: &[u8]) -> Result<JobResult, Malformed> {
+    match bytes {
+        [COMPRESSED, content @ ..] => Ok(JobResult::Compressed(content.to_vec())),
+        _ => read(bytes).map(JobResult::Calculated),
     }
 }
 
@@ -61,7 +82,10 @@ fn write(outcome: &Outcome) -> Vec<u8> {
     let file = outcome.seen.as_ref().and_then(|(_, file)| file.as_deref());
     blob(&mut w, file.map(str::as_bytes));
     match &outcome.keep {
-        Some((series, max, bytes)) => w.u8(*series as u8 + 1).i32(*max).blob(bytes),
+        Some((series, max, bytes)) => {
+            // A compressed input is never empty.
+            w.u8(*series as u8 + 1).i32(*max).blob(bytes.as_deref().unwrap_or_default())
+        }
         None => w.u8(0),
     };
     w.u32(u32::try_from(outcome.log.len()).unwrap_or(u32::MAX));
@@ -82,7 +106,8 @@ fn read(bytes: &[u8]) -> Result<Outcome, Malformed> {
         number => {
             let series = Series::ALL.get(usize::from(number) - 1).copied();
             let series = series.ok_or_else(|| r.refuse("a series"))?;
-            Some((series, r.i32("a limit")?, r.blob(MOST, "an input")?.to_vec()))
+            let (max, bytes) = (r.i32("a limit")?, r.blob(MOST, "an input")?);
+            Some((series, max, (!bytes.is_empty()).then(|| bytes.to_vec())))
         }
     };
     let count = r.u32("a count")?;
@@ -116,12 +141,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_results_for_a_large_input_are_restored() {
+        let outcome = Outcome { keep: Some((Series::Input, 4, None)), ..Outcome::default() };
+        for result in [JobResult::Calculated(outcome), JobResult::Compressed(vec![0, 1])] {
+            assert_eq!(read_result(&write_result(&result)), Ok(result));
+        }
+    }
+
+    #[test]
     fn outcomes_come_back_as_they_were() {
         let outcome = Outcome {
             reply: Some(b"<a/>".to_vec()),
             counted: true,
             seen: Some(("d".into(), Some("/f".into()))),
-            keep: Some((Series::Warning, -1, vec![1, 2])),
+            keep: Some((Series::Warning, -1, Some(vec![1, 2]))),
             said: 5,
             log: vec![(Level::Info, "line".into())],
         };

@@ -5,6 +5,8 @@ use sansio::edge::{FileStep, FilesFailed, User};
 
 use super::*;
 
+mod large_inputs;
+
 const ROOT: Credentials = Credentials { pid: 9, uid: 0, gid: 0 };
 const MEMBER: Credentials = Credentials { pid: 9, uid: 1000, gid: 190 };
 const CLIENT: Conn = Conn(1);
@@ -35,11 +37,11 @@ impl Kit {
         kit
     }
 
-    fn drain(&mut self) -> Vec<Output<Calculation>> {
+    fn drain(&mut self) -> Vec<Output<SchedulerJob>> {
         std::iter::from_fn(|| self.core.poll_output()).collect()
     }
 
-    fn input(&mut self, input: Input<Outcome>) -> Vec<Output<Calculation>> {
+    fn input(&mut self, input: Input<JobResult>) -> Vec<Output<SchedulerJob>> {
         self.core.handle(Now::default(), input);
         self.drain()
     }
@@ -49,7 +51,7 @@ impl Kit {
     }
 
     /// Sends a text; the status of the acknowledgement, and what else came of it.
-    fn send(&mut self, conn: Conn, text: &str) -> (Option<String>, Vec<Output<Calculation>>) {
+    fn send(&mut self, conn: Conn, text: &str) -> (Option<String>, Vec<Output<SchedulerJob>>) {
         self.number += 1;
         let frame = self.codec.request(self.number, Flags::CLIENT_RESPONSE, text.as_bytes());
         let frame = frame.expect("short");
@@ -68,21 +70,21 @@ impl Kit {
     }
 
     /// Does what the job in these outputs says.
-    fn work(&mut self, outputs: &[Output<Calculation>]) -> Vec<Output<Calculation>> {
+    fn work(&mut self, outputs: &[Output<SchedulerJob>]) -> Vec<Output<SchedulerJob>> {
         let (id, job) = job(outputs).expect("a job");
-        let outcome = job.run(&sansio::Cancel::new(&|| false));
+        let outcome = SchedulerJob::Calculate(job).run(&sansio::Cancel::new(&|| false));
         self.input(Input::JobDone { id, outcome })
     }
 }
 
-fn job(outputs: &[Output<Calculation>]) -> Option<(JobId, Calculation)> {
+fn job(outputs: &[Output<SchedulerJob>]) -> Option<(JobId, Calculation)> {
     outputs.iter().find_map(|output| match output {
-        Output::Job { id, job } => Some((*id, job.clone())),
+        Output::Job { id, job: SchedulerJob::Calculate(job) } => Some((*id, job.clone())),
         _ => None,
     })
 }
 
-fn created(outputs: &[Output<Calculation>]) -> Vec<String> {
+fn created(outputs: &[Output<SchedulerJob>]) -> Vec<String> {
     let steps = outputs.iter().filter_map(|output| match output {
         Output::Files { steps, .. } => Some(steps),
         _ => None,
@@ -199,7 +201,7 @@ fn it_ends_when_inputs_are_on_disk() {
         Output::Files { id, .. } => Some(*id),
         _ => None,
     });
-    let exits = |outputs: &[Output<Calculation>]| outputs.contains(&Output::Exit { code: 0 });
+    let exits = |outputs: &[Output<SchedulerJob>]| outputs.contains(&Output::Exit { code: 0 });
     assert!(!exits(&kit.input(Input::Stop)));
     let outcome = Err(FilesFailed { step: 0, error: FileError::System(28) });
     assert!(exits(&kit.input(Input::FilesDone { id: id.expect("a file"), outcome })));

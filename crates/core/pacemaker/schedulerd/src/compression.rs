@@ -1,0 +1,71 @@
+//! The content of a saved input: the formatted CIB, compressed with bzip2.
+
+use ha_xml::{Document, Form, NodeRef};
+
+use crate::calculation::input;
+
+/// libbzip2's largest block, in steps of [`BLOCK_STEP`], and its work factor. Both are upstream's.
+const BLOCKS: u32 = 5;
+const BLOCK_STEP: usize = 100_000;
+const WORK: u32 = 30;
+/// A CIB with more nodes is compressed after the reply. Compression takes several times as long as
+/// the calculation, which for a smaller CIB is still only milliseconds.
+const SMALL_NODES: usize = 500;
+
+/// The compression of a large input.
+#[derive(Clone, Debug)]
+pub struct Compression {
+    pub(crate) request: Document,
+    /// The time of the calculation, in seconds since the epoch.
+    pub(crate) date: i64,
+}
+
+impl PartialEq for Compression {
+    fn eq(&self, other: &Self) -> bool {
+        self.date == other.date && self.request.same_as(&other.request)
+    }
+}
+
+impl Compression {
+    pub(crate) fn run(&self) -> Vec<u8> {
+        let cib = input(self.request.root()).map(Document::from_node);
+        cib.map(|cib| file_content(cib, self.date)).unwrap_or_default()
+    }
+}
+
+pub(crate) fn is_small(cib: NodeRef<'_>) -> bool {
+    cib.descendants().nth(SMALL_NODES).is_none()
+}
+
+pub(crate) fn file_content(mut cib: Document, date: i64) -> Vec<u8> {
+    let root = cib.root().id();
+    // A CIB of a permitted size has room for it.
+    let _ = cib.set_attr(root, "execution-date", &date.to_string());
+    compressed(cib.to_text(Form::FORMATTED).as_bytes())
+}
+
+/// The smallest block that takes a text whole. libbzip2 fills memory for a whole one
+/// first, which costs more than a small cluster's decision. A text may grow by a quarter
+/// before it is sorted.
+fn blocks(len: usize) -> u32 {
+    let steps = (len + len / 4) / BLOCK_STEP + 1;
+    u32::try_from(steps).map_or(BLOCKS, |steps| steps.min(BLOCKS))
+}
+
+pub(crate) fn compressed(text: &[u8]) -> Vec<u8> {
+    const STEP: usize = 64 * 1024;
+    let mut out = Vec::with_capacity(text.len() / 8 + STEP);
+    let block = bzip2::Compression::new(blocks(text.len()));
+    let mut stream = bzip2::Compress::new(block, WORK);
+    let mut done = 0;
+    loop {
+        let before = stream.total_in();
+        let status = stream.compress_vec(&text[done..], &mut out, bzip2::Action::Finish);
+        done += usize::try_from(stream.total_in() - before).unwrap_or(usize::MAX);
+        match status {
+            Ok(bzip2::Status::StreamEnd) => return out,
+            Ok(_) => out.reserve(STEP),
+            Err(error) => unreachable!("bzip2 refuses to finish a stream: {error}"),
+        }
+    }
+}
