@@ -338,7 +338,13 @@ impl<'a> Life<'a> {
     /// The controllers' part: where the majority is, its lowest node sees to the service.
     fn govern(&mut self) {
         let majority = if self.names.len() == 2 { 1 } else { self.names.len() / 2 + 1 };
-        for part in self.room.parts().into_iter().filter(|part| part.len() >= majority) {
+        let (quorate, minorities): (Vec<_>, Vec<_>) =
+            self.room.parts().into_iter().partition(|part| part.len() >= majority);
+        // The loss of quorum aborts a transition, and its fencing result is not used later.
+        for node in minorities.iter().flatten() {
+            self.claims.remove(node);
+        }
+        for part in quorate {
             let (chief, holder) = (part[0].clone(), self.service.node.clone());
             let boots = self.room.nodes[&holder].boots;
             if part.contains(&holder) {
@@ -347,8 +353,9 @@ impl<'a> Life<'a> {
                 if self.claims.get(&chief).is_some_and(is_over) {
                     self.claims.remove(&chief);
                 }
-                if boots != self.service.boots {
-                    // It has come back without the service, as everybody sees.
+                if boots != self.service.boots && self.room.nodes[&holder].met {
+                    // The node has rebooted, and starts the service again once it has had quorum.
+                    // One of two nodes needs its peer for that, as with `wait_for_all`.
                     self.service = Service { node: holder, boots };
                 }
                 continue;

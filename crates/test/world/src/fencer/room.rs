@@ -158,7 +158,7 @@ pub(super) struct Node {
     pub(super) watchdog: Option<Duration>,
     alone_since: Option<Mono>,
     /// Whether it has been one of the majority since it booted.
-    met: bool,
+    pub(super) met: bool,
     /// When its fencer began.
     begun: Mono,
 }
