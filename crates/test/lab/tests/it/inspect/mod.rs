@@ -155,12 +155,12 @@ fn check_reads_the_header_of_an_sbd_disk() {
     assert!(Command::new("cp").arg("-aT").args([package, copy]).status().unwrap().success());
     cluster.sh(1, &format!(
         "cp -a {NODE_SHARE}/sbd/usr/sbin {NODE_SHARE}/sbd/usr/lib /usr; \
-         cibadmin -Q > /run/saved.xml; echo SBD_DEVICE=/dev/disk0 > /run/sbd.conf; mknod /dev/disk0 b {major} {minor}"
+         cibadmin -Q > /run/saved.xml; echo SBD_DEVICE=/run/disk0 > /run/sbd.conf; mknod /run/disk0 b {major} {minor}"
     ));
     let check = "systole check -x /run/saved.xml --sbd-config /run/sbd.conf";
-    cluster.shows(check, &["/dev/disk0 has no readable header"]);
+    cluster.shows(check, &["/run/disk0 has no readable header"]);
     cluster.shows(
-        &format!("sbd -d /dev/disk0 -1 60 -4 90 create && {check}"),
+        &format!("sbd -d /run/disk0 -1 60 -4 90 create && {check}"),
         &[
             "(1m30s) is less than twice sbd's watchdog timeout (1m)",
             "less than 1.2 times the msgwait",
