@@ -183,7 +183,9 @@ impl attrd::Patterns for Names {
 
 /// A machine with nothing else to do; the one that has run longer is older.
 #[derive(Debug)]
-struct Idle;
+struct Idle {
+    has_sbd: bool,
+}
 
 impl election::ProcessorTime for Idle {
     fn user_time(&self) -> Duration {
@@ -205,7 +207,7 @@ impl controld::Machine for Idle {
     }
 
     fn has_sbd(&self) -> bool {
-        false
+        self.has_sbd
     }
 }
 
@@ -260,7 +262,7 @@ impl Whole {
         }
     }
 
-    fn fencer(boot: &Boot<'_>) -> Fencer {
+    fn fencer(boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Fencer {
         let settings = Settings {
             own: String::new(),
             pid: pid(boot),
@@ -268,7 +270,7 @@ impl Whole {
             environment: Vec::new(),
             seed: seed(boot),
             matches: |pattern, text| Some(pattern == text),
-            sbd_timeout_ms: None,
+            sbd_timeout_ms,
         };
         let config = fenced::Config {
             cluster: Some(Self::cluster(boot, Kind::STONITH_NG)),
@@ -282,21 +284,21 @@ impl Whole {
         Fencer::new(boot.now, config, Arc::new(Root)).with_patterns(&posix_regex::Extended)
     }
 
-    fn attributes(&self, boot: &Boot<'_>) -> Attrs {
-        Attrs::new(attrd::Config {
+    fn attrd_config(&self, boot: &Boot<'_>) -> attrd::Config {
+        attrd::Config {
             cluster: Self::cluster(boot, Kind::ATTRD),
             stand_alone: false,
             codec: codec(),
             cluster_uid: None,
             seed: seed(boot),
             feature_limit: self.limit(boot.node),
-            age: Arc::new(Idle),
+            age: Arc::new(Idle { has_sbd: false }),
             patterns: Arc::new(Names),
             users: Arc::new(Root),
-        })
+        }
     }
 
-    fn controller(&self, boot: &Boot<'_>) -> Controller {
+    fn controller(&self, boot: &Boot<'_>, sbd_timeout_ms: Option<u64>) -> Controller {
         let config = controld::Config {
             cluster: Self::cluster(boot, Kind::CRMD),
             codec: codec(),
@@ -304,11 +306,15 @@ impl Whole {
             seed: seed(boot),
             uuid: format!("{:08x}-0000-4000-8000-{:012x}", boot.node.0, boot.epoch),
             feature_limit: self.limit(boot.node),
-            sbd_timeout: None,
+            sbd_timeout: sbd_timeout_ms.map(|ms| format!("{ms}ms")),
             start_state: None,
             action_limit: None,
         };
-        Controller::new(config, Arc::new(Idle), Arc::new(Root))
+        Controller::new(
+            config,
+            Arc::new(Idle { has_sbd: sbd_timeout_ms.is_some() }),
+            Arc::new(Root),
+        )
     }
 
     fn administrator(&self, boot: &Boot<'_>) -> Administrator {
@@ -372,11 +378,13 @@ impl Stack for Whole {
                 Inputs::wanted(driven(Schedulerd::new(config, &posix_regex::Extended)), boot)
             }
             CONTROLLER => {
-                Box::new(Deciding::new(Box::new(Driven::new(self.controller(boot), None))))
+                Box::new(Deciding::new(Box::new(Driven::new(self.controller(boot, None), None))))
             }
             CLIENT => Box::new(Driven::new(self.administrator(boot), None)),
-            "pacemaker-fenced" => driven(Self::fencer(boot)),
-            "pacemaker-attrd" => driven(self.attributes(boot).respawned(boot.is_respawn)),
+            "pacemaker-fenced" => driven(Self::fencer(boot, None)),
+            "pacemaker-attrd" => {
+                driven(Attrs::new(self.attrd_config(boot)).respawned(boot.is_respawn))
+            }
             name => unreachable!("{name} is in the table and not here"),
         }
     }

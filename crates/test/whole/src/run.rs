@@ -65,3 +65,7 @@ pub fn run(scenario: &Scenario, mut whole: Whole, seed: u64, keep: Keep) -> Outc
         lines: sim.world().trace().lines().map(str::to_owned).collect(),
     }
 }
+
+pub(crate) fn run_scenario(_: &Scenario, _: u64, _: Keep) -> Result<world::Outcome, String> {
+    Err("the stack whole cannot run scenario files".into())
+}

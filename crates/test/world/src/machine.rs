@@ -1,6 +1,7 @@
 //! Daemons of different types behind one interface, and the proof that their
 //! recordings replay.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -26,6 +27,10 @@ pub trait Machine {
     fn state(&self) -> &'static str;
     /// The timer that fired last.
     fn last_timer(&self) -> Option<&'static str>;
+    /// The core, for a checker that reads its state.
+    fn any_core(&self) -> Option<&dyn Any> {
+        None
+    }
 }
 
 /// A [`Daemon`] as a [`Machine`], alone or with a shadow.
@@ -132,11 +137,15 @@ impl<T: Around> Machine for T {
     fn last_timer(&self) -> Option<&'static str> {
         self.inner().last_timer()
     }
+
+    fn any_core(&self) -> Option<&dyn Any> {
+        self.inner().any_core()
+    }
 }
 
 impl<D> Machine for Driven<D>
 where
-    D: Daemon + Inspect,
+    D: Daemon + Inspect + 'static,
 {
     fn handle(&mut self, now: Now, input: Input<NoJob>) {
         self.feed(now, typed(input));
@@ -191,6 +200,10 @@ where
 
     fn last_timer(&self) -> Option<&'static str> {
         self.core.last_timer()
+    }
+
+    fn any_core(&self) -> Option<&dyn Any> {
+        Some(&self.core)
     }
 }
 

@@ -142,6 +142,11 @@ pub trait Stack {
         None
     }
 
+    /// The time after which the daemon in `slot` is killed if it does not stop on request.
+    fn stop_timeout_ns(&self, _slot: usize) -> u64 {
+        60_000_000_000
+    }
+
     /// The MTU of a healthy network, if the transport is knet. Otherwise IP fragments datagrams.
     fn knet_mtu(&self) -> Option<usize> {
         None

@@ -169,6 +169,15 @@ impl Subject for Cluster {
         UNREACHABLE
     }
 
+    fn run_scenario(
+        &self,
+        scenario: &scenario::Scenario,
+        seed: u64,
+        keep: world::Keep,
+    ) -> Result<world::Outcome, String> {
+        crate::run::run_scenario(scenario, seed, keep)
+    }
+
     fn mutants(&self) -> Vec<&'static str> {
         hunts::mutants()
     }

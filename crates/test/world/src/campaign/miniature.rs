@@ -67,6 +67,15 @@ impl Subject for Miniature {
         FAULTS
     }
 
+    fn run_scenario(
+        &self,
+        scenario: &scenario::Scenario,
+        seed: u64,
+        keep: crate::Keep,
+    ) -> Result<crate::Outcome, String> {
+        crate::run_scenario(scenario, seed, keep)
+    }
+
     fn mutants(&self) -> Vec<&'static str> {
         ::miniature::MUTANTS.to_vec()
     }

@@ -33,9 +33,9 @@ pub use run::{Fault as Failure, RSC, Run, run, run_twice};
 pub use shrink::shrink;
 
 use observe::{Node, Observation};
-use scenario::Picture;
+use scenario::{Picture, Scenario};
 
-use crate::{Counters, Keep, Stack, World};
+use crate::{Counters, Keep, Outcome, Stack, World};
 
 /// What a campaign is about: a stack, what can happen to it, and when it is well.
 pub trait Subject: Sync {
@@ -108,6 +108,14 @@ pub trait Subject: Sync {
     /// States and timers of daemons that no plan can reach, by daemon and name.
     fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
         &[]
+    }
+
+    /// Runs a scenario file on this stack.
+    ///
+    /// # Errors
+    /// If the stack cannot simulate the scenario.
+    fn run_scenario(&self, _: &Scenario, _seed: u64, _: Keep) -> Result<Outcome, String> {
+        Err(format!("the stack {} cannot run scenarios; use whole or miniature", self.name()))
     }
 
     /// The mistakes that can be planted.

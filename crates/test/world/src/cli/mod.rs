@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use crate::Keep;
 use crate::campaign::{self, Extent, Plan, Subject, Subjects, Summary};
-use crate::{Keep, run_scenario};
 
 /// A program that simulates these: its whole `main`.
 pub fn main(subjects: Subjects) -> ExitCode {
@@ -273,7 +273,7 @@ impl Command {
         let text = std::fs::read_to_string(file).map_err(|why| why.to_string())?;
         let scenario = scenario::parse(&text).map_err(|why| why.to_string())?;
         let keep = if self.trace { Keep::All } else { Keep::Tail(40) };
-        let outcome = run_scenario(&scenario, self.seed.unwrap_or(1), keep)?;
+        let outcome = self.subject().run_scenario(&scenario, self.seed.unwrap_or(1), keep)?;
         if self.trace || !outcome.passed() {
             outcome.lines.iter().for_each(|line| println!("{line}"));
         }

@@ -8,6 +8,7 @@
 
 mod agents;
 mod datagrams;
+mod external;
 mod faults;
 mod guests;
 mod node;

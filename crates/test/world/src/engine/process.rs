@@ -13,8 +13,6 @@ use crate::stack::Boot;
 
 /// Datagrams that a socket keeps for a process that does not read.
 const SOCKET_BUFFER: usize = 200;
-/// A daemon that has been told to stop is killed after this.
-const STOP_NS: u64 = 60_000_000_000;
 /// No core arms a deadline that has passed so many times in a row.
 const MAX_DEADLINES: u32 = 10_000;
 
@@ -252,7 +250,7 @@ impl World {
         match last {
             Some(pid) => {
                 self.after(0, What::Tell { pid, input: Input::Stop });
-                self.after(STOP_NS, What::StopTimeout { pid });
+                self.after(self.stack.stop_timeout_ns(pid.slot), What::StopTimeout { pid });
             }
             None => {
                 self.node(node).stopping = false;
