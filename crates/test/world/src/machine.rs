@@ -8,6 +8,8 @@ use std::time::Duration;
 use sansio::edge::{Daemon, Input, Output};
 use sansio::{Cancel, Inspect, Job, JobId, Mono, NoJob, Now, Secrets};
 
+use crate::corosync::ideal::IdealDaemon;
+
 /// A daemon whose types the world need not know. Its jobs stay inside: the
 /// world sees their kind and says when they end.
 pub trait Machine {
@@ -29,6 +31,10 @@ pub trait Machine {
     fn last_timer(&self) -> Option<&'static str>;
     /// The core, for a checker that reads its state.
     fn any_core(&self) -> Option<&dyn Any> {
+        None
+    }
+    /// The daemon, if it is a Corosync on the ideal ring.
+    fn as_ideal(&mut self) -> Option<&mut IdealDaemon> {
         None
     }
 }
@@ -140,6 +146,10 @@ impl<T: Around> Machine for T {
 
     fn any_core(&self) -> Option<&dyn Any> {
         self.inner().any_core()
+    }
+
+    fn as_ideal(&mut self) -> Option<&mut IdealDaemon> {
+        self.inner_mut().as_ideal()
     }
 }
 

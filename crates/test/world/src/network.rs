@@ -80,17 +80,20 @@ pub struct Network {
     sides: Vec<BTreeSet<Node>>,
     cuts: BTreeSet<(Node, Node, Option<Link>)>,
     last_arrival: BTreeMap<(Node, Node, Link), u64>,
+    topology_version: u64,
 }
 
 impl Network {
     /// Only nodes of the same side can talk; a node on no side talks to nobody.
     pub fn partition(&mut self, sides: Vec<BTreeSet<Node>>) {
         self.sides = sides;
+        self.topology_version += 1;
     }
 
     /// Nothing goes from one node to another any more, on one link or on all.
     pub fn cut(&mut self, from: Node, to: Node, link: Option<Link>) {
         self.cuts.insert((from, to, link));
+        self.topology_version += 1;
     }
 
     /// One direction of one link behaves in its own way.
@@ -105,6 +108,12 @@ impl Network {
         self.local.clear();
         self.sides.clear();
         self.cuts.clear();
+        self.topology_version += 1;
+    }
+
+    /// A number that changes whenever the partitions or cuts do.
+    pub(crate) fn topology_version(&self) -> u64 {
+        self.topology_version
     }
 
     /// Whether nothing is amiss but that sides are apart.
@@ -128,7 +137,7 @@ impl Network {
         self.local.get(&(from, to, Link(0))).unwrap_or(&self.weather)
     }
 
-    fn why_cut(&self, from: Node, to: Node, link: Link) -> Option<&'static str> {
+    pub(crate) fn why_cut(&self, from: Node, to: Node, link: Link) -> Option<&'static str> {
         let apart = |side: &BTreeSet<Node>| side.contains(&from) && side.contains(&to);
         if !self.sides.is_empty() && !self.sides.iter().any(apart) {
             return Some("cut");

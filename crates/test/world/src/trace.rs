@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::fmt::{self, Write};
+use std::hash::Hasher;
 
 /// How much of a trace is kept as text; the hash always covers all of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,11 +37,21 @@ impl Trace {
 
     /// Appends a line.
     pub(crate) fn line(&mut self, text: fmt::Arguments<'_>) {
+        self.hash_text(text);
+        self.keep_line(text);
+    }
+
+    /// Hashes a text that gets no line.
+    pub(crate) fn hash_text(&mut self, text: fmt::Arguments<'_>) {
         self.buffer.clear();
         // Writing to a string cannot fail.
         let _ = self.buffer.write_fmt(text);
-        self.count += 1;
         self.hash = fold(self.hash, self.buffer.as_bytes());
+    }
+
+    /// Appends a line whose content the caller has hashed.
+    pub(crate) fn keep_line(&mut self, text: fmt::Arguments<'_>) {
+        self.count += 1;
         match self.keep {
             Keep::Hash => return,
             Keep::All => {}
@@ -50,7 +61,7 @@ impl Trace {
                 }
             }
         }
-        self.lines.push_back(self.buffer.clone());
+        self.lines.push_back(text.to_string());
     }
 
     /// Hashes bytes that get no line.
@@ -74,18 +85,39 @@ impl Trace {
     }
 }
 
+impl Hasher for Trace {
+    fn write(&mut self, bytes: &[u8]) {
+        self.bytes(bytes);
+    }
+
+    fn write_u32(&mut self, word: u32) {
+        self.write_u64(word.into());
+    }
+
+    fn write_usize(&mut self, word: usize) {
+        self.write_u64(word as u64);
+    }
+
+    fn write_u64(&mut self, word: u64) {
+        self.hash = mix(self.hash, word);
+    }
+
+    fn finish(&self) -> u64 {
+        self.hash
+    }
+}
+
 /// Eight bytes at a time, multiply and rotate: not for security, only to tell
 /// two runs apart, and cheap beside the formatting.
 fn fold(hash: u64, bytes: &[u8]) -> u64 {
-    let mix =
-        |hash: u64, word: u64| (hash ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29);
-    let mut hash = mix(hash, bytes.len() as u64);
-    for chunk in bytes.chunks(8) {
-        let mut word = [0; 8];
-        word[..chunk.len()].copy_from_slice(chunk);
-        hash = mix(hash, u64::from_le_bytes(word));
-    }
-    hash
+    let (words, rest) = bytes.as_chunks();
+    let start = mix(hash, bytes.len() as u64);
+    let hash = words.iter().fold(start, |hash, word| mix(hash, u64::from_le_bytes(*word)));
+    mix(hash, rest.iter().fold(0, |word, byte| word << 8 | u64::from(*byte)))
+}
+
+fn mix(hash: u64, word: u64) -> u64 {
+    (hash ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(29)
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ mod dc;
 mod disks;
 mod failover;
 mod hunts;
+mod ideal;
 mod late_fencing;
 mod menu;
 mod moments;
@@ -23,6 +24,7 @@ use world::{Stack, World};
 use crate::{CONTROLLER, DAEMONS, Shape, Whole};
 
 pub use failover::Failover;
+pub use ideal::IdealCluster;
 pub use menu::DECIDES;
 use menu::SECOND;
 pub use remote::RemoteCluster;
@@ -35,6 +37,7 @@ pub const SUBJECTS: Subjects = &[
     campaign::SUBJECTS[3],
     campaign::SUBJECTS[4],
     &Cluster,
+    &IdealCluster,
     &RemoteCluster,
     &Failover::Fast,
     &Failover::Usual,

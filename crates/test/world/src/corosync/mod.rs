@@ -2,6 +2,7 @@
 //! client that uses all its services.
 
 mod client;
+pub mod ideal;
 pub mod knet;
 mod refusal;
 pub mod shape;
@@ -15,6 +16,7 @@ use crate::machine::Driven;
 use crate::stack::{AgentCall, Boot, Coverage, DaemonSpec, Layout, Stack};
 
 use client::Client;
+use ideal::IdealDaemon;
 use refusal::Refusal;
 use shape::Shape;
 
@@ -24,6 +26,9 @@ pub struct Corosync {
     /// What the cluster is like.
     pub shape: Shape,
 }
+
+/// The cfg request of `corosync-cfgtool -R`.
+pub(crate) const CFG_RELOAD: i32 = 7;
 
 /// The daemon's name.
 pub const DAEMON: &str = "corosync";
@@ -96,6 +101,12 @@ impl Corosync {
             datagram_overhead: 0,
             seed: u64::from(boot.node.0) << 32 | boot.epoch,
         };
+        if self.shape.ideal {
+            return match IdealDaemon::new(boot.now, setup) {
+                Ok(daemon) => Box::new(daemon),
+                Err(why) => Box::new(Refusal::new(why)),
+            };
+        }
         match Membership::new(boot.now, setup.clone()) {
             Ok(core) => {
                 let shadow = boot.shadow.then(|| core.clone());

@@ -37,12 +37,18 @@ impl Work {
 /// A cluster's configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shape {
+    /// Whether the world's ideal ring replaces totem.
+    pub ideal: bool,
     /// Transport udp instead of udpu.
     pub multicast: bool,
     /// Transport knet instead of either.
     pub knet: Option<KnetShape>,
     /// Whether a nodelist names the nodes; without one the transport is udp.
     pub listed: bool,
+    /// The nodes whose name is not `n` and their number.
+    pub names: BTreeMap<Node, String>,
+    /// The nodes that are left out of every nodelist except their own.
+    pub unlisted: BTreeSet<Node>,
     /// `token`, without a coefficient.
     pub token_ms: u32,
     /// `seqno_unchanged_const`.
@@ -65,9 +71,12 @@ impl Shape {
     /// Equal votes, no options, udpu.
     pub fn plain() -> Self {
         Self {
+            ideal: false,
             multicast: false,
             knet: None,
             listed: true,
+            names: BTreeMap::new(),
+            unlisted: BTreeSet::new(),
             token_ms: 500,
             unchanged: 4,
             send_join_ms: 0,
@@ -82,6 +91,11 @@ impl Shape {
     /// Whether the section `quorum` has this line.
     pub fn has(&self, option: &str) -> bool {
         self.quorum.iter().any(|line| line == option)
+    }
+
+    /// The name of a node in the nodelist.
+    pub fn name(&self, node: Node) -> String {
+        self.names.get(&node).cloned().unwrap_or_else(|| format!("n{}", node.0))
     }
 
     /// The default of `consensus`.
@@ -144,10 +158,11 @@ impl Shape {
         text.push_str("}\n");
         if self.listed {
             let last = layout.addresses.keys().last().copied();
-            let left_out =
-                last.filter(|last| number == configuration::WITHOUT_LAST && *last != node);
+            let mut left_out = self.unlisted.clone();
+            left_out.extend(last.filter(|_| number == configuration::WITHOUT_LAST));
+            left_out.remove(&node);
             let links = self.knet.as_ref().map_or(0..1, |knet| knet.link_numbers(number));
-            self.nodelist(&mut text, layout, links, left_out);
+            self.nodelist(&mut text, layout, links, &left_out);
         }
         text.push_str("quorum {\n provider: corosync_votequorum\n");
         self.quorum.iter().for_each(|line| text.push_str(&format!(" {line}\n")));
@@ -160,11 +175,11 @@ impl Shape {
         text: &mut String,
         layout: &Layout,
         links: Range<u8>,
-        left_out: Option<Node>,
+        left_out: &BTreeSet<Node>,
     ) {
         text.push_str("nodelist {\n");
-        for node in layout.addresses.keys().filter(|node| Some(**node) != left_out) {
-            let _ = write!(text, " node {{\n  nodeid: {0}\n  name: n{0}\n", node.0);
+        for node in layout.addresses.keys().filter(|node| !left_out.contains(node)) {
+            let _ = write!(text, " node {{\n  nodeid: {}\n  name: {}\n", node.0, self.name(*node));
             for link in links.clone() {
                 let _ = writeln!(text, "  ring{link}_addr: {}", address(*node, Link(link)).ip());
             }
@@ -180,11 +195,8 @@ impl Shape {
     pub(super) fn reading(&self, node: Node, layout: &Layout, number: u32) -> Reading {
         let address = layout.addresses[&node][0].ip();
         let interface = Interface { address, prefix_len: 24, name: None };
-        let host = Host {
-            nodename: format!("n{}", node.0),
-            interfaces: vec![interface],
-            ..Host::default()
-        };
+        let host =
+            Host { nodename: self.name(node), interfaces: vec![interface], ..Host::default() };
         let text = self.text(node, layout, number);
         Reading {
             files: Files::main("/etc/corosync/corosync.conf", text),

@@ -138,7 +138,7 @@ impl World {
         }
     }
 
-    fn socket_owner(&self, node: Node) -> Option<Pid> {
+    pub(super) fn socket_owner(&self, node: Node) -> Option<Pid> {
         self.pid(node, self.stack.daemons().iter().position(|daemon| daemon.datagrams)?)
     }
 
@@ -152,10 +152,9 @@ impl World {
         if self.node(to).keys.open(|own| (own == key.as_ref()).then_some(())).is_none() {
             return self.counters.count("datagram: wrong key");
         }
-        let place = self.place(pid);
         let len = bytes.len();
         if let Some((sender, _)) = resolve(from) {
-            self.line(place, format_args!("gets {len} bytes from {sender}"));
+            self.keyed_line(pid, (sender.0, len), format_args!("gets {len} bytes from {sender}"));
         }
         self.give(pid, Item::Input(Input::Datagram { link, from, bytes }));
     }

@@ -84,6 +84,7 @@ impl World {
         self.observe(Node(0), Event::Power { target: node, on: false, cause });
         self.end_guests(node);
         self.forget_sockets(node);
+        self.ring.needs_review = true;
         for slot in 0..self.stack.daemons().len() {
             if let Some(pid) = self.pid(node, slot) {
                 self.forget_connections(pid);

@@ -7,6 +7,7 @@
 //! does not change the disks.
 
 mod agents;
+mod cfgtool;
 mod datagrams;
 mod external;
 mod faults;
@@ -15,15 +16,19 @@ mod node;
 mod observe;
 mod output;
 mod process;
+mod ring;
 mod streams;
 mod unable;
 
 use std::collections::BTreeMap;
+use std::fmt::{Arguments, Display};
+use std::hash::Hash;
 
 use ::observe::{Node, Observation, PowerCause};
 use sansio::edge::{Conn, Input, Lane, Link};
 use sansio::{JobId, NoJob, Rng};
 
+use crate::corosync::ideal::RingEvent;
 use crate::local::{Locals, Pid};
 use crate::network::{Network, address};
 use crate::queue::{Queue, Scheduled};
@@ -90,6 +95,7 @@ pub struct World {
     nodes: BTreeMap<Node, NodeState>,
     locals: Locals,
     tcp: TcpStreams,
+    ring: ring::IdealRing,
     shadow: bool,
     rng: Streams,
     trace: Trace,
@@ -127,6 +133,14 @@ enum What {
     Wake(Pid),
     /// A datagram arrives.
     Datagram(datagrams::InFlight),
+    /// A daemon may send on the ideal ring.
+    RingTurn(Pid),
+    /// The ideal ring delivers messages or a configuration change.
+    RingDelivery { pid: Pid, event: RingEvent },
+    /// A new membership of the ideal ring may be due.
+    RingReview,
+    /// `corosync-cfgtool -R` retries.
+    ReloadCorosync(Node),
     /// A daemon's connection reaches its service, or nothing.
     Connect { pid: Pid, conn: Conn, service: String },
     /// The next message from this end of a local connection arrives.
@@ -191,6 +205,7 @@ impl World {
             nodes,
             locals: Locals::new(config.local_bound),
             tcp: TcpStreams::default(),
+            ring: ring::IdealRing::default(),
             shadow: config.shadow,
             rng,
             trace: Trace::new(config.keep),
@@ -250,7 +265,7 @@ impl World {
 
     /// Lets time pass until `at`.
     pub fn run_until(&mut self, at: u64) {
-        while self.queue.next_at().is_some_and(|next| next <= at) {
+        while self.next_event_at().is_some_and(|next| next <= at) {
             self.step();
         }
         self.now = self.now.max(at);
@@ -260,7 +275,7 @@ impl World {
     pub fn run_until_observed(&mut self, at: u64) {
         let before = self.observations.len();
         while self.observations.len() == before {
-            if self.queue.next_at().is_none_or(|next| next > at) {
+            if self.next_event_at().is_none_or(|next| next > at) {
                 self.now = self.now.max(at);
                 return;
             }
@@ -268,11 +283,19 @@ impl World {
         }
     }
 
+    /// When the next event is due, including those that follow from a change of the network.
+    fn next_event_at(&mut self) -> Option<u64> {
+        self.review_ring();
+        self.queue.next_at()
+    }
+
     fn step(&mut self) {
+        self.review_ring();
         let Some(Scheduled { at, id, cause, what }) = self.queue.pop() else { return };
         self.now = at;
         (self.current, self.cause) = (id, cause);
         self.dispatch(what);
+        self.review_ring();
         (self.current, self.cause) = (0, 0);
     }
 
@@ -280,6 +303,10 @@ impl World {
         match what {
             What::Wake(pid) => self.wake(pid),
             What::Datagram(datagram) => self.datagram(datagram),
+            What::RingTurn(pid) => self.ring_turn(pid),
+            What::RingDelivery { pid, event } => self.deliver_ring_event(pid, event),
+            What::ReloadCorosync(node) => self.reload_corosync(node),
+            What::RingReview => self.ring.needs_review = true,
             What::Connect { pid, conn, service } => self.connect(pid, conn, service),
             What::Transfer { local, end } => self.transfer(local, end),
             What::Segment { stream, end } => self.deliver_segment(stream, end),
@@ -307,10 +334,24 @@ impl World {
     }
 
     /// A line of the trace: time, place, what happened, and its cause.
-    fn line(&mut self, place: impl std::fmt::Display, text: std::fmt::Arguments<'_>) {
+    fn line(&mut self, place: impl Display, text: Arguments<'_>) {
+        self.trace.hash_text(format_args!("{place} {text}"));
+        self.stamp_line(place, text);
+    }
+
+    /// A frequent line. The hash takes `key` in place of the text, which is formatted only if the
+    /// trace keeps it.
+    fn keyed_line(&mut self, pid: Pid, key: impl Hash, text: Arguments<'_>) {
+        (pid.node.0, pid.slot, key).hash(&mut self.trace);
+        self.stamp_line(self.place(pid), text);
+    }
+
+    fn stamp_line(&mut self, place: impl Display, text: Arguments<'_>) {
         let (at, id, cause) = (self.now, self.current, self.cause);
+        (at, id, cause).hash(&mut self.trace);
         let (seconds, nanos) = (at / 1_000_000_000, at % 1_000_000_000);
-        self.trace.line(format_args!("{seconds:>5}.{nanos:09} #{id} {place} {text} <-#{cause}"));
+        self.trace
+            .keep_line(format_args!("{seconds:>5}.{nanos:09} #{id} {place} {text} <-#{cause}"));
     }
 }
 

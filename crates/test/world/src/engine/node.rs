@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use observe::{Observation, RingId};
-use sansio::edge::Input;
+use sansio::edge::{Conn, Input};
 use sansio::{JobId, Mono, NoJob, Rng};
 
 use super::What;
@@ -11,6 +11,7 @@ use super::agents::Agent;
 use super::unable::Impediments;
 use crate::Machine;
 use crate::clock::Clock;
+use crate::corosync::ideal::RingEvent;
 use crate::disk::Disk;
 
 /// A node.
@@ -97,6 +98,8 @@ pub(super) struct Slot {
     /// The deadline for which a wake-up is scheduled, and when that comes.
     pub(super) wake: Option<(Mono, u64)>,
     pub(super) accepted: u64,
+    /// The connections of `corosync-cfgtool` that wait for a response.
+    pub(super) cfgtools: BTreeSet<Conn>,
     pub(super) jobs: BTreeMap<&'static str, VecDeque<JobId>>,
     pub(super) cancelled: BTreeSet<JobId>,
 }
@@ -105,6 +108,7 @@ pub(super) struct Slot {
 #[derive(Debug)]
 pub(super) enum Item {
     Input(Input<NoJob>),
+    Ring(RingEvent),
     /// A job's end, lost for a reason or with its outcome.
     Job(JobId, Option<&'static str>),
 }

@@ -81,8 +81,7 @@ impl World {
     }
 
     fn log(&mut self, pid: Pid, level: Level, text: &str) {
-        let place = self.place(pid);
-        self.line(place, format_args!("{level:?}: {text}"));
+        self.keyed_line(pid, (level as u32, text), format_args!("{level:?}: {text}"));
     }
 
     fn local_delay(&mut self, node: Node) -> u64 {
@@ -127,7 +126,9 @@ impl World {
         if let Some((stream, end)) = self.tcp.find(pid, conn) {
             return self.send_on_stream(stream, end, frame);
         }
-        let Some((local, end)) = self.locals.find(pid, conn) else { return };
+        let Some((local, end)) = self.locals.find(pid, conn) else {
+            return self.answer_cfgtool(pid, conn, &frame);
+        };
         self.trace.bytes(&frame.body);
         match self.locals.push(local, end, frame) {
             Queued::Fine => {}
@@ -174,9 +175,9 @@ impl World {
             self.after(0, What::Tell { pid: sender.pid, input });
         }
         self.schedule_transfer(local, end);
-        let place = self.place(receiver.pid);
         let (channel, id, len) = (frame.channel, frame.id, frame.body.len());
-        self.line(place, format_args!("gets {channel:?} {id} of {len} bytes"));
+        let text = format_args!("gets {channel:?} {id} of {len} bytes");
+        self.keyed_line(receiver.pid, (channel as u32, id, len), text);
         self.give(receiver.pid, Item::Input(Input::Frame { conn: receiver.conn, frame }));
     }
 

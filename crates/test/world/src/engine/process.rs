@@ -76,8 +76,8 @@ impl World {
 
     pub(super) fn tell(&mut self, pid: Pid, input: Input<sansio::NoJob>) {
         if self.slot(pid).is_some() {
-            let place = self.place(pid);
-            self.line(place, format_args!("{input:?}"));
+            // The world derives these inputs from its seed and from the daemons' outputs.
+            self.keyed_line(pid, std::mem::discriminant(&input), format_args!("{input:?}"));
             self.give(pid, Item::Input(input));
         }
     }
@@ -97,6 +97,9 @@ impl World {
     fn run(&mut self, pid: Pid, item: Item) {
         self.run_with(pid, |machine, now| match item {
             Item::Input(input) => machine.handle(now, input),
+            Item::Ring(event) => {
+                machine.as_ideal().expect("it is on the ideal ring").on_ring_event(now, event)
+            }
             Item::Job(id, lost) => machine.end_job(now, id, lost),
         });
     }
@@ -142,11 +145,15 @@ impl World {
             if let sansio::edge::Output::Exit { code } = output {
                 let place = self.place(pid);
                 self.line(place, format_args!("exits with status {code}"));
+                if code == 0 {
+                    self.leave_ring(pid, machine);
+                }
                 self.ended(pid);
                 return false;
             }
             self.perform(pid, output);
         }
+        self.poll_ring_member(pid, machine);
         true
     }
 
@@ -212,6 +219,7 @@ impl World {
     pub(super) fn ended(&mut self, pid: Pid) {
         let Some(slot) = self.slot(pid) else { return };
         *slot = Slot::default();
+        self.ring.needs_review = true;
         self.end_connections(pid);
         self.close_sockets(pid);
         let crash = {
@@ -273,6 +281,7 @@ impl World {
         let now = self.now;
         if let Some(slot) = self.slot(pid).filter(|slot| slot.paused_at.is_none()) {
             slot.paused_at = Some(now);
+            self.ring.needs_review = true;
             self.add_impediment(pid.node, Impediment::Paused(pid.slot));
         }
     }
@@ -283,6 +292,7 @@ impl World {
         let now = self.now;
         let Some(slot) = self.slot(pid) else { return };
         let Some(since) = slot.paused_at.take() else { return };
+        self.ring.needs_review = true;
         if self.stack.daemons()[pid.slot].datagrams {
             self.paused.push(checkers::Interval { node: pid.node, from: since, to: now });
         }

@@ -13,7 +13,7 @@ fn subject() -> &'static dyn Subject {
     campaign::subject(campaign::SUBJECTS, "corosync").expect("it is a subject")
 }
 
-fn world(seed: u64, nodes: u32, shape: Shape) -> World {
+pub(crate) fn world(seed: u64, nodes: u32, shape: Shape) -> World {
     let config = Config { tape: true, ..Config::new(seed, nodes, "none") };
     let mut world = World::new(config, Box::new(Corosync { shape }));
     world.nodes().into_iter().for_each(|node| world.start(node));
@@ -21,7 +21,7 @@ fn world(seed: u64, nodes: u32, shape: Shape) -> World {
 }
 
 /// The last membership and verdict of a node.
-fn standing(world: &World, node: Node) -> (Option<(RingId, usize)>, bool) {
+pub(crate) fn standing(world: &World, node: Node) -> (Option<(RingId, usize)>, bool) {
     let mut last = (None, false);
     for seen in world.observations().iter().filter(|seen| seen.node == node) {
         match &seen.event {

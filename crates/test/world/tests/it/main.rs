@@ -3,6 +3,7 @@
 
 mod cib;
 mod corosync;
+mod ideal;
 mod knet;
 mod scenarios;
 mod seeds;

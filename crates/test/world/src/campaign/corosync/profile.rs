@@ -126,6 +126,7 @@ impl Profile {
             votes: self.votes(rng, nodes),
             quorum: self.options(rng, nodes),
             work: self.work(rng, nodes),
+            ..Shape::plain()
         }
     }
 

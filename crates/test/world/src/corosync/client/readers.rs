@@ -7,6 +7,7 @@ use sansio::edge::{Channel, Frame};
 use wire::Writer;
 
 use super::{Body, Lines};
+use crate::corosync::CFG_RELOAD;
 
 const TRACK_CHANGES: u32 = 2;
 
@@ -28,7 +29,6 @@ const CFG_RING_STATUS: i32 = 0;
 const CFG_TRY_SHUTDOWN: i32 = 3;
 const CFG_REPLY: i32 = 4;
 const CFG_LOCAL: i32 = 6;
-const CFG_RELOAD: i32 = 7;
 const CFG_NODE_STATUS: i32 = 9;
 const CFG_TRACK: i32 = 10;
 const CFG_LOCAL_ANSWER: i32 = 12;

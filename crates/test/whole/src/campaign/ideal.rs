@@ -1,0 +1,93 @@
+//! The plans and checkers of [`Cluster`], with the ideal ring in place of totem.
+
+use std::sync::LazyLock;
+
+use checkers::Settings;
+use observe::Observation;
+use scenario::Picture;
+use world::campaign::{Of, Plan, Subject};
+use world::{Stack, World};
+
+use super::Cluster;
+
+/// The stack `whole-ideal`.
+#[derive(Clone, Copy, Debug)]
+pub struct IdealCluster;
+
+/// The world counts these faults for each datagram, and the ideal ring sends none.
+const DATAGRAM_FAULTS: [&str; 4] =
+    ["fault: cut", "fault: datagram doubled", "fault: datagram lost", "fault: one-way cut"];
+
+static FAULTS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    super::FAULTS.iter().copied().filter(|fault| !DATAGRAM_FAULTS.contains(fault)).collect()
+});
+
+impl Subject for IdealCluster {
+    fn name(&self) -> &'static str {
+        "whole-ideal"
+    }
+
+    fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
+        Plan { of: Of::Other(&Self), ..Cluster.plan(seed, nodes) }
+    }
+
+    fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
+        let mut whole = super::whole(plan);
+        whole.ring.shape.ideal = true;
+        Box::new(whole)
+    }
+
+    fn shape(&self, plan: &Plan) -> String {
+        Cluster.shape(plan)
+    }
+
+    fn lives_twice(&self, seed: u64) -> bool {
+        Cluster.lives_twice(seed)
+    }
+
+    fn settings(&self, plan: &Plan, settings: &mut Settings) {
+        Cluster.settings(plan, settings);
+    }
+
+    fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
+        Cluster.judge(plan, seen, settings)
+    }
+
+    fn converge_ns(&self, plan: &Plan) -> u64 {
+        Cluster.converge_ns(plan)
+    }
+
+    fn heal(&self, world: &mut World) {
+        Cluster.heal(world);
+    }
+
+    fn nudge(&self, world: &mut World) {
+        Cluster.nudge(world);
+    }
+
+    fn obstacle(
+        &self,
+        plan: &Plan,
+        world: &World,
+        picture: &Picture,
+        healed: usize,
+    ) -> Option<String> {
+        Cluster.obstacle(plan, world, picture, healed)
+    }
+
+    fn faults(&self) -> &'static [&'static str] {
+        &FAULTS
+    }
+
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        Cluster.unreachable()
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        Cluster.mutants()
+    }
+
+    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+        Plan { of: Of::Other(&Self), ..Cluster.hunting_plan(mutant, seed) }
+    }
+}
