@@ -14,6 +14,7 @@
 mod administrator;
 pub mod campaign;
 mod deciding;
+mod generated;
 mod inputs;
 mod remotes;
 mod run;

@@ -81,11 +81,11 @@ impl Tools {
     }
 }
 
-fn hello() -> String {
+pub(crate) fn hello() -> String {
     request("hello", "", "<hello client_name=\"refresh\" major_version=\"0\" minor_version=\"1\"/>")
 }
 
-fn request(task: &str, head: &str, data: &str) -> String {
+pub(crate) fn request(task: &str, head: &str, data: &str) -> String {
     format!(
         "<create_request_adv origin=\"refresh\" t=\"crmd\" version=\"3.16.1\" subt=\"request\" \
          reference=\"{task}-1\" crm_task=\"{task}\" crm_sys_to=\"crmd\" crm_sys_from=\"7_refresh\" \

@@ -23,6 +23,7 @@ use world::{Stack, World};
 
 use crate::{CONTROLLER, DAEMONS, Shape, Whole};
 
+pub use crate::generated::Generated;
 pub use failover::Failover;
 pub use ideal::IdealCluster;
 pub use menu::DECIDES;
@@ -41,6 +42,8 @@ pub const SUBJECTS: Subjects = &[
     &RemoteCluster,
     &Failover::Fast,
     &Failover::Usual,
+    &Generated::Random,
+    &Generated::Sweep,
 ];
 
 /// Clusters of the whole resource manager.

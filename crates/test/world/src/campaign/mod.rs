@@ -17,7 +17,7 @@ mod plan;
 mod run;
 mod shrink;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
@@ -28,8 +28,7 @@ pub use draw::{Draw, Maker};
 #[cfg(debug_assertions)]
 pub use mutants::{Hunt, hunt};
 pub use plan::{Fault, HostFault, LinkFault, Loss, Of, Plan, Timed};
-pub(crate) use run::panic_text;
-pub use run::{Fault as Failure, RSC, Run, run, run_twice};
+pub use run::{Fault as Failure, RSC, Run, panic_text, run, run_twice};
 pub use shrink::shrink;
 
 use observe::{Node, Observation};
@@ -44,6 +43,37 @@ pub trait Subject: Sync {
 
     /// The plan of a seed; `nodes` overrides the number of nodes.
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan;
+
+    /// The names of the stacks whose campaigns a campaign of this one includes.
+    fn includes(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// The number of seeds that cover everything, if the subject enumerates its cases.
+    fn seed_count(&self) -> Option<u64> {
+        None
+    }
+
+    /// Runs a plan with the subject's own driver and checkers, if it has them. The plan's faults,
+    /// [`Self::settings`], [`Self::converge_ns`] and [`Self::obstacle`] are then unused.
+    fn run_itself(&self, _: &Plan, _: Keep) -> Option<Run> {
+        None
+    }
+
+    /// Runs a plan for a reader, after shrinking it on request, and describes what ran.
+    fn explain(&self, plan: &Plan, keep: Keep, shrinks: bool) -> Explanation {
+        let fault = shrinks.then(|| run(plan, Keep::Hash).fault).flatten();
+        let plan = fault.map_or_else(|| plan.clone(), |it| shrink(plan, it.name(), SHRINK_RUNS));
+        let mut description = format!(
+            "    {} nodes, {}, local queues of {}, healed at {} s\n",
+            plan.nodes,
+            self.shape(&plan),
+            plan.local_bound,
+            plan.heal_at / 1_000_000_000
+        );
+        description.extend(plan.faults.iter().map(|timed| format!("    {timed}\n")));
+        Explanation { run: run(&plan, keep), second_hash: run(&plan, Keep::Hash).hash, description }
+    }
 
     /// The stack of a plan.
     fn stack(&self, plan: &Plan) -> Box<dyn Stack>;
@@ -127,6 +157,20 @@ pub trait Subject: Sync {
     }
 }
 
+/// The most runs that shrinking may use.
+pub const SHRINK_RUNS: u32 = 400;
+
+/// The result of [`Subject::explain`].
+#[derive(Debug)]
+pub struct Explanation {
+    /// The run, with the requested part of its trace.
+    pub run: Run,
+    /// The trace hash of a repetition, which must equal that of `run`.
+    pub second_hash: u64,
+    /// The cluster and its faults, as indented lines.
+    pub description: String,
+}
+
 impl fmt::Debug for dyn Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
@@ -199,6 +243,8 @@ pub fn plant_mutant(subject: &dyn Subject, name: &str) -> bool {
 pub enum Extent {
     /// So many.
     Seeds(u64),
+    /// So many, however many of them fail.
+    AllOf(u64),
     /// As many as begin within this time.
     For(Duration),
 }
@@ -210,6 +256,8 @@ pub struct Summary {
     pub seeds: u64,
     /// Seeds that failed, in order, with what is wrong.
     pub failed: Vec<(u64, Failure)>,
+    /// The seeds that ended in each known failure. They do not count as failed.
+    pub known: BTreeMap<&'static str, BTreeSet<u64>>,
     /// What happened how often, over all seeds.
     pub counters: Counters,
     /// Simulated seconds times nodes.
@@ -239,7 +287,7 @@ pub fn campaign(
     let (results, arriving) = mpsc::channel();
     let mut summary = Summary::default();
     let goes_on = |seed: u64| match extent {
-        Extent::Seeds(count) => seed < first.saturating_add(count),
+        Extent::Seeds(count) | Extent::AllOf(count) => seed < first.saturating_add(count),
         Extent::For(time) => begun.elapsed() < time,
     };
     let work = || {
@@ -265,7 +313,8 @@ pub fn campaign(
         while workers.iter().any(|worker| !worker.is_finished()) {
             while let Ok((seed, run)) = arriving.recv_timeout(Duration::from_millis(50)) {
                 take(&mut summary, seed, run);
-                enough.store(summary.failed.len() >= ENOUGH, Ordering::Relaxed);
+                let may_stop = !matches!(extent, Extent::AllOf(_));
+ enough.store(may_stop && summary.failed.len() >= ENOUGH, Ordering::Relaxed);
                 if told.elapsed() > Duration::from_secs(10) {
                     told = Instant::now();
                     summary.took = begun.elapsed();
@@ -287,7 +336,9 @@ fn take(summary: &mut Summary, seed: u64, run: Run) {
     summary.counters.merge(&run.counters);
     summary.node_seconds += run.node_seconds;
     summary.slowest = summary.slowest.max((run.converged_ns, seed));
-    if let Some(fault) = run.fault {
-        summary.failed.push((seed, fault));
+    match run.fault {
+        Some(Failure::Known(name, _)) => _ = summary.known.entry(name).or_default().insert(seed),
+        Some(fault) => summary.failed.push((seed, fault)),
+        None => {}
     }
 }

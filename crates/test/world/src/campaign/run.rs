@@ -46,6 +46,10 @@ pub enum Fault {
     Violation(Vec<Violation>),
     /// A rule of the stack's own is broken.
     Rule(String),
+    /// The subject's own checker with this name found a violation.
+    Named(String, String),
+    /// The violation is on the subject's list of known failures, under this name.
+    Known(&'static str, String),
     /// The healed cluster did not become whole, for this reason.
     Stuck(String),
     /// A core or the world panicked.
@@ -59,6 +63,8 @@ impl Fault {
     pub fn name(&self) -> &str {
         match self {
             Fault::Violation(found) => found.first().map_or("violation", |v| v.checker),
+            Fault::Named(name, _) => name,
+            Fault::Known(name, _) => name,
             Fault::Rule(_) => "rule",
             Fault::Stuck(_) => "liveness",
             Fault::Panic(why) => ORACLES
@@ -77,6 +83,8 @@ impl fmt::Display for Fault {
                 let texts: Vec<String> = found.iter().map(ToString::to_string).collect();
                 f.write_str(&texts.join("\n"))
             }
+            Fault::Named(name, why) => write!(f, "{name}: {why}"),
+            Fault::Known(name, why) => write!(f, "known failure {name}: {why}"),
             Fault::Rule(why) => write!(f, "rule: {why}"),
             Fault::Stuck(why) => {
                 write!(f, "liveness: not whole in time after healing: {why}")
@@ -113,6 +121,9 @@ pub fn run(plan: &Plan, keep: Keep) -> Run {
     if let Of::Fencer(shape) = &plan.of {
         return crate::fencer::live(plan, shape, keep);
     }
+    if let Some(run) = plan.subject().run_itself(plan, keep) {
+        return run;
+    }
     let mut world = make_world(plan, keep);
     let result = catch_unwind(AssertUnwindSafe(|| live(&mut world, plan)));
     let life = result.unwrap_or_else(|panic| {
@@ -147,7 +158,8 @@ pub fn run_twice(plan: &Plan) -> Run {
     first
 }
 
-pub(crate) fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
+/// The message of a caught panic.
+pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(ToString::to_string);
     text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "?".into())
 }

@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use crate::Keep;
-use crate::campaign::{self, Extent, Plan, Subject, Subjects, Summary};
+use crate::campaign::{self, Explanation, Extent, Subject, Subjects, Summary};
 
 /// A program that simulates these: its whole `main`.
 pub fn main(subjects: Subjects) -> ExitCode {
@@ -42,16 +42,21 @@ usage: cargo xtask sim [--stack NAME] [--seeds N | --for TIME] [--from SEED] [--
                    with faults of single links; cib, the CIB manager on it,
                    with a controller's part and writers; fencer, fencers with
                    devices that know who has power; whole, all daemons, with
-                   resources, agents and an administrator; or remote, the same
-                   with remote and guest nodes
+                   resources, agents and an administrator; whole-ideal, the same
+                   without totem; remote, with remote and guest nodes;
+                   generated, all daemons with a random configuration; or
+                   sweep, each fault at each action of five operations.
+                   A campaign of whole includes one of generated.
 
   --seeds N        run so many seeds (300), each twice
   --for TIME       run seeds for so long (90s, 10m, 1h)
+  --keep-going     do not stop after ten failures, and shrink none
+  --alone          leave out the campaigns that the stack includes
   --from SEED      begin with this seed (1)
   --nodes N        clusters of N nodes instead of as many as the seed says
   --seed SEED      run one seed
   --trace          print its trace, one line an event
-  --shrink         drop faults from it while it still fails
+  --shrink         simplify it while it still fails
   --scenario FILE  run a scenario file; may be given again
   --mutant NAME    with this known mistake planted
   --mutants        plant each known mistake; every one must be found
@@ -64,13 +69,14 @@ const ENOUGH_TO_REACH_ALL: u64 = 200;
 
 /// Where the trace of a failure goes, from the folder in which the command runs.
 const TRACES: &str = "target/sim";
-/// Runs that are spent on making a plan smaller.
-const SHRINKING: u32 = 400;
 
 /// What is asked.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Command {
     stack: Option<&'static dyn Subject>,
+    included: Vec<&'static dyn Subject>,
+    alone: bool,
+    keep_going: bool,
     seeds: Option<u64>,
     time: Option<Duration>,
     from: Option<u64>,
@@ -98,6 +104,8 @@ impl Command {
                 "--from" => command.from = Some(number(value()?)?),
                 "--nodes" => command.nodes = Some(nodes(value()?)?),
                 "--seed" => command.seed = Some(number(value()?)?),
+                "--alone" => command.alone = true,
+                "--keep-going" => command.keep_going = true,
                 "--trace" => command.trace = true,
                 "--shrink" => command.shrink = true,
                 "--scenario" => command.scenarios.push(value()?.into()),
@@ -108,6 +116,9 @@ impl Command {
             }
         }
         command.check()?;
+        for name in command.subject().includes().iter().filter(|_| !command.alone) {
+            command.included.push(campaign::subject(subjects, name)?);
+        }
         Ok(command)
     }
 
@@ -131,6 +142,9 @@ impl Command {
         if self.seeds.is_some() && self.time.is_some() {
             return Err("--seeds or --for, not both".into());
         }
+        if self.keep_going && self.time.is_some() {
+            return Err("--keep-going needs --seeds instead of --for".into());
+        }
         if (self.trace || self.shrink) && self.seed.is_none() && self.scenarios.is_empty() {
             return Err("--trace and --shrink are for one --seed".into());
         }
@@ -146,28 +160,42 @@ impl Command {
             bench::bench();
             true
         } else if self.mutants {
-            self.run_mutants()
+            self.with_included(Self::run_mutants)
         } else if !self.scenarios.is_empty() {
             let passed = self.scenarios.iter().filter(|file| self.run_scenario(file)).count();
             passed == self.scenarios.len()
         } else if let Some(seed) = self.seed {
             self.run_seed(seed)
         } else {
-            self.run_campaign()
+            self.with_included(Self::run_campaign)
         };
         if good { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 
+    /// Runs the stack and those that it includes, which share the time of `--for`.
+    fn with_included(&self, run: fn(&Self) -> bool) -> bool {
+        let count = u32::try_from(self.included.len() + 1).unwrap_or(u32::MAX);
+        let own = Self { time: self.time.map(|time| time / count), ..self.clone() };
+        let mut is_good = run(&own);
+        for subject in &self.included {
+            println!("\nstack {}:", subject.name());
+            is_good &= run(&Self { stack: Some(*subject), ..own.clone() });
+        }
+        is_good
+    }
+
     fn run_campaign(&self) -> bool {
         quiet_panics();
+        let seeds = self.seeds.or_else(|| self.subject().seed_count()).unwrap_or(SEEDS);
         let extent = match self.time {
             Some(time) => Extent::For(time),
-            None => Extent::Seeds(self.seeds.unwrap_or(SEEDS)),
+            None if self.keep_going => Extent::AllOf(seeds),
+ None => Extent::Seeds(seeds),
         };
         let progress = |summary: &Summary| {
             let (seeds, failed) = (summary.seeds, summary.failed.len());
             let which: Vec<String> =
-                summary.failed.iter().map(|(seed, _)| format!(" {seed}")).collect();
+                summary.failed.iter().take(10).map(|(seed, _)| format!(" {seed}")).collect();
             let took = summary.took.as_secs_f64();
             eprintln!("sim: {seeds} seeds in {took:.0} s, {failed} failed{}", which.concat());
         };
@@ -182,9 +210,17 @@ impl Command {
         for (seed, fault) in &summary.failed {
             println!("\nseed {seed} failed\n{fault}\nrepeat it: {}", self.repeat(*seed));
         }
-        if let Some((seed, fault)) = summary.failed.first() {
-            self.tell_more(*seed, fault);
+        if let Some((seed, _)) = summary.failed.first().filter(|_| !self.keep_going) {
+            self.tell_more(*seed);
         }
+        for (name, seeds) in &summary.known {
+            let first: Vec<_> = seeds.iter().take(5).collect();
+            println!("known failure {name}: {} seeds, the first of them {first:?}", seeds.len());
+        }
+        let known = match summary.known.values().flatten().count() {
+            0 => String::new(),
+            count => format!(" {count} known failures,"),
+        };
         let is_judged = summary.seeds >= ENOUGH_TO_REACH_ALL && self.nodes.is_none();
         let missing = if is_judged {
             campaign::never_reached(self.subject(), &summary.counters)
@@ -195,7 +231,7 @@ impl Command {
             println!("never reached: {name}");
         }
         println!(
-            "{} seeds, each {}, {:.0} simulated node-seconds in {:.1} s: {} failed, {}",
+            "{} seeds, each {}, {:.0} simulated node-seconds in {:.1} s: {} failed,{known} {}",
             summary.seeds,
             if self.subject().lives_twice(1) { "twice" } else { "tenth twice" },
             summary.node_seconds,
@@ -208,19 +244,19 @@ impl Command {
 
     /// The first failure's trace as a file, its end, and what is left of its plan
     /// when faults that don't matter are dropped.
-    fn tell_more(&self, seed: u64, fault: &campaign::Failure) {
+    fn tell_more(&self, seed: u64) {
         let plan = self.subject().plan(seed, self.nodes);
         let lines = campaign::run(&plan, Keep::All).lines;
         let file = PathBuf::from(TRACES).join(format!("seed-{seed}.trace"));
         let written = std::fs::create_dir_all(TRACES)
             .and_then(|()| std::fs::write(&file, lines.join("\n") + "\n"));
         match written {
-            Ok(()) => println!("\ntrace of seed {seed}: {}; its end:", file.display()),
-            Err(why) => println!("\n{}: {why}; the end of the trace:", file.display()),
+            Ok(()) => println!("\ntrace of seed {seed}: {}", file.display()),
+            Err(why) => println!("\n{}: {why}", file.display()),
         }
-        lines.iter().skip(lines.len().saturating_sub(30)).for_each(|line| println!("{line}"));
-        print!("smaller ");
-        print_plan(&campaign::shrink(&plan, fault.name(), SHRINKING));
+        let smaller = self.subject().explain(&plan, Keep::Tail(30), true);
+        smaller.run.lines.iter().for_each(|line| println!("{line}"));
+        print!("smaller plan of seed {seed}:\n{}", smaller.description);
     }
 
     fn repeat(&self, seed: u64) -> String {
@@ -238,25 +274,22 @@ impl Command {
             eprintln!("sim: there is no mutant {name}, or this is a release build, which has none");
             return false;
         }
-        let mut plan = match &self.mutant {
+        let plan = match &self.mutant {
             Some(mutant) => self.subject().hunting_plan(mutant, seed),
             None => self.subject().plan(seed, self.nodes),
         };
-        if self.shrink {
-            plan = shrunk(&plan);
-        }
         let keep = if self.trace { Keep::All } else { Keep::Tail(40) };
-        let run = campaign::run(&plan, keep);
-        let again = campaign::run(&plan, Keep::Hash);
+        let Explanation { run, second_hash, description } =
+            self.subject().explain(&plan, keep, self.shrink);
         if self.trace || run.fault.is_some() {
             run.lines.iter().for_each(|line| println!("{line}"));
         }
-        print_plan(&plan);
-        println!("trace {:016x} ({:016x} the second time)", run.hash, again.hash);
+        print!("plan of seed {seed}:\n{description}");
+        println!("trace {:016x} ({second_hash:016x} the second time)", run.hash);
         if let Some(fault) = &run.fault {
             println!("seed {seed} failed\n{fault}\nrepeat it: {}", self.repeat(seed));
         }
-        run.fault.is_none() && run.hash == again.hash
+        run.fault.is_none() && run.hash == second_hash
     }
 
     fn run_scenario(&self, file: &Path) -> bool {
@@ -311,23 +344,6 @@ impl Command {
 /// A panic is a finding, told with its seed; its own message would only disturb.
 fn quiet_panics() {
     std::panic::set_hook(Box::new(|_| {}));
-}
-
-fn shrunk(plan: &Plan) -> Plan {
-    let Some(fault) = campaign::run(plan, Keep::Hash).fault else { return plan.clone() };
-    campaign::shrink(plan, fault.name(), SHRINKING)
-}
-
-fn print_plan(plan: &Plan) {
-    println!(
-        "plan of seed {}: {} nodes, {}, local queues of {}, healed at {} s",
-        plan.seed,
-        plan.nodes,
-        plan.subject().shape(plan),
-        plan.local_bound,
-        plan.heal_at / 1_000_000_000
-    );
-    plan.faults.iter().for_each(|timed| println!("    {timed}"));
 }
 
 fn print_counters(summary: &Summary) {

@@ -12,7 +12,7 @@ impl World {
     /// Handles the next event if it is due by `at`. Otherwise advances the time to `at` and
     /// returns false.
     pub fn step_until(&mut self, at: u64) -> bool {
-        let is_due = self.queue.next_at().is_some_and(|next| next <= at);
+        let is_due = self.next_event_at().is_some_and(|next| next <= at);
         if is_due {
             self.step();
         } else {
@@ -35,6 +35,11 @@ impl World {
     pub fn core<D: 'static>(&self, node: Node) -> Option<&D> {
         let mut slots = self.nodes.get(&node)?.slots.iter();
         slots.find_map(|slot| slot.machine.as_ref()?.any_core()?.downcast_ref())
+    }
+
+    /// What the node's clocks show.
+    pub fn clock(&self, node: Node) -> sansio::Now {
+        self.nodes[&node].clock.now(self.now)
     }
 
     /// Adds a line to the trace.

@@ -1,0 +1,179 @@
+//! Every exemption from a checker. Each is a setting by which the administrator gives up a
+//! property. A fault of the product belongs in `known.rs` instead.
+
+use pcmk_types::options::cluster::{
+    ENABLE_STARTUP_PROBES, MAINTENANCE_MODE, NO_QUORUM_POLICY, NODE_PENDING_TIMEOUT,
+    SHUTDOWN_ESCALATION, SHUTDOWN_LOCK, STARTUP_FENCING, STONITH_ENABLED, STOP_ORPHAN_RESOURCES,
+};
+
+use super::Checker::{
+    Availability, Ban, Colocation, Convergence, InstanceCount, Monitor, NeedlessFencing,
+    NeedlessStop, Notification, Order, Orphan, PromotionCount, QuorumLoss, Shutdown, Status, Ticket,
+};
+use super::{Checker, Violation};
+use crate::generated::case::Software;
+use crate::generated::config::{Member, Role, Verb};
+use crate::generated::truth::Truth;
+
+struct Exemption {
+    gives_up: &'static [Checker],
+    scope: Scope,
+    applies: fn(&Truth, Member<'_>) -> bool,
+}
+
+/// The resources for which a primitive's setting gives up the property.
+#[derive(PartialEq)]
+enum Scope {
+    Itself,
+    /// Also those that groups and constraints connect to it.
+    Related,
+    Cluster,
+}
+
+const COUNTS: &[Checker] = &[InstanceCount, PromotionCount];
+
+/// What the cluster cannot enforce for a resource that it must leave alone.
+const CONTROL: &[Checker] = &[
+    Availability, Ban, Colocation, Monitor, Notification, Order, Orphan, QuorumLoss, Shutdown, Ticket,
+];
+
+const EXEMPTIONS: &[Exemption] = &[
+    // With these settings, the cluster recovers a resource from a lost node without fencing it.
+    Exemption {
+        gives_up: COUNTS,
+        scope: Scope::Itself,
+        applies: |truth, it| skips_fencing(it) && truth.nodes.values().any(|node| node.is_suspect),
+    },
+    // An unmanaged resource is neither started nor stopped.
+    Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_unmanaged },
+    // In maintenance mode it is not monitored either, and otherwise its monitors are not renewed.
+    Exemption { gives_up: &[Status], scope: Scope::Itself, applies: is_unmanaged },
+    // It keeps running when Pacemaker stops on its node, and that node is not fenced for it.
+    Exemption {
+        gives_up: COUNTS,
+        scope: Scope::Related,
+        applies: |truth, it| (is_unmanaged(truth, it) || is_blocked(truth, it)) && truth.left_behind.contains(it.id()),
+    },
+    // A blocked resource waits for the administrator.
+    Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_blocked },
+    // on-fail=ignore treats a failed action as a success, even a stop.
+    Exemption { gives_up: CONTROL, scope: Scope::Related, applies: ignores_failure },
+    Exemption { gives_up: &[InstanceCount, PromotionCount, Status], scope: Scope::Itself, applies: ignores_failure },
+    // on-fail=stop keeps a failed resource stopped, as does on-fail=fence without fencing.
+    Exemption {
+        gives_up: &[Availability],
+        scope: Scope::Related,
+        applies: |truth, it| fails_with(truth, it, "stop") || fails_with(truth, it, "fence") && !it.config.is_on(&STONITH_ENABLED),
+    },
+    // on-fail=standby evacuates the node.
+    Exemption { gives_up: &[Availability, NeedlessStop], scope: Scope::Cluster, applies: |truth, it| fails_with(truth, it, "standby") },
+    // These settings ask for the fencing of a node that works.
+    Exemption { gives_up: &[NeedlessFencing, NeedlessStop], scope: Scope::Cluster, applies: asks_for_fencing },
+    // A node that boots without Pacemaker is fenced after each node-pending-timeout.
+    Exemption { gives_up: &[Convergence], scope: Scope::Cluster, applies: fences_pending_node },
+    // multiple-active=stop_only does not start the resource again.
+    Exemption {
+        gives_up: &[Availability],
+        scope: Scope::Related,
+        applies: |truth, it| it.meta("multiple-active") == Some("stop_only") && seems_doubled(truth, it),
+    },
+    // Without a monitor for its role, the cluster cannot notice that a service has failed.
+    Exemption {
+        gives_up: &[Availability, Colocation, Order, Status],
+        scope: Scope::Related,
+        applies: |truth, it| {
+            truth.instances_of(it.id()).any(|(_, instance)| {
+                instance.role > Role::Stopped && !instance.serves(Role::Started) && it.monitors(instance.role).next().is_none()
+            })
+        },
+    },
+    // Without probes, a refresh tells the cluster that the resource is stopped.
+    Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_refreshed_blindly },
+    Exemption { gives_up: &[InstanceCount, PromotionCount, NeedlessStop, Status], scope: Scope::Related, applies: is_refreshed_blindly },
+    // shutdown-lock keeps a resource stopped until its node returns.
+    Exemption {
+        gives_up: &[Availability],
+        scope: Scope::Related,
+        applies: |truth, it| {
+            let is_away = |node| !truth.nodes[node].is_up() || truth.nodes[node].is_suspect;
+            it.config.is_on(&SHUTDOWN_LOCK) && truth.has_run.iter().any(|(rsc, node)| rsc == it.id() && is_away(node))
+        },
+    },
+    // stop-orphan-resources=false leaves a deleted resource running.
+    Exemption { gives_up: &[Orphan, Shutdown], scope: Scope::Cluster, applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES) },
+    // These resources may run without quorum.
+    Exemption { gives_up: &[QuorumLoss], scope: Scope::Related, applies: |_, it| it.has_meta("requires", "nothing") },
+];
+
+pub(in crate::generated) fn is_exempt(truth: &Truth, violation: &Violation) -> bool {
+    // A service that an earlier configuration has left running may still be there.
+    let is_lasting = violation.checker.counts_instances() || matches!(violation.checker, Orphan | Shutdown);
+    let configs = if is_lasting { &truth.versions } else { &truth.episode.configs };
+    let mut relevant = EXEMPTIONS.iter().filter(|it| it.gives_up.contains(&violation.checker));
+    relevant.any(|exemption| {
+        configs.iter().any(|config| {
+            let members = match (violation.rsc.as_ref().and_then(|id| config.member(id)), &exemption.scope) {
+                (Some(member), Scope::Itself) => vec![member],
+                (Some(member), Scope::Related) => member.related(),
+                (None, _) | (_, Scope::Cluster) => config.members().collect(),
+            };
+            members.into_iter().any(|member| (exemption.applies)(truth, member))
+        })
+    })
+}
+
+fn skips_fencing(member: Member<'_>) -> bool {
+    !member.config.is_on(&STONITH_ENABLED)
+        || !member.config.is_on(&STARTUP_FENCING)
+        || member.config.property(&NO_QUORUM_POLICY) == "ignore"
+        || matches!(member.meta("requires"), Some("nothing" | "quorum"))
+}
+
+fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
+    let config = member.config;
+    let in_maintenance = |node| config.node_attribute(node, "maintenance").is_some();
+    config.is_on(&MAINTENANCE_MODE)
+        || member.has_meta("is-managed", "false")
+        || member.has_meta("maintenance", "true")
+        || truth.has_run.iter().any(|(rsc, node)| rsc == member.id() && in_maintenance(*node))
+        || member.ticket() == Some("freeze") && truth.has_revoked_ticket
+}
+
+fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
+    let may_have_failed_stop = truth.failures_of(member.id()).any(|it| it.verb == Verb::Stop);
+    fails_with(truth, member, "block")
+        || may_have_failed_stop && !member.config.is_on(&STONITH_ENABLED)
+        || member.meta("multiple-active") == Some("block") && seems_doubled(truth, member)
+}
+
+/// A failed probe or migration also makes a resource count as active on a second node.
+fn seems_doubled(truth: &Truth, member: Member<'_>) -> bool {
+    truth.doubled.contains(member.id()) || truth.may_have_failed(member)
+}
+
+fn fails_with(truth: &Truth, member: Member<'_>, policy: &str) -> bool {
+    member.has_on_fail(policy) && truth.may_have_failed(member)
+}
+
+fn ignores_failure(truth: &Truth, member: Member<'_>) -> bool {
+    fails_with(truth, member, "ignore")
+}
+
+fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
+    let config = member.config;
+    let has_escalated = truth.now - truth.episode.began_at >= config.time_ns(&SHUTDOWN_ESCALATION);
+    fails_with(truth, member, "fence")
+        || member.ticket() == Some("fence") && truth.has_revoked_ticket
+        || ["fence", "suicide"].contains(&config.property(&NO_QUORUM_POLICY)) && truth.episode.affects_all
+        || has_escalated && truth.episode.has_node_change
+        || fences_pending_node(truth, member)
+}
+
+fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {
+    member.config.time_ns(&NODE_PENDING_TIMEOUT) > 0 && truth.nodes.values().any(|node| node.software == Software::Corosync)
+}
+
+fn is_refreshed_blindly(truth: &Truth, member: Member<'_>) -> bool {
+    let limits_probes = member.locations().any(|it| matches!(it.discovery, Some("never" | "exclusive")));
+    (limits_probes || !member.config.is_on(&ENABLE_STARTUP_PROBES)) && truth.refreshed.contains(member.id())
+}

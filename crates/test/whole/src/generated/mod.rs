@@ -1,0 +1,139 @@
+//! Generated clusters, judged by what really happened to their services.
+//!
+//! ```text
+//!   seed ─▶ draw or sweep ─▶ Case ─▶ Driver ◀─▶ the product's daemons in a World
+//!                                      │
+//!                                    Truth ─▶ check ─▶ Violation ─▶ known, shrink
+//! ```
+
+mod case;
+mod check;
+mod client;
+mod config;
+mod draw;
+mod driver;
+mod known;
+mod service;
+mod shrink;
+mod stack;
+mod sweep;
+mod tap;
+#[cfg(test)]
+mod tests;
+mod truth;
+mod upstream_peer;
+mod xml;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use world::campaign::{Explanation, Failure, Of, Plan, Run, SHRINK_RUNS, Subject, panic_text};
+use world::{Keep, Stack};
+
+use case::Case;
+use driver::Driver;
+
+/// The campaigns on generated clusters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Generated {
+    /// A seed draws the configuration and the steps.
+    Random,
+    /// A seed selects one fault at one action of a standard operation.
+    Sweep,
+}
+
+impl Generated {
+    fn case(self, plan: &Plan) -> Case {
+        match self {
+            Self::Random => draw::case(plan.seed, plan.nodes),
+            Self::Sweep => sweep::case(plan.seed),
+        }
+    }
+}
+
+/// Unless the whole trace is wanted, the run's lines are its steps, actions and fencings.
+fn run(case: &Case, keep: Keep) -> Run {
+    let mut driver = Driver::new(case, &case.config, if keep == Keep::All { keep } else { Keep::Hash });
+    let fault = match catch_unwind(AssertUnwindSafe(|| driver.run(case))) {
+        Ok(Ok(())) => None,
+        Ok(Err(violation)) => {
+            let (checker, text) = (format!("{:?}", violation.checker), &violation.text);
+            Some(match known::classify(&driver.truth, &violation) {
+                Some(name) => Failure::Known(name, format!("{checker}: {text}")),
+                None => Failure::Named(checker, format!("{text} {:?}", driver.truth.episode.circumstances.iter().filter(|it| it.1.is_none() || it.1 == violation.rsc).map(|it| it.0).collect::<Vec<_>>())),
+            })
+        }
+        Err(panic) => Some(Failure::Panic(panic_text(panic.as_ref()))),
+    };
+    let Driver { world, story, .. } = driver;
+    Run {
+        fault,
+        hash: world.trace().hash(),
+        node_seconds: world.now() as f64 / 1e9 * case.config.nodes.len() as f64,
+        lines: if keep == Keep::All { world.trace().lines().map(String::from).collect() } else { story },
+        converged_ns: 0,
+        observations: Vec::new(),
+        counters: world.counters,
+    }
+}
+
+impl Subject for Generated {
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Random => "generated",
+            Self::Sweep => "sweep",
+        }
+    }
+
+    fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
+        let of = Of::Other(if *self == Self::Random { &Self::Random } else { &Self::Sweep });
+        let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
+        Plan { seed, nodes, of, local_bound: 0, shadow: false, faults: Vec::new(), heal_at: 0 }
+    }
+
+    fn seed_count(&self) -> Option<u64> {
+        (*self == Self::Sweep).then(sweep::size)
+    }
+
+    fn run_itself(&self, plan: &Plan, keep: Keep) -> Option<Run> {
+        Some(run(&self.case(plan), keep))
+    }
+
+    fn explain(&self, plan: &Plan, keep: Keep, shrinks: bool) -> Explanation {
+        let mut case = self.case(plan);
+        let failure = |case: &Case| run(case, Keep::Hash).fault.map(|it| it.name().to_owned());
+        if shrinks && let Some(name) = failure(&case) {
+            case = shrink::shrink(case, SHRINK_RUNS, |it| failure(it).as_ref() == Some(&name));
+        }
+        let second_hash = run(&case, Keep::Hash).hash;
+Explanation { run: run(&case, keep), second_hash, description: case.to_string() }
+    }
+
+    fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
+        let case = self.case(plan);
+        Box::new(stack::GeneratedStack::new(&case, &case.config))
+    }
+
+    fn settings(&self, _: &Plan, _: &mut checkers::Settings) {
+        unreachable!("the driver runs its own checkers")
+    }
+
+    fn converge_ns(&self, _: &Plan) -> u64 {
+        unreachable!("the driver computes its own bounds")
+    }
+
+    fn obstacle(&self, _: &Plan, _: &world::World, _: &scenario::Picture, _: usize) -> Option<String> {
+        unreachable!("the driver decides when the cluster has settled")
+    }
+
+    fn lives_twice(&self, seed: u64) -> bool {
+        seed.is_multiple_of(10)
+    }
+
+    fn faults(&self) -> &'static [&'static str] {
+        &["agent: migrated", "checked: fencing result", "checked: settled cluster", "fault: service died"]
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+}

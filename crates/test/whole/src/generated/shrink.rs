@@ -1,0 +1,117 @@
+//! Shrinks a failing case: its steps, resources, constraints, nodes and options.
+
+use super::case::{Case, Trigger};
+use super::config::{Fencing, NodeKind, Options};
+
+/// Applies simplification number `index`, or returns `None` if there are not that many.
+type Pass = fn(&mut Case, usize) -> Option<()>;
+
+const PASSES: &[Pass] = &[
+    |case, index| (index < case.steps.len()).then(|| case.steps.truncate(index)),
+    |case, index| remove(&mut case.steps, index),
+    |case, index| {
+        let mut services = case.config.resources.iter().filter(|it| !it.is_container());
+        let id = services.nth(index)?.id.clone();
+        case.config.remove_resource(&id);
+        Some(())
+    },
+    |case, index| {
+        let nodes = &case.config.nodes;
+        let remotes = nodes.iter().filter(|(_, it)| it.kind != NodeKind::Cluster).map(|(id, _)| *id);
+        let has_sbd = matches!(case.config.fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog);
+        let last = case.config.cluster_nodes().skip(if has_sbd { 3 } else { 2 }).last();
+        let node = remotes.chain(last).nth(index)?;
+        case.config.remove_node(node);
+        Some(())
+    },
+    |case, index| {
+        let chosen = *case.site.traits.iter().nth(index)?;
+        case.site.traits.take(&chosen).map(drop)
+    },
+    |case, index| remove(&mut case.config.constraints, index),
+    |case, index| {
+        let mut groups = case.config.resources.iter_mut().filter(|it| it.members.len() > 1);
+        groups.nth(index)?.members.pop().map(drop)
+    },
+    |case, index| {
+        match index {
+            0 => case.site.initially.clear(),
+            1 => case.site.feature_set = None,
+            2 => {
+                case.config.fencing = Fencing::Switch;
+                case.config.properties.remove(WATCHDOG_TIMEOUT);
+            }
+            _ => return None,
+        }
+        Some(())
+    },
+    |case, index| {
+        let member = case.config.resources.iter_mut().flat_map(|it| &mut it.members).nth(index / 2)?;
+        match index % 2 {
+            0 => member.duration_ms = 100,
+            _ if member.duration_ms > 12_000 => {}
+            _ => member.ops.retain(|op| op.interval_s > 0),
+        }
+        Some(())
+    },
+    remove_option,
+    |case, index| case.steps.get_mut(index).map(|step| step.0 = Trigger::Settled),
+];
+
+const WATCHDOG_TIMEOUT: &str = "stonith-watchdog-timeout";
+/// Without these options, the rest of the configuration would make no sense.
+const STRUCTURAL: [&str; 5] = ["promotable", "remote-node", "role", "timeout", WATCHDOG_TIMEOUT];
+
+/// Returns a case that no single simplification keeps failing, or the smallest one after
+/// `tries` runs.
+pub(super) fn shrink(mut best: Case, mut tries: u32, fails: impl Fn(&Case) -> bool) -> Case {
+    loop {
+        let before = best.clone();
+        for pass in PASSES {
+            let (mut index, mut smaller) = (0, best.clone());
+            while tries > 0 && pass(&mut smaller, index).is_some() {
+                let is_new = smaller != best && !smaller.config.resources.is_empty();
+                tries -= u32::from(is_new);
+                if is_new && fails(&smaller) {
+                    best.clone_from(&smaller);
+                } else {
+                    smaller.clone_from(&best);
+                    index += 1;
+                }
+            }
+        }
+        if best == before {
+            return best;
+        }
+    }
+}
+
+fn remove<T>(items: &mut Vec<T>, index: usize) -> Option<()> {
+    (index < items.len()).then(|| drop(items.remove(index)))
+}
+
+fn remove_option(case: &mut Case, mut index: usize) -> Option<()> {
+    let config = &mut case.config;
+    let mut sets: Vec<&mut Options> = vec![
+        &mut config.properties,
+        &mut config.rsc_defaults,
+        &mut config.op_defaults,
+        &mut config.device_options,
+    ];
+    sets.extend(config.nodes.values_mut().map(|node| &mut node.attributes));
+    for resource in &mut config.resources {
+        sets.push(&mut resource.meta);
+        for member in &mut resource.members {
+            sets.push(&mut member.meta);
+            sets.extend(member.ops.iter_mut().map(|op| &mut op.options));
+        }
+    }
+    for set in sets {
+        let names: Vec<_> = set.keys().copied().filter(|it| !STRUCTURAL.contains(it)).collect();
+        if let Some(name) = names.get(index) {
+            return set.remove(name).map(drop);
+        }
+        index -= names.len();
+    }
+    None
+}
