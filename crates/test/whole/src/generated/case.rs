@@ -215,7 +215,8 @@ impl fmt::Display for Constraint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Location(it) => {
-                let (score, form) = (readable_score(it.score), if it.is_rule { " rule" } else { "" });
+                let (score, form) =
+                    (readable_score(it.score), if it.is_rule { " rule" } else { "" });
                 write!(f, "location{form} {}:{:?} on {} {score}", it.rsc, it.role, it.node)?;
                 it.discovery.map_or(Ok(()), |value| write!(f, " resource-discovery={value}"))
             }
@@ -229,7 +230,9 @@ impl fmt::Display for Constraint {
                 write!(f, "order {first} then {then} {} symmetrical={}", it.kind, it.is_symmetrical)
             }
             Self::Set(kind, ids) => write!(f, "set {kind:?} {}", ids.join(" ")),
-            Self::Ticket { rsc, loss_policy } => write!(f, "ticket {rsc} loss-policy={loss_policy}"),
+            Self::Ticket { rsc, loss_policy } => {
+                write!(f, "ticket {rsc} loss-policy={loss_policy}")
+            }
         }
     }
 }

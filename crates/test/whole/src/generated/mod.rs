@@ -52,14 +52,28 @@ impl Generated {
 
 /// Unless the whole trace is wanted, the run's lines are its steps, actions and fencings.
 fn run(case: &Case, keep: Keep) -> Run {
-    let mut driver = Driver::new(case, &case.config, if keep == Keep::All { keep } else { Keep::Hash });
+    let mut driver =
+        Driver::new(case, &case.config, if keep == Keep::All { keep } else { Keep::Hash });
     let fault = match catch_unwind(AssertUnwindSafe(|| driver.run(case))) {
         Ok(Ok(())) => None,
         Ok(Err(violation)) => {
             let (checker, text) = (format!("{:?}", violation.checker), &violation.text);
             Some(match known::classify(&driver.truth, &violation) {
                 Some(name) => Failure::Known(name, format!("{checker}: {text}")),
-                None => Failure::Named(checker, format!("{text} {:?}", driver.truth.episode.circumstances.iter().filter(|it| it.1.is_none() || it.1 == violation.rsc).map(|it| it.0).collect::<Vec<_>>())),
+                None => Failure::Named(
+                    checker,
+                    format!(
+                        "{text} {:?}",
+                        driver
+                            .truth
+                            .episode
+                            .circumstances
+                            .iter()
+                            .filter(|it| it.1.is_none() || it.1 == violation.rsc)
+                            .map(|it| it.0)
+                            .collect::<Vec<_>>()
+                    ),
+                ),
             })
         }
         Err(panic) => Some(Failure::Panic(panic_text(panic.as_ref()))),
@@ -69,7 +83,11 @@ fn run(case: &Case, keep: Keep) -> Run {
         fault,
         hash: world.trace().hash(),
         node_seconds: world.now() as f64 / 1e9 * case.config.nodes.len() as f64,
-        lines: if keep == Keep::All { world.trace().lines().map(String::from).collect() } else { story },
+        lines: if keep == Keep::All {
+            world.trace().lines().map(String::from).collect()
+        } else {
+            story
+        },
         converged_ns: 0,
         observations: Vec::new(),
         counters: world.counters,
@@ -105,7 +123,7 @@ impl Subject for Generated {
             case = shrink::shrink(case, SHRINK_RUNS, |it| failure(it).as_ref() == Some(&name));
         }
         let second_hash = run(&case, Keep::Hash).hash;
-Explanation { run: run(&case, keep), second_hash, description: case.to_string() }
+        Explanation { run: run(&case, keep), second_hash, description: case.to_string() }
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
@@ -121,7 +139,13 @@ Explanation { run: run(&case, keep), second_hash, description: case.to_string() 
         unreachable!("the driver computes its own bounds")
     }
 
-    fn obstacle(&self, _: &Plan, _: &world::World, _: &scenario::Picture, _: usize) -> Option<String> {
+    fn obstacle(
+        &self,
+        _: &Plan,
+        _: &world::World,
+        _: &scenario::Picture,
+        _: usize,
+    ) -> Option<String> {
         unreachable!("the driver decides when the cluster has settled")
     }
 
@@ -130,7 +154,12 @@ Explanation { run: run(&case, keep), second_hash, description: case.to_string() 
     }
 
     fn faults(&self) -> &'static [&'static str] {
-        &["agent: migrated", "checked: fencing result", "checked: settled cluster", "fault: service died"]
+        &[
+            "agent: migrated",
+            "checked: fencing result",
+            "checked: settled cluster",
+            "fault: service died",
+        ]
     }
 
     fn mutants(&self) -> Vec<&'static str> {

@@ -100,7 +100,9 @@ impl Instance {
     pub(super) fn crash(&mut self, code: i32) {
         self.health = match code {
             ocf::DEGRADED if self.health == Health::Good => Health::Degraded,
-            ocf::DEGRADED | ocf::PROMOTED | ocf::FAILED_PROMOTED => Health::Failed(ocf::UNKNOWN_ERROR),
+            ocf::DEGRADED | ocf::PROMOTED | ocf::FAILED_PROMOTED => {
+                Health::Failed(ocf::UNKNOWN_ERROR)
+            }
             _ => Health::Failed(code),
         };
         if means_inactive(code) {

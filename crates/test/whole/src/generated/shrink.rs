@@ -17,7 +17,8 @@ const PASSES: &[Pass] = &[
     },
     |case, index| {
         let nodes = &case.config.nodes;
-        let remotes = nodes.iter().filter(|(_, it)| it.kind != NodeKind::Cluster).map(|(id, _)| *id);
+        let remotes =
+            nodes.iter().filter(|(_, it)| it.kind != NodeKind::Cluster).map(|(id, _)| *id);
         let has_sbd = matches!(case.config.fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog);
         let last = case.config.cluster_nodes().skip(if has_sbd { 3 } else { 2 }).last();
         let node = remotes.chain(last).nth(index)?;
@@ -46,7 +47,8 @@ const PASSES: &[Pass] = &[
         Some(())
     },
     |case, index| {
-        let member = case.config.resources.iter_mut().flat_map(|it| &mut it.members).nth(index / 2)?;
+        let member =
+            case.config.resources.iter_mut().flat_map(|it| &mut it.members).nth(index / 2)?;
         match index % 2 {
             0 => member.duration_ms = 100,
             _ if member.duration_ms > 12_000 => {}

@@ -68,7 +68,8 @@ fn faults() -> Vec<Action> {
 
 fn operations() -> Vec<Case> {
     let id = |id: &str| Which::Id(id.into());
-    let ban = |rsc, role| Action::Edit(Edit::Locate(id(rsc), Target::Holder(id(rsc)), role, -INFINITY));
+    let ban =
+        |rsc, role| Action::Edit(Edit::Locate(id(rsc), Target::Holder(id(rsc)), role, -INFINITY));
     let mut stopped = cluster();
     stopped.properties.extend(options([("stop-all-resources", "true")]));
     let operations = [
@@ -95,12 +96,14 @@ fn cluster() -> Config {
     // An action outlasts an election, so a new DC meets it while it is pending.
     resources.iter_mut().for_each(|it| it.members[0].duration_ms = 16_000);
     let node = |id| (Node(id), NodeConfig::new(Node(id), NodeKind::Cluster));
-    let with_primary = Colocation { with_role: Role::Promoted, ..Colocation::together("ip", "db-clone") };
+    let with_primary =
+        Colocation { with_role: Role::Promoted, ..Colocation::together("ip", "db-clone") };
     let mut constraints = vec![
         Constraint::Colocation(with_primary),
         Constraint::Order(Order::new((Verb::Promote, "db-clone"), (Verb::Start, "ip"))),
     ];
-    constraints.extend([2, 3].map(|id| Constraint::Location(Location::new("db-clone", Node(id), 1))));
+    constraints
+        .extend([2, 3].map(|id| Constraint::Location(Location::new("db-clone", Node(id), 1))));
     Config {
         nodes: (1..=SPARE.0).map(node).collect(),
         rsc_defaults: options([("resource-stickiness", "100")]),

@@ -35,7 +35,11 @@ pub(super) enum Tapped {
     /// A client asked the fencer to fence the node with this name.
     FencingRequested(String),
     /// The fencer notified a client of the result of an operation.
-    FencingReported { target: String, operation: String, is_ok: bool },
+    FencingReported {
+        target: String,
+        operation: String,
+        is_ok: bool,
+    },
 }
 
 pub(super) struct Tap {

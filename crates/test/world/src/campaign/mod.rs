@@ -314,7 +314,7 @@ pub fn campaign(
             while let Ok((seed, run)) = arriving.recv_timeout(Duration::from_millis(50)) {
                 take(&mut summary, seed, run);
                 let may_stop = !matches!(extent, Extent::AllOf(_));
- enough.store(may_stop && summary.failed.len() >= ENOUGH, Ordering::Relaxed);
+                enough.store(may_stop && summary.failed.len() >= ENOUGH, Ordering::Relaxed);
                 if told.elapsed() > Duration::from_secs(10) {
                     told = Instant::now();
                     summary.took = begun.elapsed();

@@ -190,7 +190,7 @@ impl Command {
         let extent = match self.time {
             Some(time) => Extent::For(time),
             None if self.keep_going => Extent::AllOf(seeds),
- None => Extent::Seeds(seeds),
+            None => Extent::Seeds(seeds),
         };
         let progress = |summary: &Summary| {
             let (seeds, failed) = (summary.seeds, summary.failed.len());

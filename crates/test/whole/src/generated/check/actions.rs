@@ -18,7 +18,8 @@ pub(in crate::generated) fn before_action(truth: &Truth, call: &Call) -> Vec<Vio
         Verb::Stop | Verb::Demote => &[(Checker::NeedlessStop, causes::needless_stop)],
         _ => return Vec::new(),
     };
-    let common: [(Checker, Check); 2] = [(Checker::Order, order), (Checker::Notification, announcement)];
+    let common: [(Checker, Check); 2] =
+        [(Checker::Order, order), (Checker::Notification, announcement)];
     let violated = |(checker, check): &(Checker, Check)| {
         let members = truth.episode.configs.iter().map(|config| config.member(&call.rsc));
         let reasons = members.skip_while(Option::is_none).map(|member| check(truth, member?, call));
@@ -30,9 +31,10 @@ pub(in crate::generated) fn before_action(truth: &Truth, call: &Call) -> Vec<Vio
 
 fn count(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
     let role = call.verb.role();
-    let others = truth.instances.iter().filter(|(id, it)| {
-        id.service == call.id.service && **id != call.id && it.held >= role
-    });
+    let others = truth
+        .instances
+        .iter()
+        .filter(|(id, it)| id.service == call.id.service && **id != call.id && it.held >= role);
     let others: Vec<_> = others.map(|(id, _)| id).collect();
     let has_twin = call.id.number.is_some() && others.iter().any(|id| id.number == call.id.number);
     let per_node = if role == Role::Promoted { "promoted-node-max" } else { "clone-node-max" };
@@ -49,7 +51,8 @@ fn unfencing(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
         && member.config.is_on(&STONITH_ENABLED)
         && member.meta("requires").is_none_or(|it| it == "unfencing")
         && crate::remotes::container(call.id.node).is_none();
-    (is_needed && !truth.nodes[&call.id.node].is_unfenced).then(|| "the node is not unfenced".into())
+    (is_needed && !truth.nodes[&call.id.node].is_unfenced)
+        .then(|| "the node is not unfenced".into())
 }
 
 fn order(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
@@ -57,7 +60,9 @@ fn order(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
         let is_then = member.is_in(&order.then.1) && call.verb == order.then.0;
         let is_reverse = order.is_symmetrical && member.is_in(&order.first.1);
         match call.verb {
-            Verb::Start | Verb::Promote if is_then => missing_prerequisite(truth, member, call, order),
+            Verb::Start | Verb::Promote if is_then => {
+                missing_prerequisite(truth, member, call, order)
+            }
             Verb::Stop if is_then => unfinished_predecessor(truth, member, call, order),
             Verb::Stop | Verb::Demote if is_reverse && call.verb.role() == order.first.0.role() => {
                 running_dependent(truth, member, call, order)
@@ -69,19 +74,31 @@ fn order(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
 
 /// The instances of `other` that an order relates to this call. Within a cloned group, and
 /// between interleaved clones, those are the ones on the same node.
-fn partners<'a>(truth: &'a Truth, other: Member<'a>, call: &Call, order: &Order) -> impl Iterator<Item = (Node, &'a Instance)> + use<'a> {
+fn partners<'a>(
+    truth: &'a Truth,
+    other: Member<'a>,
+    call: &Call,
+    order: &Order,
+) -> impl Iterator<Item = (Node, &'a Instance)> + use<'a> {
     let (node, is_local) = (call.id.node, is_per_node(other, order));
     truth.instances_of(other.id()).filter(move |(at, _)| !is_local || *at == node)
 }
 
 fn is_per_node(member: Member<'_>, order: &Order) -> bool {
-    let [first, then] = [&order.first.1, &order.then.1].map(|id| member.config.members_of(id).next());
+    let [first, then] =
+        [&order.first.1, &order.then.1].map(|id| member.config.members_of(id).next());
     first.zip(then).is_some_and(|(first, then)| {
-        first.resource.is_clone && (first.resource.id == then.resource.id || then.is_clone_with("interleave"))
+        first.resource.is_clone
+            && (first.resource.id == then.resource.id || then.is_clone_with("interleave"))
     })
 }
 
-fn missing_prerequisite(truth: &Truth, member: Member<'_>, call: &Call, order: &Order) -> Option<String> {
+fn missing_prerequisite(
+    truth: &Truth,
+    member: Member<'_>,
+    call: &Call,
+    order: &Order,
+) -> Option<String> {
     let role = order.first.0.role();
     // The cluster may not have noticed a failure yet.
     let first = member.config.members_of(&order.first.1).find(|first| {
@@ -91,7 +108,12 @@ fn missing_prerequisite(truth: &Truth, member: Member<'_>, call: &Call, order: &
     Some(format!("{} has not completed its {}", first.id(), order.first.0.name()))
 }
 
-fn unfinished_predecessor(truth: &Truth, member: Member<'_>, call: &Call, order: &Order) -> Option<String> {
+fn unfinished_predecessor(
+    truth: &Truth,
+    member: Member<'_>,
+    call: &Call,
+    order: &Order,
+) -> Option<String> {
     let first = member.config.members_of(&order.first.1).find(|first| {
         partners(truth, *first, call, order).any(|(node, it)| {
             it.pending == Some(order.first.0) && are_in_touch(truth, node, call.id.node)
@@ -100,12 +122,18 @@ fn unfinished_predecessor(truth: &Truth, member: Member<'_>, call: &Call, order:
     Some(format!("the {} of {} is pending", order.first.0.name(), first.id()))
 }
 
-fn running_dependent(truth: &Truth, member: Member<'_>, call: &Call, order: &Order) -> Option<String> {
+fn running_dependent(
+    truth: &Truth,
+    member: Member<'_>,
+    call: &Call,
+    order: &Order,
+) -> Option<String> {
     let role = order.first.0.role();
     truth.instances.get(&call.id).filter(|it| it.serves(role))?;
     // A dependent may keep running while another instance of a clone remains.
     let remaining = partners(truth, member, call, order).filter(|(_, it)| it.role >= role);
-    if remaining.count() > 1 || member.resource.is_clone && truth.episode.lost.contains(member.id()) {
+    if remaining.count() > 1 || member.resource.is_clone && truth.episode.lost.contains(member.id())
+    {
         return None;
     }
     member.config.members_of(&order.then.1).find_map(|then| {
@@ -134,12 +162,19 @@ fn announcement(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String
 
 /// The fencer has reported a successful fencing. The target must have been without power since
 /// the request (FENCE-7), or be unable to have started anything since its boot (FENCE-26).
-pub(in crate::generated) fn fencing_result(truth: &Truth, target: Node, requested_at: Option<u64>) -> Option<Violation> {
+pub(in crate::generated) fn fencing_result(
+    truth: &Truth,
+    target: Node,
+    requested_at: Option<u64>,
+) -> Option<Violation> {
     let node = &truth.nodes[&target];
     let has_rebooted = node.booted_at? >= requested_at.unwrap_or(truth.now);
-    let is_empty = truth.instances.iter().all(|(id, it)| id.node != target || it.held == Role::Stopped);
-    let has_watchdog = matches!(truth.config().fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog);
-    let is_inert = has_watchdog && is_empty && (!node.had_quorum_since_boot || node.daemons.is_empty());
+    let is_empty =
+        truth.instances.iter().all(|(id, it)| id.node != target || it.held == Role::Stopped);
+    let has_watchdog =
+        matches!(truth.config().fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog);
+    let is_inert =
+        has_watchdog && is_empty && (!node.had_quorum_since_boot || node.daemons.is_empty());
     let text = format!("the fencer reports {target} as fenced, but the node has kept running");
     (!has_rebooted && !is_inert).then(|| Violation::new(Checker::FencingResult, text))
 }

@@ -15,7 +15,8 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Vio
     let (truth, id) = (partition.truth, member.id());
     let siblings = || member.config.members_of(&member.resource.id);
     // "Not configured" forbids the resource on every node.
-    let is_fatal = |it: Member<'_>| truth.failures_of(it.id()).any(|it| it.code == ocf::NOT_CONFIGURED);
+    let is_fatal =
+        |it: Member<'_>| truth.failures_of(it.id()).any(|it| it.code == ocf::NOT_CONFIGURED);
     if siblings().any(is_fatal) || member.ticket().is_some() && !partition.status.has_ticket() {
         return None;
     }
@@ -26,14 +27,19 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Vio
         }
         let serving = truth.serving(id, role);
         let node = partition.online.difference(&serving).copied().find(|node| {
-            siblings().all(|it| is_allowed(it, *node, role) && !has_failed_out(partition, it, *node))
+            siblings()
+                .all(|it| is_allowed(it, *node, role) && !has_failed_out(partition, it, *node))
                 && has_prerequisites(partition, member, *node, role)
                 && match role {
                     Role::Promoted => can_promote(partition, member, *node),
                     _ => has_capacity(partition, member, *node),
                 }
         })?;
-        Some(Violation::of(Checker::Availability, id, format!("{id} could be {role:?} on {node} but is not")))
+        Some(Violation::of(
+            Checker::Availability,
+            id,
+            format!("{id} could be {role:?} on {node} but is not"),
+        ))
     })
 }
 
@@ -41,7 +47,8 @@ pub(super) fn is_allowed(member: Member<'_>, node: Node, role: Role) -> bool {
     let config = member.config;
     let here = || member.locations().filter(|it| it.node == node && it.role <= role);
     let is_exclusive = |discovery| discovery == Some("exclusive");
-    let is_excluded = member.locations().any(|it| is_exclusive(it.discovery)) && !here().any(|it| is_exclusive(it.discovery));
+    let is_excluded = member.locations().any(|it| is_exclusive(it.discovery))
+        && !here().any(|it| is_exclusive(it.discovery));
     let is_opted_in = config.is_on(&SYMMETRIC_CLUSTER) || here().any(|it| it.role == Role::Started);
     let obstacles = [
         placement::ban(member, node, role).is_some(),
@@ -58,20 +65,31 @@ pub(super) fn is_allowed(member: Member<'_>, node: Node, role: Role) -> bool {
 /// Whether the primitive's failures may keep it off this node.
 fn has_failed_out(partition: &Partition<'_>, member: Member<'_>, node: Node) -> bool {
     let truth = partition.truth;
-    let has_threshold = member.score("migration-threshold").is_some_and(|it| (1..1000).contains(&it));
+    let has_threshold =
+        member.score("migration-threshold").is_some_and(|it| (1..1000).contains(&it));
     let mut failures = truth.failures_of(member.id()).filter(|it| it.node == node);
-    let is_soft = |code| matches!(code, ocf::UNKNOWN_ERROR | ocf::NOT_RUNNING | ocf::FAILED_PROMOTED);
-    let is_recorded = || partition.status.failed(node).any(|id| id.split(':').next() == Some(member.id()));
-    failures.any(|it| has_threshold || !is_soft(it.code) || !matches!(it.verb, Verb::Monitor | Verb::Notify))
-        || truth.nodes[&node].may_have_lost_results && is_recorded()
+    let is_soft =
+        |code| matches!(code, ocf::UNKNOWN_ERROR | ocf::NOT_RUNNING | ocf::FAILED_PROMOTED);
+    let is_recorded =
+        || partition.status.failed(node).any(|id| id.split(':').next() == Some(member.id()));
+    failures.any(|it| {
+        has_threshold || !is_soft(it.code) || !matches!(it.verb, Verb::Monitor | Verb::Notify)
+    }) || truth.nodes[&node].may_have_lost_results && is_recorded()
         || member.resource.is_container() && partition.status.failed(node).next().is_some()
 }
 
-fn has_prerequisites(partition: &Partition<'_>, member: Member<'_>, node: Node, role: Role) -> bool {
+fn has_prerequisites(
+    partition: &Partition<'_>,
+    member: Member<'_>,
+    node: Node,
+    role: Role,
+) -> bool {
     let (truth, config) = (partition.truth, member.config);
     let serving = |it: Member<'_>, role| &truth.serving(it.id(), role) & &partition.online;
     let orders = config.orders();
-    let mut orders = orders.iter().filter(|it| member.is_in(&it.then.1) && it.then.0 != Verb::Stop && it.then.0.role() <= role);
+    let mut orders = orders.iter().filter(|it| {
+        member.is_in(&it.then.1) && it.then.0 != Verb::Stop && it.then.0.role() <= role
+    });
     let is_ordered = orders.all(|order| {
         config.members_of(&order.first.1).all(|first| {
             let nodes = serving(first, order.first.0.role());
@@ -83,16 +101,19 @@ fn has_prerequisites(partition: &Partition<'_>, member: Member<'_>, node: Node, 
     is_ordered
         && config.colocations().iter().filter(|it| member.is_in(&it.rsc)).all(|it| {
             let mut primaries = config.members_of(&it.with);
-            primaries.all(|primary| serving(primary, it.with_role).contains(&node) == (it.score > 0))
+            primaries
+                .all(|primary| serving(primary, it.with_role).contains(&node) == (it.score > 0))
         })
 }
 
 fn has_capacity(partition: &Partition<'_>, member: Member<'_>, node: Node) -> bool {
     let config = member.config;
     let here = partition.truth.instances.iter().filter(|(id, _)| id.node == node);
-    let used: u64 = here.filter_map(|(_, it)| config.member(&it.rsc)).map(|it| it.primitive.load).sum();
+    let used: u64 =
+        here.filter_map(|(_, it)| config.member(&it.rsc)).map(|it| it.primitive.load).sum();
     let needed: u64 = member.resource.members.iter().map(|it| it.load).sum();
-    config.property(&PLACEMENT_STRATEGY) == "default" || used + needed <= config.nodes[&node].capacity
+    config.property(&PLACEMENT_STRATEGY) == "default"
+        || used + needed <= config.nodes[&node].capacity
 }
 
 /// The agent sets its score in each action, so a monitored instance always has one.

@@ -38,7 +38,9 @@ pub(in crate::generated) fn quiet_ns(truth: &Truth) -> u64 {
 /// How long the fencer may take to answer a request.
 pub(in crate::generated) fn fencing_ns(config: &Config) -> u64 {
     let watchdog_ms = stonith_watchdog_ms(config.property(&STONITH_WATCHDOG_TIMEOUT), 5_000);
-    config.time_ns(&STONITH_TIMEOUT) * 6 / 5 + config.time_ns(&PRIORITY_FENCING_DELAY) + u64::from(watchdog_ms) * MILLI
+    config.time_ns(&STONITH_TIMEOUT) * 6 / 5
+        + config.time_ns(&PRIORITY_FENCING_DELAY)
+        + u64::from(watchdog_ms) * MILLI
 }
 
 /// How long something may be wrong while no agent works and no fencing is pending.
@@ -64,7 +66,8 @@ fn remote_ns(config: &Config, violation: &Violation) -> u64 {
     let remotes = || config.nodes.keys().copied().filter(|node| is_remote(*node));
     let is_independent = member.is_some_and(|member| {
         member.related().iter().all(|it| {
-            !it.resource.is_container() && remotes().all(|node| !availability::is_allowed(*it, node, Role::Started))
+            !it.resource.is_container()
+                && remotes().all(|node| !availability::is_allowed(*it, node, Role::Started))
         })
     });
     let attempts = if is_independent { 0 } else { remotes().count() * config.nodes.len() };
@@ -77,7 +80,9 @@ pub(in crate::generated) fn convergence_ns(truth: &Truth) -> u64 {
     longest(truth, |config| {
         let nodes = config.nodes.len() as u64;
         let work = config.members().map(|it| {
-            let each = it.primitive.duration_ms * MILLI + op_time_ns(config, "start-delay") + quiet_ns(truth);
+            let each = it.primitive.duration_ms * MILLI
+                + op_time_ns(config, "start-delay")
+                + quiet_ns(truth);
             8 * each * it.limit(Role::Started).max(1) as u64
         });
         let reaction = reaction_ns(truth, &Violation::new(Checker::Convergence, String::new()));

@@ -10,16 +10,25 @@ use crate::generated::truth::Truth;
 use crate::remotes::is_remote;
 
 /// A client on `origin` has requested the fencing of `target`.
-pub(in crate::generated) fn fencing_cause(truth: &Truth, origin: Node, target: Node) -> Option<Violation> {
+pub(in crate::generated) fn fencing_cause(
+    truth: &Truth,
+    origin: Node,
+    target: Node,
+) -> Option<Violation> {
     let node = &truth.nodes[&target];
     let is_unreachable = match is_remote(target) {
         true => !node.is_up(),
         // A node that has stopped cleanly is unknown again after the others have restarted.
-        false => !truth.nodes[&origin].ring.contains(&target) && (truth.nodes[&origin].is_suspect || truth.episode.affects_all),
+        false => {
+            !truth.nodes[&origin].ring.contains(&target)
+                && (truth.nodes[&origin].is_suspect || truth.episode.affects_all)
+        }
     };
-    let has_failed_stop = truth.failures.iter().any(|it| it.node == target && it.verb == Verb::Stop);
+    let has_failed_stop =
+        truth.failures.iter().any(|it| it.node == target && it.verb == Verb::Stop);
     let text = format!("{origin} requests the fencing of {target}, which has had no fault");
-    (!node.is_suspect && !is_unreachable && !has_failed_stop).then(|| Violation::new(Checker::NeedlessFencing, text))
+    (!node.is_suspect && !is_unreachable && !has_failed_stop)
+        .then(|| Violation::new(Checker::NeedlessFencing, text))
 }
 
 pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
@@ -54,9 +63,16 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
 }
 
 /// A controller that exits cleanly must have stopped its node's resources.
-pub(in crate::generated) fn controller_exit(truth: &Truth, node: Node, status: Option<u8>) -> Vec<Violation> {
+pub(in crate::generated) fn controller_exit(
+    truth: &Truth,
+    node: Node,
+    status: Option<u8>,
+) -> Vec<Violation> {
     let is_clean = status == Some(0) && !truth.nodes[&node].is_suspect;
-    let left = truth.instances.iter().filter(|(id, it)| is_clean && id.node == node && it.serves(Role::Started));
+    let left = truth
+        .instances
+        .iter()
+        .filter(|(id, it)| is_clean && id.node == node && it.serves(Role::Started));
     left.map(|(_, it)| {
         let text = format!("Pacemaker has stopped cleanly on {node}, but {} still runs", it.rsc);
         Violation::of(Checker::Shutdown, &it.rsc, text)
@@ -65,7 +81,11 @@ pub(in crate::generated) fn controller_exit(truth: &Truth, node: Node, status: O
 }
 
 /// A daemon has exited with the status that keeps Pacemaker down.
-pub(in crate::generated) fn fatal_exit(truth: &Truth, node: Node, daemon: &str) -> Option<Violation> {
+pub(in crate::generated) fn fatal_exit(
+    truth: &Truth,
+    node: Node,
+    daemon: &str,
+) -> Option<Violation> {
     let text = format!("{daemon} exits with status 100, so {node} stays down");
     truth.nodes[&node].is_up().then(|| Violation::new(Checker::Membership, text))
 }

@@ -8,7 +8,8 @@ use pcmk_types::options::cluster::{
 
 use super::Checker::{
     Availability, Ban, Colocation, Convergence, InstanceCount, Monitor, NeedlessFencing,
-    NeedlessStop, Notification, Order, Orphan, PromotionCount, QuorumLoss, Shutdown, Status, Ticket,
+    NeedlessStop, Notification, Order, Orphan, PromotionCount, QuorumLoss, Shutdown, Status,
+    Ticket,
 };
 use super::{Checker, Violation};
 use crate::generated::case::Software;
@@ -34,7 +35,16 @@ const COUNTS: &[Checker] = &[InstanceCount, PromotionCount];
 
 /// What the cluster cannot enforce for a resource that it must leave alone.
 const CONTROL: &[Checker] = &[
-    Availability, Ban, Colocation, Monitor, Notification, Order, Orphan, QuorumLoss, Shutdown, Ticket,
+    Availability,
+    Ban,
+    Colocation,
+    Monitor,
+    Notification,
+    Order,
+    Orphan,
+    QuorumLoss,
+    Shutdown,
+    Ticket,
 ];
 
 const EXEMPTIONS: &[Exemption] = &[
@@ -52,30 +62,50 @@ const EXEMPTIONS: &[Exemption] = &[
     Exemption {
         gives_up: COUNTS,
         scope: Scope::Related,
-        applies: |truth, it| (is_unmanaged(truth, it) || is_blocked(truth, it)) && truth.left_behind.contains(it.id()),
+        applies: |truth, it| {
+            (is_unmanaged(truth, it) || is_blocked(truth, it))
+                && truth.left_behind.contains(it.id())
+        },
     },
     // A blocked resource waits for the administrator.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_blocked },
     // on-fail=ignore treats a failed action as a success, even a stop.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: ignores_failure },
-    Exemption { gives_up: &[InstanceCount, PromotionCount, Status], scope: Scope::Itself, applies: ignores_failure },
+    Exemption {
+        gives_up: &[InstanceCount, PromotionCount, Status],
+        scope: Scope::Itself,
+        applies: ignores_failure,
+    },
     // on-fail=stop keeps a failed resource stopped, as does on-fail=fence without fencing.
     Exemption {
         gives_up: &[Availability],
         scope: Scope::Related,
-        applies: |truth, it| fails_with(truth, it, "stop") || fails_with(truth, it, "fence") && !it.config.is_on(&STONITH_ENABLED),
+        applies: |truth, it| {
+            fails_with(truth, it, "stop")
+                || fails_with(truth, it, "fence") && !it.config.is_on(&STONITH_ENABLED)
+        },
     },
     // on-fail=standby evacuates the node.
-    Exemption { gives_up: &[Availability, NeedlessStop], scope: Scope::Cluster, applies: |truth, it| fails_with(truth, it, "standby") },
+    Exemption {
+        gives_up: &[Availability, NeedlessStop],
+        scope: Scope::Cluster,
+        applies: |truth, it| fails_with(truth, it, "standby"),
+    },
     // These settings ask for the fencing of a node that works.
-    Exemption { gives_up: &[NeedlessFencing, NeedlessStop], scope: Scope::Cluster, applies: asks_for_fencing },
+    Exemption {
+        gives_up: &[NeedlessFencing, NeedlessStop],
+        scope: Scope::Cluster,
+        applies: asks_for_fencing,
+    },
     // A node that boots without Pacemaker is fenced after each node-pending-timeout.
     Exemption { gives_up: &[Convergence], scope: Scope::Cluster, applies: fences_pending_node },
     // multiple-active=stop_only does not start the resource again.
     Exemption {
         gives_up: &[Availability],
         scope: Scope::Related,
-        applies: |truth, it| it.meta("multiple-active") == Some("stop_only") && seems_doubled(truth, it),
+        applies: |truth, it| {
+            it.meta("multiple-active") == Some("stop_only") && seems_doubled(truth, it)
+        },
     },
     // Without a monitor for its role, the cluster cannot notice that a service has failed.
     Exemption {
@@ -83,40 +113,57 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Related,
         applies: |truth, it| {
             truth.instances_of(it.id()).any(|(_, instance)| {
-                instance.role > Role::Stopped && !instance.serves(Role::Started) && it.monitors(instance.role).next().is_none()
+                instance.role > Role::Stopped
+                    && !instance.serves(Role::Started)
+                    && it.monitors(instance.role).next().is_none()
             })
         },
     },
     // Without probes, a refresh tells the cluster that the resource is stopped.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_refreshed_blindly },
-    Exemption { gives_up: &[InstanceCount, PromotionCount, NeedlessStop, Status], scope: Scope::Related, applies: is_refreshed_blindly },
+    Exemption {
+        gives_up: &[InstanceCount, PromotionCount, NeedlessStop, Status],
+        scope: Scope::Related,
+        applies: is_refreshed_blindly,
+    },
     // shutdown-lock keeps a resource stopped until its node returns.
     Exemption {
         gives_up: &[Availability],
         scope: Scope::Related,
         applies: |truth, it| {
             let is_away = |node| !truth.nodes[node].is_up() || truth.nodes[node].is_suspect;
-            it.config.is_on(&SHUTDOWN_LOCK) && truth.has_run.iter().any(|(rsc, node)| rsc == it.id() && is_away(node))
+            it.config.is_on(&SHUTDOWN_LOCK)
+                && truth.has_run.iter().any(|(rsc, node)| rsc == it.id() && is_away(node))
         },
     },
     // stop-orphan-resources=false leaves a deleted resource running.
-    Exemption { gives_up: &[Orphan, Shutdown], scope: Scope::Cluster, applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES) },
+    Exemption {
+        gives_up: &[Orphan, Shutdown],
+        scope: Scope::Cluster,
+        applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES),
+    },
     // These resources may run without quorum.
-    Exemption { gives_up: &[QuorumLoss], scope: Scope::Related, applies: |_, it| it.has_meta("requires", "nothing") },
+    Exemption {
+        gives_up: &[QuorumLoss],
+        scope: Scope::Related,
+        applies: |_, it| it.has_meta("requires", "nothing"),
+    },
 ];
 
 pub(in crate::generated) fn is_exempt(truth: &Truth, violation: &Violation) -> bool {
     // A service that an earlier configuration has left running may still be there.
-    let is_lasting = violation.checker.counts_instances() || matches!(violation.checker, Orphan | Shutdown);
+    let is_lasting =
+        violation.checker.counts_instances() || matches!(violation.checker, Orphan | Shutdown);
     let configs = if is_lasting { &truth.versions } else { &truth.episode.configs };
     let mut relevant = EXEMPTIONS.iter().filter(|it| it.gives_up.contains(&violation.checker));
     relevant.any(|exemption| {
         configs.iter().any(|config| {
-            let members = match (violation.rsc.as_ref().and_then(|id| config.member(id)), &exemption.scope) {
-                (Some(member), Scope::Itself) => vec![member],
-                (Some(member), Scope::Related) => member.related(),
-                (None, _) | (_, Scope::Cluster) => config.members().collect(),
-            };
+            let members =
+                match (violation.rsc.as_ref().and_then(|id| config.member(id)), &exemption.scope) {
+                    (Some(member), Scope::Itself) => vec![member],
+                    (Some(member), Scope::Related) => member.related(),
+                    (None, _) | (_, Scope::Cluster) => config.members().collect(),
+                };
             members.into_iter().any(|member| (exemption.applies)(truth, member))
         })
     })
@@ -164,16 +211,20 @@ fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
     let has_escalated = truth.now - truth.episode.began_at >= config.time_ns(&SHUTDOWN_ESCALATION);
     fails_with(truth, member, "fence")
         || member.ticket() == Some("fence") && truth.has_revoked_ticket
-        || ["fence", "suicide"].contains(&config.property(&NO_QUORUM_POLICY)) && truth.episode.affects_all
+        || ["fence", "suicide"].contains(&config.property(&NO_QUORUM_POLICY))
+            && truth.episode.affects_all
         || has_escalated && truth.episode.has_node_change
         || fences_pending_node(truth, member)
 }
 
 fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {
-    member.config.time_ns(&NODE_PENDING_TIMEOUT) > 0 && truth.nodes.values().any(|node| node.software == Software::Corosync)
+    member.config.time_ns(&NODE_PENDING_TIMEOUT) > 0
+        && truth.nodes.values().any(|node| node.software == Software::Corosync)
 }
 
 fn is_refreshed_blindly(truth: &Truth, member: Member<'_>) -> bool {
-    let limits_probes = member.locations().any(|it| matches!(it.discovery, Some("never" | "exclusive")));
-    (limits_probes || !member.config.is_on(&ENABLE_STARTUP_PROBES)) && truth.refreshed.contains(member.id())
+    let limits_probes =
+        member.locations().any(|it| matches!(it.discovery, Some("never" | "exclusive")));
+    (limits_probes || !member.config.is_on(&ENABLE_STARTUP_PROBES))
+        && truth.refreshed.contains(member.id())
 }

@@ -11,7 +11,10 @@ pub(super) fn nodes(truth: &Truth) -> Vec<Violation> {
     for (id, node) in &truth.nodes {
         let state = node.controller_state;
         if node.is_stopping {
-            found.push(Violation::new(Checker::Shutdown, format!("{id} has not completed its shutdown")));
+            found.push(Violation::new(
+                Checker::Shutdown,
+                format!("{id} has not completed its shutdown"),
+            ));
         }
         if is_remote(*id) || !node.is_up() && state.is_empty() {
             continue;
@@ -27,7 +30,9 @@ pub(super) fn nodes(truth: &Truth) -> Vec<Violation> {
 
 pub(super) fn partition(partition: &Partition<'_>, world: &World) -> Vec<Violation> {
     let Partition { truth, config, status, dc, .. } = *partition;
-    let version = |it: Status<'_>| ["epoch", "num_updates"].map(|name| it.root().attr(name).map(str::to_owned));
+    let version = |it: Status<'_>| {
+        ["epoch", "num_updates"].map(|name| it.root().attr(name).map(str::to_owned))
+    };
     let mut found = Vec::new();
     for id in config.nodes.keys().copied() {
         let (node, is_online) = (&truth.nodes[&id], partition.online.contains(&id));
@@ -35,15 +40,29 @@ pub(super) fn partition(partition: &Partition<'_>, world: &World) -> Vec<Violati
         let is_judged = !node.is_stopping && (partition.is_quorate || !is_remote(id));
         if is_judged && status.is_online(id) != is_online {
             let shown = if is_online { "offline" } else { "online" };
-            found.push(Violation::new(Checker::Status, format!("the CIB of {dc} wrongly shows {id} as {shown}")));
+            found.push(Violation::new(
+                Checker::Status,
+                format!("the CIB of {dc} wrongly shows {id} as {shown}"),
+            ));
         }
         if is_online && Status::on(world, id).is_some_and(|copy| version(copy) != version(status)) {
-            found.push(Violation::new(Checker::Membership, format!("the CIBs of {id} and {dc} differ")));
+            found.push(Violation::new(
+                Checker::Membership,
+                format!("the CIBs of {id} and {dc} differ"),
+            ));
         }
     }
     let is_calm = truth.nodes.values().all(|node| !node.is_suspect && !node.is_stopping);
-    if is_calm && !truth.episode.has_node_change && !truth.episode.has_replaced_cib && partition.is_quorate && *config != **truth.config() {
-        found.push(Violation::new(Checker::Membership, format!("the CIB of {dc} lacks the last edit")));
+    if is_calm
+        && !truth.episode.has_node_change
+        && !truth.episode.has_replaced_cib
+        && partition.is_quorate
+        && *config != **truth.config()
+    {
+        found.push(Violation::new(
+            Checker::Membership,
+            format!("the CIB of {dc} lacks the last edit"),
+        ));
     }
     found
 }

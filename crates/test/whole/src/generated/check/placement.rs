@@ -15,9 +15,12 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violat
             continue;
         }
         let role = instance.role;
-        let forbids = |policy| policy == "stop" || policy == "fence" || policy == "demote" && role == Role::Promoted;
+        let forbids = |policy| {
+            policy == "stop" || policy == "fence" || policy == "demote" && role == Role::Promoted
+        };
         let lacks_ticket = !partition.status.has_ticket() && member.ticket().is_some_and(forbids);
-        let lacks_quorum = !partition.is_quorate && forbids(member.config.property(&NO_QUORUM_POLICY));
+        let lacks_quorum =
+            !partition.is_quorate && forbids(member.config.property(&NO_QUORUM_POLICY));
         let is_stale = instance.tuning != member.primitive.tuning;
         for (checker, reason) in [
             (Checker::Ban, ban(member, node, role).map(str::to_owned)),
@@ -26,7 +29,11 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Vec<Violat
             (Checker::Ticket, lacks_ticket.then(|| "without its ticket".into())),
             (Checker::QuorumLoss, lacks_quorum.then(|| "without quorum".into())),
         ] {
-            found.extend(reason.map(|it| Violation::of(checker, id, format!("{id} is {role:?} on {node} {it}"))));
+            found.extend(
+                reason.map(|it| {
+                    Violation::of(checker, id, format!("{id} is {role:?} on {node} {it}"))
+                }),
+            );
         }
     }
     found
@@ -41,7 +48,9 @@ pub(super) fn ban(member: Member<'_>, node: Node, role: Role) -> Option<&'static
         Some("Unpromoted") => Role::Started,
         _ => Role::Promoted,
     };
-    let is_allowed = config.is_on(&SYMMETRIC_CLUSTER) || here().next().is_some() || member.related().len() > member.resource.members.len();
+    let is_allowed = config.is_on(&SYMMETRIC_CLUSTER)
+        || here().next().is_some()
+        || member.related().len() > member.resource.members.len();
     let reasons = [
         (here().any(|it| it.score == -INFINITY && it.role <= role), "despite a ban"),
         (!is_allowed, "although the cluster is opt-in"),
@@ -72,7 +81,8 @@ pub(super) fn orphans(partition: &Partition<'_>) -> Vec<Violation> {
     });
     orphans
         .map(|(id, it)| {
-            let text = format!("the service {} runs on {} but is not configured", id.service, id.node);
+            let text =
+                format!("the service {} runs on {} but is not configured", id.service, id.node);
             Violation::of(Checker::Orphan, &it.rsc, text)
         })
         .collect()

@@ -18,10 +18,11 @@ pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violatio
     let cluster = Cluster::unpack_at(partition.status.root().document(), view);
     let plan = Plan::make(cluster.expect("the DC supports its feature set"), Telling::default());
     let ready = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
-    let (action, resource) = ready.filter_map(|it| Some((it, it.resource.as_ref()?))).find(|(it, _)| {
-        it.header.kind != transition::Kind::Pseudo
-            && ["start", "stop", "promote", "demote"].contains(&&*it.header.operation)
-    })?;
+    let (action, resource) =
+        ready.filter_map(|it| Some((it, it.resource.as_ref()?))).find(|(it, _)| {
+            it.header.kind != transition::Kind::Pseudo
+                && ["start", "stop", "promote", "demote"].contains(&&*it.header.operation)
+        })?;
     let text = format!("the tools predict {} while the DC is idle", action.header.key);
     Some(Violation::of(Checker::Prediction, resource.id.split(':').next()?, text))
 }

@@ -17,7 +17,10 @@ fn number(entry: NodeRef<'_>, name: &str) -> i32 {
     entry.attr(name).and_then(|it| it.parse().ok()).unwrap_or(-1)
 }
 
-fn elements<'a>(start: Option<NodeRef<'a>>, path: &[&str]) -> impl Iterator<Item = NodeRef<'a>> + use<'a> {
+fn elements<'a>(
+    start: Option<NodeRef<'a>>,
+    path: &[&str],
+) -> impl Iterator<Item = NodeRef<'a>> + use<'a> {
     let parent = start.and_then(|start| path.iter().try_fold(start, |at, name| at.child(name)));
     parent.into_iter().flat_map(NodeRef::elements)
 }
@@ -26,8 +29,12 @@ fn elements<'a>(start: Option<NodeRef<'a>>, path: &[&str]) -> impl Iterator<Item
 fn role_after(entry: NodeRef<'_>) -> Option<Role> {
     let verb = Verb::parse(entry.attr("operation")?).filter(|_| number(entry, "op-status") == 0)?;
     match (verb, number(entry, "rc-code")) {
-        (Verb::Stop | Verb::MigrateTo, ocf::OK) | (Verb::Monitor, ocf::NOT_RUNNING) => Some(Role::Stopped),
-        (Verb::Promote, ocf::OK) | (Verb::Monitor, ocf::PROMOTED | ocf::DEGRADED_PROMOTED) => Some(Role::Promoted),
+        (Verb::Stop | Verb::MigrateTo, ocf::OK) | (Verb::Monitor, ocf::NOT_RUNNING) => {
+            Some(Role::Stopped)
+        }
+        (Verb::Promote, ocf::OK) | (Verb::Monitor, ocf::PROMOTED | ocf::DEGRADED_PROMOTED) => {
+            Some(Role::Promoted)
+        }
         (_, ocf::OK | ocf::DEGRADED) => Some(Role::Started),
         _ => None,
     }
@@ -69,12 +76,14 @@ impl<'a> Status<'a> {
     pub(in crate::generated) fn is_online(self, node: Node) -> bool {
         self.node_state(node).is_some_and(|state| {
             let is_set = |name| !matches!(state.attr(name), None | Some("false" | "0" | "offline"));
-            is_set("in_ccm") && (is_remote(node) || is_set("crmd") && state.attr("join") == Some("member"))
+            is_set("in_ccm")
+                && (is_remote(node) || is_set("crmd") && state.attr("join") == Some("member"))
         })
     }
 
     fn attributes(self, node: Node) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let pairs = elements(self.node_state(node), &["transient_attributes", "instance_attributes"]);
+        let pairs =
+            elements(self.node_state(node), &["transient_attributes", "instance_attributes"]);
         pairs.filter_map(|it| it.attr("name").zip(it.attr("value")))
     }
 
@@ -82,19 +91,29 @@ impl<'a> Status<'a> {
         self.attributes(node).find(|(other, _)| *other == name).map(|(_, value)| value)
     }
 
-    pub(in crate::generated) fn all_histories(self, node: Node) -> impl Iterator<Item = NodeRef<'a>> {
+    pub(in crate::generated) fn all_histories(
+        self,
+        node: Node,
+    ) -> impl Iterator<Item = NodeRef<'a>> {
         elements(self.node_state(node), &["lrm", "lrm_resources"])
     }
 
     /// The `lrm_resource` of each instance of a primitive.
-    pub(in crate::generated) fn histories(self, node: Node, rsc: &str) -> impl Iterator<Item = NodeRef<'a>> {
-        self.all_histories(node).filter(move |it| it.xml_id().and_then(|id| id.split(':').next()) == Some(rsc))
+    pub(in crate::generated) fn histories(
+        self,
+        node: Node,
+        rsc: &str,
+    ) -> impl Iterator<Item = NodeRef<'a>> {
+        self.all_histories(node)
+            .filter(move |it| it.xml_id().and_then(|id| id.split(':').next()) == Some(rsc))
     }
 
     /// The highest role of a primitive on a node, or `None` if its last action has failed.
     pub(in crate::generated) fn role(self, node: Node, rsc: &str) -> Option<Role> {
         self.histories(node, rsc).try_fold(Role::Stopped, |highest, history| {
-            let order = |it: &NodeRef<'_>| (number(*it, "call-id"), number(*it, "last-rc-change"), is_failure(*it));
+            let order = |it: &NodeRef<'_>| {
+                (number(*it, "call-id"), number(*it, "last-rc-change"), is_failure(*it))
+            };
             let role = history.elements().max_by_key(order).map_or(Some(Role::Stopped), role_after);
             Some(highest.max(role?))
         })
@@ -102,14 +121,19 @@ impl<'a> Status<'a> {
 
     pub(super) fn pending_action(self, node: Node, rsc: &str) -> Option<&'a str> {
         let mut entries = self.histories(node, rsc).flat_map(NodeRef::elements);
-        entries.find(|it| number(*it, "op-status") == -1 && number(*it, "interval") == 0)?.attr("operation")
+        entries
+            .find(|it| number(*it, "op-status") == -1 && number(*it, "interval") == 0)?
+            .attr("operation")
     }
 
     /// The history IDs of the resources with a failed action or a fail count on a node.
     pub(in crate::generated) fn failed(self, node: Node) -> impl Iterator<Item = &'a str> {
         let failed = self.all_histories(node).filter(|it| it.elements().any(is_failure));
-        let counted = self.attributes(node).filter_map(|(name, _)| name.strip_prefix("fail-count-")?.split('#').next());
-        let ids: std::collections::BTreeSet<_> = failed.filter_map(NodeRef::xml_id).chain(counted).collect();
+        let counted = self
+            .attributes(node)
+            .filter_map(|(name, _)| name.strip_prefix("fail-count-")?.split('#').next());
+        let ids: std::collections::BTreeSet<_> =
+            failed.filter_map(NodeRef::xml_id).chain(counted).collect();
         ids.into_iter()
     }
 }

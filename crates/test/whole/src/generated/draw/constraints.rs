@@ -55,7 +55,8 @@ impl Generator {
         if self.percent(20) {
             return;
         }
-        let verb = if then.is_promotable() && self.percent(25) { Verb::Promote } else { Verb::Start };
+        let verb =
+            if then.is_promotable() && self.percent(25) { Verb::Promote } else { Verb::Start };
         let mut order = Order::new((up, &first.id), (verb, &then.id));
         if self.percent(12) {
             order.kind = self.pick(&["Optional", "Serialize"]);
@@ -64,7 +65,9 @@ impl Generator {
         self.config.constraints.push(Constraint::Order(order));
         if is_one_way && self.percent(60) {
             let order = Order::new((down, &first.id), (Verb::Stop, &then.id));
-            self.config.constraints.push(Constraint::Order(Order { is_symmetrical: false, ..order }));
+            self.config
+                .constraints
+                .push(Constraint::Order(Order { is_symmetrical: false, ..order }));
         }
     }
 

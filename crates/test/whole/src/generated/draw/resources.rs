@@ -29,7 +29,9 @@ impl Generator {
     pub(super) fn resources(&mut self) {
         let palette = self.palette();
         self.config.rsc_defaults = self.values(&palette.meta, 15);
-        self.config.rsc_defaults.extend(self.rng.chance(300).then(|| ("resource-stickiness", "1000".into())));
+        self.config
+            .rsc_defaults
+            .extend(self.rng.chance(300).then(|| ("resource-stickiness", "1000".into())));
         let clone_defaults = self.values(&palette.clone_meta, 10);
         self.config.rsc_defaults.extend(clone_defaults);
         self.config.op_defaults = self.values(&palette.operations, 20);

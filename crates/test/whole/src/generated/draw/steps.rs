@@ -47,7 +47,9 @@ impl Generator {
             kinds.push(|it| vec![Action::GrantTicket(it.percent(40))]);
         }
         if self.config.fencing == Fencing::SwitchAndWatchdog {
-            kinds.push(|_| vec![Action::Edit(Edit::Property("stonith-watchdog-timeout", Some("10s")))]);
+            kinds.push(|_| {
+                vec![Action::Edit(Edit::Property("stonith-watchdog-timeout", Some("10s")))]
+            });
         }
         if self.percent(20) {
             self.interrupt(&kinds, &mut steps);
@@ -138,7 +140,9 @@ impl Generator {
         let which = which.unwrap_or_else(|| self.which());
         let holder = Target::Holder(which.clone());
         Action::Edit(match self.rng.below(8) {
-            0..3 => Edit::Locate(which, holder, self.pick(&[Role::Started, Role::Promoted]), -INFINITY),
+            0..3 => {
+                Edit::Locate(which, holder, self.pick(&[Role::Started, Role::Promoted]), -INFINITY)
+            }
             3 => Edit::Locate(which, self.target(), Role::Started, self.pick(&[300, INFINITY])),
             4 => Edit::NodeAttribute(holder, "standby", Some("true")),
             5 => Edit::ChangeService(which),

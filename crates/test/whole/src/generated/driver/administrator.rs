@@ -21,7 +21,9 @@ impl Driver {
         let dc = &self.truth.nodes[&self.dc()?];
         dc.ring.iter().copied().filter(|_| dc.is_quorate).find(|id| {
             let node = &self.truth.nodes[id];
-            node.is_up() && !self.world.is_frozen(*id) && (node.is_dc() || node.controller_state == "S_NOT_DC")
+            node.is_up()
+                && !self.world.is_frozen(*id)
+                && (node.is_dc() || node.controller_state == "S_NOT_DC")
         })
     }
 
@@ -36,7 +38,11 @@ impl Driver {
     }
 
     pub(super) fn call_attrd(&mut self, node: Node, request: attrd::Request<'_>) {
-        self.run_tool(node, attrd::SERVICE, &[request.to_xml(attrd::Sender::Tool("attrd_updater"))]);
+        self.run_tool(
+            node,
+            attrd::SERVICE,
+            &[request.to_xml(attrd::Sender::Tool("attrd_updater"))],
+        );
     }
 
     pub(super) fn set_attribute(&mut self, node: Node, name: &str, value: Option<&str>) {
@@ -51,7 +57,8 @@ impl Driver {
     /// `crm_resource --refresh --resource RSC --node NODE`.
     pub(super) fn refresh(&mut self, rsc: &str, node: Node) -> Option<()> {
         let status = Status::on(&self.world, self.console()?)?;
-        let mut ids: Vec<String> = status.histories(node, rsc).filter_map(|it| Some(it.xml_id()?.to_owned())).collect();
+        let mut ids: Vec<String> =
+            status.histories(node, rsc).filter_map(|it| Some(it.xml_id()?.to_owned())).collect();
         if ids.is_empty() && !self.truth.config().member(rsc)?.resource.is_clone {
             ids.push(rsc.to_owned());
         }
@@ -61,10 +68,11 @@ impl Driver {
     fn delete_history(&mut self, id: &str, node: Node) -> Option<()> {
         let status = Status::on(&self.world, self.console()?)?;
         let history = status.all_histories(node).find(|it| it.xml_id() == Some(id));
-        let agent = [("class", "ocf"), ("provider", "sim"), ("type", "Service")].map(|(name, usual)| {
-            let value = history.map_or(Some(usual), |it| it.attr(name));
-            value.map_or(String::new(), |value| format!(" {name}='{value}'"))
-        });
+        let agent =
+            [("class", "ocf"), ("provider", "sim"), ("type", "Service")].map(|(name, usual)| {
+                let value = history.map_or(Some(usual), |it| it.attr(name));
+                value.map_or(String::new(), |value| format!(" {name}='{value}'"))
+            });
         let data = |route: &str| {
             format!(
                 "<rsc_op transition-key='7:0:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx' {route}>\
@@ -82,12 +90,22 @@ impl Driver {
     }
 
     /// Clears fail counts, and asks the node's controller to erase history.
-    fn erase(&mut self, node: Node, rsc: Option<&str>, task: &str, data: impl Fn(&str) -> String) -> Option<()> {
+    fn erase(
+        &mut self,
+        node: Node,
+        rsc: Option<&str>,
+        task: &str,
+        data: impl Fn(&str) -> String,
+    ) -> Option<()> {
         let (console, config) = (self.console()?, self.truth.config().clone());
         let router = if is_remote(node) { self.host_of(node)? } else { node };
         let (name, router) = (&config.nodes.get(&node)?.name, &config.nodes.get(&router)?.name);
-        self.narrate(node, format_args!("the administrator refreshes {} on {name}", rsc.unwrap_or("everything")));
-        let failures = Failures { node: Some(name), is_remote: is_remote(node), rsc, ..Failures::default() };
+        self.narrate(
+            node,
+            format_args!("the administrator refreshes {} on {name}", rsc.unwrap_or("everything")),
+        );
+        let failures =
+            Failures { node: Some(name), is_remote: is_remote(node), rsc, ..Failures::default() };
         self.call_attrd(console, attrd::Request::ClearFailures(failures));
         let mut route = format!("on_node='{name}'");
         route.extend((name != router).then(|| format!(" router_node='{router}'")));
@@ -108,7 +126,10 @@ impl Driver {
         let console = self.console()?;
         let status = Status::on(&self.world, console)?;
         let nodes = self.world.all_nodes();
-        let failed: Vec<(String, Node)> = nodes.iter().flat_map(|node| status.failed(*node).map(|id| (id.to_owned(), *node))).collect();
+        let failed: Vec<(String, Node)> = nodes
+            .iter()
+            .flat_map(|node| status.failed(*node).map(|id| (id.to_owned(), *node)))
+            .collect();
         let has_settled = self.truth.episode.began_at == self.truth.now;
         let reaches_all = nodes.iter().all(|node| status.is_online(*node));
         self.call_attrd(console, attrd::Request::ClearFailures(Failures::default()));
@@ -141,7 +162,11 @@ impl Driver {
         self.world.counters.count("administrator: replace the CIB");
         self.truth.note(Circumstance::CibReplaced, None);
         self.truth.episode.has_replaced_cib = true;
-        self.call_cib(console, "cibadmin", Call { data: Some(&data), ..Call::new(Operation::Replace) });
+        self.call_cib(
+            console,
+            "cibadmin",
+            Call { data: Some(&data), ..Call::new(Operation::Replace) },
+        );
         Some(())
     }
 
@@ -149,7 +174,8 @@ impl Driver {
         let data = format!(
             "<status><tickets><ticket_state id='{TICKET}' granted='{is_granted}'/></tickets></status>"
         );
-        let call = Call { section: Some("status"), data: Some(&*data), ..Call::new(Operation::Modify) };
+        let call =
+            Call { section: Some("status"), data: Some(&*data), ..Call::new(Operation::Modify) };
         self.call_cib(self.console()?, "crm_ticket", call.with(CallOptions::CAN_CREATE));
         self.truth.has_revoked_ticket |= !is_granted;
         let config = self.truth.config().clone();
@@ -164,8 +190,12 @@ impl Driver {
         let target = &self.truth.config().nodes[&node].name;
         let fencing = fencer::Fencing { target, action: "reboot", tolerance_s: 0, delay_s: 0 };
         let command = fencer::Command::Fence(fencing);
-        let request = fencer::Request { command, options: fencer::options::SELF_FENCING, timeout_s: 60 };
-        let requests = [fencer::registration("stonith_admin"), request.to_xml(fencer::Sender::StonithAdmin, 1)];
+        let request =
+            fencer::Request { command, options: fencer::options::SELF_FENCING, timeout_s: 60 };
+        let requests = [
+            fencer::registration("stonith_admin"),
+            request.to_xml(fencer::Sender::StonithAdmin, 1),
+        ];
         self.truth.disturb(node);
         self.run_tool(console, fencer::SERVICE, &requests);
         Some(())

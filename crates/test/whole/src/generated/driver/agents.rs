@@ -48,7 +48,8 @@ impl Driver {
                 self.narrate(call.id.node, format_args!("{call} begins"));
             }
             let is_reserved = self.wait.trigger.is_none();
-            if self.count_action(call.verb, duration_ns) || !is_reserved && call.verb.changes_role() {
+            if self.count_action(call.verb, duration_ns) || !is_reserved && call.verb.changes_role()
+            {
                 self.agents.acting = Some((call.rsc.clone(), call.id.node));
             }
             self.report(check::before_action(&self.truth, &call));
@@ -130,7 +131,9 @@ impl Driver {
         }
         self.world.counters.count("agent: action failed");
         self.truth.record_failure(Failure { rsc: call.rsc.clone(), node, verb, code });
-        let is_joining = |state| ["S_ELECTION", "S_INTEGRATION", "S_FINALIZE_JOIN", "S_PENDING"].contains(&state);
+        let is_joining = |state| {
+            ["S_ELECTION", "S_INTEGRATION", "S_FINALIZE_JOIN", "S_PENDING"].contains(&state)
+        };
         if self.truth.nodes.values().any(|node| is_joining(node.controller_state)) {
             self.truth.note(Circumstance::FailureDuringJoin, Some(&call.rsc));
         }
@@ -141,7 +144,8 @@ impl Driver {
     fn fail_action(&mut self, call: &Call, code: i32, is_signalled: bool) -> i32 {
         // A monitor does not claim a role that the service does not have.
         let claims_role = matches!(code, ocf::PROMOTED | ocf::FAILED_PROMOTED);
-        let code = if claims_role && call.verb == Verb::Monitor { ocf::UNKNOWN_ERROR } else { code };
+        let code =
+            if claims_role && call.verb == Verb::Monitor { ocf::UNKNOWN_ERROR } else { code };
         let is_past_the_process = self.rng.chance(500);
         let Some(instance) = self.truth.instances.get_mut(&call.id) else { return code };
         match call.verb {
@@ -183,7 +187,9 @@ impl Driver {
         }
         if Verb::ALL[..4].contains(&call.verb) {
             let peers = self.truth.instances.values_mut().filter(|it| it.rsc == call.rsc);
-            peers.filter(|it| it.serves(Role::Started)).for_each(|it| _ = it.owed.insert(call.verb));
+            peers
+                .filter(|it| it.serves(Role::Started))
+                .for_each(|it| _ = it.owed.insert(call.verb));
         }
         ocf::OK
     }

@@ -36,7 +36,9 @@ impl Driver {
                 set(&mut config.properties, name, *value);
                 self.truth.episode.affects_all = true;
             }
-            Edit::Meta(which, name, value) => set(&mut self.edited(&mut config, which)?.meta, name, *value),
+            Edit::Meta(which, name, value) => {
+                set(&mut self.edited(&mut config, which)?.meta, name, *value)
+            }
             Edit::NodeAttribute(target, name, value) => {
                 let node = self.node(target)?;
                 set(&mut config.nodes.get_mut(&node)?.attributes, name, *value);
@@ -50,7 +52,9 @@ impl Driver {
                 config.constraints.push(Constraint::Location(location));
             }
             Edit::ClearBans => {
-                config.constraints.retain(|it| !matches!(it, Constraint::Location(it) if it.score == -INFINITY));
+                config
+                    .constraints
+                    .retain(|it| !matches!(it, Constraint::Location(it) if it.score == -INFINITY));
                 self.truth.episode.affects_all = true;
             }
             Edit::Create(resource) => {
@@ -86,7 +90,11 @@ impl Driver {
         self.affect(config, which).filter(|it| !it.is_container())
     }
 
-    fn edited_primitive<'a>(&mut self, config: &'a mut Config, which: &Which) -> Option<&'a mut Primitive> {
+    fn edited_primitive<'a>(
+        &mut self,
+        config: &'a mut Config,
+        which: &Which,
+    ) -> Option<&'a mut Primitive> {
         let id = self.primitive(which)?;
         self.edited(config, which)?.members.iter_mut().find(|it| it.id == id)
     }
@@ -101,7 +109,11 @@ impl Driver {
         let kept = properties.filter(|it| !it.xml_id().is_some_and(|id| id.starts_with("option-")));
         let kept: String = kept.map(|it| it.to_text(Form::UNFORMATTED)).collect();
         let data = xml::configuration(&config, self.truth.versions.len(), &kept);
-        let call = Call { section: Some("configuration"), data: Some(&data), ..Call::new(Operation::Replace) };
+        let call = Call {
+            section: Some("configuration"),
+            data: Some(&data),
+            ..Call::new(Operation::Replace)
+        };
         self.call_cib(console, "crm_resource", call);
         self.world.counters.count("administrator: edit");
         let config = Rc::new(config);
@@ -157,6 +169,10 @@ impl Driver {
         }
         self.truth.episode.affects_all = true;
         self.write_config(config);
-        self.call_cib(console, "crm_node", Call::delete_all(&format!("//node_state[@uname='{name}']")));
+        self.call_cib(
+            console,
+            "crm_node",
+            Call::delete_all(&format!("//node_state[@uname='{name}']")),
+        );
     }
 }

@@ -51,10 +51,15 @@ impl Driver {
             Action::Repair => self.repair(),
             Action::Run(target, software) => self.set_software(self.node(target)?, *software),
             Action::StopCluster => {
-                self.world.nodes().into_iter().for_each(|it| self.set_software(it, Software::Nothing));
+                self.world
+                    .nodes()
+                    .into_iter()
+                    .for_each(|it| self.set_software(it, Software::Nothing));
             }
             Action::Edit(edit) => self.edit(edit)?,
-            Action::Refresh(which, target) => self.refresh(&self.primitive(which)?, self.node(target)?)?,
+            Action::Refresh(which, target) => {
+                self.refresh(&self.primitive(which)?, self.node(target)?)?
+            }
             Action::RefreshNode(target) => self.refresh_node(self.node(target)?)?,
             Action::Cleanup => self.clean_up()?,
             Action::ReplaceCib => self.replace_cib()?,
@@ -63,7 +68,9 @@ impl Driver {
             Action::Fence(target) => self.fence(self.node(target)?)?,
             Action::AddNode(node) => self.add_node(*node)?,
             Action::RemoveNode(node) => self.unlist_node(*node, None)?,
-            Action::RenameNode(node) => self.unlist_node(*node, Some(format!("renamed{}", node.0)))?,
+            Action::RenameNode(node) => {
+                self.unlist_node(*node, Some(format!("renamed{}", node.0)))?
+            }
         }
         Some(())
     }
@@ -88,7 +95,11 @@ impl Driver {
         self.truth.config().member(id).map(|_| id.clone())
     }
 
-    fn disturb_daemon(&mut self, target: &Target, daemon: &'static str) -> Option<(Node, &'static str)> {
+    fn disturb_daemon(
+        &mut self,
+        target: &Target,
+        daemon: &'static str,
+    ) -> Option<(Node, &'static str)> {
         let node = self.node(target)?;
         self.narrate(node, format_args!("the fault hits {node}"));
         self.truth.disturb(node);
@@ -109,7 +120,8 @@ impl Driver {
     }
 
     fn crash(&mut self, rsc: &str, code: i32) -> Option<()> {
-        let running = self.truth.instances.iter().filter(|(_, it)| it.rsc == rsc && it.serves(Role::Started));
+        let running =
+            self.truth.instances.iter().filter(|(_, it)| it.rsc == rsc && it.serves(Role::Started));
         let ids: Vec<_> = running.map(|(id, _)| id.clone()).collect();
         let id = self.rng.pick(&ids)?;
         self.narrate(id.node, format_args!("{rsc} fails on {}", id.node));

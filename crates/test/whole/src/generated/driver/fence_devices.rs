@@ -42,7 +42,8 @@ impl Driver {
     /// Returns the agent and its duration, unless it hangs.
     pub(super) fn begin_fence_agent(&mut self, spawn: &Spawn) -> (Work, Option<u64>) {
         let input = String::from_utf8_lossy(&spawn.stdin);
-        let option = |name| input.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+        let option =
+            |name| input.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
         let reply = |code, text| (Work::Reply(code, text), Some(20 * MILLI));
         let outlets = option("outlets").unwrap_or_default();
         let name = option("plug").or(option("port")).or(option("nodename"));
@@ -101,7 +102,9 @@ impl Driver {
     /// `stonith-max-attempts`.
     pub(super) fn repair_fencing(&mut self) {
         self.devices.fault = None;
-        if !self.devices.unanswered.is_empty() && self.children.values().any(|it| matches!(it.work, Work::Reply(..))) {
+        if !self.devices.unanswered.is_empty()
+            && self.children.values().any(|it| matches!(it.work, Work::Reply(..)))
+        {
             self.after(10 * SECOND, Timer::RepairFencing);
         }
         for node in self.world.nodes() {
@@ -128,7 +131,10 @@ impl Driver {
             return;
         }
         let result = if is_ok { "succeeded" } else { "failed" };
-        self.narrate(target, format_args!("the fencer reports that the fencing of {name} {result}"));
+        self.narrate(
+            target,
+            format_args!("the fencer reports that the fencing of {name} {result}"),
+        );
         self.devices.unanswered.remove(&target);
         self.wait.progress_at = self.truth.now;
         if is_ok {
@@ -136,7 +142,8 @@ impl Driver {
             let requested_at = self.devices.requested_at.get(&target).copied();
             self.report(check::fencing_result(&self.truth, target, requested_at));
             if self.truth.nodes[&target].daemons.contains(crate::CONTROLLER) {
-                self.truth.note(crate::generated::known::Circumstance::BootBeforeFencingResult, None);
+                self.truth
+                    .note(crate::generated::known::Circumstance::BootBeforeFencingResult, None);
             }
         }
     }

@@ -102,7 +102,8 @@ impl Driver {
         let last = installed.cluster_nodes().chain(added).max().map_or(0, |node| node.0);
         let unlisted = (1..=last).map(Node).filter(|node| !installed.nodes.contains_key(node));
         shared.borrow_mut().ring.shape.unlisted = unlisted.collect();
-        let config = world::Config { keep, local_bound: 4096, ..world::Config::new(case.seed, last, "") };
+        let config =
+            world::Config { keep, local_bound: 4096, ..world::Config::new(case.seed, last, "") };
         let mut truth = Truth { versions: vec![Rc::new(case.config.clone())], ..Truth::default() };
         truth.episode.configs.clone_from(&truth.versions);
         truth.episode.affects_all = true;
@@ -198,14 +199,18 @@ impl Driver {
                 self.observed += 1;
                 self.on_observation(seen);
             }
-            let Some((process, event)) = self.shared.borrow_mut().events.pop_front() else { return };
+            let Some((process, event)) = self.shared.borrow_mut().events.pop_front() else {
+                return;
+            };
             match event {
                 Tapped::Started => self.on_daemon_start(process),
                 Tapped::Exited(status) => self.on_daemon_exit(process, status),
                 Tapped::ControllerState(state) => self.on_controller_state(process.node, state),
                 Tapped::Panic => self.reset(process.node, "panics"),
                 Tapped::Spawn(spawn) => self.spawn(process, &spawn),
-                Tapped::Kill(child) => self.kill_children(|it| it.parent == process && it.child == child),
+                Tapped::Kill(child) => {
+                    self.kill_children(|it| it.parent == process && it.child == child)
+                }
                 Tapped::FencingRequested(target) => self.on_fencing_request(process.node, &target),
                 Tapped::FencingReported { target, operation, is_ok } => {
                     self.on_fencing_result(&target, operation, is_ok);
@@ -222,7 +227,8 @@ impl Driver {
                     return self.after(100 * MILLI, timer);
                 }
                 let timeout = ChildEvent::TimedOut { said: Said::default() };
-                return self.end_child(key, matches!(timer, Timer::ChildTimesOut(_)).then_some(timeout));
+                return self
+                    .end_child(key, matches!(timer, Timer::ChildTimesOut(_)).then_some(timeout));
             }
             Timer::Switch(command) => self.switch(&command),
             Timer::Boot(node) => self.boot_after_reset(node),

@@ -104,7 +104,8 @@ impl Driver {
         }
         if [CONTROLLER, REMOTED].contains(&daemon) && self.world.has_power(node) {
             self.narrate(node, format_args!("{daemon} on {node} exits with {status:?}"));
-            let here = self.truth.instances.iter().filter(|(id, _)| id.node == node || is_remote(id.node));
+            let here =
+                self.truth.instances.iter().filter(|(id, _)| id.node == node || is_remote(id.node));
             for rsc in here.map(|(_, it)| it.rsc.clone()).collect::<Vec<_>>() {
                 self.truth.note(Circumstance::ControllerExited, Some(&rsc));
                 self.truth.left_behind.insert(rsc);
@@ -141,7 +142,8 @@ impl Driver {
             self.truth.note(Circumstance::Join, None);
         }
         let has_ended = was_dc && previous != "S_IDLE" && !self.truth.node(node).is_dc();
-        let is_other_busy = |it: &crate::generated::truth::NodeTruth| it.controller_state == "S_TRANSITION_ENGINE";
+        let is_other_busy =
+            |it: &crate::generated::truth::NodeTruth| it.controller_state == "S_TRANSITION_ENGINE";
         if has_ended || state == "S_ELECTION" && self.truth.nodes.values().any(is_other_busy) {
             self.truth.note(Circumstance::DcLostInTransition, None);
         }
@@ -189,14 +191,17 @@ impl Driver {
             let mut instances = self.truth.instances.iter();
             let has_services = instances.any(|(at, it)| at.node == id && it.held > Role::Stopped);
             let is_unhealthy = if is_remote(id) {
-                has_services && self.world.daemon_state(id, REMOTED).is_none_or(|_| !self.is_connected(id))
+                has_services
+                    && self.world.daemon_state(id, REMOTED).is_none_or(|_| !self.is_connected(id))
             } else {
                 !node.is_quorate && node.had_quorum_since_boot && !node.daemons.is_empty()
                     || has_services && node.is_suspect && !node.daemons.contains(CONTROLLER)
             };
             if !is_unhealthy && !self.world.is_frozen(id) {
                 self.starving.remove(&id);
-            } else if *self.starving.entry(id).or_insert(self.truth.now) + SBD_TIMEOUT_MS * MILLI <= self.truth.now {
+            } else if *self.starving.entry(id).or_insert(self.truth.now) + SBD_TIMEOUT_MS * MILLI
+                <= self.truth.now
+            {
                 self.world.counters.count("node: reset by its watchdog");
                 self.reset(id, "is reset by its watchdog");
             }

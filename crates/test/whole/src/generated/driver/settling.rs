@@ -71,6 +71,7 @@ impl Driver {
         let mut circumstances = std::mem::take(&mut self.truth.episode.circumstances);
         circumstances.retain(|(circumstance, _)| known::is_lasting(*circumstance));
         let configs = vec![self.truth.versions[status.version()].clone()];
-        self.truth.episode = Episode { began_at: self.truth.now, configs, circumstances, ..Episode::default() };
+        self.truth.episode =
+            Episode { began_at: self.truth.now, configs, circumstances, ..Episode::default() };
     }
 }
