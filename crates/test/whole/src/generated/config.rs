@@ -32,6 +32,8 @@ pub(super) struct NodeConfig {
     pub kind: NodeKind,
     pub attributes: Options,
     pub capacity: u64,
+    /// The node has no entry in the CIB until the DC adds one.
+    pub is_new: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -370,7 +372,13 @@ impl<'a> Member<'a> {
 
 impl NodeConfig {
     pub(super) fn new(node: Node, kind: NodeKind) -> Self {
-        Self { name: node.to_string(), kind, attributes: Options::new(), capacity: 0 }
+        Self {
+            name: node.to_string(),
+            kind,
+            attributes: Options::new(),
+            capacity: 0,
+            is_new: false,
+        }
     }
 }
 

@@ -28,6 +28,8 @@ pub(super) struct Truth {
     /// The primitives that were active on a node when it failed or its Pacemaker exited.
     pub left_behind: BTreeSet<String>,
     pub has_revoked_ticket: bool,
+    /// The node that the network separates from all others.
+    pub isolated: Option<Node>,
     pub episode: Episode,
 }
 

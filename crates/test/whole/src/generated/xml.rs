@@ -21,7 +21,8 @@ pub(super) fn configuration(config: &Config, version: usize, kept: &str) -> Stri
     let mut properties = config.properties.clone();
     properties.insert(VERSION_PROPERTY, version.to_string());
     let properties = pairs("option", &properties);
-    let nodes: String = config.nodes.iter().map(|(id, it)| node(*id, it)).collect();
+    let nodes: String =
+        config.nodes.iter().filter(|(_, it)| !it.is_new).map(|(id, it)| node(*id, it)).collect();
     let mut resources: String = config.resources.iter().map(resource).collect();
     let numbered = config.constraints.iter().enumerate();
     let mut constraints: String =

@@ -102,7 +102,12 @@ fn missing_prerequisite(
     let role = order.first.0.role();
     // The cluster may not have noticed a failure yet.
     let first = member.config.members_of(&order.first.1).find(|first| {
+        // A one-way order between interleaved clones applies only to nodes that have both.
+        let is_unpaired = !order.is_symmetrical
+            && is_per_node(*first, order)
+            && partners(truth, *first, call, order).next().is_none();
         !truth.episode.lost.contains(first.id())
+            && !is_unpaired
             && partners(truth, *first, call, order).all(|(_, it)| it.role < role)
     })?;
     Some(format!("{} has not completed its {}", first.id(), order.first.0.name()))

@@ -3,7 +3,8 @@
 
 use pcmk_types::options::cluster::{
     ENABLE_STARTUP_PROBES, MAINTENANCE_MODE, NO_QUORUM_POLICY, NODE_PENDING_TIMEOUT,
-    SHUTDOWN_ESCALATION, SHUTDOWN_LOCK, STARTUP_FENCING, STONITH_ENABLED, STOP_ORPHAN_RESOURCES,
+    SHUTDOWN_ESCALATION, SHUTDOWN_LOCK, STARTUP_FENCING, STONITH_ENABLED, STOP_ALL_RESOURCES,
+    STOP_ORPHAN_RESOURCES,
 };
 
 use super::Checker::{
@@ -13,7 +14,7 @@ use super::Checker::{
 };
 use super::{Checker, Violation};
 use crate::generated::case::Software;
-use crate::generated::config::{Member, Role, Verb};
+use crate::generated::config::{Member, NodeKind, Role, Verb};
 use crate::generated::truth::Truth;
 
 struct Exemption {
@@ -97,8 +98,46 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: asks_for_fencing,
     },
+    // startup-fencing fences a remote node whose connection may not start.
+    Exemption {
+        gives_up: &[NeedlessFencing],
+        scope: Scope::Cluster,
+        applies: |_, it| {
+            let is_stopped =
+                it.config.rsc_defaults.get("target-role").is_some_and(|it| it == "Stopped");
+            (is_stopped || it.config.is_on(&STOP_ALL_RESOURCES))
+                && it.config.nodes.values().any(|it| it.kind != NodeKind::Cluster)
+        },
+    },
+    // A mandatory order keeps a resource running until its dependents have stopped. A partition
+    // without quorum cannot fence the lost nodes on which they may run.
+    Exemption {
+        gives_up: &[Ban, Colocation, Orphan, QuorumLoss, Shutdown, Ticket],
+        scope: Scope::Related,
+        applies: |truth, it| {
+            let is_lost = |node| truth.nodes[node].is_suspect;
+            it.related().len() > 1
+                && truth.nodes.values().any(|node| node.is_dc() && !node.is_quorate)
+                && truth.has_run.iter().any(|(rsc, node)| {
+                    rsc == it.id() && (is_lost(node) || truth.isolated.is_some())
+                })
+        },
+    },
     // A node that boots without Pacemaker is fenced after each node-pending-timeout.
     Exemption { gives_up: &[Convergence], scope: Scope::Cluster, applies: fences_pending_node },
+    // reconnect_interval and failure-timeout retry an unreachable remote node forever.
+    Exemption {
+        gives_up: &[Convergence],
+        scope: Scope::Cluster,
+        applies: |truth, it| {
+            let expires = it.config.rsc_defaults.contains_key("failure-timeout");
+            it.config.nodes.iter().any(|(id, node)| {
+                (expires && node.kind != NodeKind::Cluster
+                    || matches!(node.kind, NodeKind::Remote { reconnect_s: 1.. }))
+                    && (truth.isolated.is_some() || !truth.nodes[id].is_up())
+            })
+        },
+    },
     // multiple-active=stop_only does not start the resource again.
     Exemption {
         gives_up: &[Availability],

@@ -52,6 +52,12 @@ impl Driver {
             {
                 self.agents.acting = Some((call.rsc.clone(), call.id.node));
             }
+            let mut here = self.truth.instances.iter().filter(|(id, _)| id.node == call.id.node);
+            if call.verb != Verb::Start
+                && here.any(|(id, it)| it.rsc == call.rsc && id.service != call.id.service)
+            {
+                self.truth.note(Circumstance::WrongParameters, Some(&call.rsc));
+            }
             self.report(check::before_action(&self.truth, &call));
         }
         self.begin_effect(&call);
@@ -186,10 +192,12 @@ impl Driver {
             Verb::MigrateTo => return self.migrate(call),
         }
         if Verb::ALL[..4].contains(&call.verb) {
-            let peers = self.truth.instances.values_mut().filter(|it| it.rsc == call.rsc);
-            peers
-                .filter(|it| it.serves(Role::Started))
-                .for_each(|it| _ = it.owed.insert(call.verb));
+            let peers = self.truth.instances.iter_mut().filter(|(id, it)| {
+                it.rsc == call.rsc
+                    && it.serves(Role::Started)
+                    && self.world.reaches(call.id.node, id.node)
+            });
+            peers.for_each(|(_, it)| _ = it.owed.insert(call.verb));
         }
         ocf::OK
     }

@@ -28,6 +28,10 @@ fn set(options: &mut Options, name: &'static str, value: Option<&str>) {
     };
 }
 
+fn new_node(node: Node, name: String) -> NodeConfig {
+    NodeConfig { name, is_new: true, ..NodeConfig::new(node, NodeKind::Cluster) }
+}
+
 impl Driver {
     pub(super) fn edit(&mut self, edit: &Edit) -> Option<()> {
         let mut config = self.read_config()?;
@@ -124,7 +128,7 @@ impl Driver {
 
     pub(super) fn add_node(&mut self, node: Node) -> Option<()> {
         let mut config = self.read_config()?;
-        config.nodes.entry(node).or_insert(NodeConfig::new(node, NodeKind::Cluster));
+        config.nodes.entry(node).or_insert(new_node(node, node.to_string()));
         self.write_config(config)?;
         self.shared.borrow_mut().ring.shape.unlisted.remove(&node);
         self.world.reload_corosync(self.console()?);
@@ -161,18 +165,15 @@ impl Driver {
         self.run_tool(console, fencer::SERVICE, &[purge]);
         match new_name {
             Some(name) => {
-                entry.name = name;
+                *entry = new_node(node, name);
                 self.world.counters.count("administrator: rename a node");
                 self.after(NEXT_COMMAND_NS, Timer::Start(node));
             }
             None => config.remove_node(node),
         }
         self.truth.episode.affects_all = true;
+        let xpath = format!("//node[@uname='{name}']|//node_state[@uname='{name}']");
+        self.call_cib(console, "crm_node", Call::delete_all(&xpath));
         self.write_config(config);
-        self.call_cib(
-            console,
-            "crm_node",
-            Call::delete_all(&format!("//node_state[@uname='{name}']")),
-        );
     }
 }

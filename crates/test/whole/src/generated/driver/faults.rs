@@ -115,6 +115,7 @@ impl Driver {
         self.narrate(node, format_args!("{node} is cut off"));
         let others = self.world.all_nodes().into_iter().filter(|other| *other != node);
         self.world.network.partition(vec![others.collect(), BTreeSet::from([node])]);
+        self.truth.isolated = Some(node);
         self.world.counters.count("fault: cut");
         self.truth.disturb(node);
     }
@@ -136,6 +137,7 @@ impl Driver {
     fn repair(&mut self) {
         self.truth.episode.has_node_change |= self.truth.nodes.values().any(|it| it.is_suspect);
         self.world.network.heal();
+        self.truth.isolated = None;
         self.agents.armed.clear();
         for node in self.truth.config().nodes.keys().copied().collect::<Vec<_>>() {
             self.set_software(node, Software::Everything);

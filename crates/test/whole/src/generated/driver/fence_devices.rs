@@ -28,8 +28,13 @@ pub(super) struct Command {
     target: Node,
 }
 
-fn metadata(is_storage: bool) -> String {
-    let on = if is_storage { " on_target='1' automatic='1'" } else { "" };
+fn metadata(program: &str, has_remotes: bool) -> String {
+    let on = match program.ends_with("storage") {
+        // A remote node has no fencer, so it cannot unfence itself.
+        true if has_remotes => " automatic='1'",
+        true => " on_target='1' automatic='1'",
+        false => "",
+    };
     format!(
         "<resource-agent name='fence_sim'><parameters><parameter name='port'/>\
          <parameter name='plug'/></parameters><actions><action name='on'{on}/><action name='off'/>\
@@ -51,7 +56,9 @@ impl Driver {
         let target = name.and_then(|name| self.truth.node_named(name));
         let device = option("device").unwrap_or_default().to_owned();
         match (option("action").unwrap_or_default().trim_start_matches("do-"), target) {
-            ("metadata", _) => reply(0, metadata(spawn.program.ends_with("storage"))),
+            ("metadata", _) => {
+                reply(0, metadata(&spawn.program, self.world.all_nodes() != self.world.nodes()))
+            }
             ("list", _) => reply(0, outlets.replace(',', "\n")),
             ("monitor", _) | ("status", Some(_)) => reply(0, String::new()),
             (action @ ("on" | "off" | "reboot"), Some(target)) if device != "broken" => {

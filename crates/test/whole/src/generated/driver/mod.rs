@@ -62,6 +62,9 @@ struct Wait {
     progress_at: u64,
     /// When a controller last changed its state.
     busy_at: u64,
+    check_at: u64,
+    /// When the driver last triggered a transition in order to test a prediction.
+    prompted_at: u64,
 }
 
 enum Timer {

@@ -180,8 +180,8 @@ impl Driver {
         self.world.power_on(node, PowerCause::Fence);
     }
 
-    /// Diskless sbd stops feeding the watchdog when its node hangs, has lost quorum, or has
-    /// resources but no cluster to manage them.
+    /// Diskless sbd stops feeding the watchdog when its node hangs, has lost quorum, is unclean
+    /// in its own CIB, or has resources but no cluster to manage them.
     pub(super) fn poll_watchdogs(&mut self) {
         for id in self.world.all_nodes() {
             if !has_sbd(self.truth.config(), &self.site, id) {
@@ -195,6 +195,9 @@ impl Driver {
                     && self.world.daemon_state(id, REMOTED).is_none_or(|_| !self.is_connected(id))
             } else {
                 !node.is_quorate && node.had_quorum_since_boot && !node.daemons.is_empty()
+                    || self.devices.unanswered.contains_key(&id)
+                        && node.is_quorate
+                        && !node.controller_state.is_empty()
                     || has_services && node.is_suspect && !node.daemons.contains(CONTROLLER)
             };
             if !is_unhealthy && !self.world.is_frozen(id) {

@@ -7,6 +7,8 @@ use crate::generated::known;
 use crate::generated::truth::Episode;
 
 pub(super) const POLL_NS: u64 = SECOND;
+/// A cluster that is configured never to settle is observed for this long.
+const SHORTEST_WAIT_NS: u64 = 200 * SECOND;
 
 impl Driver {
     pub(super) fn has_settled(&mut self) -> bool {
@@ -15,20 +17,32 @@ impl Driver {
             self.wait.progress_at = now;
         }
         let (waited, stalled) = (now - self.wait.began_at, now - self.wait.progress_at);
-        if waited > 300 * SECOND && waited > bounds::convergence_ns(&self.truth) {
+        if waited > SHORTEST_WAIT_NS {
             let text = format!("the cluster is still busy after {} s", waited / SECOND);
-            self.report([Violation::new(Checker::Convergence, text)]);
-            return self.violation.is_none();
+            let violation = Violation::new(Checker::Convergence, text);
+            if check::is_exempt(&self.truth, &violation) {
+                return true;
+            } else if waited > bounds::convergence_ns(&self.truth) {
+                self.violation = Some(violation);
+                return false;
+            }
         }
-        let quiet_ns = bounds::quiet_ns(&self.truth);
-        // The full check is expensive, so it runs less often the longer nothing happens.
-        if stalled < quiet_ns || !(stalled / POLL_NS).is_multiple_of(1 + stalled / (8 * POLL_NS)) {
+        if stalled < bounds::quiet_ns(&self.truth) || now < self.wait.check_at {
             return false;
         }
+        // The full check is expensive, so it runs less often the longer nothing happens.
+        self.wait.check_at = now + stalled / 8;
         let open = check::at_rest(&self.truth, &self.world, self.wait.progress_at);
         if open.is_empty() && now - self.wait.busy_at >= SECOND {
             self.begin_episode();
             return true;
+        }
+        // A prediction is wrong only if the next transition does not fulfil it.
+        if open.first().is_some_and(|it| it.checker == Checker::Prediction)
+            && self.wait.prompted_at < self.wait.progress_at
+        {
+            self.wait.prompted_at = now;
+            self.world.nodes().into_iter().for_each(|node| self.abort_transition(node));
         }
         let overdue = open.into_iter().find(|it| stalled > bounds::reaction_ns(&self.truth, it));
         self.violation = overdue.map(|mut violation| {
