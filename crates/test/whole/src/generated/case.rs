@@ -42,6 +42,8 @@ pub(super) enum Trait {
     SlowRespawn,
     SlowScheduler,
     SlowMessages,
+    /// Monitors take seconds, and agents tend to exit just when a controller changes its state.
+    RacingAgents,
     /// Agents write a node attribute during each change of role, as database agents do.
     AgentsSetAttributes,
 }

@@ -5,7 +5,7 @@
 
 use super::case::Software;
 use super::check::{Checker, Violation};
-use super::config::Member;
+use super::config::{self, Member, Verb};
 use super::truth::Truth;
 use Checker::*;
 use Circumstance::*;
@@ -56,7 +56,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "new-parameters-for-old-service",
-        checkers: &[Notification, Order],
+        checkers: &[InstanceCount, Notification, Order, Orphan],
         matches: |it| it.follows(WrongParameters),
     },
     KnownFailure {
@@ -68,6 +68,55 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         name: "refresh-restarts-resources",
         checkers: &[NeedlessStop],
         matches: |it| it.follows_any(Refresh),
+    },
+    KnownFailure {
+        name: "abort-drops-notification",
+        checkers: &[Notification],
+        matches: |it| it.says("is owed"),
+    },
+    KnownFailure {
+        name: "one-way-stop-order-blocks",
+        checkers: &[Availability, Ban, Colocation, Monitor, Orphan, QuorumLoss, Shutdown, Ticket],
+        matches: |it| it.has_order(|order| order.then.0 == Verb::Stop),
+    },
+    KnownFailure {
+        name: "role-change-under-running-dependent",
+        checkers: &[Order],
+        matches: |it| {
+            it.says("depends on it")
+                && it.has_order(|order| {
+                    order.first.0 == Verb::Promote || order.then.0 == Verb::Promote
+                })
+        },
+    },
+    KnownFailure {
+        name: "clone-min-drops-order",
+        checkers: &[Order],
+        matches: |it| it.any(|it| it.meta("clone-min").is_some()),
+    },
+    KnownFailure {
+        name: "guest-is-never-unfenced",
+        checkers: &[Availability, Monitor, Prediction],
+        matches: |it| {
+            it.truth.config().resources.iter().any(|it| it.is_container())
+                && it.any(|it| {
+                    it.config.fencing == super::config::Fencing::Unfencing
+                        || it.has_meta("requires", "unfencing")
+                })
+        },
+    },
+    KnownFailure {
+        name: "promotion-assigned-to-blocked-instance",
+        checkers: &[Availability, Monitor],
+        matches: |it| {
+            let member =
+                it.members.iter().find(|member| Some(member.id()) == it.violation.rsc.as_deref());
+            !it.says("be Started")
+                && member.is_some_and(|member| {
+                    member.resource.is_promotable()
+                        && it.has_order(|order| member.is_in(&order.then.1))
+                })
+        },
     },
 ];
 
@@ -109,6 +158,11 @@ impl Evidence<'_> {
 
     fn any(&self, holds: impl Fn(Member<'_>) -> bool) -> bool {
         self.members.iter().copied().any(holds)
+    }
+
+    fn has_order(&self, holds: impl Fn(&config::Order) -> bool) -> bool {
+        let orders = self.truth.config().orders();
+        orders.iter().any(|order| holds(order) && self.any(|it| it.is_in(&order.then.1)))
     }
 
     fn has_corosync_only_node(&self) -> bool {

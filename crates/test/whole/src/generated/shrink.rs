@@ -1,13 +1,40 @@
 //! Shrinks a failing case: its steps, resources, constraints, nodes and options.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use world::Keep;
+
 use super::case::{Case, Trigger};
 use super::config::{Fencing, NodeKind, Options};
+use super::driver::Driver;
 
 /// Applies simplification number `index`, or returns `None` if there are not that many.
 type Pass = fn(&mut Case, usize) -> Option<()>;
 
 const PASSES: &[Pass] = &[
-    |case, index| (index < case.steps.len()).then(|| case.steps.truncate(index)),
+    |case, index| {
+        // Keeps only the last bursts of steps.
+        let starts = case.steps.iter().enumerate().filter(|(_, it)| it.0 == Trigger::Settled);
+        let (start, _) = starts.rev().nth(index)?;
+        case.steps.drain(..start);
+        Some(())
+    },
+    |case, index| {
+        let members = case.config.resources.iter_mut().flat_map(|it| &mut it.members);
+        match index {
+            0 => members.for_each(|it| {
+                it.duration_ms = it.duration_ms.min(12_000);
+                it.ops.retain(|op| op.interval_s > 0);
+                it.ops.iter_mut().for_each(|op| op.options.retain(|name, _| *name == "role"));
+            }),
+            1 => members.for_each(|it| it.duration_ms = 100),
+            2 => case.config.device_options.clear(),
+            3 => case.config.properties.retain(|name, _| STRUCTURAL.contains(name)),
+            4 => case.config.constraints.retain(|it| it.resources().len() > 1),
+            _ => return None,
+        }
+        Some(())
+    },
     |case, index| remove(&mut case.steps, index),
     |case, index| {
         let mut services = case.config.resources.iter().filter(|it| !it.is_container());
@@ -64,9 +91,27 @@ const WATCHDOG_TIMEOUT: &str = "stonith-watchdog-timeout";
 /// Without these options, the rest of the configuration would make no sense.
 const STRUCTURAL: [&str; 5] = ["promotable", "remote-node", "role", "timeout", WATCHDOG_TIMEOUT];
 
+/// Drops the steps after the violation, and tries to drop the resources that it does not concern.
+fn focus(case: &mut Case, fails: impl Fn(&Case) -> bool) {
+    let mut driver = Driver::new(case, &case.config, Keep::Hash);
+    let Ok(Err(violation)) = catch_unwind(AssertUnwindSafe(|| driver.run(case))) else { return };
+    case.steps.truncate(driver.actions_before_step.len());
+    let Some(member) = violation.rsc.and_then(|id| case.config.member(&id)) else { return };
+    let (related, mut smaller) = (member.related(), case.clone());
+    for resource in case.config.resources.iter().filter(|it| !it.is_container()) {
+        if !related.iter().any(|it| it.is_in(&resource.id)) {
+            smaller.config.remove_resource(&resource.id);
+        }
+    }
+    if fails(&smaller) {
+        *case = smaller;
+    }
+}
+
 /// Returns a case that no single simplification keeps failing, or the smallest one after
 /// `tries` runs.
 pub(super) fn shrink(mut best: Case, mut tries: u32, fails: impl Fn(&Case) -> bool) -> Case {
+    focus(&mut best, &fails);
     loop {
         let before = best.clone();
         for pass in PASSES {

@@ -57,8 +57,8 @@ fn faults() -> Vec<Action> {
         Action::RefreshNode(Target::Acting),
         Action::Run(Target::Node(SPARE), Software::Everything),
         Action::Run(Target::Node(SPARE), Software::Corosync),
-        Action::Crash(Which::Id("db".into()), ocf::NOT_RUNNING),
     ];
+    faults.extend(["db", "vm"].map(|id| Action::Crash(Which::Id(id.into()), ocf::NOT_RUNNING)));
     for target in [Target::Dc, Target::Acting] {
         faults.extend([Action::PowerOff(target.clone()), Action::Isolate(target.clone())]);
         faults.extend(KILLABLE.map(|daemon| Action::Kill(target.clone(), daemon)));

@@ -17,6 +17,9 @@ pub(super) struct Truth {
     pub versions: Vec<Rc<Config>>,
     pub nodes: BTreeMap<Node, NodeTruth>,
     pub instances: BTreeMap<InstanceId, Instance>,
+    /// The roles that were lost with a cluster node's power. The cluster cannot know that until it
+    /// has fenced the node or the node has booted.
+    pub unconfirmed: BTreeMap<InstanceId, Role>,
     /// The agents' failures since the last cleanup.
     pub failures: Vec<Failure>,
     /// Each primitive with each node on which it has ever run.

@@ -160,7 +160,7 @@ fn device(config: &Config, id: &str, targets: &[&str]) -> (String, String) {
         Some(map) => *map = targets.iter().map(|name| format!("{name}:{name};")).collect(),
         None => _ = parameters.insert("pcmk_host_list", targets.join(",")),
     }
-    let mut meta = options([("target-role", "Started")]);
+    let mut meta = options([("target-role", "Started"), ("allow-unhealthy-nodes", "true")]);
     let mut agent = "fence_sim";
     if config.fencing == Fencing::Unfencing {
         meta.insert("provides", "unfencing".into());

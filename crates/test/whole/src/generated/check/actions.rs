@@ -31,10 +31,9 @@ pub(in crate::generated) fn before_action(truth: &Truth, call: &Call) -> Vec<Vio
 
 fn count(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
     let role = call.verb.role();
-    let others = truth
-        .instances
-        .iter()
-        .filter(|(id, it)| id.service == call.id.service && **id != call.id && it.held >= role);
+    let held = truth.instances.iter().map(|(id, it)| (id, &it.held)).chain(&truth.unconfirmed);
+    let others = held
+        .filter(|(id, held)| id.service == call.id.service && **id != call.id && **held >= role);
     let others: Vec<_> = others.map(|(id, _)| id).collect();
     let has_twin = call.id.number.is_some() && others.iter().any(|id| id.number == call.id.number);
     let per_node = if role == Role::Promoted { "promoted-node-max" } else { "clone-node-max" };

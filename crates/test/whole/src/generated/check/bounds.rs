@@ -14,7 +14,9 @@ use crate::generated::xml::CONNECTION_TIMES_S;
 use crate::remotes::is_remote;
 
 /// The time for a membership change, an election, a join and a few scheduler runs.
-const PROTOCOL_NS: u64 = 15 * SECOND;
+const PROTOCOL_NS: u64 = 12 * SECOND;
+/// The longest time that a monitor takes.
+pub(in crate::generated) const MONITOR_MS: u64 = 6_000;
 const DEFAULT_TIMEOUT_NS: u64 = 20 * SECOND;
 
 fn longest(truth: &Truth, time: impl Fn(&Config) -> u64) -> u64 {
@@ -47,7 +49,7 @@ pub(in crate::generated) fn fencing_ns(config: &Config) -> u64 {
 pub(in crate::generated) fn reaction_ns(truth: &Truth, violation: &Violation) -> u64 {
     longest(truth, |config| {
         let ops = config.members().flat_map(|member| &member.primitive.ops);
-        let mut bound = PROTOCOL_NS + config.time_ns(&DC_DEADTIME);
+        let mut bound = PROTOCOL_NS + MONITOR_MS * MILLI + config.time_ns(&DC_DEADTIME);
         bound += ops.map(|op| op.interval_s * SECOND).max().unwrap_or(0);
         bound += 4 * (op_time_ns(config, "start-delay") + config.time_ns(&TRANSITION_DELAY));
         if truth.episode.has_daemon_fault {

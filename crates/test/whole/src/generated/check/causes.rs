@@ -62,19 +62,19 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
     (!has_cause).then(|| "the service is healthy, and nothing that concerns it has changed".into())
 }
 
-/// A controller that exits cleanly must have stopped its node's resources.
+/// A controller that exits without a fault must have stopped its node's resources.
 pub(in crate::generated) fn controller_exit(
     truth: &Truth,
     node: Node,
     status: Option<u8>,
 ) -> Vec<Violation> {
-    let is_clean = status == Some(0) && !truth.nodes[&node].is_suspect;
+    let is_clean = status.is_some() && !truth.nodes[&node].is_suspect;
     let left = truth
         .instances
         .iter()
         .filter(|(id, it)| is_clean && id.node == node && it.serves(Role::Started));
     left.map(|(_, it)| {
-        let text = format!("Pacemaker has stopped cleanly on {node}, but {} still runs", it.rsc);
+        let text = format!("Pacemaker has exited on {node}, but {} still runs", it.rsc);
         Violation::of(Checker::Shutdown, &it.rsc, text)
     })
     .collect()

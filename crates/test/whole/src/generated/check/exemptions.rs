@@ -9,12 +9,12 @@ use pcmk_types::options::cluster::{
 
 use super::Checker::{
     Availability, Ban, Colocation, Convergence, InstanceCount, Monitor, NeedlessFencing,
-    NeedlessStop, Notification, Order, Orphan, PromotionCount, QuorumLoss, Shutdown, Status,
-    Ticket,
+    NeedlessStop, Notification, Order, Orphan, Prediction, PromotionCount, QuorumLoss, Shutdown,
+    Status, Ticket,
 };
 use super::{Checker, Violation};
 use crate::generated::case::Software;
-use crate::generated::config::{Member, NodeKind, Role, Verb};
+use crate::generated::config::{Fencing, Member, NodeKind, Resource, Role, Verb};
 use crate::generated::truth::Truth;
 
 struct Exemption {
@@ -181,6 +181,25 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES),
     },
+    // A resource that requires unfencing cannot start without a device.
+    Exemption {
+        gives_up: &[Availability, Monitor, Prediction],
+        scope: Scope::Related,
+        applies: |_, it| {
+            it.has_meta("requires", "unfencing") && it.config.fencing == Fencing::Watchdog
+        },
+    },
+    // container-attribute-target=host makes a guest count as its host.
+    Exemption {
+        gives_up: &[Availability, Colocation],
+        scope: Scope::Related,
+        applies: |_, it| {
+            it.has_meta("container-attribute-target", "host")
+                && it.config.resources.iter().any(Resource::is_container)
+        },
+    },
+    // After shutdown-escalation, the controller exits whatever is still running.
+    Exemption { gives_up: &[Shutdown], scope: Scope::Cluster, applies: has_escalated },
     // These resources may run without quorum.
     Exemption {
         gives_up: &[QuorumLoss],
@@ -247,13 +266,17 @@ fn ignores_failure(truth: &Truth, member: Member<'_>) -> bool {
 
 fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
     let config = member.config;
-    let has_escalated = truth.now - truth.episode.began_at >= config.time_ns(&SHUTDOWN_ESCALATION);
     fails_with(truth, member, "fence")
         || member.ticket() == Some("fence") && truth.has_revoked_ticket
         || ["fence", "suicide"].contains(&config.property(&NO_QUORUM_POLICY))
             && truth.episode.affects_all
-        || has_escalated && truth.episode.has_node_change
+        || has_escalated(truth, member)
         || fences_pending_node(truth, member)
+}
+
+fn has_escalated(truth: &Truth, member: Member<'_>) -> bool {
+    let limit_ns = member.config.time_ns(&SHUTDOWN_ESCALATION);
+    truth.episode.has_node_change && truth.now - truth.episode.began_at >= limit_ns
 }
 
 fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {

@@ -42,7 +42,8 @@ fn role_after(entry: NodeRef<'_>) -> Option<Role> {
 
 fn is_failure(entry: NodeRef<'_>) -> bool {
     let is_unexpected = entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0"));
-    is_unexpected && (role_after(entry).is_none() || number(entry, "interval") > 0)
+    let has_failed = role_after(entry).is_none() && number(entry, "op-status") != -1;
+    has_failed || is_unexpected && number(entry, "interval") > 0
 }
 
 impl<'a> Status<'a> {

@@ -24,11 +24,14 @@ struct Generator {
     rng: Rng,
     config: Config,
     site: Site,
+    /// Selects the node and the primitive that most constraints and steps are about.
+    focus: usize,
 }
 
 pub(super) fn case(seed: u64, nodes: u32) -> Case {
-    let rng = Rng::new(seed).fork(2);
-    let mut generator = Generator { rng, config: Config::default(), site: Site::default() };
+    let mut rng = Rng::new(seed).fork(2);
+    let focus = usize::try_from(rng.below(1 << 16)).expect("it is small");
+    let mut generator = Generator { rng, config: Config::default(), site: Site::default(), focus };
     generator.nodes(nodes);
     generator.properties();
     generator.fencing();
@@ -49,6 +52,10 @@ pub(super) fn node_count(seed: u64) -> u32 {
 impl Generator {
     fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         self.rng.pick(items).expect("the list is not empty").clone()
+    }
+
+    fn pick_focused<T: Clone>(&mut self, items: &[T]) -> T {
+        if self.percent(60) { items[self.focus % items.len()].clone() } else { self.pick(items) }
     }
 
     fn percent(&mut self, percent: u32) -> bool {
@@ -77,11 +84,11 @@ impl Generator {
     }
 
     fn any_node(&mut self) -> Node {
-        self.pick(&self.config.nodes.keys().copied().collect::<Vec<_>>())
+        self.pick_focused(&self.config.nodes.keys().copied().collect::<Vec<_>>())
     }
 
     fn cluster_node(&mut self) -> Node {
-        self.pick(&self.config.cluster_nodes().collect::<Vec<_>>())
+        self.pick_focused(&self.config.cluster_nodes().collect::<Vec<_>>())
     }
 
     fn nodes(&mut self, count: u32) {
@@ -152,6 +159,7 @@ impl Generator {
             (15, Trait::SlowRespawn),
             (10, Trait::SlowScheduler),
             (10, Trait::SlowMessages),
+            (25, Trait::RacingAgents),
             (20, Trait::AgentsSetAttributes),
         ] {
             if self.percent(percent) {

@@ -36,7 +36,7 @@ impl Generator {
         self.config.rsc_defaults.extend(clone_defaults);
         self.config.op_defaults = self.values(&palette.operations, 20);
         self.containers();
-        let most = if self.percent(3) { MAX_PRIMITIVES as u64 } else { 5 };
+        let most = if self.percent(2) { MAX_PRIMITIVES as u64 } else { 5 };
         for number in 1..=self.rng.range(1, most) {
             let resource = self.resource(&palette, &format!("r{number}"));
             if self.config.members().count() + resource.members.len() <= MAX_PRIMITIVES {
@@ -63,7 +63,7 @@ impl Generator {
             [&[5, 100], &[100, 2_000], &[100, 12_000], &[2_000, 12_000], &[100, 100, 150_000]];
         Palette {
             kinds,
-            meta: self.few(tables::META, 3),
+            meta: self.few(tables::META, 4),
             clone_meta: self.few(tables::CLONE_META, 2),
             operations: self.few(tables::OPERATIONS, 2),
             durations_ms: self.pick(&speeds),

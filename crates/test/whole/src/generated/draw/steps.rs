@@ -41,15 +41,11 @@ const EXIT_CODES: [i32; 10] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 42];
 impl Generator {
     pub(super) fn steps(&mut self) -> Vec<Step> {
         let mut kinds: Vec<Draw> = (0..self.rng.range(2, 4)).map(|_| self.pick(KINDS)).collect();
+        kinds.extend(self.kinds_for_features());
         let mut steps = Vec::new();
         if self.config.members().any(|member| member.ticket().is_some()) {
             steps.push(Step(Trigger::Settled, Action::GrantTicket(true)));
             kinds.push(|it| vec![Action::GrantTicket(it.percent(40))]);
-        }
-        if self.config.fencing == Fencing::SwitchAndWatchdog {
-            kinds.push(|_| {
-                vec![Action::Edit(Edit::Property("stonith-watchdog-timeout", Some("10s")))]
-            });
         }
         if self.percent(20) {
             self.interrupt(&kinds, &mut steps);
@@ -71,6 +67,33 @@ impl Generator {
             steps.push(Step(Trigger::Settled, Action::StopCluster));
         }
         steps
+    }
+
+    /// The steps without which a feature of the configuration would have no effect.
+    fn kinds_for_features(&mut self) -> Vec<Draw> {
+        let mut kinds: Vec<Draw> = Vec::new();
+        if self.config.fencing != Fencing::Switch {
+            let fence: Draw = |it| vec![Action::Fence(Target::Node(it.any_node()))];
+            kinds.push(self.pick(&[fence, fence, Self::fail_fencing]));
+        }
+        if self.config.fencing == Fencing::SwitchAndWatchdog {
+            kinds.push(|_| {
+                vec![Action::Edit(Edit::Property("stonith-watchdog-timeout", Some("10s")))]
+            });
+        }
+        if self.config.nodes.len() > self.config.cluster_nodes().count() {
+            kinds.push(|it| vec![it.lose_node()]);
+        }
+        let has_failure_policy = self.config.members().any(|it| {
+            it.meta("failure-timeout")
+                .or(it.meta("migration-threshold"))
+                .or(it.op_values("on-fail").next())
+                .is_some()
+        });
+        if has_failure_policy {
+            kinds.push(Self::fail_action);
+        }
+        kinds
     }
 
     fn add(&mut self, mut trigger: Trigger, kinds: &[Draw], steps: &mut Vec<Step>) {
@@ -101,7 +124,7 @@ impl Generator {
 
     fn named(&mut self) -> Which {
         let ids: Vec<String> = self.config.members().map(|it| it.id().to_owned()).collect();
-        Which::Id(self.pick(&ids))
+        Which::Id(self.pick_focused(&ids))
     }
 
     fn which(&mut self) -> Which {

@@ -187,7 +187,10 @@ impl Driver {
     /// `stonith_admin --reboot NODE`.
     pub(super) fn fence(&mut self, node: Node) -> Option<()> {
         let console = self.console()?;
-        let target = &self.truth.config().nodes[&node].name;
+        // A guest has no fence device.
+        let entry = Some(&self.truth.config().nodes[&node])
+            .filter(|_| crate::remotes::container(node).is_none());
+        let target = &entry?.name;
         let fencing = fencer::Fencing { target, action: "reboot", tolerance_s: 0, delay_s: 0 };
         let command = fencer::Command::Fence(fencing);
         let request =

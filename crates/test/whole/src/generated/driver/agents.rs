@@ -6,9 +6,9 @@ use observe::Node;
 use pcmk_types::ocf;
 use sansio::edge::ChildEvent;
 
-use super::{Driver, Work};
+use super::{Driver, Timer, Work};
 use crate::generated::case::Trait;
-use crate::generated::check::{self, Status};
+use crate::generated::check::{self, Status, bounds};
 use crate::generated::config::{MILLI, Role, Verb};
 use crate::generated::known::Circumstance;
 use crate::generated::service::{Call, Health, Instance, InstanceId, means_inactive};
@@ -41,7 +41,13 @@ impl Driver {
     pub(super) fn begin_agent(&mut self, call: Call) -> (Work, Option<u64>) {
         let member = self.truth.config().member(&call.rsc);
         let most_ms = member.map_or(100, |it| it.primitive.duration_ms);
-        let most_ms = if call.verb.changes_role() { most_ms } else { most_ms.min(200) };
+        let most_ms = match call.verb.changes_role() {
+            true => most_ms,
+            false if call.interval_ms > 0 && self.site.has(Trait::RacingAgents) => {
+                bounds::MONITOR_MS
+            }
+            false => most_ms.min(200),
+        };
         let duration_ns = self.rng.range(most_ms * MILLI / 2, most_ms * MILLI);
         if call.interval_ms == 0 {
             if call.verb != Verb::Monitor {
@@ -65,6 +71,18 @@ impl Driver {
         let run = Run { call, hangs: fault == Some(None), injected_code: fault.flatten() };
         let duration_ns = (!run.hangs).then_some(duration_ns);
         (Work::Agent(Box::new(run)), duration_ns)
+    }
+
+    /// Lets some of a node's agents exit now, so that their results race with what has just
+    /// happened there.
+    pub(super) fn hurry_agents(&mut self, node: Node) {
+        let can_exit = |work: &Work| matches!(work, Work::Agent(run) if !run.hangs && run.call.id.node == node);
+        let keys = self.children.iter().filter(|(_, it)| can_exit(&it.work)).map(|(key, _)| *key);
+        for key in keys.collect::<Vec<_>>() {
+            if self.rng.chance(250) {
+                self.after(0, Timer::ChildExits(key));
+            }
+        }
     }
 
     fn begin_effect(&mut self, call: &Call) {

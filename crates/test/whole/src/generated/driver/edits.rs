@@ -13,7 +13,8 @@ use super::{Driver, Timer};
 use crate::generated::case::{Edit, Which};
 use crate::generated::check::Status;
 use crate::generated::config::{
-    Config, Constraint, Location, NodeConfig, NodeKind, Options, Primitive, Resource, Role, SECOND,
+    Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Options, Primitive, Resource,
+    Role, SECOND,
 };
 use crate::generated::xml;
 use crate::tools::{hello, request};
@@ -133,6 +134,8 @@ impl Driver {
         self.shared.borrow_mut().ring.shape.unlisted.remove(&node);
         self.world.reload_corosync(self.console()?);
         self.world.counters.count("administrator: add a node");
+        // A changed device unfences every node again, which restarts the resources.
+        self.truth.episode.affects_all |= self.truth.config().fencing == Fencing::Unfencing;
         // `startup-fencing` applies to a node that is listed and has not been seen.
         self.truth.disturb(node);
         self.after(NEXT_COMMAND_NS, Timer::Start(node));

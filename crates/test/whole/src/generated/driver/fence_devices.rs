@@ -145,6 +145,7 @@ impl Driver {
         self.devices.unanswered.remove(&target);
         self.wait.progress_at = self.truth.now;
         if is_ok {
+            self.truth.unconfirmed.retain(|id, _| id.node != target);
             self.world.counters.count("checked: fencing result");
             let requested_at = self.devices.requested_at.get(&target).copied();
             self.report(check::fencing_result(&self.truth, target, requested_at));

@@ -61,6 +61,7 @@ impl Driver {
                 self.narrate(target, format_args!("{target} boots"));
                 self.truth.node(target).booted_at = Some(seen.at);
                 self.truth.change_node(target);
+                self.truth.unconfirmed.retain(|id, _| id.node != target);
                 self.restore_feeds(target);
             }
             Event::Power { target, on: false, .. } => self.on_power_loss(target),
@@ -73,6 +74,9 @@ impl Driver {
         self.wait.progress_at = self.truth.now;
         self.truth.disturb(node);
         self.children.retain(|_, child| child.parent.node != node);
+        let here =
+            self.truth.instances.iter().filter(|(id, _)| id.node == node && !is_remote(node));
+        self.truth.unconfirmed.extend(here.map(|(id, it)| (id.clone(), it.held)));
         let lost = self.truth.instances.extract_if(.., |id, _| id.node == node);
         self.truth.episode.lost.extend(lost.map(|(_, it)| it.rsc));
         let state = self.truth.node(node);
@@ -137,6 +141,9 @@ impl Driver {
         self.wait.busy_at = self.truth.now;
         let was_dc = self.truth.node(node).is_dc();
         let previous = std::mem::replace(&mut self.truth.node(node).controller_state, state);
+        if self.site.has(Trait::RacingAgents) {
+            self.hurry_agents(node);
+        }
         if state == "S_INTEGRATION" {
             self.narrate(node, format_args!("the DC {node} begins a join"));
             self.truth.note(Circumstance::Join, None);

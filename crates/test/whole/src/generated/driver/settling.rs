@@ -31,7 +31,7 @@ impl Driver {
             return false;
         }
         // The full check is expensive, so it runs less often the longer nothing happens.
-        self.wait.check_at = now + stalled / 8;
+        self.wait.check_at = now + (stalled / 8).min(10 * SECOND);
         let open = check::at_rest(&self.truth, &self.world, self.wait.progress_at);
         if open.is_empty() && now - self.wait.busy_at >= SECOND {
             self.begin_episode();
