@@ -20,6 +20,9 @@ pub fn checkout() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("crates/test/testkit")
 }
 
+/// The directory in `tests/fixtures` of each release. `v1` is that of release d29b48d.
+pub const RELEASES: [&str; 2] = ["v1", "549456fe"];
+
 /// A path below `tests/fixtures`, such as `v1/cib`. Copy it before a program can write to it.
 pub fn fixture(path: &str) -> PathBuf {
     checkout().join("tests/fixtures").join(path)

@@ -1,10 +1,10 @@
-//! Recordings of format version 1 open whole; see `tests/fixtures`.
+//! Recordings of every release open whole; see `tests/fixtures`.
 
 use host::replay::{replay, segments};
 use membership::{Membership, Setup};
 use testkit::fixture;
 
-/// Each daemon, and the number of records that the release printed for its recording.
+/// Each daemon, and the number of records that release d29b48d printed for its recording.
 const RECORDS: [(&str, usize); 8] = [
     ("corosync", 185),
     ("pacemaker-attrd", 81),
@@ -16,12 +16,41 @@ const RECORDS: [(&str, usize); 8] = [
     ("pacemakerd", 186),
 ];
 
+/// Each recording of release 549456fe, with the records and inputs that the release counted.
+const WITH_SETUP: [(&str, usize, usize); 10] = [
+    ("corosync", 383, 23),
+    ("corosync-knet", 197, 50),
+    ("pacemaker-attrd", 68, 40),
+    ("pacemaker-based", 411, 205),
+    ("pacemaker-controld", 312, 193),
+    ("pacemaker-execd", 44, 22),
+    ("pacemaker-fenced", 212, 120),
+    ("pacemaker-remoted", 6, 2),
+    ("pacemaker-schedulerd", 23, 13),
+    ("pacemakerd", 158, 98),
+];
+
 #[test]
-fn every_record_of_version_1_is_printed() {
-    for (daemon, records) in RECORDS {
-        let (code, out, errors) = crate::run(&["print"], &fixture("v1/recordings").join(daemon));
-        assert_eq!((code, errors.as_str()), (Some(0), ""), "{daemon}");
-        assert_eq!(out.lines().filter(|line| !line.starts_with("==")).count(), records, "{daemon}");
+fn every_record_of_each_release_is_printed() {
+    let older = RECORDS.map(|(daemon, records)| ("v1", daemon, records));
+    let newer = WITH_SETUP.map(|(daemon, records, _)| ("549456fe", daemon, records));
+    for (release, daemon, records) in older.into_iter().chain(newer) {
+        let path = format!("{release}/recordings/{daemon}");
+        let (code, out, errors) = crate::run(&["print"], &fixture(&path));
+        assert_eq!((code, errors.as_str()), (Some(0), ""), "{path}");
+        assert_eq!(out.lines().filter(|line| !line.starts_with("==")).count(), records, "{path}");
+    }
+}
+
+/// Each core is built from its recorded setup. Its outputs may differ from the release's.
+#[test]
+fn every_input_of_release_549456fe_reaches_its_core() {
+    for (daemon, _, inputs) in WITH_SETUP {
+        let recording = fixture("549456fe/recordings").join(daemon);
+        let (_, out, errors) = crate::run(&["run", "-q"], &recording);
+        let summary = out.lines().last().unwrap_or_default();
+        assert!(summary.starts_with(&format!("{inputs} inputs,")), "{daemon}: {out}{errors}");
+        assert!(summary.ends_with(" 0 gaps"), "{daemon}: {out}");
     }
 }
 

@@ -2,6 +2,7 @@
 //! `packages::` tests install the real one on running systems.
 
 mod files;
+mod fixtures;
 
 use std::fs;
 use std::path::{Path, PathBuf};
