@@ -1,4 +1,4 @@
-//! What some lab tests need besides the tree: packages, an installer, or the latest release.
+//! What some lab tests need besides the tree: packages, an installer, or an earlier release.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,12 @@ type Builder = fn(&Workspace) -> Result<PathBuf, Failure>;
 
 /// The variable that names an input, parts of the names of its tests, and its builder.
 const INPUTS: &[(&str, &[&str], Builder)] = &[
-    (released::VARIABLE, &["released::"], released::tree),
+    ("SYSTOLE_DIST_D29B48D", &["released::release_d29b48d::"], |workspace| {
+        released::tree(workspace, "d29b48d")
+    }),
+    ("SYSTOLE_DIST_549456FE", &["released::release_549456fe::"], |workspace| {
+        released::tree(workspace, "549456fe")
+    }),
     ("SYSTOLE_INSTALLER", &["packages::full_nodes_install_from"], installer),
     ("SYSTOLE_RPMS", &["_rpms_"], |workspace| build_for_tests(workspace, Format::Rpm)),
     ("SYSTOLE_PACKAGES", &["guides::", "debs_", "libvirt::"], |workspace| {

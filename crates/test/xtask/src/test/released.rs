@@ -1,4 +1,4 @@
-//! Builds the latest release from the repository's history, for mixed-version clusters.
+//! Builds an earlier release from the repository's history, for mixed-version clusters.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -6,26 +6,20 @@ use std::path::{Path, PathBuf};
 use crate::run::{Failure, run as run_program};
 use crate::workspace::Workspace;
 
-/// The commit of the latest release.
-const COMMIT: &str = "d29b48d";
-
-/// Tells the lab's tests where the tree of the release is.
-pub(super) const VARIABLE: &str = "SYSTOLE_RELEASED_DIST";
-
 /// The tree of the release. It is built once, by that commit's own `cargo xtask dist`, and
 /// kept in the target directory.
-pub(super) fn tree(workspace: &Workspace) -> Result<PathBuf, Failure> {
-    let directory = workspace.target().join(format!("released-{COMMIT}"));
+pub(super) fn tree(workspace: &Workspace, commit: &str) -> Result<PathBuf, Failure> {
+    let directory = workspace.target().join(format!("released-{commit}"));
     let (source, tree) = (directory.join("source"), directory.join("dist"));
     // The source is removed last, so an interrupted build is repeated.
     if tree.is_dir() && !source.exists() {
         return Ok(tree);
     }
-    println!("--- building the release {COMMIT}");
+    println!("--- building the release {commit}");
     fs::create_dir_all(&source)?;
     let archive = directory.join("source.tar");
     let mut git = workspace.program(Path::new("git"));
-    run_program(git.args(["archive", COMMIT, "--output"]).arg(&archive)).map_err(|failure| {
+    run_program(git.args(["archive", commit, "--output"]).arg(&archive)).map_err(|failure| {
         Failure(format!("{failure}; a shallow clone needs `git fetch --unshallow` first"))
     })?;
     run_program(
