@@ -52,7 +52,7 @@ use administrator::Administrator;
 use deciding::Deciding;
 use inputs::Inputs;
 pub use remotes::Remotes;
-pub use run::{Outcome, run};
+pub use run::run_scenario;
 pub use shape::{Part, Shape};
 use silent::Silent;
 use telling::Telling;
@@ -136,8 +136,6 @@ pub struct Whole {
     pub remotes: Remotes,
     /// The id of the one resource that is always there.
     pub resource: String,
-    /// Checkers that cannot judge what is played, each with the reason.
-    pub off: Vec<(&'static str, &'static str)>,
 }
 
 impl Default for Whole {
@@ -147,7 +145,6 @@ impl Default for Whole {
             shape: Shape::default(),
             remotes: Remotes::default(),
             resource: RESOURCE.into(),
-            off: Vec::new(),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use checkers::{Settings, Violation};
 use observe::{Node, Observation, PowerCause};
-use scenario::{Action, Cluster, Failure, Fencing, NodeSet, Scenario};
+use scenario::{Action, Cluster, Failure, Fencing, NodeSet, Report, Scenario};
 
 use crate::miniature::Miniature;
 use crate::{Config, Keep, World};
@@ -54,6 +54,31 @@ impl Sim {
     /// The world.
     pub fn world(&self) -> &World {
         &self.world
+    }
+
+    /// The world, for steps that a stack executes in its own way.
+    pub fn world_mut(&mut self) -> &mut World {
+        &mut self.world
+    }
+
+    /// Runs the checkers on a finished run, and compares their findings with the planted ones.
+    pub fn judge(&self, settings: &Settings, report: Report) -> Outcome {
+        let violations = checkers::check(settings, &report.trace);
+        let caught: BTreeSet<&'static str> = violations.iter().map(|found| found.checker).collect();
+        let wanted = &report.must_catch;
+        let missed =
+            wanted.iter().filter(|name| !caught.contains(name.as_str())).cloned().collect();
+        let unexpected =
+            caught.iter().filter(|name| !wanted.iter().any(|w| w == *name)).copied().collect();
+        Outcome {
+            failure: report.failure,
+            violations,
+            missed,
+            unexpected,
+            trace: report.trace,
+            lines: self.world.trace().lines().map(String::from).collect(),
+            hash: self.world.trace().hash(),
+        }
     }
 
     /// What the checkers are told of this run.
@@ -191,19 +216,5 @@ impl Outcome {
 pub fn run_scenario(scenario: &Scenario, seed: u64, keep: Keep) -> Result<Outcome, String> {
     let mut sim = Sim::new(scenario, seed, keep)?;
     let report = scenario::run(scenario, &mut sim);
-    let violations = checkers::check(&sim.settings(scenario), &report.trace);
-    let caught: BTreeSet<&'static str> = violations.iter().map(|found| found.checker).collect();
-    let wanted = &report.must_catch;
-    let missed = wanted.iter().filter(|name| !caught.contains(name.as_str())).cloned().collect();
-    let unexpected =
-        caught.iter().filter(|name| !wanted.iter().any(|w| w == *name)).copied().collect();
-    Ok(Outcome {
-        failure: report.failure,
-        violations,
-        missed,
-        unexpected,
-        trace: report.trace,
-        lines: sim.world.trace().lines().map(String::from).collect(),
-        hash: sim.world.trace().hash(),
-    })
+    Ok(sim.judge(&sim.settings(scenario), report))
 }

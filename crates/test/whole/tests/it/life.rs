@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use observe::{Node, PowerCause};
+use observe::{Event, Node, PowerCause, Step};
 use scenario::Scenario;
 use whole::campaign::DECIDES;
-use whole::{RESOURCE, Whole, run};
-use world::{Config, Keep, World};
+use whole::{RESOURCE, Whole, run_scenario};
+use world::{Config, Keep, Outcome, World};
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -32,21 +32,20 @@ fn write_down<'a>(lines: impl Iterator<Item = &'a str>) {
 }
 
 fn plays(name: &str) {
-    plays_without(name, &[]);
+    for seed in seeds() {
+        passes(&scenario(name), seed);
+    }
 }
 
-fn plays_without(name: &str, off: &[(&'static str, &'static str)]) {
-    let scenario = scenario(name);
-    for seed in seeds() {
-        let outcome =
-            run(&scenario, Whole { off: off.to_vec(), ..Whole::default() }, seed, Keep::All);
-        write_down(outcome.lines.iter().map(String::as_str));
-        if !outcome.passed() {
-            let found: Vec<String> =
-                outcome.violations.iter().map(|v| format!("{}: {}", v.checker, v.what)).collect();
-            panic!("{name}, seed {seed}: {:?}; {}", outcome.failure, found.join("; "));
-        }
-    }
+fn passes(scenario: &Scenario, seed: u64) -> Outcome {
+    let outcome = run_scenario(scenario, seed, Keep::All).expect("it can be simulated");
+    write_down(outcome.lines.iter().map(String::as_str));
+    let (title, Outcome { failure, violations, missed, .. }) = (&scenario.title, &outcome);
+    assert!(
+        outcome.passed(),
+        "{title}, seed {seed}: {failure:?}, {violations:?}, missed {missed:?}"
+    );
+    outcome
 }
 
 #[test]
@@ -74,16 +73,109 @@ fn a_minority_gives_its_resources_up() {
     plays("05-minority-no-fencing.scn");
 }
 
-const BEGINS: &str = "a CIB manager that begins has another status, until the DC sends it one";
-
 #[test]
 fn each_daemon_is_killed() {
-    plays_without("daemons/01-killed.scn", &[("state", BEGINS)]);
+    plays("daemons/01-killed.scn");
 }
 
 #[test]
 fn nodes_stop_and_start() {
-    plays_without("daemons/02-stop-and-start.scn", &[("state", BEGINS)]);
+    plays("daemons/02-stop-and-start.scn");
+}
+
+fn three_nodes(text: &str) -> Scenario {
+    scenario::parse(&format!("title inline\nnodes 3\n{text}")).expect("it is a scenario")
+}
+
+#[test]
+fn the_members_of_a_group_start_in_order() {
+    let trace = passes(&scenario("02-service.scn"), 1).trace;
+    let starts = trace.iter().filter_map(|seen| match &seen.event {
+        Event::Start { rsc, step } => Some(format!("{rsc} {step:?}")),
+        _ => None,
+    });
+    assert_eq!(starts.collect::<Vec<_>>(), ["dummy Begin", "dummy Ok", "vip Begin", "vip Ok"]);
+}
+
+#[test]
+fn clones_run_everywhere_and_a_lost_promoted_instance_is_replaced() {
+    let text = "resource a ocf:heartbeat:Dummy
+        resource b ocf:pacemaker:Stateful
+        clone a-clone a
+        promotable b-clone b
+        start all
+        within 60s active a:n1
+        within 60s active a:n2
+        within 60s active a:n3
+        within 60s active b@promoted
+        name victim = holder(b@promoted)
+        kill $victim
+        within 60s fenced $victim
+        within 60s active b@promoted";
+    passes(&three_nodes(text), 1);
+}
+
+#[test]
+fn a_header_changes_the_result() {
+    let (dummy, two_start) = ("resource a ocf:heartbeat:Dummy", "start n1,n2\npass 10s");
+    for (header, rest) in [
+        ("property stop-all-resources=true", format!("{dummy}\nstart all\nhold 20s inactive a")),
+        (
+            "corosync quorum.wait_for_all=1",
+            format!("pacemaker off\n{two_start}\nnow inquorate all"),
+        ),
+        ("members n1", "start n1\nwithin 10s quorate n1".into()),
+        ("fencing off because test", "start all\npass 10s\nkill n3\nhold 20s down n3".into()),
+        ("pacemaker off", "start all\npass 10s\nkill n3\nhold 20s down n3".into()),
+    ] {
+        passes(&three_nodes(&format!("{header}\n{rest}")), 1);
+        let without = run_scenario(&three_nodes(&rest), 1, Keep::Hash).unwrap();
+        assert!(without.failure.is_some(), "{header}");
+    }
+}
+
+#[test]
+fn each_transport_forms_a_ring_with_its_own_packets() {
+    let [knet, udpu, udp] = ["knet", "udpu", "udp"].map(|transport| {
+        let text = format!("transport {transport}\npacemaker off\nstart all\nwithin 20s view all");
+        passes(&three_nodes(&text), 1).hash
+    });
+    assert!(knet != udpu && udpu != udp && udp != knet);
+}
+
+#[test]
+fn only_the_chosen_nodes_write() {
+    let text = "start all\npass 10s\nwrite n2\npass 3s\nwrite nobody\npass 6s";
+    let mut writes = passes(&three_nodes(text), 1).trace;
+    writes.retain(|seen| matches!(seen.event, Event::Write { step: Step::Ok, .. }));
+    assert!((5..10).contains(&writes.len()), "{writes:?}");
+    assert!(writes.iter().all(|seen| seen.node == Node(2)), "{writes:?}");
+}
+
+#[test]
+fn what_cannot_be_simulated_is_an_error() {
+    for (text, expected) in [
+        ("stacks miniature", "only for the stacks miniature"),
+        ("within 5s run n1 true", "line 3 (within 5s run n1 true): simulated nodes cannot run"),
+        ("ambush n1 power text", "no log files"),
+        ("upgrade n1", "only the current programs"),
+        ("pacemaker off\nwrite all", "no CIB without Pacemaker"),
+        ("plant double-start n1", "needs a first resource"),
+        ("resource a systemd:cron", "the agent systemd:cron is not simulated"),
+        ("resource a ocf:pacemaker:Dummy op_sleep=5", "the parameter op_sleep is not simulated"),
+        ("resource a ocf:pacemaker:Dummy\npromotable b a", "cannot be promoted"),
+        ("resource a ocf:pacemaker:Dummy\ngroup b a\nclone c a", "valid CIB"),
+        ("corosync logging.debug=on", "logging.debug is not simulated"),
+        ("corosync totem.token=soon\nstart all", "n1 rejects corosync.conf"),
+        ("members n1,n2\nstart n3", "n3 rejects corosync.conf"),
+        ("kill-daemon n1 pacemakerd", "no daemon is called"),
+    ] {
+        let why = match run_scenario(&three_nodes(text), 1, Keep::Hash) {
+            Ok(outcome) => outcome.failure.expect(text).why,
+            Err(why) => why,
+        };
+        assert!(why.contains(expected), "{text}: {why}");
+    }
 }
 
 /// Lets time pass until `is`, in steps that are shorter than the steps of a join.
@@ -174,7 +266,7 @@ fn transient_attributes_survive_a_respawn_of_attrd_but_not_a_reboot() {
             world.run_until(world.now() + 10 * SECOND);
         }
         let mut since = world.observations()[in_standby..].iter();
-        let start = since.find(|seen| matches!(seen.event, observe::Event::Start { .. }));
+        let start = since.find(|seen| matches!(seen.event, Event::Start { .. }));
         assert_eq!(start, None, "seed {seed}");
 
         world.power_off(Node(2), PowerCause::Fault);

@@ -40,16 +40,23 @@ const CAMPAIGNS: &[(&str, Option<&str>)] = &[
 /// The folder of scenario files.
 const SCENARIOS: &str = "tests/scenarios";
 
-/// The stack that the simulator runs, as scenario files name it.
-const SIMULATED: &str = "miniature";
+/// Each stack that runs scenarios, and the names in a file's `stacks` line that select it.
+const SCENARIO_STACKS: &[(&str, &[&str])] =
+    &[("miniature", &["miniature"]), ("whole", &["whole", "ours"])];
+
+/// The steps that need real nodes.
+const LAB_STEPS: &[&str] = &["run", "ambush", "upgrade", "downgrade"];
 
 pub(super) fn tier(context: &Context<'_>, results: &mut Results) -> Result<(), Failure> {
     let workspace = context.workspace;
     let mut runs: Vec<_> =
         CAMPAIGNS.iter().map(|(args, mark)| ((*args).to_owned(), *mark)).collect();
-    for file in simulated(&workspace.root.join(SCENARIOS))? {
+    for file in scenario_files(&workspace.root.join(SCENARIOS))? {
+        let stacks = simulated_stacks(&std::fs::read_to_string(&file)?);
         let file = file.strip_prefix(&workspace.root).unwrap_or(&file);
-        runs.push((format!("--scenario {}", file.display()), None));
+        for stack in stacks {
+            runs.push((format!("--stack {stack} --scenario {}", file.display()), None));
+        }
     }
     for (args, mark) in runs {
         let name = format!("sim {args}");
@@ -76,17 +83,13 @@ fn simulate(workspace: &Workspace, args: &str) -> Result<(), Failure> {
     Err(Failure(format!("the simulator failed ({})", end.status)))
 }
 
-/// The scenario files that the simulator can run: those that name no stacks, or
-/// its own among them.
-fn simulated(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+fn scenario_files(directory: &Path) -> Result<Vec<PathBuf>, Failure> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(directory)? {
         let path = entry?.path();
         if path.is_dir() {
-            found.extend(simulated(&path)?);
-        } else if path.extension().is_some_and(|ending| ending == "scn")
-            && is_simulated(&std::fs::read_to_string(&path)?)
-        {
+            found.extend(scenario_files(&path)?);
+        } else if path.extension().is_some_and(|ending| ending == "scn") {
             found.push(path);
         }
     }
@@ -94,10 +97,19 @@ fn simulated(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(found)
 }
 
-fn is_simulated(scenario: &str) -> bool {
-    let mut heads = scenario.lines().map(str::split_whitespace);
-    let stacks = heads.find_map(|mut words| (words.next() == Some("stacks")).then_some(words));
-    stacks.is_none_or(|mut words| words.any(|word| word == SIMULATED))
+/// The stacks on which the simulator can run a scenario.
+fn simulated_stacks(scenario: &str) -> Vec<&'static str> {
+    let mut stacks = SCENARIO_STACKS.to_vec();
+    for line in scenario.lines() {
+        match line.split_whitespace().collect::<Vec<_>>().as_slice() {
+            ["stacks", wanted @ ..] => {
+                stacks.retain(|(_, names)| names.iter().any(|name| wanted.contains(name)));
+            }
+            ["within", _, step, ..] | [step, ..] if LAB_STEPS.contains(step) => return Vec::new(),
+            _ => {}
+        }
+    }
+    stacks.into_iter().map(|(stack, _)| stack).collect()
 }
 
 #[cfg(test)]
@@ -105,10 +117,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn scenarios_for_other_stacks_are_left_to_the_lab() {
-        assert!(is_simulated("title a\nnodes 3\nstart all\n"));
-        assert!(is_simulated("title a\nstacks   reference miniature\n"));
-        assert!(!is_simulated("title a\nstacks reference ours\n"));
+    fn scenarios_run_on_every_stack_that_can_simulate_them() {
+        assert_eq!(simulated_stacks("title a run\nnodes 3\nstart all\n"), ["miniature", "whole"]);
+        assert_eq!(simulated_stacks("stacks   reference miniature\n"), ["miniature"]);
+        assert_eq!(simulated_stacks("stacks reference ours\n"), ["whole"]);
+        for lab_only in ["stacks reference", "run n1 true", "within 5s run n1 true"] {
+            assert_eq!(simulated_stacks(lab_only), [""; 0], "{lab_only}");
+        }
     }
 
     #[test]
