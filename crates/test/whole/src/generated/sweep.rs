@@ -23,8 +23,10 @@ static POINTS: LazyLock<Vec<(usize, Step)>> = LazyLock::new(|| {
     let mut points = Vec::new();
     for (operation, case) in operations().iter().enumerate() {
         let mut driver = Driver::new(case, &case.config, Keep::Hash);
-        driver.run(case).expect("the operation succeeds without a fault");
-        for index in 0..*driver.actions_before_step.last().expect("a run ends with a wait") {
+        // An operation that fails by itself keeps the points of one action, which report that.
+        let is_clean = driver.run(case).is_ok();
+        let actions = driver.actions_before_step.last().filter(|_| is_clean);
+        for index in 0..actions.copied().unwrap_or(1) {
             for trigger in [Trigger::DuringAction(index), Trigger::AfterAction(index)] {
                 points.extend(faults().into_iter().map(|fault| (operation, Step(trigger, fault))));
             }

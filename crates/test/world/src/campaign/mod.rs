@@ -247,6 +247,8 @@ pub enum Extent {
     AllOf(u64),
     /// As many as begin within this time.
     For(Duration),
+    /// The same, however many of them fail.
+    AllFor(Duration),
 }
 
 /// What a campaign gave.
@@ -288,7 +290,7 @@ pub fn campaign(
     let mut summary = Summary::default();
     let goes_on = |seed: u64| match extent {
         Extent::Seeds(count) | Extent::AllOf(count) => seed < first.saturating_add(count),
-        Extent::For(time) => begun.elapsed() < time,
+        Extent::For(time) | Extent::AllFor(time) => begun.elapsed() < time,
     };
     let work = || {
         let results = results.clone();
@@ -313,7 +315,7 @@ pub fn campaign(
         while workers.iter().any(|worker| !worker.is_finished()) {
             while let Ok((seed, run)) = arriving.recv_timeout(Duration::from_millis(50)) {
                 take(&mut summary, seed, run);
-                let may_stop = !matches!(extent, Extent::AllOf(_));
+                let may_stop = !matches!(extent, Extent::AllOf(_) | Extent::AllFor(_));
                 enough.store(may_stop && summary.failed.len() >= ENOUGH, Ordering::Relaxed);
                 if told.elapsed() > Duration::from_secs(10) {
                     told = Instant::now();

@@ -142,9 +142,6 @@ impl Command {
         if self.seeds.is_some() && self.time.is_some() {
             return Err("--seeds or --for, not both".into());
         }
-        if self.keep_going && self.time.is_some() {
-            return Err("--keep-going needs --seeds instead of --for".into());
-        }
         if (self.trace || self.shrink) && self.seed.is_none() && self.scenarios.is_empty() {
             return Err("--trace and --shrink are for one --seed".into());
         }
@@ -188,6 +185,7 @@ impl Command {
         quiet_panics();
         let seeds = self.seeds.or_else(|| self.subject().seed_count()).unwrap_or(SEEDS);
         let extent = match self.time {
+            Some(time) if self.keep_going => Extent::AllFor(time),
             Some(time) => Extent::For(time),
             None if self.keep_going => Extent::AllOf(seeds),
             None => Extent::Seeds(seeds),

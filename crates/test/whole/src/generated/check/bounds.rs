@@ -91,3 +91,9 @@ pub(in crate::generated) fn convergence_ns(truth: &Truth) -> u64 {
         work.sum::<u64>() + 2 * nodes * fencing_ns(config) + 3 * (action_ns(config) + reaction)
     })
 }
+
+/// How often the controllers may change their states after a step. This limit ends a loop that
+/// takes too little simulated time to reach [`convergence_ns`].
+pub(in crate::generated) fn state_changes(truth: &Truth) -> u64 {
+    longest(truth, |config| 600 + 30 * (config.nodes.len() * config.members().count()) as u64)
+}

@@ -58,6 +58,8 @@ struct Wait {
     began_at: u64,
     due_at: Option<u64>,
     actions: u32,
+    /// How often a controller has changed its state.
+    state_changes: u64,
     /// When an agent last worked, or a fault began or ended.
     progress_at: u64,
     /// When a controller last changed its state.

@@ -6,7 +6,7 @@ use world::corosync::DAEMON as COROSYNC;
 
 use super::{Driver, Timer};
 use crate::generated::case::{Software, Trait, Trigger};
-use crate::generated::check;
+use crate::generated::check::{self, Checker, Violation, bounds};
 use crate::generated::config::{MILLI, NodeKind, Role, SECOND};
 use crate::generated::known::Circumstance;
 use crate::generated::stack::{BASED, EXECUTOR, SBD_TIMEOUT_MS, has_sbd};
@@ -139,6 +139,11 @@ impl Driver {
 
     pub(super) fn on_controller_state(&mut self, node: Node, state: &'static str) {
         self.wait.busy_at = self.truth.now;
+        self.wait.state_changes += 1;
+        if self.wait.state_changes > bounds::state_changes(&self.truth) {
+            let text = format!("the controller of {node} is in a loop");
+            self.violation.get_or_insert(Violation::new(Checker::Convergence, text));
+        }
         let was_dc = self.truth.node(node).is_dc();
         let previous = std::mem::replace(&mut self.truth.node(node).controller_state, state);
         if self.site.has(Trait::RacingAgents) {
