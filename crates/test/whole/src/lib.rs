@@ -57,6 +57,10 @@ pub use shape::{Part, Shape};
 use silent::Silent;
 use telling::Telling;
 
+/// With glibc's allocator, a fifth of a campaign's time is spent on allocation.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The daemons of a cluster node, in the order in which they start.
 const DAEMONS: &[DaemonSpec] = &[
     DaemonSpec {
@@ -136,6 +140,8 @@ pub struct Whole {
     pub remotes: Remotes,
     /// The id of the one resource that is always there.
     pub resource: String,
+    /// Whether each `State` observation carries the CIB's digest, as the `state` checker requires.
+    pub reports_digests: bool,
 }
 
 impl Default for Whole {
@@ -145,6 +151,7 @@ impl Default for Whole {
             shape: Shape::default(),
             remotes: Remotes::default(),
             resource: RESOURCE.into(),
+            reports_digests: true,
         }
     }
 }
@@ -361,7 +368,9 @@ impl Stack for Whole {
     fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
         match self.daemons()[slot].name {
             "corosync" => self.ring.boot(0, boot),
-            "pacemaker-based" => Box::new(Driven::new(Telling::new(self.based(boot)), None)),
+            "pacemaker-based" => {
+                Box::new(Driven::new(Telling::new(self.based(boot), self.reports_digests), None))
+            }
             "pacemaker-execd" => driven(Executor::new(boot.now, Self::executor_config(boot))),
             REMOTED => {
                 let config = remoted::Config::new(Self::executor_config(boot));

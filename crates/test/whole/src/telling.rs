@@ -16,13 +16,19 @@ const WHOLE: &str = "Completed cib_replace operation for section 'all': OK";
 /// See the module's header.
 pub(crate) struct Telling {
     core: Based,
+    reports_digests: bool,
     told: Option<(u64, u64, u64)>,
     out: VecDeque<Output<Jobs>>,
 }
 
 impl Telling {
-    pub(crate) fn new(core: Based) -> Self {
-        Self { core, told: None, out: VecDeque::new() }
+    pub(crate) fn new(core: Based, reports_digests: bool) -> Self {
+        Self { core, reports_digests, told: None, out: VecDeque::new() }
+    }
+
+    /// The digest of the current CIB, which includes its version.
+    pub(crate) fn digest(&self) -> String {
+        self.core.cib().digest(pcmk_types::FeatureSet::HIGHEST)
     }
 
     fn look(&mut self) {
@@ -30,7 +36,7 @@ impl Telling {
         let number = |part: i32| u64::try_from(part).unwrap_or(0);
         let version = (number(admin), number(epoch), number(updates));
         if self.told.replace(version) != Some(version) {
-            let digest = self.core.cib().digest(pcmk_types::FeatureSet::HIGHEST);
+            let digest = if self.reports_digests { self.digest() } else { String::new() };
             self.out.push_back(Output::Observe(Event::State { version, digest }));
         }
     }

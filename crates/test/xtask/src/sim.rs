@@ -16,14 +16,14 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 /// Cargo, about to run the simulator; its arguments are to follow.
 fn command(workspace: &Workspace, args: &[String]) -> Command {
     // Only these stacks need all daemons to be built.
-    let stacks = ["whole", "remote", "fast-failover", "usual-failover"];
+    let stacks =
+        ["whole", "whole-ideal", "generated", "sweep", "remote", "fast-failover", "usual-failover"];
     let whole = args.windows(2).any(|pair| pair[0] == "--stack" && stacks.contains(&&*pair[1]));
     let (package, program) = if whole { ("whole", "whole-sim") } else { ("world", "sim") };
-    // Mutants exist only in the dev profile, and a seed that failed in `cargo xtask test` must
-    // be repeated with the same assertions. Campaigns are long enough to repay a release build.
+    // Both profiles have debug assertions. Only campaigns are long enough to repay an optimized build.
     let needs_dev =
         |arg: &String| ["--mutant", "--mutants", "--seed", "--scenario"].contains(&&**arg);
-    let profile = if args.iter().any(needs_dev) { "dev" } else { "release" };
+    let profile = if args.iter().any(needs_dev) { "dev" } else { "campaign" };
     let mut command = workspace.cargo();
     command.args(["run", "--locked", "--profile", profile, "--package", package]);
     command.args(["--bin", program, "--"]);
@@ -42,7 +42,9 @@ mod tests {
     #[test]
     fn the_whole_stack_is_built_only_where_it_is_asked_for() {
         assert!(passes_to_cargo(&["--seeds", "3", "--stack", "whole"], "whole"));
-        assert!(passes_to_cargo(&["--stack", "remote"], "whole"));
+        for stack in ["remote", "whole-ideal", "generated", "sweep"] {
+            assert!(passes_to_cargo(&["--stack", stack], "whole-sim"));
+        }
         assert!(!passes_to_cargo(&["--stack", "corosync"], "whole"));
     }
 
@@ -50,6 +52,6 @@ mod tests {
     fn mutants_and_single_seeds_use_the_profile_of_the_tests() {
         assert!(passes_to_cargo(&["--mutants", "--seeds", "3"], "dev"));
         assert!(passes_to_cargo(&["--seed", "3"], "dev"));
-        assert!(passes_to_cargo(&["--seeds", "3"], "release"));
+        assert!(passes_to_cargo(&["--seeds", "3"], "campaign"));
     }
 }

@@ -21,6 +21,7 @@ use world::corosync::shape::Shape as Ring;
 use world::corosync::{CLIENT, Corosync};
 use world::{Stack, World};
 
+use crate::telling::Telling;
 use crate::{CONTROLLER, DAEMONS, Shape, Whole};
 
 pub use crate::generated::Generated;
@@ -75,7 +76,8 @@ fn shape(plan: &Plan) -> Shape {
 fn whole(plan: &Plan) -> Whole {
     let shape = shape(plan);
     let ring = Corosync { shape: shape.ring() };
-    Whole { ring, shape, resource: RSC.into(), ..Whole::default() }
+    // The `state` checker is off, and `obstacle` compares the CIBs themselves.
+    Whole { ring, shape, resource: RSC.into(), reports_digests: false, ..Whole::default() }
 }
 
 fn plan(seed: u64, nodes: Option<u32>, draw: impl Fn(&mut Maker, &Shape)) -> Plan {
@@ -161,8 +163,12 @@ impl Subject for Cluster {
         let at_rest = || shape(plan).at_rest(RSC, &world.nodes());
         disunion(world, picture).or_else(|| homeless(picture, at_rest())).or_else(|| {
             let nodes = world.nodes();
-            let copy = picture.state(nodes[0]);
-            let other = nodes.iter().find(|node| picture.state(**node) != copy)?;
+            let differs = |node: &&Node| picture.state(**node) != picture.state(nodes[0]);
+            let other = nodes.iter().find(differs).or_else(|| {
+                let digest = |node| world.core::<Telling>(node).map(Telling::digest);
+                let first = digest(nodes[0]);
+                nodes[1..].iter().find(|node| digest(**node) != first)
+            })?;
             Some(format!("the CIBs of {} and {other} differ", nodes[0]))
         })
     }
