@@ -17,6 +17,8 @@ use crate::remotes::is_remote;
 const PROTOCOL_NS: u64 = 12 * SECOND;
 /// The longest time that a monitor takes.
 pub(in crate::generated) const MONITOR_MS: u64 = 6_000;
+/// So many transitions in a row without an action are a loop.
+pub(in crate::generated) const EMPTY_TRANSITIONS: u64 = 60;
 const DEFAULT_TIMEOUT_NS: u64 = 20 * SECOND;
 
 fn longest(truth: &Truth, time: impl Fn(&Config) -> u64) -> u64 {
@@ -95,5 +97,5 @@ pub(in crate::generated) fn convergence_ns(truth: &Truth) -> u64 {
 /// How often the controllers may change their states after a step. This limit ends a loop that
 /// takes too little simulated time to reach [`convergence_ns`].
 pub(in crate::generated) fn state_changes(truth: &Truth) -> u64 {
-    longest(truth, |config| 600 + 30 * (config.nodes.len() * config.members().count()) as u64)
+    longest(truth, |config| 600 + 10 * (config.nodes.len() * config.members().count()) as u64)
 }

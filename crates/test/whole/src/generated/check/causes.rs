@@ -18,10 +18,13 @@ pub(in crate::generated) fn fencing_cause(
     let node = &truth.nodes[&target];
     let is_unreachable = match is_remote(target) {
         true => !node.is_up(),
-        // A node that has stopped cleanly is unknown again after the others have restarted.
+        // A node that has stopped cleanly is unknown again after the others have restarted, or
+        // after the administrator has restored an older status.
         false => {
             !truth.nodes[&origin].ring.contains(&target)
-                && (truth.nodes[&origin].is_suspect || truth.episode.affects_all)
+                && (truth.nodes[&origin].is_suspect
+                    || truth.episode.affects_all
+                    || truth.episode.has_replaced_cib)
         }
     };
     let has_failed_stop =

@@ -60,6 +60,8 @@ struct Wait {
     actions: u32,
     /// How often a controller has changed its state.
     state_changes: u64,
+    /// The transitions since the last action that was not a notification.
+    empty_transitions: u64,
     /// When an agent last worked, or a fault began or ended.
     progress_at: u64,
     /// When a controller last changed its state.
@@ -294,6 +296,9 @@ impl Driver {
     fn count_action(&mut self, verb: Verb, duration_ns: u64) -> bool {
         let index = self.wait.actions;
         self.wait.actions += 1;
+        if verb != Verb::Notify {
+            self.wait.empty_transitions = 0;
+        }
         let delay = match self.wait.trigger {
             Some(Trigger::DuringAction(wanted)) if wanted == index => duration_ns / 4,
             Some(Trigger::DuringVerb(wanted)) if wanted == verb => duration_ns / 4,

@@ -140,7 +140,10 @@ impl Driver {
     pub(super) fn on_controller_state(&mut self, node: Node, state: &'static str) {
         self.wait.busy_at = self.truth.now;
         self.wait.state_changes += 1;
-        if self.wait.state_changes > bounds::state_changes(&self.truth) {
+        self.wait.empty_transitions += u64::from(state == "S_TRANSITION_ENGINE");
+        if self.wait.empty_transitions > bounds::EMPTY_TRANSITIONS
+            || self.wait.state_changes > bounds::state_changes(&self.truth)
+        {
             let text = format!("the controller of {node} is in a loop");
             self.violation.get_or_insert(Violation::new(Checker::Convergence, text));
         }
