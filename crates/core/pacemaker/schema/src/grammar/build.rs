@@ -32,8 +32,8 @@ pub(super) fn build(language: &Language) -> Grammar {
     };
     Grammar {
         arena: builder.arena,
-        elements: builder.elements,
-        attributes: builder.attributes,
+        elements: builder.elements.into(),
+        attributes: builder.attributes.into(),
         steps: BTreeMap::new(),
         root,
     }

@@ -10,10 +10,11 @@ mod explain;
 mod pattern;
 
 use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
 
-use crate::Version;
 use crate::datatype::{Datatype, as_word};
 use crate::description::{Values, language};
+use crate::{VERSIONS, Version};
 use pattern::{Arena, AttributeId, PatternId};
 
 pub(crate) use explain::Expected;
@@ -68,15 +69,21 @@ pub(crate) enum Refused {
 #[derive(Clone, Debug)]
 pub(crate) struct Grammar {
     arena: Arena,
-    elements: Vec<Element>,
-    attributes: Vec<Attribute>,
+    elements: Arc<[Element]>,
+    attributes: Arc<[Attribute]>,
     steps: BTreeMap<(PatternId, Step), PatternId>,
     root: ElementId,
 }
 
 impl Grammar {
+    /// Each version is compiled once in a process, because that costs more than most validations.
     pub(crate) fn new(version: Version) -> Self {
-        build::build(&language(version))
+        static COMPILED: [OnceLock<Grammar>; VERSIONS.len()] = [const { OnceLock::new() }; _];
+        let compile = || build::build(&language(version));
+        match VERSIONS.binary_search(&version) {
+            Ok(index) => COMPILED[index].get_or_init(compile).clone(),
+            Err(_) => compile(),
+        }
     }
 
     /// The element that a document begins with.
