@@ -6,7 +6,10 @@ use std::path::PathBuf;
 
 use sansio::edge::{FileStep, Input, Output};
 use sansio::{Mono, NoJob, Now};
+use schedulerd::Schedulerd;
 use world::{Around, Boot, Machine};
+
+use crate::driven;
 
 /// See the module's header.
 pub(crate) struct Inputs {
@@ -17,12 +20,15 @@ pub(crate) struct Inputs {
 }
 
 impl Inputs {
-    /// Wraps a scheduler if somebody wants its inputs.
-    pub(crate) fn wanted(inner: Box<dyn Machine>, boot: &Boot<'_>) -> Box<dyn Machine> {
+    /// Wraps a scheduler if somebody wants its inputs. Otherwise it saves a placeholder, because
+    /// bzip2 costs several times as much as the calculation.
+    pub(crate) fn wanted(core: Schedulerd, boot: &Boot<'_>) -> Box<dyn Machine> {
         let whose = format!("{}-life{:04}", boot.node, boot.epoch);
         match std::env::var_os("WHOLE_INPUTS") {
-            Some(folder) => Box::new(Self { inner, folder: folder.into(), whose, now: Mono(0) }),
-            None => inner,
+            Some(folder) => {
+                Box::new(Self { inner: driven(core), folder: folder.into(), whose, now: Mono(0) })
+            }
+            None => driven(core.with_input_encoder(|_, date| date.to_le_bytes().into())),
         }
     }
 

@@ -382,7 +382,7 @@ impl Stack for Whole {
                     cluster_user: None,
                     seed: seed(boot),
                 };
-                Inputs::wanted(driven(Schedulerd::new(config, &posix_regex::Extended)), boot)
+                Inputs::wanted(Schedulerd::new(config, &posix_regex::Extended), boot)
             }
             CONTROLLER => {
                 Box::new(Deciding::new(Box::new(Driven::new(self.controller(boot, None), None))))

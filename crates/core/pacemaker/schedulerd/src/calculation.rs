@@ -10,7 +10,7 @@ use schema::Version;
 use status::{Planned, Show};
 
 use crate::reply::{Reply, Verdict};
-use crate::{Series, compression};
+use crate::{InputEncoder, Series, compression};
 
 /// The language that documents have at least.
 const OLDEST_USABLE: Version = Version::new(3, 0);
@@ -36,6 +36,8 @@ pub struct Calculation {
     pub said: u32,
     /// The matcher for `rsc-pattern`.
     pub patterns: &'static dyn Patterns,
+    /// Encodes the input for saving.
+    pub encode: InputEncoder,
 }
 
 impl PartialEq for Calculation {
@@ -135,7 +137,7 @@ impl Calculation {
         log.extend(Self::conclusion(&verdict, number, same, max));
         let keep = (max != 0 && !same).then(|| {
             let is_small = compression::is_small(cib.root());
-            (series, max, is_small.then(|| compression::file_content(cib, self.now)))
+            (series, max, is_small.then(|| (self.encode)(cib, self.now)))
         });
         let digest = match &self.before {
             // An input that cannot be read is no other than the one before.

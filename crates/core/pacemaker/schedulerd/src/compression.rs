@@ -12,12 +12,16 @@ const WORK: u32 = 30;
 /// the calculation, which for a smaller CIB is still only milliseconds.
 const SMALL_NODES: usize = 500;
 
+/// Makes the content of an input's file from the CIB and the time of the calculation.
+pub type InputEncoder = fn(Document, i64) -> Vec<u8>;
+
 /// The compression of a large input.
 #[derive(Clone, Debug)]
 pub struct Compression {
     pub(crate) request: Document,
     /// The time of the calculation, in seconds since the epoch.
     pub(crate) date: i64,
+    pub(crate) encode: InputEncoder,
 }
 
 impl PartialEq for Compression {
@@ -29,7 +33,7 @@ impl PartialEq for Compression {
 impl Compression {
     pub(crate) fn run(&self) -> Vec<u8> {
         let cib = input(self.request.root()).map(Document::from_node);
-        cib.map(|cib| file_content(cib, self.date)).unwrap_or_default()
+        cib.map(|cib| (self.encode)(cib, self.date)).unwrap_or_default()
     }
 }
 

@@ -18,7 +18,7 @@ use crate::calculation::{self, Calculation, Outcome};
 use crate::config::Config;
 use crate::reply::{Reply, Verdict};
 use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
-use crate::{Compression, JobResult, SERVICE, SchedulerJob, Series, compression};
+use crate::{Compression, InputEncoder, JobResult, SERVICE, SchedulerJob, Series, compression};
 
 /// Worst case of one handler: the log of one calculation, which is bounded.
 const OUTBOX: usize = 1 << 16;
@@ -60,6 +60,7 @@ pub struct Schedulerd {
     before: Option<(String, Option<String>)>,
     said: u32,
     patterns: &'static dyn Patterns,
+    encode: InputEncoder,
     unsaved: SaveQueue,
     /// Programs of file steps that are under way.
     writing: BTreeSet<FilesId>,
@@ -93,6 +94,7 @@ impl Schedulerd {
             before: None,
             said: 0,
             patterns,
+            encode: compression::file_content,
             unsaved: SaveQueue::default(),
             writing: BTreeSet::new(),
             last_files: START.0,
@@ -102,6 +104,12 @@ impl Schedulerd {
         let steps = Series::ALL.map(Series::read_next).to_vec();
         scheduler.out.push(Output::Files { id: START, lane: LANE, steps });
         scheduler
+    }
+
+    /// Replaces the bzip2 encoding of saved inputs, for a simulation that never reads them.
+    #[must_use]
+    pub fn with_input_encoder(self, encode: InputEncoder) -> Self {
+        Self { encode, ..self }
     }
 
     fn log(&mut self, level: Level, text: impl Into<String>) {
@@ -236,6 +244,7 @@ impl Schedulerd {
             before: self.before.clone(),
             said: self.said,
             patterns: self.patterns,
+            encode: self.encode,
         };
         self.current = self.waiting.pop_front().map(|waiting| (waiting, job.now));
         self.out.push(Output::Job { id, job: SchedulerJob::Calculate(job) });
@@ -255,7 +264,7 @@ impl Schedulerd {
         }
         (self.before, self.said) = (seen, said);
         if let Some((series, max, bytes)) = keep {
-            let large = Content::Uncompressed(Compression { request, date });
+            let large = Content::Uncompressed(Compression { request, date, encode: self.encode });
             self.save(series, max, bytes.map_or(large, Content::Compressed));
         }
         if let Some(reply) = reply {

@@ -28,7 +28,7 @@ mod save_queue;
 mod series;
 
 pub use calculation::{Calculation, Outcome};
-pub use compression::Compression;
+pub use compression::{Compression, InputEncoder};
 pub use config::Config;
 pub use daemon::Schedulerd;
 pub use jobs::{JobResult, SchedulerJob};
