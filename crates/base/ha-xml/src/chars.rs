@@ -7,6 +7,9 @@ pub(crate) fn is_xml_char(c: char) -> bool {
 
 /// The first character of a text that XML does not allow, with its offset.
 pub(crate) fn first_bad_char(text: &str) -> Option<(usize, char)> {
+    if plain_prefix_len(text.as_bytes()) == text.len() {
+        return None;
+    }
     // Only control characters and those from U+F000 on can be bad; whole
     // chunks are asked at once, which the compiler makes vectors of.
     let suspect = |b: u8| ((b < 0x20) & (b != b'\t') & (b != b'\n') & (b != b'\r')) | (b == 0xef);
@@ -19,10 +22,25 @@ pub(crate) fn first_bad_char(text: &str) -> Option<(usize, char)> {
 
 pub(crate) fn is_name(text: &str) -> bool {
     let mut chars = text.chars();
-    chars.next().is_some_and(is_name_start) && chars.all(is_name_char)
+    chars.next().is_some_and(is_name_start)
+        && (ascii_name_len(text.as_bytes()) == text.len() || chars.all(is_name_char))
 }
 
-pub(crate) fn is_name_start(c: char) -> bool {
+/// The number of leading bytes that are ASCII characters of a name.
+#[inline]
+pub(crate) fn ascii_name_len(bytes: &[u8]) -> usize {
+    static IS_NAME: [bool; 256] = {
+        let (mut table, mut byte) = ([false; 256], 0u8);
+        while byte.is_ascii() {
+            table[byte as usize] = is_name_char(byte as char);
+            byte += 1;
+        }
+        table
+    };
+    bytes.iter().position(|byte| !IS_NAME[usize::from(*byte)]).unwrap_or(bytes.len())
+}
+
+pub(crate) const fn is_name_start(c: char) -> bool {
     matches!(c,
         ':' | '_' | 'A'..='Z' | 'a'..='z'
         | '\u{c0}'..='\u{d6}' | '\u{d8}'..='\u{f6}' | '\u{f8}'..='\u{2ff}'
@@ -31,7 +49,7 @@ pub(crate) fn is_name_start(c: char) -> bool {
         | '\u{f900}'..='\u{fdcf}' | '\u{fdf0}'..='\u{fffd}' | '\u{10000}'..='\u{effff}')
 }
 
-pub(crate) fn is_name_char(c: char) -> bool {
+pub(crate) const fn is_name_char(c: char) -> bool {
     is_name_start(c)
         || matches!(c,
             '-' | '.' | '0'..='9' | '\u{b7}' | '\u{300}'..='\u{36f}' | '\u{203f}'..='\u{2040}')

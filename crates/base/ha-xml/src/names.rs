@@ -39,20 +39,21 @@ pub(crate) enum Refused {
 pub(crate) struct Names {
     /// Each name as it stands before a value: ` name="`.
     quoted: String,
-    /// Where each ends there.
-    ends: Vec<u32>,
+    /// Where each starts and ends there.
+    spans: Vec<(u32, u32)>,
     /// Open addressing over the names, 0 for a free place.
     slots: Vec<u16>,
 }
 
 impl Names {
     pub(crate) fn new() -> Self {
-        let (quoted, ends) = (String::with_capacity(256), Vec::with_capacity(32));
-        let mut names = Self { quoted, ends, slots: vec![0; 64] };
+        // Room for the names of a usual message.
+        let (quoted, spans) = (String::with_capacity(1024), Vec::with_capacity(64));
+        let mut names = Self { quoted, spans, slots: vec![0; 256] };
         for reserved in ["", "#text", "#cdata", "#comment"] {
             names.push(reserved);
         }
-        names.insert("id");
+        names.insert("id", names.place("id"));
         names
     }
 
@@ -68,21 +69,22 @@ impl Names {
     /// The number of a name, which may be new: then it is checked.
     #[inline]
     pub(crate) fn intern(&mut self, name: &str) -> Result<Name, Refused> {
-        match self.slots[self.place(name)] {
-            0 => self.add(name),
+        let place = self.place(name);
+        match self.slots[place] {
+            0 => self.add(name, place),
             number => Ok(Name(number)),
         }
     }
 
-    #[cold]
-    fn add(&mut self, name: &str) -> Result<Name, Refused> {
+    #[inline(never)]
+    fn add(&mut self, name: &str, place: usize) -> Result<Name, Refused> {
         if name.len() > LONGEST_NAME || !is_name(name) {
             return Err(Refused::Invalid);
         }
         if self.len() >= MOST_NAMES || self.quoted.len() > MOST_BYTES {
             return Err(Refused::TooMany);
         }
-        Ok(self.insert(name))
+        Ok(self.insert(name, place))
     }
 
     /// The name as text.
@@ -95,9 +97,8 @@ impl Names {
     /// The name for comparisons, which need no check of character boundaries.
     #[inline]
     fn bytes_of(&self, name: Name) -> &[u8] {
-        let index = usize::from(name.0);
-        let start = index.checked_sub(1).map_or(0, |before| self.ends[before] as usize);
-        &self.quoted.as_bytes()[start + 1..self.ends[index] as usize - 2]
+        let (start, end) = self.spans[usize::from(name.0)];
+        &self.quoted.as_bytes()[start as usize + 1..end as usize - 2]
     }
 
     #[inline]
@@ -109,29 +110,32 @@ impl Names {
     /// ` name="`
     #[inline]
     pub(crate) fn quoted(&self, name: Name) -> &str {
-        let index = usize::from(name.0);
-        let start = index.checked_sub(1).map_or(0, |before| self.ends[before] as usize);
-        &self.quoted[start..self.ends[index] as usize]
+        let (start, end) = self.spans[usize::from(name.0)];
+        &self.quoted[start as usize..end as usize]
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.ends.len()
+        self.spans.len()
     }
 
-    fn insert(&mut self, name: &str) -> Name {
-        if self.len() * 2 > self.slots.len() {
-            self.grow();
-        }
-        let place = self.place(name);
+    fn insert(&mut self, name: &str, place: usize) -> Name {
         let number = u16::try_from(self.len()).expect("bounded by MOST_NAMES");
         self.push(name);
         self.slots[place] = number;
+        if self.len() * 2 > self.slots.len() {
+            self.grow();
+        }
         Name(number)
     }
 
+    #[inline]
     fn push(&mut self, name: &str) {
-        [" ", name, "=\""].into_iter().for_each(|part| self.quoted.push_str(part));
-        self.ends.push(u32::try_from(self.quoted.len()).expect("bounded by MOST_BYTES"));
+        let offset = |text: &str| u32::try_from(text.len()).expect("bounded by MOST_BYTES");
+        let start = offset(&self.quoted);
+        self.quoted.push(' ');
+        self.quoted.push_str(name);
+        self.quoted.push_str("=\"");
+        self.spans.push((start, offset(&self.quoted)));
     }
 
     fn grow(&mut self) {
@@ -190,7 +194,13 @@ pub(crate) fn hash(bytes: &[u8], seed: u64) -> usize {
         mix(u64::from_le_bytes(*word));
     }
     if !rest.is_empty() {
-        mix(rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)));
+        // Overlapping loads are cheaper than a loop over the remaining bytes.
+        let half = |bytes: &[u8; 4]| u64::from(u32::from_le_bytes(*bytes));
+        mix(match (bytes.last_chunk(), rest.first_chunk().zip(rest.last_chunk())) {
+            (Some(last), _) => u64::from_le_bytes(*last) >> (64 - 8 * rest.len()),
+            (None, Some((low, high))) => half(low) | half(high) << (8 * rest.len() - 32),
+            (None, None) => rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)),
+        });
     }
     #[expect(clippy::cast_possible_truncation, reason = "the low bits are as good as all")]
     let folded = (state ^ (state >> 32)) as usize;

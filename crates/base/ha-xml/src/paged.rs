@@ -16,7 +16,7 @@ pub(crate) struct Paged<T, const N: usize> {
 }
 
 /// The shortest first page that grows.
-const FIRST: usize = 8;
+const FIRST: usize = 32;
 
 impl<T, const N: usize> Clone for Paged<T, N> {
     fn clone(&self) -> Self {
@@ -103,16 +103,13 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
             return;
         }
         let room = if page == 0 { len.next_power_of_two().max(FIRST).min(N) } else { N };
-        let blanks = std::iter::repeat_n(T::default(), room - old.len());
-        let longer = old.iter().copied().chain(blanks).collect();
+        let mut longer: Arc<[T]> = std::iter::repeat_n(T::default(), room).collect();
+        Arc::make_mut(&mut longer)[..old.len()].copy_from_slice(old);
         self.own_table()[page] = longer;
     }
 
     fn own_table(&mut self) -> &mut [Arc<[T]>] {
-        if Arc::get_mut(&mut self.table).is_none() {
-            self.table = self.table.iter().cloned().collect();
-        }
-        Arc::get_mut(&mut self.table).expect("just made our own")
+        Arc::make_mut(&mut self.table)
     }
 
     fn page_mut(&mut self, page: usize) -> &mut [T] {

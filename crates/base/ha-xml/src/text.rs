@@ -6,10 +6,13 @@
 
 use std::sync::Arc;
 
-use crate::chars::is_plain;
+use crate::chars::plain_prefix_len;
 
 /// A full tail becomes a page.
 const TAIL_BYTES: usize = 16 * 1024;
+
+/// The spare room of a tail that is new or has just been copied from a snapshot.
+const TAIL_ROOM: usize = 512;
 
 /// The most pages before texts must be compacted.
 const MOST_PAGES: usize = 65_000;
@@ -101,6 +104,10 @@ impl Texts {
             Arc::make_mut(&mut self.pages).push(Arc::new(text.to_owned()));
             return made(page, 0, text);
         }
+        if self.tail.capacity() == 0 || Arc::strong_count(&self.tail) > 1 {
+            let room = self.tail.len() + text.len() + TAIL_ROOM;
+            self.tail = Arc::new(String::with_capacity(room) + self.tail.as_str());
+        }
         let tail = Arc::make_mut(&mut self.tail);
         let at = tail.len();
         tail.push_str(text);
@@ -119,7 +126,7 @@ impl Texts {
 
 /// The reference to a text that lies at `at` of a page.
 pub(crate) fn made(page: u16, at: usize, text: &str) -> TextRef {
-    let plain = if text.bytes().all(is_plain) { PLAIN_BIT } else { 0 };
+    let plain = if plain_prefix_len(text.as_bytes()) == text.len() { PLAIN_BIT } else { 0 };
     let number = |n: usize| u32::try_from(n).expect("texts stay below 2 GiB");
     TextRef { at: number(at), len_and_plain: number(text.len()) | plain, page }
 }

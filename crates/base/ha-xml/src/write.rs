@@ -93,7 +93,7 @@ impl Document {
 impl NodeRef<'_> {
     /// This node and all that is in it as text.
     pub fn to_text(self, form: Form) -> String {
-        let mut text = String::new();
+        let mut text = String::with_capacity(512);
         self.write(form, &mut text);
         text
     }

@@ -22,7 +22,7 @@ impl NameMap {
         let mapped =
             if name <= Name::ID { name } else { into.intern(from.document().name_text(name))? };
         if self.0.len() <= index {
-            self.0.resize(index + 1, None);
+            self.0.resize(index + 64, None);
         }
         self.0[index] = Some(mapped);
         Ok(mapped)

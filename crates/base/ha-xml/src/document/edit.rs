@@ -12,6 +12,9 @@ use crate::text::TextRef;
 /// The longest value or content in bytes.
 const LONGEST_TEXT: usize = 1 << 30;
 
+/// The room that an element gets with its first attribute, since more usually follow.
+const FIRST_RUN: usize = 4;
+
 impl Document {
     /// Sets an attribute: an old one keeps its place, a new one comes last.
     /// Says whether that changed anything.
@@ -253,7 +256,8 @@ impl Document {
         if record.attrs_len == record.attrs_cap {
             let old: Vec<AttrRecord> = self.attr_records(&record).to_vec();
             self.free_run(node);
-            self.take_run(node, len + 1)?;
+            let least = if self.node(node).is_element() { FIRST_RUN } else { 1 };
+            self.take_run(node, least.max(len + 1))?;
             let start = self.record(node).attrs as usize;
             self.attrs.run_mut(start, len).copy_from_slice(&old);
         }

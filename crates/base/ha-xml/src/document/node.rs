@@ -222,11 +222,10 @@ impl<'a> NodeRef<'a> {
     /// The path that patchsets carry: names from the root, each with its `id`
     /// where it has one, such as `/cib/configuration/nodes/node[@id='1']`.
     pub fn path(self) -> String {
-        let mut steps: Vec<NodeRef<'a>> = self.ancestors().collect();
-        steps.reverse();
-        steps.push(self);
-        let mut path = String::new();
-        for step in steps {
+        let mut steps = Vec::with_capacity(8);
+        steps.extend(std::iter::once(self).chain(self.ancestors()));
+        let mut path = String::with_capacity(steps.len() * 24);
+        for step in steps.into_iter().rev() {
             path.push('/');
             path.push_str(match step.kind() {
                 Kind::Comment => "comment",

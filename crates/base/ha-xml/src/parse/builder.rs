@@ -44,7 +44,7 @@ enum Pending {
 
 impl<'s> Builder<'s> {
     pub(super) fn new(source: &'s str, options: ParseOptions) -> Self {
-        let mut nodes = Vec::with_capacity(source.len() / 128 + 2);
+        let mut nodes = Vec::with_capacity(source.len() / 128 + 32);
         nodes.push(Record::default());
         Self {
             source,
@@ -54,8 +54,8 @@ impl<'s> Builder<'s> {
             names: Names::new(),
             decoded: String::new(),
             seen: Seen::default(),
-            next_names: Vec::new(),
-            open: Vec::new(),
+            next_names: vec![Name::NONE; 192],
+            open: Vec::with_capacity(16),
             text: Pending::None,
             after_cdata: false,
         }

@@ -15,7 +15,9 @@ pub(super) struct Runs {
 impl Runs {
     /// With record 0, which stands for no run.
     pub(super) fn new() -> Self {
-        Self { pages: Vec::new(), page: vec![AttrRecord::default()], closed: 1 }
+        let mut page = Vec::with_capacity(128);
+        page.push(AttrRecord::default());
+        Self { pages: Vec::new(), page, closed: 1 }
     }
 
     #[inline]

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::builder::Builder;
 use super::{ParseOptions, attrs};
-use crate::chars::{first_bad_char, is_space, plain_prefix_len};
+use crate::chars::{ascii_name_len, first_bad_char, is_space, plain_prefix_len};
 use crate::document::{AttrRecord, Document};
 use crate::names::{Name, starts_with};
 use crate::text::TextRef;
@@ -103,12 +103,13 @@ impl<'s> Tokenizer<'s> {
         self.builder.comment(text).ok()
     }
 
-    /// Skips the `<` or space before a name, and takes the name. The builder validates it.
+    /// Skips the `<` or space before a name, and takes the name if it is ASCII. The builder
+    /// validates it.
     fn name(&mut self) -> Option<&'s str> {
         let rest = &self.source[self.at + 1..];
-        let len = rest.bytes().position(|byte| matches!(byte, b' ' | b'/' | b'=' | b'>'))?;
+        let len = ascii_name_len(rest.as_bytes());
         self.at += 1 + len;
-        Some(&rest[..len])
+        rest.get(..len)
     }
 
     #[inline]

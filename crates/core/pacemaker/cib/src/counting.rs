@@ -162,14 +162,15 @@ pub(crate) fn is_status_only(log: &Changes, after: &Document) -> bool {
 /// Whether something changed that is kept on disk: anything but the status,
 /// the count of updates and the stamps.
 pub(crate) fn belongs_on_disk(log: &Changes, after: &Document) -> bool {
-    let kept = |document: &Document| -> BTreeSet<(String, String)> {
+    fn kept(document: &Document) -> impl Iterator<Item = (&str, &str)> {
         let attrs = document.root().attrs().filter(|attr| !is_in_memory(attr.name));
-        attrs.map(|attr| (attr.name.to_owned(), attr.value.to_owned())).collect()
-    };
+        attrs.map(|attr| (attr.name, attr.value))
+    }
+    let sorted = |document| kept(document).collect::<BTreeSet<_>>();
     let root = after.root().id();
     let mut others = touched(log, after).filter(|node| node.id() != root);
     others.any(|node| top_section(node).is_none_or(|top| !top.is("status")))
-        || kept(log.before()) != kept(after)
+        || kept(log.before()).ne(kept(after)) && sorted(log.before()) != sorted(after)
 }
 
 /// The parts that peers ask about in which something changed.
