@@ -4,6 +4,7 @@
 //! that ran the wrong release would fail the scenario.
 
 use std::path::PathBuf;
+use std::process::Command;
 
 use lab::Mix;
 
@@ -44,8 +45,9 @@ release!(release_549456fe, "SYSTOLE_DIST_549456FE", "knet");
 fn run_mixed(variable: &str, transport: &str, file: &str, nodes: &[u32]) {
     let remedy = format!("{variable} is not set: run `cargo xtask test --long released`");
     let released = PathBuf::from(std::env::var_os(variable).expect(&remedy));
-    let corosync = |tree: &PathBuf| std::fs::read(tree.join("usr/sbin/corosync")).unwrap();
-    assert!(corosync(&released) != corosync(&tree()), "both trees hold the same build");
+    // Builds are reproducible, so any one daemon may be unchanged since the release.
+    let diff = Command::new("diff").arg("-rq").args([&released, &tree()]).output().unwrap();
+    assert_eq!(diff.status.code(), Some(1), "the trees must hold different builds: {diff:?}");
     let mut options = options();
     options.mix = Mix::parse("ours").unwrap();
     options.upgrade = Some(options.mix.clone());
