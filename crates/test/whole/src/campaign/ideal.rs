@@ -14,12 +14,18 @@ use super::Cluster;
 #[derive(Clone, Copy, Debug)]
 pub struct IdealCluster;
 
-/// The world counts these faults for each datagram, and the ideal ring sends none.
-const DATAGRAM_FAULTS: [&str; 4] =
-    ["fault: cut", "fault: datagram doubled", "fault: datagram lost", "fault: one-way cut"];
+/// Plans reach these counters through totem's datagrams and its ring ID file. A full disk under
+/// the CIB manager counts as "steps failed".
+const TOTEM_FAULTS: [&str; 5] = [
+    "fault: cut",
+    "fault: datagram doubled",
+    "fault: datagram lost",
+    "fault: disk full",
+    "fault: one-way cut",
+];
 
 static FAULTS: LazyLock<Vec<&str>> = LazyLock::new(|| {
-    super::FAULTS.iter().copied().filter(|fault| !DATAGRAM_FAULTS.contains(fault)).collect()
+    super::FAULTS.iter().copied().filter(|fault| !TOTEM_FAULTS.contains(fault)).collect()
 });
 
 impl Subject for IdealCluster {
