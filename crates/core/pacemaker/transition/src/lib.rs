@@ -18,3 +18,6 @@ pub use graph::{Action, Graph, Header, Input, Kind, Place, Resource, Settings, S
 pub use jobs::Jobs;
 pub use read::ReadError;
 pub use walk::{ActionIx, Executor, Initiated, Next, Pass, Progress, Walk};
+
+/// The mutations of the specification.
+pub const MUTANTS: &[&str] = &["TRANS-11/remove", "TRANS-11/weaken"];

@@ -1,5 +1,6 @@
 //! The walk over a graph: what is begun when.
 
+mod failure;
 mod ready;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -117,6 +118,8 @@ pub struct Walk {
 struct SynapseState {
     /// How many different inputs are not confirmed.
     waits_for: usize,
+    /// An input has failed, or follows a failure itself.
+    follows_failure: bool,
     executed: bool,
     confirmed: bool,
     failed: bool,
@@ -217,9 +220,9 @@ impl Walk {
         self.synapses[at.synapse].waits_for > 0
     }
 
-    /// The priority of an action's synapse.
+    /// The priority of an action's synapse, as it is compared with an abort's.
     pub fn priority(&self, at: ActionIx) -> i32 {
-        self.graph.synapses[at.synapse].priority
+        failure::effective_priority(&self.graph.synapses[at.synapse])
     }
 
     /// All actions, in the order of the graph.
@@ -272,8 +275,7 @@ impl Walk {
         higher || further
     }
 
-    /// An action has ended. One that failed lets nothing go on but what has the
-    /// priority of infinity.
+    /// Records an action's result. Only pseudo-events and post-notifications can follow a failure.
     pub fn confirm(&mut self, at: ActionIx, failed: bool) {
         let state = &mut self.actions[at.synapse][at.action];
         state.confirmed = true;
@@ -376,8 +378,10 @@ impl Walk {
 
     fn may_fire(&mut self, synapse: usize, executor: &mut impl Executor) -> bool {
         let Some(of) = self.graph.synapses.get(synapse) else { return false };
+        let is_blocked = self.synapses[synapse].follows_failure && !failure::may_follow(of);
+        let is_aborted = failure::effective_priority(of) < self.abort.priority;
         for action in &of.actions {
-            if of.priority < self.abort.priority && !executor.survives_abort(action) {
+            if is_blocked || (is_aborted && !executor.survives_abort(action)) {
                 self.ready.remove(synapse);
                 self.abandoned.insert(synapse);
                 return false;
@@ -421,9 +425,11 @@ impl Walk {
     fn update(&mut self, at: ActionIx) {
         let id = self.action(at).header.id;
         let failed = self.actions[at.synapse][at.action].failed;
+        let follows_failure = failed || self.synapses[at.synapse].follows_failure;
         if let Some(mut waiting) = self.waiters.remove(&id) {
             waiting.retain(|synapse| {
-                failed && self.graph.synapses[*synapse].priority < INFINITY
+                self.synapses[*synapse].follows_failure |= follows_failure;
+                failed && !failure::satisfies_input(self.action(at), &self.graph.synapses[*synapse])
                     || !self.input_confirmed(*synapse)
             });
             if !waiting.is_empty() {

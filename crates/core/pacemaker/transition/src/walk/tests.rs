@@ -54,6 +54,7 @@ fn walk_with(attributes: &str, lines: &str) -> Walk {
         let id = words[0];
         let (element, operation) = match words[1] {
             "pseudo" => ("pseudo_event", "all_stopped"),
+            "fence-guest" => ("pseudo_event", "stonith"),
             "fence" => ("crm_event", "stonith"),
             "shutdown" => ("crm_event", "do_shutdown"),
             operation => ("rsc_op", operation),
@@ -104,14 +105,14 @@ fn what_is_confirmed_lets_others_begin() {
 
 #[test]
 fn failures_stop_what_waits() {
-    let mut walk = walk("1 stop\n2 start < 1\n3 start 1000000 < 1\n4 start 5");
+    let mut walk = walk("1 stop\n2 start < 1\n3 notify 1000000 < 1\n4 start 5");
     let mut doer = Doer::default();
     walk.pass(&mut doer);
     assert_eq!(doer.begun, [1, 4]);
     walk.confirm(walk.find(1).expect("there"), true);
     walk.confirm(walk.find(4).expect("there"), false);
     walk.pass(&mut doer);
-    assert_eq!(doer.begun, [1, 4, 3], "what has the priority of infinity goes on");
+    assert_eq!(doer.begun, [1, 4, 3], "a post-notification is still sent");
     walk.confirm(walk.find(3).expect("there"), false);
     assert_eq!(walk.pass(&mut doer).0, Pass::Terminated);
 }
@@ -246,4 +247,47 @@ fn a_pass_does_not_examine_the_actions_of_a_full_node() {
     doer.full_node = "";
     assert_eq!(walk.pass(&mut doer).1.pending, 3);
     assert_eq!(doer.begun, [1, 3, 2]);
+}
+
+#[test]
+fn no_priority_carries_an_action_past_a_failure() {
+    let cases: [(&str, &[u32]); 4] = [
+        ("1 stop\n2 start 1000000 < 1", &[]),
+        ("1 fence\n2 pseudo 1000000 < 1\n3 notify 1000000 < 2\n4 start 1000000 < 2", &[]),
+        (
+            "1 stop\n2 pseudo 1000000 < 1\n3 notify 1000000 < 2\n4 pseudo < 3\n5 start 9 < 4",
+            &[2, 3, 4],
+        ),
+        ("1 stop\n2 pseudo 1000000 < 1\n3 fence-guest < 2", &[2]),
+    ];
+    for (graph, followers) in cases {
+        let mut walk = walk(graph);
+        walk.pass(&mut Doer::default());
+        walk.confirm(walk.find(1).expect("there"), true);
+        walk.abort(1, Next::Restart, "Event failed");
+        let mut doer = Doer { at_once: true, ..Doer::default() };
+        while walk.pass(&mut doer).0 == Pass::Active {}
+        assert_eq!(doer.begun, followers, "{graph}");
+        assert!(walk.is_complete());
+    }
+}
+
+#[test]
+fn an_abort_stops_a_resource_of_infinite_priority() {
+    let mut walk = walk("1 start 1000000\n2 notify 1000000");
+    walk.abort(INFINITY, Next::Restart, "Quorum lost");
+    let mut doer = Doer::default();
+    walk.pass(&mut doer);
+    assert_eq!(doer.begun, [2]);
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn every_mutant_is_found() {
+    for mutant in crate::MUTANTS {
+        sansio::mutant::set(Some(mutant));
+        let result = std::panic::catch_unwind(no_priority_carries_an_action_past_a_failure);
+        sansio::mutant::set(None);
+        assert!(result.is_err(), "{mutant} survives");
+    }
 }
