@@ -30,3 +30,13 @@ pub use explain::{
 };
 pub use plan::{Plan, Telling, Told};
 pub use report::{Change, NodeChange};
+
+/// The mutations of the specification.
+pub const MUTANTS: &[&str] = &[
+    "SCHED-15/remove",
+    "SCHED-15/weaken",
+    "SCHED-16/remove",
+    "SCHED-16/weaken",
+    "SCHED-17/remove",
+    "SCHED-17/weaken",
+];

@@ -84,6 +84,7 @@ impl Plan {
             let start = self.task_action(rsc, "start", node, true);
             plan.stop |= !self.actions[start].is(ActionFlags::OPTIONAL);
         }
+        plan.promote |= self.repeats_promotion(rsc);
         self.restart(rsc, &plan);
         self.go_to_next_role(rsc);
         self.create_recurring(rsc);

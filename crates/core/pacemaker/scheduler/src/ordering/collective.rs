@@ -67,7 +67,7 @@ impl Plan {
 /// Clones and bundles.
 impl Plan {
     /// The task of an instance that an action of the whole is about.
-    fn task_of_instance(&self, action: ActionIdx) -> &'static str {
+    pub(super) fn task_of_instance(&self, action: ActionIdx) -> &'static str {
         let action = &self.actions[action];
         let Some(rsc) = action.rsc else { return "no_action" };
         let first = self[rsc].children.first();

@@ -8,9 +8,11 @@
 
 mod blocked;
 mod collective;
+mod demotion;
 mod inputs;
 mod invalid;
 mod members;
+mod pending;
 mod probes;
 mod update;
 
@@ -53,9 +55,15 @@ impl Plan {
         self.order_probes(&orders);
         self.track_changes(true);
         self.orders = orders;
-        for action in self.actions.latest_first() {
-            self.update_for_orderings(action);
+        loop {
+            for action in self.actions.latest_first() {
+                self.update_for_orderings(action);
+            }
+            if !self.require_promotions_after_restarts() {
+                break;
+            }
         }
+        self.order_after_pending_starts();
         self.disable_invalid_orderings();
     }
 

@@ -433,6 +433,9 @@ impl Plan {
     fn update_asymmetric(&mut self, first: ActionIdx, then: ActionIdx) {
         let action = &self.actions[then];
         let Some(rsc) = action.rsc.filter(|_| !self.actions[first].is(RUNNABLE)) else { return };
+        if self.is_already_satisfied(first, then) {
+            return;
+        }
         if action.is(OPTIONAL) {
             let role = self.state(rsc, true);
             let only_there = action.node.is_some_and(|node| self[rsc].running_on == [node]);

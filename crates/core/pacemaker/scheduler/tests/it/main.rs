@@ -8,6 +8,7 @@ mod hostile;
 mod moves;
 mod names;
 mod nodes;
+mod orders;
 mod paths;
 mod relations;
 mod summaries;

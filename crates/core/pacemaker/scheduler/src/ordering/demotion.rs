@@ -1,0 +1,83 @@
+//! Orders around a demotion that another order has caused, or that has already happened.
+
+use sansio::mutant;
+use sched_model::{ActionFlags, ActionIdx, Kind, Relation, Role, RscFlags, RscIdx};
+
+use crate::plan::Plan;
+
+const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
+
+impl Plan {
+    /// [SCHED-16] An order that restarts a promoted instance requires its demotion but not its
+    /// promotion, and only a required promotion restarts the dependents of the promoted role.
+    /// Returns whether a promotion has become required.
+    pub(super) fn require_promotions_after_restarts(&mut self) -> bool {
+        let mut has_changed = false;
+        for demote in self.actions.latest_first() {
+            let Some(promote) = self.omitted_promotion(demote) else { continue };
+            let lineage: Vec<RscIdx> =
+                std::iter::successors(self.actions[demote].rsc, |rsc| self[*rsc].parent).collect();
+            if lineage.iter().any(|rsc| self.has_active_dependent(*rsc)) {
+                self.actions.set_flag(promote, OPTIONAL, false);
+                for parent in &lineage[1..] {
+                    for task in ["demote", "demoted", "promote", "promoted"] {
+                        if let Some(event) = self.latest_action(*parent, task, None) {
+                            self.actions.set_flag(event, OPTIONAL, false);
+                        }
+                    }
+                }
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+
+    /// The optional promotion of a primitive, if this action is its required demotion.
+    fn omitted_promotion(&self, demote: ActionIdx) -> Option<ActionIdx> {
+        let action = &self.actions[demote];
+        let runs = action.is(ActionFlags::RUNNABLE) && !action.is(OPTIONAL);
+        let rsc = action.rsc.filter(|_| runs && &*action.task == "demote")?;
+        let is_missed = mutant::active("SCHED-16/remove")
+            || (mutant::active("SCHED-16/weaken") && self[rsc].is(RscFlags::NOTIFY));
+        if self[rsc].kind() != Kind::Primitive || self[rsc].next_role != Role::Promoted || is_missed
+        {
+            return None;
+        }
+        self.latest_action(rsc, "promote", action.node).filter(|at| self.actions[*at].is(OPTIONAL))
+    }
+
+    /// Whether a resource that must stop before this one is demoted would stay active.
+    fn has_active_dependent(&self, rsc: RscIdx) -> bool {
+        let Some(demote) = self.latest_action(rsc, "demote", None) else { return false };
+        self.actions[demote].before.iter().any(|input| {
+            input.how.has(Relation::THEN_IMPLIES_FIRST)
+                && self.actions[input.action].rsc.is_some_and(|other| self.stays_active(other))
+        })
+    }
+
+    fn stays_active(&self, rsc: RscIdx) -> bool {
+        if self[rsc].kind() != Kind::Primitive {
+            return self[rsc].children.iter().any(|child| self.stays_active(*child));
+        }
+        let stop = self.latest_action(rsc, "stop", None);
+        !self[rsc].running_on.is_empty() && stop.is_some_and(|at| self.actions[at].is(OPTIONAL))
+    }
+
+    /// [SCHED-17] Whether a stop or demotion is ordered after another that is unrunnable only
+    /// because nothing is left to stop or demote.
+    pub(super) fn is_already_satisfied(&self, first: ActionIdx, then: ActionIdx) -> bool {
+        let role = match self.task_of_instance(first) {
+            "demote" | "demoted" => Role::Promoted,
+            "stop" | "stopped" if !mutant::active("SCHED-17/weaken") => Role::Started,
+            _ => return false,
+        };
+        matches!(&*self.actions[then].task, "stop" | "demote")
+            && self.actions[first].rsc.is_some_and(|rsc| self.is_below(rsc, role))
+            && !mutant::active("SCHED-17/remove")
+    }
+
+    /// Whether a resource and all its members currently have a lower role than this.
+    fn is_below(&self, rsc: RscIdx, role: Role) -> bool {
+        self[rsc].role < role && self[rsc].children.iter().all(|child| self.is_below(*child, role))
+    }
+}

@@ -1,0 +1,57 @@
+//! [SCHED-15] Orders after a start or promotion that an earlier transition left pending.
+//!
+//! A graph can wait only for its own actions, so it repeats the pending one. The executor runs
+//! the repetition after the original.
+
+use sansio::mutant;
+use sched_model::{ActionFlags, ActionIdx, Relation, RscIdx};
+
+use crate::plan::Plan;
+
+impl Plan {
+    /// Whether a resource counts as promoted only because its promotion is pending.
+    pub(crate) fn repeats_promotion(&self, rsc: RscIdx) -> bool {
+        self[rsc].pending_task.as_deref() == Some("promote") && !mutant::active("SCHED-15/remove")
+    }
+
+    /// A repeated start is optional, or it would restart the resource. The graph therefore omits
+    /// the `running` events of its group or clone, and their dependents must wait for the start.
+    pub(super) fn order_after_pending_starts(&mut self) {
+        if mutant::active("SCHED-15/remove") || mutant::active("SCHED-15/weaken") {
+            return;
+        }
+        let repeated = ActionFlags::OPTIONAL | ActionFlags::ALWAYS_IN_GRAPH | ActionFlags::RUNNABLE;
+        for start in self.actions.latest_first() {
+            let action = &self.actions[start];
+            if let Some(rsc) =
+                action.rsc.filter(|_| action.is(repeated) && &*action.task == "start")
+                && self[rsc].pending_task.as_deref() == Some("start")
+            {
+                for dependent in self.dependents_of_parents(rsc, start) {
+                    self.actions.order(start, dependent, Relation::ORDERED);
+                }
+            }
+        }
+    }
+
+    /// The required actions that follow a start through optional `running` events of its parents.
+    fn dependents_of_parents(&self, rsc: RscIdx, start: ActionIdx) -> Vec<ActionIdx> {
+        let (mut events, mut dependents) = (vec![start], Vec::new());
+        let mut visited = 0;
+        while let Some(&event) = events.get(visited) {
+            visited += 1;
+            for next in self.actions[event].after.iter().map(|related| related.action) {
+                let action = &self.actions[next];
+                if !action.is(ActionFlags::OPTIONAL) {
+                    dependents.extend((event != start).then_some(next));
+                } else if action.key.ends_with("_running_0")
+                    && action.rsc.is_some_and(|parent| self.is_inside(rsc, parent))
+                    && !events.contains(&next)
+                {
+                    events.push(next);
+                }
+            }
+        }
+        dependents
+    }
+}

@@ -1,0 +1,104 @@
+//! Mandatory orders around pending, implied and completed changes of a clone.
+
+use transition::{Graph, Synapse};
+
+use crate::cluster::{Small, entry, primitive};
+
+/// One node with the promotable clone `dbs`, and `app`, which an order puts after it.
+fn database(notify: bool, order: &str) -> Small {
+    let clone = format!(
+        "<clone id='dbs'><meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>
+        <nvpair id='n' name='notify' value='{notify}'/></meta_attributes>{}</clone>",
+        primitive("db", &[], "")
+    );
+    Small::of(1)
+        .option("enable-startup-probes", "false")
+        .resource(&clone)
+        .primitive("app", &[], "")
+        .constraint(&format!("<rsc_order id='order' first='dbs' then='app' {order}/>"))
+}
+
+/// The synapses that a synapse waits for. All must be in the graph.
+fn inputs<'a>(graph: &'a Graph, synapse: &'a Synapse) -> impl Iterator<Item = &'a Synapse> {
+    synapse.inputs.iter().map(|input| {
+        let found = graph.synapses.iter().find(|other| other.actions[0].header.id == input.id());
+        found.expect("the input is in the graph")
+    })
+}
+
+fn waits_for(graph: &Graph, then: &Synapse, first: &Synapse) -> bool {
+    inputs(graph, then).any(|input| input.id == first.id || waits_for(graph, input, first))
+}
+
+/// Asserts that the graph has these actions, and that each waits for the one before it.
+fn assert_sequence(small: &Small, keys: &[&str]) {
+    let plan = small.plan();
+    let graph = plan.graph();
+    let find = |key: &str| {
+        let found = graph.synapses.iter().find(|synapse| &*synapse.actions[0].header.key == key);
+        found.unwrap_or_else(|| panic!("no {key} in {:?}", small.actions()))
+    };
+    for pair in keys.windows(2) {
+        assert!(waits_for(graph, find(pair[1]), find(pair[0])), "{pair:?}");
+    }
+}
+
+#[test]
+fn a_dependent_waits_for_a_pending_action() {
+    for (task, score) in [("promote", "10"), ("start", "-1")] {
+        for notify in [false, true] {
+            let pending = entry("db", task, 193).replace("op-status=\"0\"", "op-status=\"-1\"");
+            let small = database(notify, &format!("first-action='{task}' then-action='start'"))
+                .attribute(0, "master-db", score)
+                .history(0, pending);
+            assert_sequence(&small, &[&format!("db_{task}_0"), "app_start_0"]);
+            let disrupts = |key: &String| key.contains("stop") || key.contains("demote");
+            assert!(!small.actions().iter().any(disrupts), "{:?}", small.actions());
+        }
+    }
+}
+
+#[test]
+fn a_dependent_stops_before_an_implied_demotion() {
+    for notify in [false, true] {
+        let small = database(notify, "first-action='promote' then-action='start'")
+            .primitive("base", &[], "")
+            .constraint("<rsc_order id='base-first' first='base' then='dbs'/>")
+            .attribute(0, "master-db", "10")
+            .ran(0, "db", "promote", 0)
+            .ran(0, "app", "start", 0);
+        let keys = ["app_stop_0", "db_demote_0", "db_start_0", "db_promote_0", "app_start_0"];
+        assert_sequence(&small, &keys);
+    }
+}
+
+#[test]
+fn a_one_way_order_does_not_block_a_stop_after_its_first_action() {
+    for notify in [false, true] {
+        let leaving = |first: &str, last: &str| {
+            let order = format!("first-action='{first}' then-action='stop' symmetrical='false'");
+            let small = database(notify, &order).attribute(0, "shutdown", "1");
+            small.ran(0, "db", last, 0).ran(0, "app", "start", 0)
+        };
+        assert_sequence(&leaving("demote", "promote"), &["db_demote_0", "app_stop_0"]);
+        for (first, last) in [("demote", "demote"), ("demote", "stop"), ("stop", "stop")] {
+            assert_sequence(&leaving(first, last), &["app_stop_0", "do_shutdown-one"]);
+        }
+    }
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn every_mutant_is_found() {
+    let rules: [fn(); 3] = [
+        a_dependent_waits_for_a_pending_action,
+        a_dependent_stops_before_an_implied_demotion,
+        a_one_way_order_does_not_block_a_stop_after_its_first_action,
+    ];
+    for mutant in scheduler::MUTANTS {
+        sansio::mutant::set(Some(mutant));
+        let is_found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
+        sansio::mutant::set(None);
+        assert!(is_found, "{mutant} survives");
+    }
+}
