@@ -165,7 +165,10 @@ impl Controller {
             },
             Input::Child { child, event } => self.executors.on_child(rt, child, event),
             Input::PersistFailed { errno, .. } => scheduling::on_save_failed(rt, errno),
-            Input::Stop => shutdown::on_signal(rt, &mut self.fsm, self.options.shutdown_escalation),
+            Input::Stop => {
+                let escalation = self.options.shutdown_escalation;
+                shutdown::on_signal(&mut self.shutdown, rt, &mut self.fsm, escalation);
+            }
             Input::Reload => rt.push(Output::ReopenLogs),
             _ => {}
         }

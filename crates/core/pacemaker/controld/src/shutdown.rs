@@ -19,6 +19,8 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) struct Shutdown {
     /// The controller stops without the DC's approval.
     is_escalated: bool,
+    /// SIGTERM has arrived. A shutdown can also begin without it.
+    is_signalled: bool,
 }
 
 impl Shutdown {
@@ -73,8 +75,13 @@ impl Shutdown {
 }
 
 /// [CTRL-30] SIGTERM starts a clean shutdown. A second one makes the controller exit at once.
-pub(crate) fn on_signal(rt: &mut Runtime, fsm: &mut Fsm, escalation: Duration) {
-    if fsm.is_shutting_down() {
+pub(crate) fn on_signal(
+    shutdown: &mut Shutdown,
+    rt: &mut Runtime,
+    fsm: &mut Fsm,
+    escalation: Duration,
+) {
+    if std::mem::replace(&mut shutdown.is_signalled, true) {
         let text = "Escalating shutdown: received a second shutdown signal, exiting immediately";
         rt.log(Level::Error, text);
         return rt.exit(Exit::Error);
@@ -85,6 +92,20 @@ pub(crate) fn on_signal(rt: &mut Runtime, fsm: &mut Fsm, escalation: Duration) {
     rt.arm(Timer::Escalation, escalation);
     let needs_approval = *fsm.state() != State::Starting && !mutant::active("CTRL-30/remove");
     fsm.raise(if needs_approval { Signal::Shutdown } else { Signal::Stop });
+}
+
+/// [CTRL-63] Has the DC stop this node's resources, and then stays down. There is no escalation:
+/// if the node left with active resources, its peers would rely on a watchdog that does not fire.
+pub(crate) fn on_unsafe_watchdog(rt: &mut Runtime, fsm: &mut Fsm) {
+    if mutant::active("CTRL-63/remove") || (mutant::active("CTRL-63/weaken") && fsm.is_dc()) {
+        return rt.exit(Exit::Fatal);
+    }
+    rt.stay_down();
+    // A restarted controller must join first, because only probes show what runs on its node.
+    if fsm.state().is_running() && !fsm.is_shutting_down() {
+        fsm.begin_shutdown();
+        fsm.raise(Signal::Shutdown);
+    }
 }
 
 /// Asks for approval. The request goes to all nodes, because the DC may be changing.

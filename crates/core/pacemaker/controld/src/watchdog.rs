@@ -1,7 +1,7 @@
 //! Checks that other nodes can rely on this node's watchdog.
 //!
 //! With `stonith-watchdog-timeout`, they assume that a lost node is down after that time. If sbd
-//! does not run here, or has a longer timeout, resources could run twice. The controller then exits.
+//! does not run here, or has a longer timeout, resources could run twice. The node then shuts down.
 
 use std::fmt;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use sansio::mutant;
 
 use crate::links::fencer::FencerLink;
 use crate::options::Options;
-use crate::runtime::{Exit, Runtime, Timer};
+use crate::runtime::{Runtime, Timer};
 
 /// The query fails if the fencer has not seen the option yet, so it is retried.
 const RETRY: Duration = Duration::from_secs(5);
@@ -27,12 +27,13 @@ pub(crate) struct WatchdogCheck {
     attempts: u32,
     /// The nodes with watchdog fencing, as the fencer last listed them.
     nodes: Option<String>,
+    has_failed: bool,
 }
 
 impl WatchdogCheck {
     pub(crate) fn new(sbd_timeout: Option<&str>) -> Self {
         let sbd_timeout_ms = sbd_timeout.and_then(interval_ms).unwrap_or(0);
-        Self { sbd_timeout_ms, call: None, attempts: 0, nodes: None }
+        Self { sbd_timeout_ms, call: None, attempts: 0, nodes: None, has_failed: false }
     }
 
     /// [CTRL-33] Starts the check, after the options were read or the fencer has connected.
@@ -63,6 +64,11 @@ impl WatchdogCheck {
         Some(if text.trim_start().starts_with('-') { derived() } else { text.to_owned() })
     }
 
+    /// Whether a check has found that this node must leave the cluster.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
     pub(crate) fn is_waiting_for(&self, call: i32) -> bool {
         self.call == Some(call)
     }
@@ -87,7 +93,7 @@ impl WatchdogCheck {
         let Some(timeout) = timeout.filter(|_| is_listed(list, local_name)) else { return };
         if let Err(error) = validate(timeout, self.sbd_timeout_ms, rt.machine().has_sbd()) {
             rt.log(Level::Critical, format!("Shutting down: stonith-watchdog-timeout {error}"));
-            rt.exit(Exit::Fatal);
+            self.has_failed = true;
         }
     }
 }

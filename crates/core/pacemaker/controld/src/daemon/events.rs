@@ -239,6 +239,7 @@ impl Controller {
             FencerEvent::Reply { call, result, output } if self.watchdog.is_waiting_for(call) => {
                 let list = result.is_ok().then(|| output.as_deref().unwrap_or_default());
                 self.watchdog.on_reply(&mut self.rt, &self.options, self.nodes.local_name(), list);
+                self.shut_down_if_watchdog_is_unsafe();
                 self.remote().check_watchdogs();
             }
             FencerEvent::Reply { call, result, .. } => self.fencing().on_result(call, &result),

@@ -27,6 +27,7 @@ impl Controller {
             Signal::Started if *state == State::Starting => {
                 self.enter(State::Pending, cause);
                 self.member_join().announce();
+                self.shut_down_if_watchdog_is_unsafe();
             }
             Signal::DcTimeout | Signal::Elect(_) if state.is_running() => {
                 self.enter(State::Election, cause);
@@ -333,6 +334,12 @@ impl Controller {
     fn repeat_shutdown_request(&mut self) {
         if self.fsm.is_shutting_down() {
             shutdown::request_approval(&mut self.rt, &self.fsm, &mut self.nodes);
+        }
+    }
+
+    pub(super) fn shut_down_if_watchdog_is_unsafe(&mut self) {
+        if self.watchdog.has_failed() {
+            shutdown::on_unsafe_watchdog(&mut self.rt, &mut self.fsm);
         }
     }
 

@@ -10,7 +10,7 @@ use pcmk_types::score::{INFINITY, parse_score};
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
 use sansio::mutant;
-use transition::Kind;
+use transition::{Action, Kind};
 
 use super::transition::{Abort, Transition, is_connection, target};
 use crate::fsm::{Fsm, Signal, State};
@@ -55,6 +55,17 @@ impl<'a> ActionResult<'a> {
             call: number("call-id").unwrap_or(-1),
             is_replayed: entry.attr("crm-debug-origin") == Some("build_active_RAs"),
         }
+    }
+
+    /// [CTRL-61] Whether the action was cancelled or refused, so that its exit status means nothing.
+    fn is_unexecuted(&self, action: &Action) -> bool {
+        let is_unexecuted = match self.status {
+            ExecStatus::Cancelled => &*action.header.operation != "cancel",
+            ExecStatus::Invalid => true,
+            _ => false,
+        };
+        let is_missed = mutant::active("CTRL-61/weaken") && &*action.header.operation != "stop";
+        is_unexecuted && !is_missed && !mutant::active("CTRL-61/remove")
     }
 }
 
@@ -103,7 +114,10 @@ impl Results<'_> {
             ("Unexpected event", "initiated outside of the cluster")
         } else if action < 0 || is_foreign {
             ("Foreign event", "initiated by a different DC")
-        } else if !is_late && !self.transition.is_complete() {
+        } else if !is_late
+            && !self.transition.is_complete()
+            && !self.is_later_failure(&result, action, target_rc)
+        {
             return self.on_expected(&result, action, target_rc);
         } else if parse_op_key(result.key).is_some_and(|(_, _, interval)| interval > 0) {
             if result.status == ExecStatus::Cancelled {
@@ -187,6 +201,21 @@ impl Results<'_> {
         transition.take_back_probes(self.rt, probes);
     }
 
+    /// [CTRL-60] Whether a recurring action has failed after its first result confirmed it. It
+    /// reports every result with the key of the transition that started it.
+    fn is_later_failure(&self, result: &ActionResult<'_>, id: i64, target_rc: i32) -> bool {
+        let Some((walk, index)) = self.transition.walk().zip(self.transition.find(id)) else {
+            return false;
+        };
+        let is_missed = mutant::active("CTRL-60/remove")
+            || (mutant::active("CTRL-60/weaken") && result.rc != ocf::NOT_RUNNING);
+        let has_succeeded = walk.is_confirmed(index) && !walk.is_failed(index);
+        has_succeeded
+            && walk.action(index).interval_ms() > 0
+            && result.rc != target_rc
+            && !is_missed
+    }
+
     /// Handles a result that has the number of the running transition.
     fn on_expected(&mut self, result: &ActionResult<'_>, id: i64, target_rc: i32) {
         let Some((walk, index)) = self.transition.walk().zip(self.transition.find(id)) else {
@@ -203,10 +232,12 @@ impl Results<'_> {
         }
         let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
         let connects = is_connection(action) && &*action.header.operation == "start";
-        if result.rc != target_rc && !is_ignored {
-            let priority = walk.priority(index).saturating_add(1);
+        let is_unexecuted = result.is_unexecuted(action);
+        if is_unexecuted || (result.rc != target_rc && !(is_ignored && may_ignore(action))) {
+            let priority = abort_priority(action, walk.priority(index));
             // [CTRL-58] After a refresh, each active resource would otherwise cost a transition.
             let is_discovery = action.is_probe()
+                && !is_unexecuted
                 && !is_connection(action)
                 && matches!(result.rc, ocf::OK | ocf::PROMOTED)
                 && !self.transition.is_found_elsewhere(action);
@@ -225,6 +256,8 @@ impl Results<'_> {
         if result.status == ExecStatus::Invalid {
             self.on_refusal(result.node);
             self.rt.log(Level::Info, format!("{label}: Cannot execute now"));
+        } else if is_unexecuted {
+            self.rt.log(Level::Notice, format!("{label} was cancelled before it completed"));
         } else if rc == target_rc {
             let status = agent_status_text(rc);
             let text = format!("{label} confirmed: {status} | rc={rc} call-id={call}");
@@ -314,6 +347,19 @@ impl Results<'_> {
     fn abort(&mut self, abort: Abort<'_>) {
         self.transition.abort(self.rt, self.fsm, abort);
     }
+}
+
+/// [CTRL-62] Whether `on-fail=ignore` lets the graph continue after an unexpected result. The graph
+/// assumes that a probe finds nothing, and may start the resource on another node next.
+fn may_ignore(action: &Action) -> bool {
+    !action.is_probe() || mutant::active("CTRL-62/remove")
+}
+
+/// [CTRL-62] The lowest priority that continues after an unexpected result. Starts and promotions
+/// of any priority wait for remote connections without having them as inputs.
+fn abort_priority(action: &Action, priority: i32) -> i32 {
+    let is_missed = mutant::active("CTRL-62/remove") || mutant::active("CTRL-62/weaken");
+    if is_connection(action) && !is_missed { INFINITY } else { priority.saturating_add(1) }
 }
 
 fn label(transition: i64, action: i64, result: &ActionResult<'_>) -> String {

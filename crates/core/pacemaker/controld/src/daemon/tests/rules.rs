@@ -567,7 +567,12 @@ fn every_mutant_is_found() {
         a_node_leaves_when_its_actions_have_ended_and_are_written,
         without_its_executor_or_cib_a_controller_begins_anew,
     ];
-    let elsewhere: [fn(); 8] = [
+    let elsewhere: [fn(); 13] = [
+        super::results::a_monitor_failure_counts_in_the_transition_that_started_it,
+        super::results::an_action_that_did_not_run_satisfies_no_input,
+        super::results::a_probe_that_finds_a_resource_is_never_ignored,
+        super::results::a_discovered_connection_aborts_actions_of_any_priority,
+        super::watchdog::a_dc_without_sbd_stays_until_its_resources_have_stopped,
         super::partition::a_failed_probe_starts_nothing_while_a_member_is_unknown,
         super::partition::a_dc_that_ignores_quorum_fences_a_down_node_that_it_never_saw,
         crate::watchdog::tests::the_timeout_must_cover_the_watchdog,

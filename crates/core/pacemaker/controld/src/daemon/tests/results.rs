@@ -1,0 +1,80 @@
+//! Results that must not let a transition continue.
+
+use pcmk_types::{ExecStatus, ocf};
+
+use super::kit::{Kit, UUID, action, plan, start};
+use super::rules::START;
+
+/// Action 1, on node 2, with further attributes.
+fn first(task: &str, meta: &str) -> String {
+    action(1, task, "id=\"web1\"", 2, "").replace("<attributes", &format!("<attributes {meta}"))
+}
+
+fn executing(synapses: &str) -> Kit {
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, synapses));
+    assert!(kit.is_under_way(1));
+    kit.asked.clear();
+    kit
+}
+
+fn report(kit: &mut Kit, id: u32, operation: &str, status: ExecStatus, rc: i32) {
+    let expected = if operation == "monitor_0" { ocf::NOT_RUNNING } else { ocf::OK };
+    let text = format!(
+        "<lrm_rsc_op operation_key='web{id}_{operation}' on_node='n2' op-status='{}' \
+         rc-code='{rc}' transition-key='{id}:50:{expected}:{UUID}'/>",
+        status.number()
+    );
+    let entry = ha_xml::Document::parse(text.as_bytes()).expect("XML");
+    kit.core.results().on_entry(entry.root(), Some("2"));
+    kit.run();
+}
+
+#[test]
+pub(super) fn a_monitor_failure_counts_in_the_transition_that_started_it() {
+    for (rc, failures) in [(ocf::OK, 0), (ocf::NOT_RUNNING, 1), (ocf::UNKNOWN_ERROR, 1)] {
+        let mut kit = executing(&(first("monitor", "CRM_meta_interval='1000'") + &start(2, 2, "")));
+        report(&mut kit, 1, "monitor_1000", ExecStatus::Done, ocf::OK);
+        report(&mut kit, 1, "monitor_1000", ExecStatus::Done, rc);
+        report(&mut kit, 2, "start_0", ExecStatus::Done, ocf::OK);
+        assert_eq!(kit.count("attrd", &["fail-count-web1#monitor_1000"]), failures);
+        assert_eq!(kit.count("pengine", &[]), failures);
+    }
+}
+
+#[test]
+pub(super) fn an_action_that_did_not_run_satisfies_no_input() {
+    for (task, meta, status, rc, starts) in [
+        ("stop", "", ExecStatus::Cancelled, ocf::OK, 0),
+        ("demote", "", ExecStatus::Cancelled, ocf::OK, 0),
+        ("stop", "CRM_meta_on_fail='ignore'", ExecStatus::Invalid, ocf::UNKNOWN_ERROR, 0),
+        ("stop", "CRM_meta_on_fail='ignore'", ExecStatus::Done, ocf::UNKNOWN_ERROR, 1),
+    ] {
+        let mut kit = executing(&(first(task, meta) + &start(2, 3, "1")));
+        report(&mut kit, 1, &format!("{task}_0"), status, rc);
+        assert_eq!(kit.count("peer", &START), starts, "{status}");
+        assert_eq!(kit.count("pengine", &[]) > 0, starts == 0, "{status}");
+        assert_eq!(kit.count("attrd", &["fail-count"]), 0, "{status}");
+    }
+}
+
+#[test]
+pub(super) fn a_probe_that_finds_a_resource_is_never_ignored() {
+    for (rc, starts) in [(ocf::NOT_RUNNING, 1), (ocf::OK, 0)] {
+        let probe = first("monitor", "CRM_meta_on_fail='ignore'");
+        let mut kit = executing(&(probe + &start(2, 3, "1")));
+        report(&mut kit, 1, "monitor_0", ExecStatus::Done, rc);
+        assert_eq!(kit.count("peer", &START), starts);
+    }
+}
+
+#[test]
+pub(super) fn a_discovered_connection_aborts_actions_of_any_priority() {
+    let probe = first("monitor", "").replace("heartbeat", "pacemaker").replace("Dummy", "remote");
+    let graph = probe + &start(2, 3, "").replace("<synapse", "<synapse priority='10'");
+    for (rc, starts) in [(ocf::NOT_RUNNING, 1), (ocf::OK, 0)] {
+        let mut kit = executing(&graph);
+        report(&mut kit, 1, "monitor_0", ExecStatus::Done, rc);
+        assert_eq!(kit.count("peer", &START), starts);
+    }
+}
