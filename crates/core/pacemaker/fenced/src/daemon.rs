@@ -189,8 +189,10 @@ impl Fencer {
                     self.send_if_in(now, &poke);
                 }
             }
-            Event::Quorum { quorate, .. } => {
-                if let Some(engine) = &mut self.engine {
+            Event::Quorum { quorate, members, .. } => {
+                if let (Some(engine), Some(cluster)) = (&mut self.engine, &self.cluster) {
+                    let name = |node| cluster.peers().listed_name(node).map(str::to_owned);
+                    engine.ring(now, members.iter().map(|node| (node.0, name(*node))).collect());
                     engine.quorum(now, quorate);
                 }
             }

@@ -49,4 +49,12 @@ pub const MUTANTS: &[&str] = &[
     "FENCE-9/weaken",
     "FENCE-26/remove",
     "FENCE-26/weaken",
+    "FENCE-28/remove",
+    "FENCE-28/weaken",
+    "FENCE-29/remove",
+    "FENCE-29/weaken",
+    "FENCE-30/remove",
+    "FENCE-30/weaken",
+    "FENCE-31/remove",
+    "FENCE-31/weaken",
 ];

@@ -61,6 +61,14 @@ impl Subject for Fencer {
 const HARDLY_MET: &[(&str, &str)] = &[
     ("FENCE-2/remove", "only a peer of the reference leaves the choice of devices to who does it"),
     ("FENCE-2/weaken", "only a peer of the reference leaves the choice of devices to who does it"),
+    ("FENCE-28/remove", "a fencer is always respawned at once"),
+    ("FENCE-28/weaken", "a fencer is always respawned at once"),
+    ("FENCE-29/remove", "an operation must fail while its agent still runs"),
+    ("FENCE-29/weaken", "an operation must fail while its agent still runs"),
+    ("FENCE-30/remove", "a fencer must exit within a millisecond of its query"),
+    ("FENCE-30/weaken", "a peer must have 500 pending operations"),
+    ("FENCE-31/remove", "only some fencers must lack the metadata"),
+    ("FENCE-31/weaken", "only some fencers must lack the metadata"),
 ];
 
 const FAULTS: &[&str] = &[
@@ -80,6 +88,7 @@ const FAULTS: &[&str] = &[
     "order: somebody confirms",
     "race: none is left",
     "race: one is left",
+    "service: restarted after startup fencing",
     "service: started elsewhere",
     "wish: off",
     "wish: on",
@@ -88,7 +97,8 @@ const FAULTS: &[&str] = &[
 
 fn plan(seed: u64, mut rng: Rng, profile: Profile, nodes: Option<u32>) -> Plan {
     let nodes = nodes.unwrap_or_else(|| profile.nodes(&mut rng)).max(2);
-    let shape = profile.shape(nodes, &mut rng);
+    let mut shape = profile.shape(nodes, &mut rng);
+    shape.waits_for_all = Rng::new(seed).fork(0x00fe_9ce3).chance(500);
     let all: Vec<Node> = (1..=nodes).map(Node).collect();
     let mut maker =
         Maker { parts: vec![all.iter().copied().collect()], all, profile, rng, faults: Vec::new() };

@@ -337,9 +337,10 @@ impl<'a> Life<'a> {
 
     /// The controllers' part: where the majority is, its lowest node sees to the service.
     fn govern(&mut self) {
-        let majority = if self.names.len() == 2 { 1 } else { self.names.len() / 2 + 1 };
+        // A controller does not survive the loss of power.
+        self.claims.retain(|node, _| self.room.nodes[node].up);
         let (quorate, minorities): (Vec<_>, Vec<_>) =
-            self.room.parts().into_iter().partition(|part| part.len() >= majority);
+            self.room.parts().into_iter().partition(|part| self.is_quorate(part));
         // The loss of quorum aborts a transition, and its fencing result is not used later.
         for node in minorities.iter().flatten() {
             self.claims.remove(node);
@@ -347,45 +348,74 @@ impl<'a> Life<'a> {
         for part in quorate {
             let (chief, holder) = (part[0].clone(), self.service.node.clone());
             let boots = self.room.nodes[&holder].boots;
-            if part.contains(&holder) {
+            let has_rebooted = boots != self.service.boots;
+            if !part.contains(&holder) {
+                if let Some(call) = self.fence_for_start(&chief, &holder) {
+                    self.take_over(&chief, &call);
+                }
+            } else if has_rebooted && part.len() == 1 && !self.room.nodes[&holder].met {
+                self.restart_alone(&holder);
+            } else {
                 // What was asked for and goes on may still take its power.
                 let is_over = |call: &String| self.room.answer(call).is_some();
                 if self.claims.get(&chief).is_some_and(is_over) {
                     self.claims.remove(&chief);
                 }
-                if boots != self.service.boots && self.room.nodes[&holder].met {
-                    // The node has rebooted, and starts the service again once it has had quorum.
-                    // One of two nodes needs its peer for that, as with `wait_for_all`.
+                if has_rebooted && self.room.nodes[&holder].met {
                     self.service = Service { node: holder, boots };
-                }
-                continue;
-            }
-            let answer = self.claims.get(&chief).map(|call| {
-                let since = self.wishes[call].at;
-                let waits = self.room.is_same_fencer(&chief, since);
-                (call.clone(), waits, self.room.answer(call).map(|told| told.ok))
-            });
-            match answer {
-                Some((_, true, None)) => {}
-                Some((call, _, Some(true))) => self.take_over(&chief, &call),
-                Some(_) => {
-                    self.claims.remove(&chief);
-                }
-                None => {
-                    self.wish(&chief, &holder, "reboot");
-                    let call = self.room.last_call();
-                    self.claims.insert(chief, call);
                 }
             }
         }
     }
 
+    fn is_quorate(&self, part: &[String]) -> bool {
+        match part {
+            [node] if self.names.len() == 2 => {
+                !self.shape.waits_for_all || self.room.nodes[node].met
+            }
+            _ => part.len() > self.names.len() / 2,
+        }
+    }
+
+    /// Requests the fencing that a start waits for, and retries it. Returns the call that succeeded.
+    fn fence_for_start(&mut self, dc: &str, target: &str) -> Option<String> {
+        let Some(call) = self.claims.get(dc) else {
+            self.wish(dc, target, "reboot");
+            self.claims.insert(dc.to_owned(), self.room.last_call());
+            return None;
+        };
+        let result = self.room.answer(call).map(|told| told.ok);
+        if result.is_none() && self.room.is_same_fencer(dc, self.wishes[call].at) {
+            return None;
+        }
+        self.claims.remove(dc).filter(|_| result == Some(true))
+    }
+
+    /// With `wait_for_all: 0`, the service's node has quorum alone after a reboot. It fences the
+    /// peer that it has not seen, which may be about to start the service too.
+    fn restart_alone(&mut self, node: &str) {
+        let peer = self.names.iter().find(|name| *name != node).expect("two nodes").clone();
+        let Some(call) = self.fence_for_start(node, &peer) else { return };
+        if self.was_lied_to(&call) {
+            // The peer survives, so its own start would be the device's fault.
+            self.claims.remove(&peer);
+        }
+        self.room.counters.count("service: restarted after startup fencing");
+        self.service.boots = self.room.nodes[node].boots;
+    }
+
+    /// Whether a device has falsely reported that it fenced the target of this call.
+    fn was_lied_to(&self, call: &str) -> bool {
+        let wish = &self.wishes[call];
+        let lie = format!(" lie {}", wish.target);
+        let since = self.open(wish).map(|wish| wish.deeds).min().unwrap_or(0);
+        self.room.deeds[since..].iter().any(|deed| deed.ends_with(&lie))
+    }
+
     /// The service starts elsewhere: its old node must have lost its power since.
     fn take_over(&mut self, chief: &str, call: &str) {
         let old = &self.room.nodes[&self.service.node];
-        let lie = format!(" lie {}", self.service.node);
-        let since = self.open(&self.wishes[call]).map(|wish| wish.deeds).min().unwrap_or(0);
-        let lied = self.room.deeds[since..].iter().any(|deed| deed.ends_with(&lie));
+        let lied = self.was_lied_to(call);
         let is_over = !old.powered || old.boots > self.service.boots;
         assert!(is_over || lied, "start: on {chief}, and it runs on {} still", self.service.node);
         self.room.counters.count("service: started elsewhere");

@@ -1,6 +1,7 @@
 //! A room of nodes with fencers and power, a ring in one order, agents that switch the power
 //! or say so, and clients that want nodes fenced.
 
+mod membership;
 mod outputs;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -145,7 +146,7 @@ pub(super) struct Node {
     pub(super) boots: u32,
     pub(super) powered: bool,
     /// It has booted: the others see it, also while its fencer is started anew.
-    up: bool,
+    pub(super) up: bool,
     /// In which part of the network it is.
     part: u32,
     /// How often devices have cut its power, and when.
@@ -364,47 +365,9 @@ impl Room {
         let Some(node) = self.nodes.get_mut(name).filter(|node| node.engine.is_some()) else {
             return;
         };
-        node.engine = None;
-        node.life += 1;
-        let event = Event::Boot { node: name.into(), life: node.life };
+        let event = Event::Boot { node: name.into(), life: node.life + 1 };
         self.at(Duration::from_millis(100), event);
-        self.members();
-    }
-
-    fn members(&mut self) {
-        let now = self.time();
-        let in_part = |part: u32, has: fn(&Node) -> bool| -> BTreeSet<String> {
-            let there = self.nodes.iter().filter(|(_, node)| node.part == part && has(node));
-            there.map(|(name, _)| name.clone()).collect()
-        };
-        let majority = self.nodes.len() / 2 + 1;
-        let views: Vec<(String, BTreeSet<String>, bool)> = self
-            .nodes
-            .iter()
-            .map(|(name, node)| {
-                let alone = in_part(node.part, |node| node.up).len() < majority;
-                (name.clone(), in_part(node.part, |node| node.engine.is_some()), alone)
-            })
-            .collect();
-        for (name, seen, alone) in views {
-            let Some(node) = self.nodes.get_mut(&name) else { continue };
-            if let Some(engine) = &mut node.engine {
-                engine.quorum(now, !alone);
-                engine.members(now, seen);
-            }
-            // A node that boots waits for others; its watchdog bites when it has lost them.
-            node.met |= node.up && !alone;
-            match (alone && node.met, node.watchdog, node.alone_since) {
-                (true, Some(timeout), None) => {
-                    node.alone_since = Some(self.now);
-                    let event = Event::Watchdog { node: name.clone(), boots: node.boots };
-                    self.at(timeout, event);
-                }
-                (false, _, Some(_)) => node.alone_since = None,
-                _ => {}
-            }
-            self.drain(&name);
-        }
+        self.stop_fencer(name);
     }
 
     /// A client asks for something; the answer comes in `told` under the number.

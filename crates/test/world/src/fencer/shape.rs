@@ -50,6 +50,8 @@ pub struct Shape {
     pub unwatched: Option<u32>,
     /// In a race: how long the first node's end is put off, in seconds.
     pub delay_s: u64,
+    /// `wait_for_all`. Without it, one of two nodes has quorum as soon as it has booted.
+    pub waits_for_all: bool,
 }
 
 /// What the cluster waits for a watchdog.
@@ -122,6 +124,7 @@ impl Profile {
             watchdog_ms,
             unwatched,
             delay_s,
+            waits_for_all: true,
         };
         if unwatched.is_some() {
             let have: Vec<String> = (1..=nodes)

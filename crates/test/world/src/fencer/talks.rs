@@ -459,11 +459,92 @@ fn a_list_of_targets_is_asked_for_once() {
     assert!(room.lists <= 3, "{} lists of three nodes", room.lists);
 }
 
+#[test]
+fn a_watchdog_counts_from_the_loss_of_corosync() {
+    let mut room = Room::new(3, 1, &[]);
+    room.configure(|_, configured| configured.watchdog_ms = 10_000);
+    room.stop_fencer("n3");
+    let call = room.fence("n1", "n3", "reboot");
+    assert!(!ended(&mut room, &call), "the target is a Corosync member");
+    let call = room.fence("n1", "n3", "reboot");
+    room.run(Duration::from_secs(5));
+    room.cut(&[&["n1", "n2"], &["n3"]]);
+    let took = room.wait(&call, MINUTE).expect("answered");
+    assert!(ended(&mut room, &call) && took >= Duration::from_secs(10), "{took:?}");
+}
+
+#[test]
+fn a_running_agent_does_not_answer_a_later_request() {
+    for action in ["on", "off"] {
+        let mut room = three();
+        room.run(NOTICE);
+        // No operation is pending. The last two requests arrive during the first run, and share the next.
+        for client in ["a", "b", "c"] {
+            let request = format!(
+                "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='1' st_timeout='20' \
+                 st_clientid='{client}' st_remote_op='{client}' st_device_id='power' \
+                 st_target='n3' st_device_action='{action}'/>"
+            );
+            room.send("n2", Some("n1"), &request);
+            room.run(room.takes / 3);
+        }
+        room.run(MINUTE);
+        assert_eq!(room.deeds.len(), 2, "{:?}", room.deeds);
+    }
+}
+
+#[test]
+fn a_forwarded_request_is_answered_after_a_late_query() {
+    let mut room = Room::new(2, 1, &[power("power", &[])]);
+    let call = room.fence("n1", "n1", "off");
+    room.run(Duration::from_millis(1));
+    room.crash("n2");
+    assert!(!ended(&mut room, &call));
+}
+
+#[test]
+fn a_forwarded_request_is_answered_if_the_history_is_full() {
+    let mut room = Room::new(2, 1, &[]);
+    for id in 0..500 {
+        let query = format!(
+            "<stonith_command t='stonith-ng' st_op='st_query' st_remote_op='{id}' st_origin='n2' \
+             st_clientid='c' st_target='other' st_device_action='off' st_callid='0'/>"
+        );
+        room.peer_says("n1", "n2", Message::parse(query.as_bytes()).expect("XML"));
+    }
+    let call = room.fence("n1", "n1", "off");
+    assert!(!ended(&mut room, &call));
+}
+
+#[test]
+fn unfencing_fails_while_a_required_device_may_be_unknown() {
+    for (host, is_present, succeeds) in
+        [("n3", false, false), ("n3", true, false), ("n2", true, true)]
+    {
+        let devices = [device("scsi1", &[("pcmk_host_list", host)]), power("power", &[])];
+        let mut room = Room::new(3, 1, &devices);
+        room.manners.insert("metadata".into(), Manner::Fails);
+        room.crash("n1");
+        room.crash("n3");
+        if !is_present {
+            room.cut(&[&["n1", "n2"], &["n3"]]);
+        }
+        room.run(NOTICE * 2);
+        let call = room.fence("n1", "n3", "on");
+        assert_eq!(ended(&mut room, &call), succeeds, "{:?}", room.answer(&call));
+    }
+}
+
 /// Each planted mistake makes one of the rules fail, but for those that the campaign finds.
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 7] = [
+    let rules: [fn(); 12] = [
+        a_watchdog_counts_from_the_loss_of_corosync,
+        a_running_agent_does_not_answer_a_later_request,
+        a_forwarded_request_is_answered_after_a_late_query,
+        a_forwarded_request_is_answered_if_the_history_is_full,
+        unfencing_fails_while_a_required_device_may_be_unknown,
         both_feeds,
         words_of_people,
         watchdogs,

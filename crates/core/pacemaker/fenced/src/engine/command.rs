@@ -47,6 +47,20 @@ pub(super) enum Purpose {
 pub(super) struct Run {
     begun: Mono,
     tries: i64,
+    /// Commands with a higher ID were requested after the agent had started.
+    newest: CommandId,
+}
+
+impl Run {
+    /// [FENCE-29] Whether this run's success also counts for another command. The agent may have
+    /// switched the device before a later request, and the target may have changed since. That is
+    /// acceptable only while the run's operation is pending, as for merged operations (FENCE-7).
+    fn covers(self, id: CommandId, command: &Command, is_pending: bool) -> bool {
+        let is_missed = mutant::active("FENCE-29/remove")
+            || (mutant::active("FENCE-29/weaken") && command.action != "on");
+        let may_need_more = command.action == "on" && !command.others.is_empty();
+        ((id <= self.newest || is_pending) && !may_need_more) || is_missed
+    }
 }
 
 /// See the module's header.
@@ -188,7 +202,7 @@ impl Engine {
             let next = self.devices.get_mut(device_id).and_then(|device| device.pending.remove(at));
             let Some(id) = next else { return };
             if let Some(command) = self.commands.get_mut(&id) {
-                command.run = Some(Run { begun: now.mono, tries: 0 });
+                command.run = Some(Run { begun: now.mono, tries: 0, newest: CommandId(self.last) });
             }
             self.begin(now, id);
         }
@@ -333,7 +347,7 @@ impl Engine {
     /// A command has ended on a device: it may go on with the next one.
     pub(super) fn command_ended(&mut self, now: Now, id: CommandId, verdict: &Verdict) {
         let Some(mut command) = self.commands.remove(&id) else { return };
-        command.run = None;
+        let run = command.run.take();
         self.alarms.disarm(&Wake::Delay(id));
         let device_id = command.device.clone().unwrap_or_default();
         let known = matches!(&*command.action, "list" | "monitor" | "status");
@@ -357,8 +371,8 @@ impl Engine {
                 None => {
                     self.log_result(&command, verdict, None, false);
                     self.answer_command(&asker, &command, verdict, false);
-                    if verdict.is_ok() {
-                        self.answer_twins(now, &command, &asker, verdict);
+                    if let Some(run) = run.filter(|_| verdict.is_ok()) {
+                        self.answer_twins(now, &command, run, &asker, verdict);
                     }
                 }
             },
@@ -411,7 +425,14 @@ impl Engine {
     }
 
     /// Others that wait for the same action of the same device have it now.
-    fn answer_twins(&mut self, now: Now, done: &Command, asker: &Asker, verdict: &Verdict) {
+    fn answer_twins(
+        &mut self,
+        now: Now,
+        done: &Command,
+        run: Run,
+        asker: &Asker,
+        verdict: &Verdict,
+    ) {
         let is_twin = |command: &Command| {
             let Purpose::Request(other) = &command.purpose else { return false };
             let same = |a: &Option<String>, b: &Option<String>| match (a, b) {
@@ -423,7 +444,12 @@ impl Engine {
                 && same(&command.target, &done.target)
                 && command.device == done.device
         };
-        let twins = self.commands.iter().filter(|(_, command)| is_twin(command));
+        let operation = asker.operation.as_deref().and_then(|id| self.operations.get(id));
+        let is_pending = operation.is_some_and(|operation| !operation.state.is_over());
+        let twins = self
+            .commands
+            .iter()
+            .filter(|(id, command)| is_twin(command) && run.covers(**id, command, is_pending));
         for id in twins.map(|(id, _)| *id).collect::<Vec<_>>() {
             let Some(command) = self.commands.remove(&id) else { continue };
             let Purpose::Request(other) = &command.purpose else { continue };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use agent_metadata::fence::{Definition, Parameters};
 use pcmk_proto::fencer::{Message, Verdict, integer, options};
 use pcmk_types::codes::ExitCode;
-use sansio::Now;
 use sansio::edge::Level as LogLevel;
+use sansio::{Now, mutant};
 
 use super::answers::{Asker, Notice};
 use super::command::{Command, CommandId, Purpose};
@@ -147,8 +147,9 @@ impl Engine {
             let (relay, target) = (message.attr("st_remote_op_relay"), message.attr("st_target"));
             let relay = relay.filter(|_| target.is_some_and(|target| self.is_own(target)));
             // Who was asked in our place has begun: its operation is the one that counts.
-            let handed = relay.and_then(|relay| self.operations.remove(relay));
             let may = self.may_add_to_history(asker.peer.as_deref());
+            let relay = relay.filter(|relay| self.may_replace_forwarded(relay, may));
+            let handed = relay.and_then(|relay| self.operations.remove(relay));
             if let Some(node) = message.with("st_target").filter(|_| may) {
                 let id = self.record(now, asker.clone(), node, true);
                 let operation = id.and_then(|id| self.operations.get_mut(&id));
@@ -173,6 +174,15 @@ impl Engine {
         search.on_itself = asker.options & options::SELF_FENCING != 0;
         self.search(now, search);
         Answer::Later
+    }
+
+    /// [FENCE-30] Whether a peer's operation may take the place of the request that was forwarded
+    /// to it. The client gets its result only through one of the two records.
+    fn may_replace_forwarded(&self, id: &str, has_room: bool) -> bool {
+        let is_pending =
+            self.operations.get(id).is_some_and(|operation| !operation.state.is_over());
+        (is_pending && (has_room || mutant::active("FENCE-30/weaken")))
+            || mutant::active("FENCE-30/remove")
     }
 
     /// A target is to be fenced: by this node, if a peer says so, else by whoever can best.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use sansio::{Mono, Now, mutant};
 
+use super::Engine;
 use super::device::contains;
 
 /// What is known of the nodes' watchdogs.
@@ -22,6 +23,35 @@ pub(super) struct Watchdog {
     lost: BTreeMap<String, Mono>,
     /// Since when this node has been one of a majority.
     quorate_since: Option<Mono>,
+    /// Corosync's members by node ID, with their names in the node list.
+    ring: BTreeMap<u32, Option<String>>,
+}
+
+impl Engine {
+    /// Sets Corosync's members, whether or not they run a fencer: each node ID with its name in
+    /// the node list, if it has one.
+    pub fn ring(&mut self, now: Now, members: BTreeMap<u32, Option<String>>) {
+        let left = self.watchdog.ring.keys().filter(|id| !members.contains_key(id));
+        let names: Vec<String> = left.flat_map(|id| self.member_names(*id)).cloned().collect();
+        if !mutant::active("FENCE-28/remove") && !mutant::active("FENCE-28/weaken") {
+            for name in names {
+                self.watchdog.lost(now, &name);
+            }
+        }
+        self.watchdog.ring = members;
+    }
+
+    /// [FENCE-28] Whether a node is a Corosync member, which proves that it is running.
+    pub(super) fn is_in_ring(&self, node: &str) -> bool {
+        let mut names = self.watchdog.ring.keys().flat_map(|id| self.member_names(*id));
+        names.any(|name| name.eq_ignore_ascii_case(node)) && !mutant::active("FENCE-28/remove")
+    }
+
+    /// A member's names in the node list, in its own messages and in the CIB. Each may be missing.
+    fn member_names(&self, id: u32) -> impl Iterator<Item = &String> {
+        let listed = self.watchdog.ring.get(&id).and_then(Option::as_ref);
+        [listed, self.peer_names.get(&id), self.nodes.names.get(&id)].into_iter().flatten()
+    }
 }
 
 impl Watchdog {

@@ -207,6 +207,17 @@ impl Engine {
     }
 
     fn succeed(&mut self, now: Now, id: &Arc<str>) {
+        if let Some(device) = self.operations.get(id).and_then(|op| self.possibly_required(op)) {
+            let reason = format!(
+                "Device '{device}' was not executed and may be required, because its agent's \
+                 metadata could not be retrieved"
+            );
+            return self.fail(
+                now,
+                id,
+                Verdict::failed(pcmk_types::ExecStatus::NoFenceDevice, reason),
+            );
+        }
         match self.operations.get(id).and_then(|operation| self.left_out(operation)) {
             Some(device) => {
                 let reason = format!(
@@ -231,6 +242,23 @@ impl Engine {
                 && !operation.work.devices.contains(&device.def.id)
         };
         self.devices.values().find(is_left_out).map(|device| device.def.id.as_str())
+    }
+
+    /// [FENCE-31] A device that no node could describe, if an unfencing has used neither a required
+    /// device nor a topology. Only the metadata shows whether a device is required.
+    fn possibly_required(&self, operation: &Operation) -> Option<&str> {
+        let work = &operation.work;
+        let applies = operation.action == "on" && work.devices.is_empty();
+        let target = operation.target.as_deref().filter(|_| applies)?;
+        let is_missed = mutant::active("FENCE-31/remove")
+            || (mutant::active("FENCE-31/weaken") && self.is_there(target));
+        let is_unknown = |device: &&Device| {
+            let traits = self.agents.traits(&device.def).unwrap_or_default();
+            let is_offered =
+                work.helpers.iter().any(|peer| peer.offers.contains_key(&device.def.id));
+            !traits.described && device.covers(&traits, target) && !is_offered && !is_missed
+        };
+        self.devices.values().find(is_unknown).map(|device| device.def.id.as_str())
     }
 
     pub(super) fn fail(&mut self, now: Now, id: &Arc<str>, verdict: Verdict) {
@@ -466,7 +494,8 @@ impl Engine {
     pub(in crate::engine) fn watchdog_had_time(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get(id) else { return };
         let (target, by) = (operation.target().to_owned(), operation.asker.label().to_owned());
-        let is_there = self.is_there(&target) && !mutant::active("FENCE-5/remove");
+        let is_member = self.is_there(&target) || self.is_in_ring(&target);
+        let is_there = is_member && !mutant::active("FENCE-5/remove");
         let until = self.watchdog.still_until(now, &target).filter(|_| !is_there);
         if let Some(until) = until.filter(|_| !mutant::active("FENCE-5/weaken")) {
             return self.alarms.arm(Wake::Watchdog(Arc::clone(id)), until);
