@@ -188,7 +188,7 @@ impl Plan {
         before.reverse();
     }
 
-    fn belongs_in_graph(&self, at: ActionIdx) -> bool {
+    pub(crate) fn belongs_in_graph(&self, at: ActionIdx) -> bool {
         let action = &self.actions[at];
         let optional = action.is(ActionFlags::OPTIONAL) && !action.is(ActionFlags::ALWAYS_IN_GRAPH);
         if !action.is(ActionFlags::RUNNABLE) || optional {

@@ -20,12 +20,13 @@ impl Plan {
         if mutant::active("SCHED-15/remove") || mutant::active("SCHED-15/weaken") {
             return;
         }
-        let repeated = ActionFlags::OPTIONAL | ActionFlags::ALWAYS_IN_GRAPH | ActionFlags::RUNNABLE;
+        let repeated = ActionFlags::OPTIONAL | ActionFlags::ALWAYS_IN_GRAPH;
         for start in self.actions.latest_first() {
             let action = &self.actions[start];
             if let Some(rsc) =
                 action.rsc.filter(|_| action.is(repeated) && &*action.task == "start")
                 && self[rsc].pending_task.as_deref() == Some("start")
+                && self.belongs_in_graph(start)
             {
                 for dependent in self.dependents_of_parents(rsc, start) {
                     self.actions.order(start, dependent, Relation::ORDERED);

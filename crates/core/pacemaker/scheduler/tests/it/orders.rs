@@ -59,6 +59,20 @@ fn a_dependent_waits_for_a_pending_action() {
 }
 
 #[test]
+fn no_action_waits_for_a_pending_start_that_is_not_repeated() {
+    let pending = entry("db", "start", 193).replace("op-status=\"0\"", "op-status=\"-1\"");
+    let unmanaged = primitive("db", &[("is-managed", "false")], "");
+    let plan = Small::of(1)
+        .resource(&format!("<group id='dbs'>{unmanaged}</group>"))
+        .primitive("app", &[], "")
+        .constraint("<rsc_order id='order' first='dbs' then='app'/>")
+        .history(0, pending)
+        .plan();
+    let mut all = plan.graph().synapses.iter().flat_map(|synapse| &synapse.inputs);
+    assert!(all.all(|input| matches!(input, transition::Input::Action(_))));
+}
+
+#[test]
 fn a_dependent_stops_before_an_implied_demotion() {
     for notify in [false, true] {
         let small = database(notify, "first-action='promote' then-action='start'")
