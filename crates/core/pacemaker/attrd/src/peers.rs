@@ -296,9 +296,9 @@ impl Attrs {
                 }
             }
             PeerEvent::Processes { peer, .. } => {
-                if let Some(name) = peer.name
-                    && !peer.processes.has(messages::Processes::CPG)
-                {
+                if peer.processes.has(messages::Processes::CPG) {
+                    self.add_voter(now);
+                } else if let Some(name) = peer.name {
                     self.peer_gone(now, &name);
                 }
             }

@@ -6,7 +6,7 @@ use election::{Election, Output, State, Verdict};
 use ha_types::Node;
 use messages::{Destination, Kind};
 use sansio::edge::Level;
-use sansio::{Mono, Now};
+use sansio::{Mono, Now, mutant};
 
 use crate::Attrs;
 use crate::config::Config;
@@ -142,6 +142,15 @@ impl Attrs {
             self.writer.name = Some(from.to_owned());
         }
         true
+    }
+
+    /// [ATTR-21] A peer that joins during an election has missed the vote, and would not reply.
+    pub(crate) fn add_voter(&mut self, now: Now) {
+        let is_skipped = mutant::active("ATTR-21/remove")
+            || self.writer.name.is_none() && mutant::active("ATTR-21/weaken");
+        if self.writer.state() == State::Voting && !is_skipped {
+            self.vote(now);
+        }
     }
 
     /// A peer's attribute manager is gone. When it was the writer all that see it go

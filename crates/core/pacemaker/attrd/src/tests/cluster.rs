@@ -137,6 +137,11 @@ impl World {
 
     pub(super) fn launch(&mut self, node: u32, respawned: bool) {
         self.deliver_all();
+        self.launch_at_once(node, respawned);
+    }
+
+    /// Starts a daemon while messages are still in flight, which it does not receive.
+    pub(super) fn launch_at_once(&mut self, node: u32, respawned: bool) {
         self.lives += 1;
         let attrs = Attrs::new(Config {
             cluster: cpg_client::Config {

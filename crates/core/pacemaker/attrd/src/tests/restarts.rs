@@ -73,3 +73,27 @@ fn an_update_for_a_known_remote_node_needs_no_flag() {
     world.rest();
     assert_eq!(world.in_cib(0)[&("color".to_owned(), "far".to_owned())], "blue");
 }
+
+/// [ATTR-21]
+#[cfg(debug_assertions)]
+#[test]
+fn a_candidate_repeats_its_vote_for_a_peer_that_joins() {
+    for (mutant, repeats) in [(None, 1), (Some("ATTR-21/remove"), 0), (Some("ATTR-21/weaken"), 0)] {
+        let mut world = World::new(3);
+        let votes = |world: &World| {
+            world.members[&2]
+                .logs
+                .iter()
+                .filter(|log| format!("{log:?}").contains("Started election"))
+                .count()
+        };
+        world.crash(1);
+        let before = votes(&world);
+        sansio::mutant::set(mutant);
+        world.launch_at_once(1, true);
+        sansio::mutant::set(None);
+        assert_eq!(votes(&world) - before, repeats, "{mutant:?}");
+        world.deliver_all();
+        assert_eq!(world.writers().len(), 1);
+    }
+}
