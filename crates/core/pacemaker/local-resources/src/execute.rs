@@ -9,8 +9,10 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use crate::entry::pending;
+use crate::history;
 use crate::invoke::Held;
 use crate::link::State;
+use crate::op::Parameters;
 use crate::op::{Agent, Op};
 use crate::output::Output;
 use crate::resources::{Active, LocalResources, seconds};
@@ -34,9 +36,7 @@ impl LocalResources {
         let wanted = held.action.root();
         let rsc = held.rsc.as_str();
         let task = self.task(held.task(), agent).to_owned();
-        let record = self.history.get(rsc);
-        let started_with = record.and_then(|record| record.started_with.as_ref());
-        let op = Op::read(wanted, rsc, &task, started_with);
+        let op = Op::read(wanted, rsc, &task, self.active_parameters(rsc, &task).as_ref());
         self.log(
             Level::Notice,
             format!(
@@ -75,6 +75,23 @@ impl LocalResources {
         self.link.execute(&mut self.out, active);
     }
 
+    /// [LRM-6] The parameters of the active instance, if `task` must use those instead of the
+    /// configured ones.
+    fn active_parameters(&self, rsc: &str, task: &str) -> Option<Parameters> {
+        let acts_on_instance = match task {
+            "stop" => true,
+            "demote" => !mutant::active("LRM-6/remove"),
+            "notify" => !mutant::active("LRM-6/remove") && !mutant::active("LRM-6/weaken"),
+            _ => false,
+        };
+        if !acts_on_instance {
+            return None;
+        }
+        let in_flight = self.active.values().chain(self.link.ordered()).map(|active| &active.op);
+        let starting = in_flight.filter(|op| op.rsc == rsc && history::may_activate(op)).last();
+        starting.map(Op::of_agent).or_else(|| self.history.get(rsc)?.started_with.clone())
+    }
+
     /// The action by the agent's name of it: `reload` is another thing to agents
     /// since OCF 1.1.
     fn task<'a>(&self, task: &'a str, agent: &Agent) -> &'a str {
@@ -95,8 +112,14 @@ impl LocalResources {
         if standing.is_leaving && task == "start" && !mutant::active("LRM-1/weaken") {
             return Some("Not attempting start due to shutdown in progress");
         }
-        let may = standing.is_settled || task == "stop";
+        let may = standing.is_settled || task == "stop" || self.accepts_notification(task);
         (!may).then_some("Controller cannot attempt actions at this time")
+    }
+
+    /// [LRM-14] A join waits for the transition, whose notifications no later one repeats.
+    fn accepts_notification(&self, task: &str) -> bool {
+        let is_dropped = self.standing.is_leaving && mutant::active("LRM-14/weaken");
+        task == "notify" && !is_dropped && !mutant::active("LRM-14/remove")
     }
 
     fn decline(&mut self, mut op: Op, agent: &Agent, why: &str) {

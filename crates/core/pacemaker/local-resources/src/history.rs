@@ -55,8 +55,16 @@ impl Record {
             self.last = Some(op.clone());
             let starts = ["start", "reload", "reload-agent", "monitor"];
             // A probe expects an inactive resource, so finding an active one counts as a failure.
-            if (starts.contains(&op.action.as_str()) && !op.has_failed()) || found_active(op) {
+            if (starts.contains(&op.action.as_str()) && !op.has_failed())
+                || found_active(op)
+                || may_activate(op)
+            {
                 self.started_with = Some(op.of_agent());
+            }
+            let has_stopped =
+                op.action == "stop" || op.action == "monitor" && op.exit == ocf::NOT_RUNNING;
+            if has_stopped && !op.has_failed() && !mutant::active("LRM-13/remove") {
+                self.started_with = None;
             }
         }
         if op.interval_ms > 0 {
@@ -196,6 +204,12 @@ impl LocalResources {
 fn found_active(op: &Op) -> bool {
     let is_active = op.exit == ocf::OK || (is_state(op.exit) && op.exit != ocf::NOT_RUNNING);
     op.action == "monitor" && op.status == Some(ExecStatus::Done) && is_active
+}
+
+/// [LRM-13] Whether the action may leave an instance with its parameters, whatever its result.
+pub(crate) fn may_activate(op: &Op) -> bool {
+    let is_arrival = op.action == "migrate_from" && !mutant::active("LRM-13/weaken");
+    (op.action == "start" || is_arrival) && !mutant::active("LRM-13/remove")
 }
 
 /// [LRM-2] Whether a pending entry would take the place of the last result and tell the scheduler

@@ -54,4 +54,10 @@ pub const MUTANTS: &[&str] = &[
     "LRM-2/weaken",
     "LRM-3/remove",
     "LRM-3/weaken",
+    "LRM-6/remove",
+    "LRM-6/weaken",
+    "LRM-13/remove",
+    "LRM-13/weaken",
+    "LRM-14/remove",
+    "LRM-14/weaken",
 ];

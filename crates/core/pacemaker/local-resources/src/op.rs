@@ -102,7 +102,7 @@ pub(crate) struct Op {
 
 impl Op {
     /// What an action of a graph wants done. `task` is its name for the agent;
-    /// a stop gets the parameters that the resource was started with.
+    /// `started_with` replaces the configured parameters.
     pub(crate) fn read(
         wanted: NodeRef<'_>,
         rsc: &str,
@@ -130,9 +130,7 @@ impl Op {
         if matches!(task, "start" | "stop") {
             interval_ms = 0;
         }
-        if task == "stop"
-            && let Some(old) = started_with
-        {
+        if let Some(old) = started_with {
             parameters.retain(|name, _| name.contains(META));
             parameters.extend(old.clone());
         }

@@ -252,3 +252,35 @@ fn only_the_last_lines_of_a_long_output_are_logged() {
     assert!(lines[0].ends_with("4001 more lines; only the last 1000 are logged"));
     assert!(lines[1000].ends_with("output [ the cause ]"));
 }
+
+/// [LRM-6], [LRM-13]
+#[test]
+pub(super) fn an_action_on_an_instance_gets_its_parameters() {
+    let firsts = [("start", 0), ("start", 1), ("migrate_from", 0)];
+    for ((first, code), is_queued) in firsts.into_iter().flat_map(|it| [(it, false), (it, true)]) {
+        for then in ["stop", "demote", "notify"] {
+            let mut bench = Bench::new();
+            bench.order(first, "port='80'");
+            bench.describes(AGENT);
+            if !is_queued {
+                bench.ends(code);
+            }
+            bench.order(then, "port='8080'");
+            if is_queued {
+                bench.ends(code);
+            }
+            bench.settle();
+            let wanted = ("OCF_RESKEY_port".to_owned(), "80".to_owned());
+            assert!(bench.agents[0].env.contains(&wanted), "{then} after {first} with {code}");
+        }
+    }
+}
+
+/// [LRM-14]
+#[test]
+pub(super) fn notifications_run_during_a_join() {
+    let mut bench = Bench::new().running();
+    bench.stand(|standing| (standing.is_settled, standing.is_leaving) = (false, true));
+    bench.order("notify", "");
+    assert_eq!(bench.ends(0), "web notify");
+}

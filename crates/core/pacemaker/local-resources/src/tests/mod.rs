@@ -12,7 +12,9 @@ mod removal;
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 4] = [
+    let rules: [fn(); 6] = [
+        actions::an_action_on_an_instance_gets_its_parameters,
+        actions::notifications_run_during_a_join,
         actions::nothing_begins_in_a_node_that_leaves_or_has_no_cluster,
         actions::what_is_asked_of_a_resource_is_done_in_that_order,
         leaving::joins_hear_of_what_is_under_way,
