@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use observe::Node;
 use pcmk_types::interval::interval_ms_or_zero;
 use pcmk_types::options::OptionSpec;
+use pcmk_types::options::cluster::ENABLE_STARTUP_PROBES;
 use pcmk_types::score::{INFINITY, parse_score};
 
 pub(super) const MILLI: u64 = 1_000_000;
@@ -191,6 +192,10 @@ impl Config {
         self.nodes.iter().filter(|(_, it)| it.kind == NodeKind::Cluster).map(|(node, _)| *node)
     }
 
+    pub(super) fn has_remotes(&self) -> bool {
+        self.nodes.values().any(|node| node.kind != NodeKind::Cluster)
+    }
+
     pub(super) fn node_attribute(&self, node: Node, name: &str) -> Option<&str> {
         self.nodes.get(&node)?.attributes.get(name).map(String::as_str)
     }
@@ -346,6 +351,12 @@ impl<'a> Member<'a> {
         })
     }
 
+    /// Whether the primitive is not probed on every node.
+    pub(super) fn limits_probes(self) -> bool {
+        !self.config.is_on(&ENABLE_STARTUP_PROBES)
+            || self.locations().any(|it| matches!(it.discovery, Some("never" | "exclusive")))
+    }
+
     /// The `loss-policy` of the ticket that the primitive needs.
     pub(super) fn ticket(self) -> Option<&'static str> {
         self.config.constraints.iter().find_map(|constraint| match constraint {
@@ -367,6 +378,12 @@ impl<'a> Member<'a> {
             }
         }
         self.config.members().filter(|it| ids.contains(it.resource.id.as_str())).collect()
+    }
+}
+
+impl Fencing {
+    pub(super) fn has_watchdog(self) -> bool {
+        matches!(self, Self::Watchdog | Self::SwitchAndWatchdog)
     }
 }
 

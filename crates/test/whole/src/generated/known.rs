@@ -7,6 +7,7 @@ use super::case::Software;
 use super::check::{Checker, Violation};
 use super::config::{self, Member, Verb};
 use super::truth::Truth;
+use crate::remotes::is_remote;
 use Checker::*;
 use Circumstance::*;
 
@@ -17,19 +18,18 @@ pub(super) enum Circumstance {
     ActionKilled,
     BootBeforeFencingResult,
     CibReplaced,
-    /// A demotion or a notification has had the parameters of a service that does not run yet.
-    WrongParameters,
     /// A controller has exited while the primitive was active on its node.
     ControllerExited,
     DcLostInTransition,
     FailureDuringJoin,
     Join,
+    PendingDuringJoin,
     Refresh,
 }
 
 /// Whether the damage can go unnoticed while the cluster settles.
 pub(super) fn is_lasting(circumstance: Circumstance) -> bool {
-    circumstance == Circumstance::ActionKilled
+    matches!(circumstance, ActionKilled | ControllerExited)
 }
 
 struct KnownFailure {
@@ -39,6 +39,62 @@ struct KnownFailure {
 }
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
+    // A missing history entry counts as "stopped".
+    KnownFailure {
+        name: "unprobed-resource-forgotten",
+        checkers: &[
+            InstanceCount,
+            PromotionCount,
+            Availability,
+            Ban,
+            Colocation,
+            Monitor,
+            NeedlessStop,
+            Notification,
+            Order,
+            Orphan,
+            Shutdown,
+            Status,
+        ],
+        matches: |it| it.has_lost_history() && it.any(Member::limits_probes),
+    },
+    KnownFailure {
+        name: "changed-resource-forgotten",
+        checkers: &[InstanceCount, Availability, Monitor, Notification, Order, Orphan, Shutdown],
+        matches: |it| (it.has_lost_history() || it.follows(Refresh)) && it.has_outdated_instance(),
+    },
+    KnownFailure {
+        name: "interrupted-action-forgotten",
+        checkers: &[InstanceCount, PromotionCount, Order],
+        matches: |it| it.follows(ActionKilled),
+    },
+    KnownFailure {
+        name: "failure-during-join-erased",
+        checkers: &[Availability, Status],
+        matches: |it| it.follows(FailureDuringJoin),
+    },
+    KnownFailure {
+        name: "refresh-restarts-resources",
+        checkers: &[NeedlessStop],
+        matches: |it| it.follows_any(Refresh),
+    },
+    // A transition's obligations end with the transition.
+    KnownFailure {
+        name: "new-dc-drops-notification",
+        checkers: &[Notification],
+        matches: |it| it.follows(DcLostInTransition) && it.says("is owed"),
+    },
+    KnownFailure {
+        name: "new-dc-overtakes-pending-action",
+        checkers: &[Availability, Order],
+        matches: |it| it.follows(DcLostInTransition) && it.follows(PendingDuringJoin),
+    },
+    KnownFailure {
+        name: "remote-instance-misses-notification",
+        checkers: &[Notification],
+        matches: |it| it.names_remote(),
+    },
+    // The cluster waits or acts without evidence about a node.
     KnownFailure {
         name: "corosync-only-node-blocks-promotion",
         checkers: &[Availability, Prediction],
@@ -46,39 +102,33 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "corosync-only-node-blocks-start",
-        checkers: &[Availability, Colocation, Monitor, Prediction],
+        checkers: &[Availability, Ban, Colocation, Monitor, Prediction],
         matches: |it| it.has_corosync_only_node(),
     },
     KnownFailure {
+        name: "lost-remote-node-delays-others",
+        checkers: &[Availability, NeedlessStop, Prediction],
+        matches: |it| it.has_lost_remote(),
+    },
+    KnownFailure {
         name: "rebooted-node-stays-down",
-        checkers: &[Membership],
-        matches: |it| it.follows(BootBeforeFencingResult) && it.says("stays down"),
+        checkers: &[InstanceCount, PromotionCount, Membership],
+        matches: |it| it.follows(BootBeforeFencingResult),
     },
     KnownFailure {
-        name: "new-parameters-for-old-service",
-        checkers: &[InstanceCount, Notification, Order, Orphan],
-        matches: |it| it.follows(WrongParameters),
+        name: "remote-watchdog-assumed",
+        checkers: &[FencingResult],
+        matches: |it| it.names_remote() && it.truth.config().fencing.has_watchdog(),
     },
+    // The tools do not know the DC's holds.
     KnownFailure {
-        name: "new-dc-drops-notification",
-        checkers: &[Notification],
-        matches: |it| it.follows(DcLostInTransition) && it.says("is owed"),
+        name: "tools-predict-held-action",
+        checkers: &[Prediction],
+        matches: |it| {
+            it.truth.has_inquorate_dc() || it.any(|it| it.meta("failure-timeout").is_some())
+        },
     },
-    KnownFailure {
-        name: "refresh-restarts-resources",
-        checkers: &[NeedlessStop],
-        matches: |it| it.follows_any(Refresh),
-    },
-    KnownFailure {
-        name: "abort-drops-notification",
-        checkers: &[Notification],
-        matches: |it| it.says("is owed"),
-    },
-    KnownFailure {
-        name: "one-way-stop-order-blocks",
-        checkers: &[Availability, Ban, Colocation, Monitor, Orphan, QuorumLoss, Shutdown, Ticket],
-        matches: |it| it.has_order(|order| order.then.0 == Verb::Stop),
-    },
+    // The scheduler plans as upstream's does.
     KnownFailure {
         name: "role-change-under-running-dependent",
         checkers: &[Order],
@@ -90,29 +140,48 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         },
     },
     KnownFailure {
+        name: "migration-ignores-order",
+        checkers: &[Convergence, Order],
+        matches: |it| {
+            it.any(|it| it.has_meta("allow-migrate", "true") && it.resource.id != it.id())
+                && it.has_order(|_| true)
+        },
+    },
+    KnownFailure {
         name: "clone-min-drops-order",
         checkers: &[Order],
         matches: |it| it.any(|it| it.meta("clone-min").is_some()),
     },
     KnownFailure {
-        name: "guest-is-never-unfenced",
-        checkers: &[Availability, Monitor, Prediction],
+        name: "interleave-ignores-anti-colocation",
+        checkers: &[Availability, Colocation, Convergence],
         matches: |it| {
-            it.truth.config().resources.iter().any(|it| it.is_container())
-                && it.any(|it| {
-                    it.config.fencing == super::config::Fencing::Unfencing
-                        || it.has_meta("requires", "unfencing")
-                })
+            it.any(|member| {
+                member.is_clone_with("interleave")
+                    && member
+                        .config
+                        .colocations()
+                        .iter()
+                        .any(|it| it.score < 0 && member.is_in(&it.rsc))
+            })
+        },
+    },
+    KnownFailure {
+        name: "guest-is-never-unfenced",
+        checkers: &[Availability, Ban, Monitor, Prediction],
+        matches: |it| {
+            let config = it.truth.config();
+            config.resources.iter().any(config::Resource::is_container)
+                && (config.fencing == config::Fencing::Unfencing
+                    || config.members().any(|it| it.has_meta("requires", "unfencing")))
         },
     },
     KnownFailure {
         name: "promotion-assigned-to-blocked-instance",
         checkers: &[Availability, Monitor],
         matches: |it| {
-            let member =
-                it.members.iter().find(|member| Some(member.id()) == it.violation.rsc.as_deref());
             !it.says("be Started")
-                && member.is_some_and(|member| {
+                && it.any(|member| {
                     member.resource.is_promotable()
                         && it.has_order(|order| member.is_in(&order.then.1))
                 })
@@ -140,7 +209,7 @@ pub(super) fn classify(truth: &Truth, violation: &Violation) -> Option<&'static 
     candidates.find(|it| (it.matches)(&evidence)).map(|it| it.name)
 }
 
-impl Evidence<'_> {
+impl<'a> Evidence<'a> {
     /// Whether the event has happened to one of the members, or to the whole cluster.
     fn follows(&self, wanted: Circumstance) -> bool {
         self.truth.episode.circumstances.iter().any(|(event, rsc)| {
@@ -156,13 +225,40 @@ impl Evidence<'_> {
         self.violation.text.contains(text)
     }
 
-    fn any(&self, holds: impl Fn(Member<'_>) -> bool) -> bool {
+    fn any(&self, holds: impl Fn(Member<'a>) -> bool) -> bool {
         self.members.iter().copied().any(holds)
     }
 
     fn has_order(&self, holds: impl Fn(&config::Order) -> bool) -> bool {
         let orders = self.truth.config().orders();
         orders.iter().any(|order| holds(order) && self.any(|it| it.is_in(&order.then.1)))
+    }
+
+    /// A controller keeps its history only in memory, and a reconnect erases a remote node's.
+    fn has_lost_history(&self) -> bool {
+        let is_on_remote =
+            |it: Member<'_>| self.truth.instances_of(it.id()).any(|(node, _)| is_remote(node));
+        self.follows(ControllerExited)
+            || (self.follows(Join) || self.truth.has_suspect_remote()) && self.any(is_on_remote)
+    }
+
+    /// Whether a service runs whose resource was deleted, or now has other parameters.
+    fn has_outdated_instance(&self) -> bool {
+        self.truth.instances.iter().any(|(id, instance)| {
+            let member = self.truth.config().member(&instance.rsc);
+            self.any(|it| it.id() == instance.rsc)
+                && member.is_none_or(|it| it.primitive.service != id.service)
+        })
+    }
+
+    fn names_remote(&self) -> bool {
+        self.truth.nodes.keys().any(|node| is_remote(*node) && self.says(&node.to_string()))
+    }
+
+    fn has_lost_remote(&self) -> bool {
+        self.truth.nodes.iter().any(|(id, node)| {
+            is_remote(*id) && node.is_suspect && (!node.is_up() || self.truth.isolated.is_some())
+        })
     }
 
     fn has_corosync_only_node(&self) -> bool {

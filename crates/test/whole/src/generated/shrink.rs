@@ -46,7 +46,7 @@ const PASSES: &[Pass] = &[
         let nodes = &case.config.nodes;
         let remotes =
             nodes.iter().filter(|(_, it)| it.kind != NodeKind::Cluster).map(|(id, _)| *id);
-        let has_sbd = matches!(case.config.fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog);
+        let has_sbd = case.config.fencing.has_watchdog();
         let last = case.config.cluster_nodes().skip(if has_sbd { 3 } else { 2 }).last();
         let node = remotes.chain(last).nth(index)?;
         case.config.remove_node(node);

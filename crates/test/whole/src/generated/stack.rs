@@ -16,7 +16,7 @@ use world::{AgentCall, Boot, Coverage, DaemonSpec, Driven, Layout, Machine, Remo
 
 use super::case::{Case, Site, Trait};
 use super::client::Client;
-use super::config::{Config, Fencing, NodeKind, SECOND};
+use super::config::{Config, NodeKind, SECOND};
 use super::tap::{Process, Tap, Tapped};
 use super::xml;
 use crate::remotes::is_remote;
@@ -49,7 +49,7 @@ pub(super) struct GeneratedStack {
 }
 
 pub(super) fn has_sbd(config: &Config, site: &Site, node: Node) -> bool {
-    matches!(config.fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog)
+    config.fencing.has_watchdog()
         && !site.has(Trait::NoSbd(node))
         && crate::remotes::container(node).is_none()
 }

@@ -119,6 +119,14 @@ impl Truth {
             || self.nodes.values().any(|node| node.may_have_lost_results)
     }
 
+    pub(super) fn has_inquorate_dc(&self) -> bool {
+        self.nodes.values().any(|node| node.is_dc() && !node.is_quorate)
+    }
+
+    pub(super) fn has_suspect_remote(&self) -> bool {
+        self.nodes.iter().any(|(id, node)| crate::remotes::is_remote(*id) && node.is_suspect)
+    }
+
     pub(super) fn record_failure(&mut self, failure: Failure) {
         self.episode.affected.insert(failure.rsc.clone());
         self.failures.push(failure);

@@ -175,8 +175,7 @@ pub(in crate::generated) fn fencing_result(
     let has_rebooted = node.booted_at? >= requested_at.unwrap_or(truth.now);
     let is_empty =
         truth.instances.iter().all(|(id, it)| id.node != target || it.held == Role::Stopped);
-    let has_watchdog =
-        matches!(truth.config().fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog);
+    let has_watchdog = truth.config().fencing.has_watchdog();
     let is_inert =
         has_watchdog && is_empty && (!node.had_quorum_since_boot || node.daemons.is_empty());
     let text = format!("the fencer reports {target} as fenced, but the node has kept running");

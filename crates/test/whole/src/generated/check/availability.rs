@@ -98,7 +98,14 @@ fn has_prerequisites(
             nodes.len() >= least && (!is_per_node || nodes.contains(&node))
         })
     });
+    // An instance of an interleaved clone runs only beside an instance of each earlier clone.
+    let is_paired = !member.is_clone_with("interleave")
+        || config.orders().iter().filter(|it| member.is_in(&it.then.1)).all(|order| {
+            let mut firsts = config.members_of(&order.first.1);
+            firsts.all(|it| !it.resource.is_clone || serving(it, Role::Started).contains(&node))
+        });
     is_ordered
+        && is_paired
         && config.colocations().iter().filter(|it| member.is_in(&it.rsc)).all(|it| {
             let mut primaries = config.members_of(&it.with);
             primaries

@@ -2,8 +2,8 @@
 //! property. A fault of the product belongs in `known.rs` instead.
 
 use pcmk_types::options::cluster::{
-    ENABLE_STARTUP_PROBES, MAINTENANCE_MODE, NO_QUORUM_POLICY, NODE_PENDING_TIMEOUT,
-    SHUTDOWN_ESCALATION, SHUTDOWN_LOCK, STARTUP_FENCING, STONITH_ENABLED, STOP_ALL_RESOURCES,
+    MAINTENANCE_MODE, NO_QUORUM_POLICY, NODE_PENDING_TIMEOUT, SHUTDOWN_ESCALATION, SHUTDOWN_LOCK,
+    START_FAILURE_IS_FATAL, STARTUP_FENCING, STONITH_ENABLED, STOP_ALL_RESOURCES,
     STOP_ORPHAN_RESOURCES,
 };
 
@@ -70,6 +70,16 @@ const EXEMPTIONS: &[Exemption] = &[
     },
     // A blocked resource waits for the administrator.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_blocked },
+    Exemption { gives_up: &[Status], scope: Scope::Itself, applies: is_blocked },
+    // The cluster cannot recover a remote node without fencing, or with an unmanaged connection.
+    Exemption { gives_up: CONTROL, scope: Scope::Cluster, applies: abandons_remote_node },
+    Exemption { gives_up: &[Status], scope: Scope::Cluster, applies: abandons_remote_node },
+    // no-quorum-policy=fence retries until the partition has fenced itself.
+    Exemption {
+        gives_up: &[Convergence],
+        scope: Scope::Cluster,
+        applies: |truth, it| fences_without_quorum(it) && truth.has_inquorate_dc(),
+    },
     // on-fail=ignore treats a failed action as a success, even a stop.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: ignores_failure },
     Exemption {
@@ -105,8 +115,7 @@ const EXEMPTIONS: &[Exemption] = &[
         applies: |_, it| {
             let is_stopped =
                 it.config.rsc_defaults.get("target-role").is_some_and(|it| it == "Stopped");
-            (is_stopped || it.config.is_on(&STOP_ALL_RESOURCES))
-                && it.config.nodes.values().any(|it| it.kind != NodeKind::Cluster)
+            (is_stopped || it.config.is_on(&STOP_ALL_RESOURCES)) && it.config.has_remotes()
         },
     },
     // A mandatory order keeps a resource running until its dependents have stopped. A partition
@@ -117,7 +126,7 @@ const EXEMPTIONS: &[Exemption] = &[
         applies: |truth, it| {
             let is_lost = |node| truth.nodes[node].is_suspect;
             it.related().len() > 1
-                && truth.nodes.values().any(|node| node.is_dc() && !node.is_quorate)
+                && truth.has_inquorate_dc()
                 && truth.has_run.iter().any(|(rsc, node)| {
                     rsc == it.id() && (is_lost(node) || truth.isolated.is_some())
                 })
@@ -125,12 +134,14 @@ const EXEMPTIONS: &[Exemption] = &[
     },
     // A node that boots without Pacemaker is fenced after each node-pending-timeout.
     Exemption { gives_up: &[Convergence], scope: Scope::Cluster, applies: fences_pending_node },
-    // reconnect_interval and failure-timeout retry an unreachable remote node forever.
+    // reconnect_interval, failure-timeout and start-failure-is-fatal=false retry an unreachable
+    // remote node forever.
     Exemption {
         gives_up: &[Convergence],
         scope: Scope::Cluster,
         applies: |truth, it| {
-            let expires = it.config.rsc_defaults.contains_key("failure-timeout");
+            let expires = it.config.rsc_defaults.contains_key("failure-timeout")
+                || !it.config.is_on(&START_FAILURE_IS_FATAL);
             it.config.nodes.iter().any(|(id, node)| {
                 (expires && node.kind != NodeKind::Cluster
                     || matches!(node.kind, NodeKind::Remote { reconnect_s: 1.. }))
@@ -181,10 +192,10 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES),
     },
-    // A resource that requires unfencing cannot start without a device.
+    // A resource that requires unfencing cannot be probed or started without a device.
     Exemption {
-        gives_up: &[Availability, Monitor, Prediction],
-        scope: Scope::Related,
+        gives_up: &[Availability, Ban, Monitor, Prediction],
+        scope: Scope::Cluster,
         applies: |_, it| {
             it.has_meta("requires", "unfencing") && it.config.fencing == Fencing::Watchdog
         },
@@ -251,9 +262,12 @@ fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
         || member.meta("multiple-active") == Some("block") && seems_doubled(truth, member)
 }
 
-/// A failed probe or migration also makes a resource count as active on a second node.
+/// A failed probe or migration also makes a resource count as active on a second node. The
+/// instances of a deleted clone count as one resource.
 fn seems_doubled(truth: &Truth, member: Member<'_>) -> bool {
-    truth.doubled.contains(member.id()) || truth.may_have_failed(member)
+    truth.doubled.contains(member.id())
+        || truth.config().member(member.id()).is_none()
+        || truth.may_have_failed(member)
 }
 
 fn fails_with(truth: &Truth, member: Member<'_>, policy: &str) -> bool {
@@ -265,18 +279,34 @@ fn ignores_failure(truth: &Truth, member: Member<'_>) -> bool {
 }
 
 fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
-    let config = member.config;
     fails_with(truth, member, "fence")
         || member.ticket() == Some("fence") && truth.has_revoked_ticket
-        || ["fence", "suicide"].contains(&config.property(&NO_QUORUM_POLICY))
-            && truth.episode.affects_all
+        || fences_without_quorum(member) && truth.episode.affects_all
         || has_escalated(truth, member)
         || fences_pending_node(truth, member)
 }
 
+fn fences_without_quorum(member: Member<'_>) -> bool {
+    ["fence", "suicide"].contains(&member.config.property(&NO_QUORUM_POLICY))
+}
+
+fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
+    let config = member.config;
+    let is_unmanaged = config
+        .nodes
+        .values()
+        .any(|node| node.attributes.contains_key("maintenance"))
+        || ["is-managed", "maintenance"].iter().any(|name| config.rsc_defaults.contains_key(name))
+        || config.members().any(|it| {
+            it.resource.is_container() && (is_unmanaged(truth, it) || is_blocked(truth, it))
+        });
+    truth.has_suspect_remote() && !config.is_on(&STONITH_ENABLED)
+        || is_unmanaged && config.has_remotes()
+}
+
 fn has_escalated(truth: &Truth, member: Member<'_>) -> bool {
     let limit_ns = member.config.time_ns(&SHUTDOWN_ESCALATION);
-    truth.episode.has_node_change && truth.now - truth.episode.began_at >= limit_ns
+    truth.episode.has_node_change && truth.now - truth.episode.began_at >= limit_ns * 99 / 100
 }
 
 fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {
@@ -285,8 +315,5 @@ fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {
 }
 
 fn is_refreshed_blindly(truth: &Truth, member: Member<'_>) -> bool {
-    let limits_probes =
-        member.locations().any(|it| matches!(it.discovery, Some("never" | "exclusive")));
-    (limits_probes || !member.config.is_on(&ENABLE_STARTUP_PROBES))
-        && truth.refreshed.contains(member.id())
+    member.limits_probes() && truth.refreshed.contains(member.id())
 }

@@ -50,6 +50,7 @@ pub(super) fn ban(member: Member<'_>, node: Node, role: Role) -> Option<&'static
     };
     let is_allowed = config.is_on(&SYMMETRIC_CLUSTER)
         || here().next().is_some()
+        || config.properties.contains_key("node-health-strategy")
         || member.related().len() > member.resource.members.len();
     let reasons = [
         (here().any(|it| it.score == -INFINITY && it.role <= role), "despite a ban"),

@@ -134,7 +134,7 @@ impl Generator {
         if self.percent(35) {
             self.config.fencing = self.pick(&layouts);
         }
-        if matches!(self.config.fencing, Fencing::Watchdog | Fencing::SwitchAndWatchdog) {
+        if self.config.fencing.has_watchdog() {
             self.set_property("stonith-watchdog-timeout", &["10s", "30s", "-1"]);
         }
         if self.config.fencing == Fencing::SwitchAndWatchdog && self.percent(50) {

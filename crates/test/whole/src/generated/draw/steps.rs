@@ -81,7 +81,7 @@ impl Generator {
                 vec![Action::Edit(Edit::Property("stonith-watchdog-timeout", Some("10s")))]
             });
         }
-        if self.config.nodes.len() > self.config.cluster_nodes().count() {
+        if self.config.has_remotes() {
             kinds.push(|it| vec![it.lose_node()]);
         }
         let has_failure_policy = self.config.members().any(|it| {

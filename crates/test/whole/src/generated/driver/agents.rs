@@ -58,12 +58,6 @@ impl Driver {
             {
                 self.agents.acting = Some((call.rsc.clone(), call.id.node));
             }
-            let mut here = self.truth.instances.iter().filter(|(id, _)| id.node == call.id.node);
-            if call.verb != Verb::Start
-                && here.any(|(id, it)| it.rsc == call.rsc && id.service != call.id.service)
-            {
-                self.truth.note(Circumstance::WrongParameters, Some(&call.rsc));
-            }
             self.report(check::before_action(&self.truth, &call));
         }
         self.begin_effect(&call);

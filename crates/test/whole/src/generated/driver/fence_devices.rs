@@ -19,6 +19,7 @@ pub(super) struct Devices {
     pub unanswered: BTreeMap<Node, u64>,
     /// For each target, when the latest series of overlapping requests began.
     requested_at: BTreeMap<Node, u64>,
+    pub latest_request: BTreeMap<Node, u64>,
     reported: BTreeSet<String>,
 }
 
@@ -127,6 +128,7 @@ impl Driver {
         self.narrate(origin, format_args!("{origin} requests the fencing of {name}"));
         let Some(target) = self.truth.node_named(name) else { return };
         let since = *self.devices.unanswered.entry(target).or_insert(self.truth.now);
+        self.devices.latest_request.insert(target, self.truth.now);
         self.devices.requested_at.insert(target, since);
         self.report(check::fencing_cause(&self.truth, origin, target));
         self.truth.disturb(target);

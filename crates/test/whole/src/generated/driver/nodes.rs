@@ -145,7 +145,8 @@ impl Driver {
             || self.wait.state_changes > bounds::state_changes(&self.truth)
         {
             let text = format!("the controller of {node} is in a loop");
-            self.violation.get_or_insert(Violation::new(Checker::Convergence, text));
+            self.report([Violation::new(Checker::Convergence, text)]);
+            self.wait.due_at = Some(self.truth.now);
         }
         let was_dc = self.truth.node(node).is_dc();
         let previous = std::mem::replace(&mut self.truth.node(node).controller_state, state);
@@ -154,6 +155,10 @@ impl Driver {
         }
         if state == "S_INTEGRATION" {
             self.narrate(node, format_args!("the DC {node} begins a join"));
+            let pending = self.pending_calls().filter(|call| call.verb.changes_role());
+            for rsc in pending.map(|call| call.rsc.clone()).collect::<Vec<_>>() {
+                self.truth.note(Circumstance::PendingDuringJoin, Some(&rsc));
+            }
             self.truth.note(Circumstance::Join, None);
         }
         let has_ended = was_dc && previous != "S_IDLE" && !self.truth.node(node).is_dc();
@@ -210,7 +215,12 @@ impl Driver {
                     && self.world.daemon_state(id, REMOTED).is_none_or(|_| !self.is_connected(id))
             } else {
                 !node.is_quorate && node.had_quorum_since_boot && !node.daemons.is_empty()
-                    || self.devices.unanswered.contains_key(&id)
+                    || self
+                        .devices
+                        .latest_request
+                        .get(&id)
+                        .is_some_and(|at| node.booted_at.is_some_and(|boot| boot < *at))
+                        && self.devices.unanswered.contains_key(&id)
                         && node.is_quorate
                         && !node.controller_state.is_empty()
                     || has_services && node.is_suspect && !node.daemons.contains(CONTROLLER)
