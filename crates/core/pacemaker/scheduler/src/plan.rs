@@ -16,6 +16,7 @@ use sched_model::{ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx}
 use transition::Graph;
 
 use crate::actions::notify::CloneNotes;
+use crate::actions::recurring::UnpromotedOp;
 use crate::graph::{Draft, Words};
 use crate::ordering::{Blocking, MemberTallies, TrackedInputs};
 use crate::placement::group_tail::GroupTail;
@@ -235,6 +236,7 @@ pub struct Plan {
     pub(crate) tallies: MemberTallies,
     pub(crate) tracked_inputs: BTreeMap<ActionIdx, TrackedInputs>,
     pub(crate) last_blocking: Option<Blocking>,
+    pub(crate) unpromoted_ops: Vec<UnpromotedOp>,
 }
 
 /// What a resource has of the tables of relations.
@@ -309,6 +311,7 @@ impl Plan {
             tallies: MemberTallies::default(),
             tracked_inputs: BTreeMap::new(),
             last_blocking: None,
+            unpromoted_ops: Vec::new(),
         }
     }
 

@@ -8,7 +8,7 @@ mod migration;
 pub(crate) mod notify;
 mod primitive;
 mod probes;
-mod recurring;
+pub(crate) mod recurring;
 pub(crate) mod remote;
 
 use pcmk_types::key::op_key;

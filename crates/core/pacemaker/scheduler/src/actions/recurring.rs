@@ -1,17 +1,28 @@
 //! Recurring operations.
 
 use pcmk_types::key::op_key;
+use sansio::mutant;
 use sched_model::definition::OpConfig;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use crate::plan::{End, Plan};
 
 /// A recurring operation as configured.
+#[derive(Debug, Clone)]
 struct Recurring {
     name: String,
     key: String,
     role: Role,
     interval_ms: u32,
+}
+
+/// A recurring operation that an instance needs only if its promotion turns out to be blocked.
+#[derive(Debug)]
+pub(crate) struct UnpromotedOp {
+    rsc: RscIdx,
+    start: ActionIdx,
+    op: Recurring,
+    is_active: bool,
 }
 
 const STARTED_FIRST: Relation =
@@ -119,6 +130,14 @@ impl Plan {
             role => next_role == role,
         };
         if !fits {
+            if next_role == Role::Promoted && matches!(op.role, Role::Unknown | Role::Unpromoted) {
+                self.unpromoted_ops.push(UnpromotedOp {
+                    rsc,
+                    start,
+                    op: op.clone(),
+                    is_active: optional,
+                });
+            }
             if optional {
                 self.cancel_for_role(rsc, node, op);
             }
@@ -146,6 +165,47 @@ impl Plan {
             } else if self[rsc].role == Role::Promoted {
                 self.order_before(rsc, "demote", monitor, AFTER);
             }
+        }
+    }
+
+    /// [SCHED-21] Keeps or starts the unpromoted role's recurring operations where a promotion is
+    /// blocked, which is known only after the orders have been applied. An instance that has yet
+    /// to start gets them in the next transition, because SCHED-3 fixes the graph that starts it.
+    pub(crate) fn monitor_blocked_promotions(&mut self) {
+        for UnpromotedOp { rsc, start, op, is_active } in std::mem::take(&mut self.unpromoted_ops) {
+            let node = self[rsc].assigned_node();
+            let demote =
+                self.latest_action(rsc, "demote", None).filter(|at| self.belongs_in_graph(*at));
+            let is_blocked = |at: ActionIdx| !self.actions[at].is(ActionFlags::RUNNABLE);
+            if !self.latest_action(rsc, "promote", node).is_some_and(is_blocked)
+                || is_blocked(start)
+                || self[rsc].running_on.is_empty()
+                || !self[rsc].is(RscFlags::MANAGED)
+                || (self[rsc].role == Role::Promoted && demote.is_none())
+                || mutant::active("SCHED-21/remove")
+                || (is_active && mutant::active("SCHED-21/weaken"))
+            {
+                continue;
+            }
+            let monitor = self.rsc_action(rsc, &op.key, &op.name, node, true);
+            let action = &mut self.actions[monitor];
+            if let Some(task) = action.cancel_task.take() {
+                action.task = task;
+                std::sync::Arc::make_mut(&mut action.meta).remove("operation");
+                // The cancellation may precede the demotion, but the operation follows it.
+                for then in std::mem::take(&mut action.after) {
+                    self.actions[then.action].before.retain(|input| input.action != monitor);
+                }
+            }
+            let reload = self.latest_action(rsc, "reload-agent", node);
+            let mut continues = is_active;
+            for first in [Some(start), demote, reload].into_iter().flatten() {
+                if self.belongs_in_graph(first) {
+                    self.actions.order(first, monitor, AFTER);
+                    continues = false;
+                }
+            }
+            self.actions.set_flag(monitor, ActionFlags::OPTIONAL, continues);
         }
     }
 

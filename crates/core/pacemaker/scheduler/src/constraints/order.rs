@@ -6,6 +6,7 @@ use ha_xml::NodeRef;
 use pcmk_types::boolean::{is_true, parse_boolean};
 use pcmk_types::number::int_at_least;
 use pcmk_types::score::parse_score;
+use sansio::mutant;
 use sched_model::report::{self, Once};
 use sched_model::{ActionFlags, ActionIdx, Kind, Relation, RscFlags, RscIdx};
 
@@ -191,7 +192,11 @@ impl Plan {
             how.set(Relation::FIRST_IMPLIES_THEN);
         }
         let minimum = self.minimum_instances(first, xml);
-        if minimum > 0 {
+        // [SCHED-20] The minimum counts available instances, so it says nothing about stops.
+        let waits_for_all = matches!(first_task, "stop" | "demote")
+            && !mutant::active("SCHED-20/remove")
+            && !mutant::active("SCHED-20/weaken");
+        if minimum > 0 && !waits_for_all {
             let id = xml.attr("id").unwrap_or_default();
             self.order_after_some(id, (first, first_task), (then, then_task), how, minimum);
         } else {
@@ -250,11 +255,25 @@ impl Plan {
         self.actions[met].flags.set(ActionFlags::MIN_RUNNABLE);
         let some = Relation::MIN_RUNNABLE | Relation::FIRST_IMPLIES_THEN_GRAPHED;
         for child in self[first.0].children.clone() {
+            self.order_completion(child, first.1, met);
             let first = self.end(child, first.1);
             self.add_order(first, End::of(met), some);
         }
         let then = self.end(then.0, then.1);
         self.add_order(End::of(met), then, how | Relation::UNRUNNABLE_FIRST_BLOCKS);
+    }
+
+    /// [SCHED-20] Orders `then` after the completion of a task of a group, clone or bundle, whose
+    /// `start` and `promote` events only mark the beginning.
+    fn order_completion(&mut self, rsc: RscIdx, task: &str, then: ActionIdx) {
+        let done = match task {
+            "start" => "running",
+            "promote" => "promoted",
+            _ => return,
+        };
+        if self[rsc].kind() != Kind::Primitive && !mutant::active("SCHED-20/remove") {
+            self.order_before(rsc, done, then, Relation::ORDERED);
+        }
     }
 
     /// Orders within a set; nothing where a member is not there.
@@ -331,6 +350,7 @@ impl Plan {
             self.actions[some].flags.set(ActionFlags::MIN_RUNNABLE);
             let one = Relation::MIN_RUNNABLE | Relation::FIRST_IMPLIES_THEN_GRAPHED;
             for first in firsts {
+                self.order_completion(first, &task1, some);
                 let first = self.end(first, &task1);
                 self.add_order(first, End::of(some), one);
             }

@@ -19,17 +19,22 @@ impl Plan {
                 std::iter::successors(self.actions[demote].rsc, |rsc| self[*rsc].parent).collect();
             if lineage.iter().any(|rsc| self.has_active_dependent(*rsc)) {
                 self.actions.set_flag(promote, OPTIONAL, false);
-                for parent in &lineage[1..] {
-                    for task in ["demote", "demoted", "promote", "promoted"] {
-                        if let Some(event) = self.latest_action(*parent, task, None) {
-                            self.actions.set_flag(event, OPTIONAL, false);
-                        }
-                    }
-                }
+                self.require_role_events(lineage[0]);
                 has_changed = true;
             }
         }
         has_changed
+    }
+
+    /// Requires the events of an instance's parents that surround its demotion and promotion.
+    pub(super) fn require_role_events(&mut self, rsc: RscIdx) {
+        let Some(parent) = self[rsc].parent else { return };
+        for task in ["demote", "demoted", "promote", "promoted"] {
+            if let Some(event) = self.latest_action(parent, task, None) {
+                self.actions.set_flag(event, OPTIONAL, false);
+            }
+        }
+        self.require_role_events(parent);
     }
 
     /// The optional promotion of a primitive, if this action is its required demotion.
@@ -55,7 +60,7 @@ impl Plan {
         })
     }
 
-    fn stays_active(&self, rsc: RscIdx) -> bool {
+    pub(super) fn stays_active(&self, rsc: RscIdx) -> bool {
         if self[rsc].kind() != Kind::Primitive {
             return self[rsc].children.iter().any(|child| self.stays_active(*child));
         }

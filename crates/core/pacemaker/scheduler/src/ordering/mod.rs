@@ -9,6 +9,7 @@
 mod blocked;
 mod collective;
 mod demotion;
+mod dependents;
 mod inputs;
 mod invalid;
 mod members;
@@ -59,10 +60,12 @@ impl Plan {
             for action in self.actions.latest_first() {
                 self.update_for_orderings(action);
             }
-            if !self.require_promotions_after_restarts() {
+            if !self.require_promotions_after_restarts() && !self.interrupt_dependents() {
                 break;
             }
         }
+        self.skip_unreachable_dependents();
+        self.monitor_blocked_promotions();
         self.order_after_pending_starts();
         self.disable_invalid_orderings();
     }

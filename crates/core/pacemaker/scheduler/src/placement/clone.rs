@@ -90,8 +90,7 @@ impl Plan {
         }
         let mandatory = colocation.score >= INFINITY;
         if self.can_interleave(index) {
-            let instance = self.compatible_instance(dependent, clone, Role::Unknown, false);
-            if let Some(instance) = instance {
+            if let Some(instance) = self.colocation_partner(dependent, clone) {
                 return self.apply_coloc_to(dependent, instance, index);
             }
             if mandatory {

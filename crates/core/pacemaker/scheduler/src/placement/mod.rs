@@ -8,6 +8,7 @@ mod criteria;
 mod group;
 pub(crate) mod group_tail;
 pub(crate) mod instances;
+mod interleave;
 mod neutral;
 mod nodes;
 mod primitive;

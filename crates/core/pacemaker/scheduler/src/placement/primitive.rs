@@ -1,6 +1,7 @@
 //! Placing a primitive.
 
 use pcmk_types::score::INFINITY;
+use sansio::mutant;
 use sched_model::role::NoQuorum;
 use sched_model::{ActionFlags, NodeIdx, Role, RscFlags, RscIdx};
 
@@ -216,6 +217,8 @@ impl Plan {
             match &*action.task {
                 "stop" => action.flags.clear(ActionFlags::OPTIONAL),
                 "start" => action.flags.clear(ActionFlags::RUNNABLE),
+                // [SCHED-22] A demotion waits for the cancellation of the promoted role's monitor.
+                "cancel" if !action.after.is_empty() && !mutant::active("SCHED-22/remove") => {}
                 _ => {
                     let recurs = action.meta("interval").is_some_and(|interval| interval != "0");
                     if recurs && action.expected_rc != Some("7") {

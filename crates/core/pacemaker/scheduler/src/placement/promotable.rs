@@ -130,7 +130,7 @@ impl Plan {
         }
         self.sort_promotable(clone);
         let mut promoted = 0;
-        for instance in self[clone].children.clone() {
+        for instance in self.promotion_candidates(clone) {
             self.set_instance_role(instance, &mut promoted);
         }
         self.reports.info("pcmk__set_instance_roles", || {

@@ -8,6 +8,7 @@ use scheduler::{Plan, Telling};
 #[derive(Default)]
 pub(crate) struct Small {
     nodes: usize,
+    lacks_quorum: bool,
     options: String,
     resources: String,
     constraints: String,
@@ -30,6 +31,10 @@ impl Small {
     /// With fencing.
     pub(crate) fn fencing(self) -> Self {
         Self { options: String::new(), ..self }
+    }
+
+    pub(crate) fn without_quorum(self) -> Self {
+        Self { lacks_quorum: true, ..self }
     }
 
     pub(crate) fn option(mut self, name: &str, value: &str) -> Self {
@@ -104,9 +109,10 @@ impl Small {
                 <lrm id="{at}"><lrm_resources>{history}</lrm_resources></lrm></node_state>"#
             ));
         }
+        let quorum = u8::from(!self.lacks_quorum);
         let Self { options, resources, constraints, other, .. } = self;
         format!(
-            r#"<cib crm_feature_set="3.19.6" have-quorum="1" dc-uuid="0" validate-with="pacemaker-3.9" epoch="1" num_updates="0"
+            r#"<cib crm_feature_set="3.19.6" have-quorum="{quorum}" dc-uuid="0" validate-with="pacemaker-3.9" epoch="1" num_updates="0"
             admin_epoch="0"><configuration><crm_config><cluster_property_set
             id="cib-bootstrap-options">{options}</cluster_property_set></crm_config>
             <nodes>{nodes}</nodes><resources>{resources}</resources>

@@ -11,4 +11,5 @@ mod nodes;
 mod orders;
 mod paths;
 mod relations;
+mod roles;
 mod summaries;

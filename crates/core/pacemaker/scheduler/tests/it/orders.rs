@@ -31,13 +31,17 @@ fn waits_for(graph: &Graph, then: &Synapse, first: &Synapse) -> bool {
 }
 
 /// Asserts that the graph has these actions, and that each waits for the one before it.
-fn assert_sequence(small: &Small, keys: &[&str]) {
+pub(crate) fn assert_sequence(small: &Small, keys: &[&str]) {
     let plan = small.plan();
     let graph = plan.graph();
     let find = |key: &str| {
         let found = graph.synapses.iter().find(|synapse| &*synapse.actions[0].header.key == key);
         found.unwrap_or_else(|| panic!("no {key} in {:?}", small.actions()))
     };
+    for key in keys {
+        // An input that is not in the graph would keep the action from ever running.
+        inputs(graph, find(key)).for_each(drop);
+    }
     for pair in keys.windows(2) {
         assert!(waits_for(graph, find(pair[1]), find(pair[0])), "{pair:?}");
     }
@@ -111,7 +115,10 @@ fn every_mutant_is_found() {
     ];
     for mutant in scheduler::MUTANTS {
         sansio::mutant::set(Some(mutant));
-        let is_found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
+        let is_found = rules
+            .iter()
+            .chain(&crate::roles::RULES)
+            .any(|rule| std::panic::catch_unwind(rule).is_err());
         sansio::mutant::set(None);
         assert!(is_found, "{mutant} survives");
     }

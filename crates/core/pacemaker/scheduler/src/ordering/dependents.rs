@@ -1,0 +1,172 @@
+//! The reverse direction of mandatory orders: a dependent goes down before its prerequisite.
+
+use std::collections::BTreeSet;
+
+use pcmk_types::boolean::is_true;
+use sansio::mutant;
+use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx};
+
+use crate::plan::{End, Plan};
+
+const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
+const RUNNABLE: ActionFlags = ActionFlags::RUNNABLE;
+
+/// The role that a stop or demotion ends.
+fn role_ended_by(task: &str) -> Option<Role> {
+    match task {
+        "stop" | "stopped" => Some(Role::Started),
+        "demote" | "demoted" => Some(Role::Promoted),
+        _ => None,
+    }
+}
+
+fn resource_and_role(end: &End) -> Option<(RscIdx, Role)> {
+    end.rsc.zip(role_ended_by(end.task.as_deref()?))
+}
+
+impl Plan {
+    /// [SCHED-18] Requires the stops and demotions that orders with a promoted role call for.
+    /// Returns whether an action has become required.
+    pub(super) fn interrupt_dependents(&mut self) -> bool {
+        if mutant::active("SCHED-18/remove") {
+            return false;
+        }
+        let reversed: Vec<_> = (self.orders.iter())
+            .filter(|order| order.how.has(Relation::THEN_IMPLIES_FIRST))
+            .filter_map(|order| resource_and_role(&order.first).zip(resource_and_role(&order.then)))
+            .filter(|((_, role), (_, needed))| [role, needed].contains(&&Role::Promoted))
+            .collect();
+        let mut has_changed = false;
+        for ((dependent, role), (prerequisite, needed)) in reversed {
+            let interleaves = self[dependent].kind() == Kind::Clone
+                && self[prerequisite].kind() == Kind::Clone
+                && is_true(self[dependent].meta("interleave"));
+            for rsc in self.primitives_in_role(dependent, role) {
+                let node = self.current_node(rsc).filter(|_| interleaves);
+                if !self[rsc].is(RscFlags::MANAGED) || !self.loses_role(prerequisite, needed, node)
+                {
+                    continue;
+                }
+                if role == Role::Promoted {
+                    has_changed |= !mutant::active("SCHED-18/weaken") && self.require_demotion(rsc);
+                } else if !self.has_instances(dependent) && self.stays_active(rsc) {
+                    // The forward order already restarts the instances of a clone or bundle.
+                    has_changed |= self.require(rsc, "start");
+                }
+            }
+        }
+        has_changed
+    }
+
+    /// The active primitives of a resource that currently have at least this role.
+    fn primitives_in_role(&self, rsc: RscIdx, role: Role) -> Vec<RscIdx> {
+        let resource = &self[rsc];
+        if resource.kind() == Kind::Primitive {
+            let has_role = resource.role >= role && !resource.running_on.is_empty();
+            return Vec::from_iter(has_role.then_some(rsc));
+        }
+        resource.children.iter().flat_map(|child| self.primitives_in_role(*child, role)).collect()
+    }
+
+    /// Whether the transition takes a resource out of a role, if only for a while. A clone loses
+    /// the role if all instances that have it do; `node` limits that to the instances there.
+    fn loses_role(&self, rsc: RscIdx, role: Role, node: Option<NodeIdx>) -> bool {
+        let task = if role == Role::Promoted { "demote" } else { "stop" };
+        let goes_down = |member: &RscIdx| {
+            self.latest_action(*member, task, None).is_some_and(|at| {
+                let flags = self.actions[at].flags;
+                flags.has(RUNNABLE) && !flags.any(OPTIONAL | ActionFlags::MIGRATABLE)
+            })
+        };
+        let instances = match self[rsc].kind() {
+            Kind::Primitive | Kind::Group => vec![rsc],
+            Kind::Bundle if role == Role::Promoted => {
+                self.bundled_resource(rsc).map(|inner| self.instances_of(inner)).unwrap_or_default()
+            }
+            Kind::Clone | Kind::Bundle => self.instances_of(rsc),
+        };
+        let counts = |member: &RscIdx| node.is_none_or(|on| self[*member].running_on.contains(&on));
+        let mut holders = (instances.into_iter())
+            .map(|instance| self.primitives_in_role(instance, role))
+            .filter(|members| members.iter().any(counts))
+            .peekable();
+        holders.peek().is_some() && holders.all(|members| members.iter().any(goes_down))
+    }
+
+    /// Demotes an instance that was to stay promoted, and promotes it again if that is possible.
+    fn require_demotion(&mut self, rsc: RscIdx) -> bool {
+        if !self.require(rsc, "demote") {
+            return false;
+        }
+        self.require(rsc, "promote");
+        self.require_role_events(rsc);
+        // A demotion cancels the instance's recurring operations.
+        for at in self[rsc].actions.clone() {
+            if self.actions[at].is_recurring() && self.actions[at].expected_rc == Some("8") {
+                self.actions.set_flag(at, OPTIONAL, false);
+            }
+        }
+        true
+    }
+
+    /// Requires an action, and returns whether it was optional.
+    fn require(&mut self, rsc: RscIdx, task: &str) -> bool {
+        let found = self.latest_action(rsc, task, None);
+        let Some(at) = found.filter(|at| self.actions[*at].is(OPTIONAL)) else { return false };
+        self.actions.set_flag(at, OPTIONAL, false);
+        self.actions[at].because(Some("a mandatory order"), false);
+        true
+    }
+
+    /// [SCHED-19] A partition without quorum can neither reach nor fence a lost node, so its stops
+    /// and demotions cannot wait for the dependents there.
+    pub(super) fn skip_unreachable_dependents(&mut self) {
+        if self.quorate || mutant::active("SCHED-19/remove") {
+            return;
+        }
+        for then in self.actions.latest_first() {
+            if !matches!(&*self.actions[then].task, "stop" | "demote")
+                || !self.belongs_in_graph(then)
+            {
+                continue;
+            }
+            for at in 0..self.actions[then].before.len() {
+                let input = self.actions[then].before[at];
+                if input.how.has(Relation::THEN_IMPLIES_FIRST) && self.is_unreachable(input.action)
+                {
+                    self.actions[then].before[at].how = Relation::NONE;
+                    self.inherit_inputs(input.action, then);
+                }
+            }
+        }
+    }
+
+    /// Whether a stop or demotion is unrunnable, and has nothing to do on an online node.
+    fn is_unreachable(&self, at: ActionIdx) -> bool {
+        let action = &self.actions[at];
+        let Some((rsc, role)) = action.rsc.zip(role_ended_by(self.task_of_instance(at))) else {
+            return false;
+        };
+        let is_lost = |rsc: &RscIdx| self[*rsc].running_on.iter().all(|node| !self[*node].online);
+        !action.is(RUNNABLE)
+            && (role == Role::Promoted || !mutant::active("SCHED-19/weaken"))
+            && self.primitives_in_role(rsc, role).iter().all(is_lost)
+    }
+
+    /// Orders `then` after the runnable actions that `skipped` would have waited for.
+    fn inherit_inputs(&mut self, skipped: ActionIdx, then: ActionIdx) {
+        let (mut open, mut seen) = (vec![skipped], BTreeSet::from([skipped, then]));
+        while let Some(at) = open.pop() {
+            for input in self.actions[at].before.clone() {
+                if input.how.is_none() || !seen.insert(input.action) {
+                    continue;
+                }
+                if self.actions[input.action].is(RUNNABLE) {
+                    self.actions.order(input.action, then, Relation::ORDERED);
+                } else {
+                    open.push(input.action);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Placement decisions that look ahead to the pairing of interleaved instances.
+
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::INFINITY;
+use sansio::mutant;
+use sched_model::{Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
+
+use crate::plan::{Colocation, Plan};
+
+impl Plan {
+    /// [SCHED-22] The instances in the order in which they are offered the promoted role. Those
+    /// that an interleaved order will keep from running come last.
+    pub(super) fn promotion_candidates(&self, clone: RscIdx) -> Vec<RscIdx> {
+        let mut instances = self[clone].children.clone();
+        if mutant::active("SCHED-22/remove") {
+            return instances;
+        }
+        let prerequisites = self.interleaved_prerequisites(clone);
+        instances.sort_by_cached_key(|instance| {
+            self.is_fully_managed(*instance)
+                && self.location(*instance, Whence::Assigned).is_some_and(|node| {
+                    prerequisites.iter().any(|first| self.will_be_absent(*first, node))
+                })
+        });
+        instances
+    }
+
+    /// The clones that must run on a node, directly or indirectly, for a promotion there.
+    fn interleaved_prerequisites(&self, clone: RscIdx) -> Vec<RscIdx> {
+        let (mut found, mut visited) = (vec![clone], 0);
+        while let Some(&then) = found.get(visited) {
+            visited += 1;
+            if !is_true(self[then].meta("interleave")) {
+                continue;
+            }
+            for order in self.orders.iter().filter(|order| order.then.rsc == Some(then)) {
+                if let Some(first) = order.first.rsc
+                    && self[first].kind() == Kind::Clone
+                    && order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+                    && matches!(order.then.task.as_deref(), Some("start" | "promote"))
+                    && !found.contains(&first)
+                {
+                    found.push(first);
+                }
+            }
+        }
+        found.split_off(1)
+    }
+
+    /// Whether a clone is certain to have no instance on a node. Until it is assigned, only its
+    /// bans are known.
+    fn will_be_absent(&self, clone: RscIdx, node: NodeIdx) -> bool {
+        if !self[clone].is(RscFlags::UNASSIGNED) {
+            return !self.locations(clone, Whence::Assigned).contains(&node);
+        }
+        self[clone].allowed.get(node).is_none_or(|entry| entry.score <= -INFINITY)
+            && self.is_fully_managed(clone)
+            && !mutant::active("SCHED-22/weaken")
+    }
+
+    fn is_fully_managed(&self, rsc: RscIdx) -> bool {
+        self[rsc].is(RscFlags::MANAGED)
+            && self[rsc].children.iter().all(|child| self.is_fully_managed(*child))
+    }
+
+    /// [SCHED-23] The instance of `clone` that an interleaved dependent is colocated with. The
+    /// choice ties the dependent to one node, which its other colocations must therefore permit.
+    pub(super) fn colocation_partner(&self, dependent: RscIdx, clone: RscIdx) -> Option<RscIdx> {
+        let best = self.compatible_instance(dependent, clone, Role::Unknown, false)?;
+        let colocations = self.this_with(self.uber_parent(dependent));
+        let is_permitted = |node: NodeIdx| {
+            !colocations.iter().any(|index| self.excludes(&self.colocations[*index], node))
+        };
+        if !self[dependent].is(RscFlags::UNASSIGNED)
+            || self.location(best, Whence::Assigned).is_some_and(is_permitted)
+            || mutant::active("SCHED-23/remove")
+        {
+            return Some(best);
+        }
+        let allowed = &self[dependent].allowed;
+        let partner_on = |node: NodeIdx| {
+            allowed.get(node).filter(|entry| self.is_usable(node, entry) && is_permitted(node))?;
+            let mut instances = self[clone].children.iter().copied();
+            instances.find(|instance| self.instance_matches(*instance, node, Role::Unknown, false))
+        };
+        self.preferred_nodes(allowed, None).into_iter().find_map(partner_on).or(Some(best))
+    }
+
+    /// Whether a mandatory colocation with an assigned primary keeps its dependent off a node.
+    fn excludes(&self, colocation: &Colocation, node: NodeIdx) -> bool {
+        let Colocation { primary, primary_role, dependent_role, score, .. } = *colocation;
+        if score.abs() < INFINITY
+            || dependent_role != Role::Unknown
+            || !colocation.is_by_node()
+            || self[primary].is(RscFlags::UNASSIGNED)
+            || (score < 0 && mutant::active("SCHED-23/weaken"))
+        {
+            return false;
+        }
+        let matches = |rsc: &RscIdx| self.instance_matches(*rsc, node, primary_role, false);
+        let is_there = match self[primary].kind() {
+            Kind::Primitive | Kind::Group => matches(&primary),
+            Kind::Clone => self[primary].children.iter().any(matches),
+            Kind::Bundle => return false,
+        };
+        is_there != (score > 0)
+    }
+}

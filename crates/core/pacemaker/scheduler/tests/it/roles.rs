@@ -1,0 +1,204 @@
+//! Orders and colocations that involve promoted roles, instance counts and interleaving.
+
+use crate::cluster::{LOST, Small, entry, primitive};
+use crate::orders::assert_sequence;
+
+fn cluster(nodes: usize) -> Small {
+    Small::of(nodes).option("enable-startup-probes", "false")
+}
+
+fn clone(id: &str, meta: &[(&str, &str)], child: &str) -> String {
+    let pair = |(name, value): &(&str, &str)| {
+        format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>")
+    };
+    let pairs: String = meta.iter().map(pair).collect();
+    format!(
+        "<clone id='{id}'><meta_attributes id='{id}-m'>{pairs}</meta_attributes>{child}</clone>"
+    )
+}
+
+/// The promotable clone `dbs`, with a monitor for each role.
+fn database(meta: (&str, &str)) -> String {
+    let ops = "<operations><op id='p' name='monitor' interval='10' role='Promoted'/>
+        <op id='u' name='monitor' interval='11' role='Unpromoted'/></operations>";
+    clone("dbs", &[("promotable", "true"), meta], &primitive("db", &[], ops))
+}
+
+/// The history of `db` after a task, with an active monitor.
+fn monitored(task: &str, interval_ms: u32, rc: i32) -> String {
+    let monitor = format!(
+        "<lrm_rsc_op id='db_monitor_{interval_ms}' operation='monitor' interval='{interval_ms}'
+        call-id='4' rc-code='{rc}' op-status='0' op-digest='4811cef7f7f94e3a35a70be7916cb2fd'
+        transition-key='2:1:{rc}:0f0f0f0f-0000-0000-0000-000000000000'/></lrm_resource>"
+    );
+    entry("db", task, 0).replace("</lrm_resource>", &monitor)
+}
+
+fn order(first_action: &str, first: &str, then_action: &str, then: &str) -> String {
+    format!(
+        "<rsc_order id='{first}-{then}' first='{first}' first-action='{first_action}'
+        then='{then}' then-action='{then_action}'/>"
+    )
+}
+
+fn ban(rsc: &str, node: &str) -> String {
+    format!("<rsc_location id='{rsc}-{node}' rsc='{rsc}' node='{node}' score='-INFINITY'/>")
+}
+
+/// Whether an action's key and node contain this text.
+fn does(small: &Small, text: &str) -> bool {
+    small.actions().iter().any(|action| action.contains(text))
+}
+
+#[test]
+fn a_switchover_restarts_a_dependent_on_any_node() {
+    let switchover = |meta| {
+        cluster(2)
+            .resource(&database(meta))
+            .primitive("app", &[], "")
+            .constraint(&order("promote", "dbs", "start", "app"))
+            .attribute(0, "master-db", "10")
+            .attribute(1, "master-db", "100")
+            .ran(0, "db", "promote", 0)
+            .ran(1, "db", "start", 0)
+            .ran(0, "app", "start", 0)
+    };
+    for notify in ["false", "true"] {
+        let keys = ["app_stop_0", "db_demote_0", "db_promote_0", "app_start_0"];
+        assert_sequence(&switchover(("notify", notify)), &keys);
+    }
+    assert!(!does(&switchover(("promoted-max", "2")), "app_"));
+}
+
+#[test]
+fn an_instance_is_demoted_before_its_prerequisite_stops() {
+    for notify in ["false", "true"] {
+        let moving = cluster(2)
+            .resource(&database(("notify", notify)))
+            .primitive("base", &[], "")
+            .constraint(&order("start", "base", "promote", "dbs"))
+            .constraint(&(ban("base", "one") + &ban("dbs", "two")))
+            .attribute(0, "master-db", "10")
+            .history(0, monitored("promote", 10_000, 8))
+            .ran(0, "base", "start", 0);
+        let keys =
+            ["db_demote_0", "base_stop_0", "base_start_0", "db_promote_0", "db_monitor_10000"];
+        assert_sequence(&moving, &keys);
+        let stopping = moving.constraint(&ban("base", "two"));
+        assert_sequence(&stopping, &["db_demote_0", "base_stop_0"]);
+        assert_sequence(&stopping, &["db_demote_0", "db_monitor_11000"]);
+        assert!(!does(&stopping, "db_promote"));
+    }
+}
+
+#[test]
+fn without_quorum_a_stop_does_not_wait_for_a_lost_node() {
+    let dependents = [
+        (database(("notify", "false")), "dbs", "promote"),
+        (primitive("db", &[], ""), "db", "start"),
+    ];
+    for (xml, id, task) in dependents {
+        let small = Small::of(2)
+            .fencing()
+            .without_quorum()
+            .resource("<primitive id='fence' class='stonith' type='fence_dummy'/>")
+            .resource(&xml)
+            .primitive("base", &[], "")
+            .primitive("app", &[], "")
+            .constraint(&(order("start", "base", task, id) + &order(task, id, "start", "app")))
+            .state(1, LOST)
+            .ran(1, "db", task, 0)
+            .ran(0, "base", "start", 0)
+            .ran(0, "app", "start", 0);
+        assert_sequence(&small, &["app_stop_0", "base_stop_0"]);
+    }
+}
+
+#[test]
+fn an_order_with_a_minimum_waits_for_completion() {
+    let group =
+        format!("<group id='g'>{}{}</group>", primitive("a", &[], ""), primitive("b", &[], ""));
+    let ordered = |task| {
+        cluster(2)
+            .resource(&clone("gs", &[("clone-min", "2")], &group))
+            .primitive("app", &[], "")
+            .constraint(&order(task, "gs", task, "app").replace("/>", " symmetrical='false'/>"))
+    };
+    for last in ["b:0_start_0", "b:1_start_0"] {
+        assert_sequence(&ordered("start"), &[last, "app_start_0"]);
+    }
+    let stopping =
+        ["a", "b", "app"].iter().fold(ordered("stop"), |small, id| small.ran(0, id, "start", 0));
+    assert_sequence(&stopping.option("stop-all-resources", "true"), &["a_stop_0", "app_stop_0"]);
+    let set = cluster(1).resource(&group).primitive("app", &[], "").constraint(
+        "<rsc_order id='o'><resource_set id='s' sequential='false' require-all='false'>
+        <resource_ref id='g'/></resource_set>
+        <resource_set id='t'><resource_ref id='app'/></resource_set></rsc_order>",
+    );
+    assert_sequence(&set, &["b_start_0", "app_start_0"]);
+}
+
+#[test]
+fn an_instance_whose_promotion_is_blocked_is_monitored() {
+    let actions = |history| {
+        cluster(1)
+            .resource(&database(("notify", "false")))
+            .primitive("base", &[], "")
+            .constraint(&(order("start", "base", "promote", "dbs") + &ban("base", "one")))
+            .attribute(0, "master-db", "10")
+            .history(0, history)
+            .actions()
+    };
+    assert_eq!(actions(entry("db", "start", 0)), ["db_monitor_11000 one"]);
+    assert_eq!(actions(monitored("start", 11_000, 0)), [""; 0]);
+}
+
+#[test]
+fn the_promoted_role_goes_to_an_instance_that_can_start() {
+    let (bases, dbs) =
+        (clone("bases", &[], &primitive("base", &[], "")), database(("interleave", "true")));
+    for resources in [format!("{bases}{dbs}"), format!("{dbs}{bases}")] {
+        let small = cluster(2)
+            .resource(&resources)
+            .constraint(&(order("start", "bases", "start", "dbs") + &ban("bases", "one")))
+            .attribute(0, "master-db", "100")
+            .attribute(1, "master-db", "10");
+        assert!(does(&small, "promote_0 two"), "{:?}", small.actions());
+        let running = small
+            .history(0, monitored("promote", 10_000, 8))
+            .ran(0, "base", "start", 0)
+            .ran(1, "db", "start", 0)
+            .ran(1, "base", "start", 0);
+        assert_sequence(&running, &["db_demote_0", "db_stop_0", "db_promote_0"]);
+    }
+}
+
+#[test]
+fn an_interleaved_instance_is_paired_where_its_other_colocations_permit() {
+    for (score, banned) in [("INFINITY", "one"), ("-INFINITY", "two")] {
+        let small = cluster(2)
+            .resource(&clone("bases", &[], &primitive("base", &[], "")))
+            .primitive("app", &[], "")
+            .resource(&database(("interleave", "true")))
+            .constraint("<rsc_colocation id='b' rsc='dbs' with-rsc='bases' score='INFINITY'/>")
+            .constraint(&format!(
+                "<rsc_colocation id='a' rsc='dbs' with-rsc='app' score='{score}'/>"
+            ))
+            .constraint(&ban("app", banned))
+            .attribute(0, "master-db", "100")
+            .attribute(1, "master-db", "10");
+        assert!(does(&small, "promote_0 two"), "{:?}", small.actions());
+    }
+}
+
+/// The tests that the mutants are run against.
+#[cfg(debug_assertions)]
+pub(crate) const RULES: [fn(); 7] = [
+    a_switchover_restarts_a_dependent_on_any_node,
+    an_instance_is_demoted_before_its_prerequisite_stops,
+    without_quorum_a_stop_does_not_wait_for_a_lost_node,
+    an_order_with_a_minimum_waits_for_completion,
+    an_instance_whose_promotion_is_blocked_is_monitored,
+    the_promoted_role_goes_to_an_instance_that_can_start,
+    an_interleaved_instance_is_paired_where_its_other_colocations_permit,
+];
