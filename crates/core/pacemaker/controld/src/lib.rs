@@ -115,6 +115,8 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-62/weaken",
     "CTRL-63/remove",
     "CTRL-63/weaken",
+    "CTRL-64/remove",
+    "CTRL-64/weaken",
     "REM-1/remove",
     "REM-1/weaken",
     "REM-2/remove",

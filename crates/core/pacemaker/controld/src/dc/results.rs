@@ -113,6 +113,9 @@ impl Results<'_> {
             }
             ("Unexpected event", "initiated outside of the cluster")
         } else if action < 0 || is_foreign {
+            if self.confirm_foreign_cancellation(&result) {
+                return;
+            }
             ("Foreign event", "initiated by a different DC")
         } else if !is_late
             && !self.transition.is_complete()
@@ -292,6 +295,15 @@ impl Results<'_> {
         self.transition.confirm(index, false);
         self.rt.log(Level::Info, format!("Cancellation of {key} confirmed"));
         true
+    }
+
+    /// [CTRL-64] A cancelled monitor carries the key of the DC that started it.
+    fn confirm_foreign_cancellation(&mut self, result: &ActionResult<'_>) -> bool {
+        let is_ignored =
+            mutant::active("CTRL-64/remove") || result.rc != 0 && mutant::active("CTRL-64/weaken");
+        result.status == ExecStatus::Cancelled
+            && !is_ignored
+            && self.confirm_cancellation(result.key, result.node_id)
     }
 
     /// Updates the node attributes from which the scheduler reads failures.

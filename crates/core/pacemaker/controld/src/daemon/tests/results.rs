@@ -78,3 +78,15 @@ pub(super) fn a_discovered_connection_aborts_actions_of_any_priority() {
         assert_eq!(kit.count("peer", &START), starts);
     }
 }
+
+#[test]
+pub(super) fn a_monitor_of_an_earlier_dc_can_be_cancelled() {
+    let cancel = first("cancel", "").replace("web1_cancel_0", "web1_monitor_1000");
+    let mut kit = executing(&(cancel + &start(2, 3, "1")));
+    let text = "<lrm_rsc_op operation_key='web1_monitor_1000' on_node='n2' op-status='1' \
+                rc-code='1' transition-key='5:2:0:0f0f0f0f-0000-0000-0000-000000000000'/>";
+    let entry = ha_xml::Document::parse(text.as_bytes()).expect("XML");
+    kit.core.results().on_entry(entry.root(), Some("2"));
+    kit.run();
+    assert_eq!(kit.count("peer", &START), 1);
+}
