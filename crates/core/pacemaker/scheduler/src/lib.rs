@@ -51,4 +51,8 @@ pub const MUTANTS: &[&str] = &[
     "SCHED-22/weaken",
     "SCHED-23/remove",
     "SCHED-23/weaken",
+    "SCHED-24/remove",
+    "SCHED-24/weaken",
+    "SCHED-25/remove",
+    "SCHED-25/weaken",
 ];

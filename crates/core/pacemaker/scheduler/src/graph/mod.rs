@@ -6,6 +6,7 @@ mod dot;
 use std::sync::Arc;
 
 use pcmk_types::options::{OptionSpec, cluster};
+use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, RscFlags, RscIdx};
 use transition::{Action, Graph, Header, Input, Place, Settings, Synapse};
 
@@ -210,6 +211,20 @@ impl Plan {
             || (self[node].online && !self[node].unclean)
     }
 
+    /// [SCHED-24] Whether a connection's action follows a migration that has become a stop and a
+    /// start. The action follows that stop too.
+    fn is_abandoned_migration(&self, then: ActionIdx, first: ActionIdx) -> bool {
+        let (then, first) = (&self.actions[then], &self.actions[first]);
+        let is_kept = mutant::active("SCHED-24/remove")
+            || &*then.task == "stop" && mutant::active("SCHED-24/weaken");
+        !first.is(ActionFlags::RUNNABLE)
+            && &*first.task == "migrate_to"
+            && then
+                .rsc
+                .is_some_and(|rsc| first.rsc != Some(rsc) && self[rsc].def.is_remote_connection())
+            && !is_kept
+    }
+
     fn input_belongs_in_graph(&mut self, at: ActionIdx, input: usize) -> bool {
         let action = &self.actions[at];
         let related = action.before[input];
@@ -226,7 +241,7 @@ impl Plan {
             && (!blocks || how.any(Relation::MIN_RUNNABLE | Relation::UNMIGRATABLE_THEN_BLOCKS));
         let replaced = migratable
             && (how.has(Relation::IF_FIRST_UNMIGRATABLE) || (how == Relation::ORDERED && stops));
-        if how.is_none() || dead || replaced {
+        if how.is_none() || dead || replaced || self.is_abandoned_migration(at, related.action) {
             return false;
         }
         let same = |one: Option<_>, two: Option<_>| one.is_some() && one == two;

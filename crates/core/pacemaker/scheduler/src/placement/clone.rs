@@ -2,6 +2,7 @@
 
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::{INFINITY, add_scores};
+use sansio::mutant;
 use sched_model::resource::Variant;
 use sched_model::sort::merge_sort;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
@@ -51,11 +52,15 @@ impl Plan {
         }
     }
 
-    /// Whether instances of two resources can be paired.
+    /// Whether instances of two resources can be paired. [SCHED-25] A mandatory anti-colocation
+    /// pairs none, because it concerns every instance.
     fn can_interleave(&self, index: ColocationIdx) -> bool {
         let colocation = &self.colocations[index];
         let dependent = &self[colocation.dependent];
+        let is_paired_anyway = mutant::active("SCHED-25/remove")
+            || dependent.is(RscFlags::PROMOTABLE) && mutant::active("SCHED-25/weaken");
         dependent.kind() > Kind::Group
+            && (colocation.score > -INFINITY || is_paired_anyway)
             && is_true(dependent.meta("interleave"))
             && self.max_per_node(colocation.dependent) == self.max_per_node(colocation.primary)
     }

@@ -191,9 +191,41 @@ fn an_interleaved_instance_is_paired_where_its_other_colocations_permit() {
     }
 }
 
+#[test]
+fn a_connection_stops_after_a_resource_that_could_not_migrate() {
+    let state = format!(
+        "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>
+        <lrm_resources>{}</lrm_resources></lrm><transient_attributes id='far'>
+        <instance_attributes id='far-a'><nvpair id='far-s' name='shutdown' value='1'/>
+        </instance_attributes></transient_attributes></node_state>",
+        entry("vm", "start", 0)
+    );
+    let connected =
+        entry("far", "start", 0).replace("Dummy", "remote").replace("heartbeat", "pacemaker");
+    let small = cluster(1)
+        .primitive("vm", &[("allow-migrate", "true")], "")
+        .resource("<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>")
+        .history(0, connected)
+        .status(&state);
+    assert_sequence(&small, &["vm_stop_0", "far_stop_0"]);
+}
+
+#[test]
+fn an_interleaved_clone_avoids_every_instance() {
+    let small = cluster(2)
+        .resource(&clone("bases", &[], &primitive("base", &[], "")))
+        .resource(&database(("interleave", "true")))
+        .constraint("<rsc_colocation id='b' rsc='dbs' with-rsc='bases' score='-INFINITY'/>");
+    let actions = small.actions();
+    assert!(actions.iter().any(|it| it.starts_with("base")), "{actions:?}");
+    assert!(actions.iter().all(|it| !it.starts_with("db")), "{actions:?}");
+}
+
 /// The tests that the mutants are run against.
 #[cfg(debug_assertions)]
-pub(crate) const RULES: [fn(); 7] = [
+pub(crate) const RULES: [fn(); 9] = [
+    a_connection_stops_after_a_resource_that_could_not_migrate,
+    an_interleaved_clone_avoids_every_instance,
     a_switchover_restarts_a_dependent_on_any_node,
     an_instance_is_demoted_before_its_prerequisite_stops,
     without_quorum_a_stop_does_not_wait_for_a_lost_node,
