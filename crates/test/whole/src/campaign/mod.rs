@@ -103,6 +103,10 @@ impl Subject for Cluster {
         "whole"
     }
 
+    fn includes(&self) -> &'static [&'static str] {
+        &["generated"]
+    }
+
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
             _ if disks::is_drawn(seed) => disks::draw(maker),

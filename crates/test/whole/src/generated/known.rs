@@ -3,9 +3,11 @@
 //! An entry names the checkers that report the fault and the events that cause it. A campaign
 //! counts a run that matches an entry, and fails on any other violation.
 
+use pcmk_types::options::cluster;
+
 use super::case::Software;
 use super::check::{Checker, Violation};
-use super::config::{self, Member, Verb};
+use super::config::{self, Member, Role};
 use super::truth::Truth;
 use crate::remotes::is_remote;
 use Checker::*;
@@ -20,11 +22,14 @@ pub(super) enum Circumstance {
     CibReplaced,
     /// A controller has exited while the primitive was active on its node.
     ControllerExited,
+    CorosyncOnlyNodeLeft,
     DcLostInTransition,
+    EveryTransitionActs,
     FailureDuringJoin,
     Join,
     PendingDuringJoin,
     Refresh,
+    UnresolvedInput,
 }
 
 /// Whether the damage can go unnoticed while the cluster settles.
@@ -40,6 +45,31 @@ struct KnownFailure {
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
     // A missing history entry counts as "stopped".
+    KnownFailure {
+        name: "last-entry-hides-role-or-parameters",
+        checkers: &[Orphan, Status],
+        matches: |it| {
+            it.any(|it| {
+                it.resource.is_promotable()
+                    && [Role::Started, Role::Promoted]
+                        .iter()
+                        .any(|role| it.monitors(*role).next().is_none())
+            })
+        },
+    },
+    KnownFailure {
+        name: "join-undoes-refresh",
+        checkers: &[Monitor],
+        matches: |it| it.follows(Refresh) && it.follows(Join),
+    },
+    KnownFailure {
+        name: "remove-after-stop-forgets-migration",
+        checkers: &[InstanceCount, Status],
+        matches: |it| {
+            it.truth.config().is_on(&cluster::REMOVE_AFTER_STOP)
+                && it.any(|it| it.has_meta("allow-migrate", "true"))
+        },
+    },
     KnownFailure {
         name: "unprobed-resource-forgotten",
         checkers: &[
@@ -96,18 +126,34 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     // The cluster waits or acts without evidence about a node.
     KnownFailure {
+        name: "host-of-unmanaged-connection-is-fenced",
+        checkers: &[NeedlessFencing],
+        matches: |it| {
+            it.truth
+                .config()
+                .nodes
+                .iter()
+                .any(|(id, node)| is_remote(*id) && node.attributes.contains_key("maintenance"))
+        },
+    },
+    KnownFailure {
+        name: "corosync-only-node-is-fenced",
+        checkers: &[NeedlessFencing],
+        matches: |it| it.follows(CorosyncOnlyNodeLeft),
+    },
+    KnownFailure {
         name: "corosync-only-node-blocks-promotion",
         checkers: &[Availability, Prediction],
         matches: |it| it.has_corosync_only_node() && (it.says("Promoted") || it.says("_promote_")),
     },
     KnownFailure {
         name: "corosync-only-node-blocks-start",
-        checkers: &[Availability, Ban, Colocation, Monitor, Prediction],
+        checkers: &[Availability, Ban, Colocation, Convergence, Monitor, Prediction],
         matches: |it| it.has_corosync_only_node(),
     },
     KnownFailure {
         name: "lost-remote-node-delays-others",
-        checkers: &[Availability, NeedlessStop, Prediction],
+        checkers: &[Availability, Convergence, Membership, NeedlessStop, Prediction],
         matches: |it| it.has_lost_remote(),
     },
     KnownFailure {
@@ -124,20 +170,45 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         name: "tools-predict-held-action",
         checkers: &[Prediction],
-        matches: |it| {
-            it.truth.has_inquorate_dc() || it.any(|it| it.meta("failure-timeout").is_some())
-        },
+        matches: |it| it.any(|it| it.meta("failure-timeout").is_some()),
     },
     // The scheduler plans as upstream's does.
     KnownFailure {
-        name: "role-change-under-running-dependent",
-        checkers: &[Order],
+        name: "partial-instance-misses-notification",
+        checkers: &[Notification],
         matches: |it| {
-            it.says("depends on it")
-                && it.has_order(|order| {
-                    order.first.0 == Verb::Promote || order.then.0 == Verb::Promote
-                })
+            it.any(|it| {
+                it.is_clone_with("notify")
+                    && (it.resource.members.len() > 1 || it.is_clone_with("globally-unique"))
+            })
         },
+    },
+    KnownFailure {
+        name: "utilization-misplaces-resource",
+        checkers: &[Availability, Convergence],
+        matches: |it| {
+            it.truth.config().property(&cluster::PLACEMENT_STRATEGY) != "default"
+                && it.members.len() > 1
+        },
+    },
+    KnownFailure {
+        name: "plan-never-settles",
+        checkers: &[Convergence, Prediction],
+        matches: |it| it.follows(EveryTransitionActs),
+    },
+    KnownFailure {
+        name: "graph-has-unresolved-input",
+        checkers: &[
+            Availability,
+            Ban,
+            Colocation,
+            Monitor,
+            Notification,
+            Prediction,
+            QuorumLoss,
+            Shutdown,
+        ],
+        matches: |it| it.follows(UnresolvedInput),
     },
     KnownFailure {
         name: "migration-ignores-order",
@@ -145,35 +216,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         matches: |it| {
             it.any(|it| it.has_meta("allow-migrate", "true") && it.resource.id != it.id())
                 && it.has_order(|_| true)
-        },
-    },
-    KnownFailure {
-        name: "clone-min-drops-order",
-        checkers: &[Order],
-        matches: |it| it.any(|it| it.meta("clone-min").is_some()),
-    },
-    KnownFailure {
-        name: "interleave-ignores-anti-colocation",
-        checkers: &[Availability, Colocation, Convergence],
-        matches: |it| {
-            it.any(|member| {
-                member.is_clone_with("interleave")
-                    && member
-                        .config
-                        .colocations()
-                        .iter()
-                        .any(|it| it.score < 0 && member.is_in(&it.rsc))
-            })
-        },
-    },
-    KnownFailure {
-        name: "guest-is-never-unfenced",
-        checkers: &[Availability, Ban, Monitor, Prediction],
-        matches: |it| {
-            let config = it.truth.config();
-            config.resources.iter().any(config::Resource::is_container)
-                && (config.fencing == config::Fencing::Unfencing
-                    || config.members().any(|it| it.has_meta("requires", "unfencing")))
         },
     },
     KnownFailure {

@@ -13,6 +13,7 @@ mod config;
 mod draw;
 mod driver;
 mod known;
+mod mutants;
 mod service;
 mod shrink;
 mod stack;
@@ -154,15 +155,19 @@ impl Subject for Generated {
     }
 
     fn faults(&self) -> &'static [&'static str] {
-        &[
-            "agent: migrated",
-            "checked: fencing result",
-            "checked: settled cluster",
-            "fault: service died",
-        ]
+        &["checked: fencing result", "checked: settled cluster", "fault: service died"]
     }
 
     fn mutants(&self) -> Vec<&'static str> {
-        Vec::new()
+        mutants::MUTANTS
+            .iter()
+            .filter(|(_, campaign, _)| campaign == self)
+            .map(|(name, ..)| *name)
+            .collect()
+    }
+
+    fn first_hunting_seed(&self, mutant: &str) -> u64 {
+        let found = mutants::MUTANTS.iter().find(|(name, ..)| *name == mutant);
+        found.map_or(1, |(.., seed)| *seed)
     }
 }

@@ -133,13 +133,9 @@ fn connections(config: &Config) -> impl Iterator<Item = (String, String)> {
     })
 }
 
-fn fenceable(config: &Config) -> impl Iterator<Item = (&Node, &NodeConfig)> {
-    config.nodes.iter().filter(|(_, node)| !matches!(node.kind, NodeKind::Guest { .. }))
-}
-
-/// The ID and XML of each fence device.
+/// The ID and XML of each fence device. The devices list guests too, in order to unfence them.
 fn devices(config: &Config) -> Vec<(String, String)> {
-    let all: Vec<&str> = fenceable(config).map(|(_, node)| node.name.as_str()).collect();
+    let all: Vec<&str> = config.nodes.values().map(|node| node.name.as_str()).collect();
     let shared = |outlets: &[&str]| outlets.iter().map(|id| device(config, id, &all)).collect();
     match config.fencing {
         Fencing::Switch | Fencing::SwitchAndWatchdog => shared(&["power"]),
@@ -147,7 +143,9 @@ fn devices(config: &Config) -> Vec<(String, String)> {
         Fencing::TwoFeeds => shared(&["feed-a", "feed-b"]),
         Fencing::Unfencing => shared(&["storage"]),
         Fencing::Watchdog => Vec::new(),
-        Fencing::PerNode => fenceable(config)
+        Fencing::PerNode => config
+            .nodes
+            .iter()
             .map(|(id, node)| device(config, &format!("power-{id}"), &[&node.name]))
             .collect(),
     }
@@ -181,7 +179,7 @@ fn topology(config: &Config) -> String {
         _ => &[],
     };
     let mut xml = String::new();
-    for (id, NodeConfig { name, .. }) in fenceable(config) {
+    for (id, NodeConfig { name, .. }) in &config.nodes {
         xml.extend(levels.iter().zip(1..).map(|(devices, index)| {
             format!(
                 "<fencing-level id='level-{id}-{index}' target='{name}' index='{index}' \

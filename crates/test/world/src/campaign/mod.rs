@@ -151,6 +151,11 @@ pub trait Subject: Sync {
     /// The mistakes that can be planted.
     fn mutants(&self) -> Vec<&'static str>;
 
+    /// The seed at which the hunt for a mutant starts, unless the caller names a later one.
+    fn first_hunting_seed(&self, _mutant: &str) -> u64 {
+        0
+    }
+
     /// A plan in which a mistake matters.
     fn hunting_plan(&self, _: &str, seed: u64) -> Plan {
         self.plan(seed, None)

@@ -63,10 +63,11 @@ fn is_wrong_without(mutant: &'static str, plan: &Plan, found: &Fault) -> bool {
 fn hunt_one(subject: &dyn Subject, mutant: &'static str, first: u64, limit: u64) -> Hunt {
     sansio::mutant::set(Some(mutant));
     let mut hunt = Hunt { mutant, found: None, tried: 0 };
+    let first = first.max(subject.first_hunting_seed(mutant));
     for seed in first..first.saturating_add(limit) {
         hunt.tried += 1;
         let plan = subject.hunting_plan(mutant, seed);
-        let fault = run(&plan, Keep::Hash).fault;
+        let fault = run(&plan, Keep::Hash).fault.filter(|it| !matches!(it, Fault::Known(..)));
         // What is wrong without the mistake, too, does not show that it is found.
         if let Some(fault) = fault.filter(|fault| !is_wrong_without(mutant, &plan, fault)) {
             hunt.found = Some((seed, fault.name().to_string()));

@@ -21,7 +21,7 @@ pub(in crate::generated) fn fencing_cause(
         // A node that has stopped cleanly is unknown again after the others have restarted, or
         // after the administrator has restored an older status.
         false => {
-            !truth.nodes[&origin].ring.contains(&target)
+            (!truth.nodes[&origin].ring.contains(&target) || node.controller_state.is_empty())
                 && (truth.nodes[&origin].is_suspect
                     || truth.episode.affects_all
                     || truth.episode.has_replaced_cib)

@@ -73,7 +73,11 @@ const EXEMPTIONS: &[Exemption] = &[
     Exemption { gives_up: &[Status], scope: Scope::Itself, applies: is_blocked },
     // The cluster cannot recover a remote node without fencing, or with an unmanaged connection.
     Exemption { gives_up: CONTROL, scope: Scope::Cluster, applies: abandons_remote_node },
-    Exemption { gives_up: &[Status], scope: Scope::Cluster, applies: abandons_remote_node },
+    Exemption {
+        gives_up: &[Convergence, Status],
+        scope: Scope::Cluster,
+        applies: abandons_remote_node,
+    },
     // no-quorum-policy=fence retries until the partition has fenced itself.
     Exemption {
         gives_up: &[Convergence],
@@ -116,20 +120,6 @@ const EXEMPTIONS: &[Exemption] = &[
             let is_stopped =
                 it.config.rsc_defaults.get("target-role").is_some_and(|it| it == "Stopped");
             (is_stopped || it.config.is_on(&STOP_ALL_RESOURCES)) && it.config.has_remotes()
-        },
-    },
-    // A mandatory order keeps a resource running until its dependents have stopped. A partition
-    // without quorum cannot fence the lost nodes on which they may run.
-    Exemption {
-        gives_up: &[Ban, Colocation, Orphan, QuorumLoss, Shutdown, Ticket],
-        scope: Scope::Related,
-        applies: |truth, it| {
-            let is_lost = |node| truth.nodes[node].is_suspect;
-            it.related().len() > 1
-                && truth.has_inquorate_dc()
-                && truth.has_run.iter().any(|(rsc, node)| {
-                    rsc == it.id() && (is_lost(node) || truth.isolated.is_some())
-                })
         },
     },
     // A node that boots without Pacemaker is fenced after each node-pending-timeout.
@@ -292,6 +282,8 @@ fn fences_without_quorum(member: Member<'_>) -> bool {
 
 fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
     let config = member.config;
+    let skips_recovery =
+        config.op_defaults.get("on-fail").is_some_and(|it| it == "ignore" || it == "block");
     let is_unmanaged = config
         .nodes
         .values()
@@ -300,7 +292,7 @@ fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
         || config.members().any(|it| {
             it.resource.is_container() && (is_unmanaged(truth, it) || is_blocked(truth, it))
         });
-    truth.has_suspect_remote() && !config.is_on(&STONITH_ENABLED)
+    truth.has_suspect_remote() && (!config.is_on(&STONITH_ENABLED) || skips_recovery)
         || is_unmanaged && config.has_remotes()
 }
 

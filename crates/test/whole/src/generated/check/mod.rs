@@ -119,7 +119,12 @@ impl<'a> Partition<'a> {
         let status = Status::on(world, dc)?;
         let (config, state) = (&*truth.versions[status.version()], &truth.nodes[&dc]);
         let is_present = |node: Node| match is_remote(node) {
-            true => world.reaches(dc, node) && status.is_online(node),
+            // Without quorum, the status of a remote node whose host was lost stays as it was.
+            true => {
+                world.reaches(dc, node)
+                    && status.is_online(node)
+                    && (state.is_quorate || !truth.nodes[&node].is_suspect)
+            }
             false => state.ring.contains(&node),
         };
         let nodes = config.nodes.keys().copied();

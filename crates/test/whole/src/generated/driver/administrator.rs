@@ -187,7 +187,7 @@ impl Driver {
     /// `stonith_admin --reboot NODE`.
     pub(super) fn fence(&mut self, node: Node) -> Option<()> {
         let console = self.console()?;
-        // A guest has no fence device.
+        // A guest is fenced through its container.
         let entry = Some(&self.truth.config().nodes[&node])
             .filter(|_| crate::remotes::container(node).is_none());
         let target = &entry?.name;

@@ -151,10 +151,6 @@ impl Driver {
             self.world.counters.count("checked: fencing result");
             let requested_at = self.devices.requested_at.get(&target).copied();
             self.report(check::fencing_result(&self.truth, target, requested_at));
-            if self.truth.nodes[&target].daemons.contains(crate::CONTROLLER) {
-                self.truth
-                    .note(crate::generated::known::Circumstance::BootBeforeFencingResult, None);
-            }
         }
     }
 }

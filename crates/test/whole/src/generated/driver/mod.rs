@@ -21,6 +21,7 @@ use world::{Keep, World};
 use super::case::{Action, Case, Site, Software, Trait, Trigger};
 use super::check::{self, Violation};
 use super::config::{Config, MILLI, Verb};
+use super::known::Circumstance;
 use super::service::Call;
 use super::stack::{GeneratedStack, Shared};
 use super::tap::{Process, Tapped};
@@ -69,6 +70,7 @@ struct Wait {
     check_at: u64,
     /// When the driver last triggered a transition in order to test a prediction.
     prompted_at: u64,
+    prompts: u32,
 }
 
 enum Timer {
@@ -213,6 +215,7 @@ impl Driver {
                 Tapped::Started => self.on_daemon_start(process),
                 Tapped::Exited(status) => self.on_daemon_exit(process, status),
                 Tapped::ControllerState(state) => self.on_controller_state(process.node, state),
+                Tapped::UnresolvedInput => self.truth.note(Circumstance::UnresolvedInput, None),
                 Tapped::Panic => self.reset(process.node, "panics"),
                 Tapped::Spawn(spawn) => self.spawn(process, &spawn),
                 Tapped::Kill(child) => {

@@ -28,6 +28,9 @@ impl Driver {
     pub(super) fn set_software(&mut self, node: Node, software: Software) {
         let is_partial = software == Software::Corosync;
         let software = if is_partial && is_remote(node) { Software::Nothing } else { software };
+        if self.truth.node(node).software == Software::Corosync && software == Software::Nothing {
+            self.truth.note(Circumstance::CorosyncOnlyNodeLeft, None);
+        }
         if std::mem::replace(&mut self.truth.node(node).software, software) != software {
             self.truth.change_node(node);
         }
@@ -92,6 +95,10 @@ impl Driver {
     pub(super) fn on_daemon_start(&mut self, process: Process) {
         let Process { node, daemon, .. } = process;
         self.truth.node(node).daemons.insert(daemon);
+        let requested_at = self.devices.unanswered.get(&node).copied();
+        if requested_at.is_some() && self.truth.node(node).booted_at > requested_at {
+            self.truth.note(Circumstance::BootBeforeFencingResult, None);
+        }
         if [EXECUTOR, REMOTED].contains(&daemon) {
             // A new executor kills the agents of its predecessor.
             self.kill_children(|it| it.parent.node == node && it.parent.daemon == daemon);

@@ -9,6 +9,8 @@ use crate::generated::truth::Episode;
 pub(super) const POLL_NS: u64 = SECOND;
 /// A cluster that is configured never to settle is observed for this long.
 const SHORTEST_WAIT_NS: u64 = 200 * SECOND;
+/// How many transitions the driver triggers in order to test predictions.
+const PROMPTS: u32 = 4;
 
 impl Driver {
     pub(super) fn has_settled(&mut self) -> bool {
@@ -40,9 +42,14 @@ impl Driver {
         // A prediction is wrong only if the next transition does not fulfil it.
         if open.first().is_some_and(|it| it.checker == Checker::Prediction)
             && self.wait.prompted_at < self.wait.progress_at
+            && self.wait.prompts < PROMPTS
         {
             self.wait.prompted_at = now;
+            self.wait.prompts += 1;
             self.world.nodes().into_iter().for_each(|node| self.abort_transition(node));
+        }
+        if self.wait.prompts == PROMPTS {
+            self.truth.note(known::Circumstance::EveryTransitionActs, None);
         }
         let overdue = open.into_iter().find(|it| stalled > bounds::reaction_ns(&self.truth, it));
         self.violation = overdue.map(|mut violation| {
