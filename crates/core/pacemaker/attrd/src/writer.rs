@@ -5,6 +5,7 @@ use std::time::Duration;
 use election::{Election, Output, State, Verdict};
 use ha_types::Node;
 use messages::{Destination, Kind};
+use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use sansio::{Mono, Now, mutant};
 
@@ -19,6 +20,8 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Default)]
 pub(crate) struct Writer {
     election: Option<Election>,
+    /// The feature set with which this process first took part in an election.
+    election_level: Option<FeatureSet>,
     /// Its name; who has beaten us counts as the writer until another one shows.
     name: Option<String>,
 }
@@ -88,9 +91,18 @@ impl Attrs {
         self.write_all(now, false);
     }
 
+    /// [ATTR-22] Candidates agree on a winner only if none of them changes its rank.
+    fn election_level(&mut self) -> FeatureSet {
+        let first = *self.writer.election_level.get_or_insert(self.level);
+        let follows_cib = mutant::active("ATTR-22/remove")
+            || self.level > first && mutant::active("ATTR-22/weaken");
+        if follows_cib { self.level } else { first }
+    }
+
     fn vote(&mut self, now: Now) {
+        let level = self.election_level();
         if let Some(election) = &mut self.writer.election {
-            election.vote(now, self.cluster.peers(), self.level);
+            election.vote(now, self.cluster.peers(), level);
         }
     }
 
@@ -104,10 +116,11 @@ impl Attrs {
 
     /// A vote, or an answer to one.
     pub(crate) fn count_vote(&mut self, now: Now, from: &str, message: &Message) {
+        let level = self.election_level();
         let Some(election) = &mut self.writer.election else { return };
         let before = election.state();
         let peers = self.cluster.peers();
-        match election.count(now, peers, self.level, from, message.root(), !self.leaving) {
+        match election.count(now, peers, level, from, message.root(), !self.leaving) {
             Verdict::Better => {
                 self.writer.name = None;
                 self.vote(now);

@@ -35,7 +35,7 @@ use ha_xml::NodeRef;
 use messages::Peers;
 use pcmk_types::FeatureSet;
 use sansio::edge;
-use sansio::{Mono, Now, mutant};
+use sansio::{Mono, Now};
 
 use ballot::{Ballot, Kind};
 
@@ -125,8 +125,6 @@ pub struct Election {
     config: Config,
     state: State,
     round: u32,
-    /// The feature set in this node's last vote.
-    voted_level: FeatureSet,
     /// Who has answered our vote, in lower case.
     answered: BTreeSet<String>,
     timeout: Option<Mono>,
@@ -151,7 +149,6 @@ impl Election {
             config,
             state: State::Open,
             round: 0,
-            voted_level: FeatureSet::LOWEST,
             answered: BTreeSet::new(),
             timeout: None,
             last_loss: None,
@@ -181,7 +178,6 @@ impl Election {
         }
         self.reset();
         self.state = State::Voting;
-        self.voted_level = level;
         self.round = self.round.wrapping_add(1) & i32::MAX.cast_unsigned();
         let age = self.age(now);
         let ballot = Ballot {
@@ -269,7 +265,7 @@ impl Election {
         } else if !is_active(peers, &self.config.name) {
             (false, "We are not part of the cluster")
         } else {
-            self.compare(now, self.level_to_compare(level), from, ballot)
+            self.compare(now, level, from, ballot)
         };
         let text = |outcome: &str| {
             format!(
@@ -352,17 +348,6 @@ impl Election {
         }
         self.log(edge::Level::Info, format!("{} won by local node", self.label()));
         self.win();
-    }
-
-    /// [ELECT-7] The peers judge this candidate by its vote, so it must do the same.
-    fn level_to_compare(&self, current: FeatureSet) -> FeatureSet {
-        let ignores_vote = mutant::active("ELECT-7/remove")
-            || self.answered.is_empty() && mutant::active("ELECT-7/weaken");
-        if self.state == State::Voting && !ignores_vote {
-            self.voted_level.min(current)
-        } else {
-            current
-        }
     }
 
     fn win(&mut self) {

@@ -268,26 +268,3 @@ fn who_is_not_in_the_cluster_does_not_vote() {
     election.vote(at(0), &peers(&[2]), LEVEL);
     assert_eq!((election.state(), sent(&mut election)), (State::Open, vec![]));
 }
-
-/// [ELECT-7]
-#[cfg(debug_assertions)]
-#[test]
-fn two_candidates_do_not_both_concede_after_their_feature_set_has_risen() {
-    for (mutant, losers) in [(None, 1), (Some("ELECT-7/remove"), 2), (Some("ELECT-7/weaken"), 2)] {
-        sansio::mutant::set(mutant);
-        let (peers, mut nodes) = (peers(&[1, 2]), [election(1, 5), election(2, 5)]);
-        let votes = nodes.each_mut().map(|node| {
-            node.vote(at(0), &peers, LEVEL);
-            Document::parse(sent(node)[0].1.as_bytes()).expect("XML")
-        });
-        let verdicts = [(0, "n2"), (1, "n1")].map(|(own, from)| {
-            nodes[own].count(at(1), &peers, FeatureSet::HIGHEST, from, votes[1 - own].root(), true)
-        });
-        sansio::mutant::set(None);
-        assert_eq!(
-            verdicts.iter().filter(|it| **it == Verdict::Lost).count(),
-            losers,
-            "{mutant:?}"
-        );
-    }
-}

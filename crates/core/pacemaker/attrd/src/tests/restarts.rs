@@ -97,3 +97,20 @@ fn a_candidate_repeats_its_vote_for_a_peer_that_joins() {
         assert_eq!(world.writers().len(), 1);
     }
 }
+
+/// [ATTR-22]
+#[cfg(debug_assertions)]
+#[test]
+fn an_election_has_a_winner_although_the_feature_set_rises() {
+    for (mutant, writers) in [(None, 1), (Some("ATTR-22/remove"), 0), (Some("ATTR-22/weaken"), 0)] {
+        let mut world = World::new(3);
+        world.crash(1);
+        for member in world.members.values_mut() {
+            member.attrs.level = pcmk_types::FeatureSet::HIGHEST;
+        }
+        sansio::mutant::set(mutant);
+        world.deliver_all();
+        sansio::mutant::set(None);
+        assert_eq!(world.writers().len(), writers, "{mutant:?}");
+    }
+}
