@@ -236,7 +236,9 @@ impl Results<'_> {
         let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
         let connects = is_connection(action) && &*action.header.operation == "start";
         let is_unexecuted = result.is_unexecuted(action);
-        if is_unexecuted || (result.rc != target_rc && !(is_ignored && may_ignore(action))) {
+        if is_unexecuted
+            || (result.rc != target_rc && !(is_ignored && may_ignore(action, result.rc)))
+        {
             let priority = abort_priority(action, walk.priority(index));
             // [CTRL-58] After a refresh, each active resource would otherwise cost a transition.
             let is_discovery = action.is_probe()
@@ -362,9 +364,11 @@ impl Results<'_> {
 }
 
 /// [CTRL-62] Whether `on-fail=ignore` lets the graph continue after an unexpected result. The graph
-/// assumes that a probe finds nothing, and may start the resource on another node next.
-fn may_ignore(action: &Action) -> bool {
-    !action.is_probe() || mutant::active("CTRL-62/remove")
+/// assumes that a probe finds nothing, and may start the resource on another node next. A
+/// failed probe is ignored, because every further transition would only repeat it.
+fn may_ignore(action: &Action, rc: i32) -> bool {
+    !(action.is_probe() && matches!(rc, ocf::OK | ocf::PROMOTED))
+        || mutant::active("CTRL-62/remove")
 }
 
 /// [CTRL-62] The lowest priority that continues after an unexpected result. Starts and promotions

@@ -60,7 +60,7 @@ pub(super) fn an_action_that_did_not_run_satisfies_no_input() {
 
 #[test]
 pub(super) fn a_probe_that_finds_a_resource_is_never_ignored() {
-    for (rc, starts) in [(ocf::NOT_RUNNING, 1), (ocf::OK, 0)] {
+    for (rc, starts) in [(ocf::NOT_RUNNING, 1), (ocf::UNKNOWN_ERROR, 1), (ocf::OK, 0)] {
         let probe = first("monitor", "CRM_meta_on_fail='ignore'");
         let mut kit = executing(&(probe + &start(2, 3, "1")));
         report(&mut kit, 1, "monitor_0", ExecStatus::Done, rc);
