@@ -29,6 +29,7 @@ pub(super) enum Circumstance {
     Join,
     PendingDuringJoin,
     Refresh,
+    RepeatedRestarts,
     UnresolvedInput,
 }
 
@@ -45,6 +46,11 @@ struct KnownFailure {
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
     // A missing history entry counts as "stopped".
+    KnownFailure {
+        name: "refreshed-instance-is-overlooked",
+        checkers: &[Notification, Order],
+        matches: |it| it.follows(Refresh),
+    },
     KnownFailure {
         name: "last-entry-hides-role-or-parameters",
         checkers: &[Orphan, Status],
@@ -64,7 +70,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "remove-after-stop-forgets-migration",
-        checkers: &[InstanceCount, Status],
+        checkers: &[Convergence, InstanceCount, Status],
         matches: |it| {
             it.truth.config().is_on(&cluster::REMOVE_AFTER_STOP)
                 && it.any(|it| it.has_meta("allow-migrate", "true"))
@@ -90,8 +96,20 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "changed-resource-forgotten",
-        checkers: &[InstanceCount, Availability, Monitor, Notification, Order, Orphan, Shutdown],
-        matches: |it| (it.has_lost_history() || it.follows(Refresh)) && it.has_outdated_instance(),
+        checkers: &[
+            Availability,
+            InstanceCount,
+            Monitor,
+            Notification,
+            Order,
+            Orphan,
+            Shutdown,
+            Status,
+        ],
+        matches: |it| {
+            (it.has_lost_history() || it.any(|member| it.truth.refreshed.contains(member.id())))
+                && it.has_outdated_instance()
+        },
     },
     KnownFailure {
         name: "interrupted-action-forgotten",
@@ -109,6 +127,15 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         matches: |it| it.follows_any(Refresh),
     },
     // A transition's obligations end with the transition.
+    KnownFailure {
+        name: "new-dc-overtakes-migration",
+        checkers: &[InstanceCount],
+        matches: |it| {
+            it.follows(DcLostInTransition)
+                && it.follows(PendingDuringJoin)
+                && it.any(|member| it.truth.instances_of(member.id()).any(|(_, it)| it.is_arriving))
+        },
+    },
     KnownFailure {
         name: "new-dc-drops-notification",
         checkers: &[Notification],
@@ -153,12 +180,12 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "lost-remote-node-delays-others",
-        checkers: &[Availability, Convergence, Membership, NeedlessStop, Prediction],
+        checkers: &[Availability, Convergence, Membership, NeedlessStop, Notification, Prediction],
         matches: |it| it.has_lost_remote(),
     },
     KnownFailure {
         name: "rebooted-node-stays-down",
-        checkers: &[InstanceCount, PromotionCount, Membership],
+        checkers: &[InstanceCount, Membership, Notification, PromotionCount],
         matches: |it| it.follows(BootBeforeFencingResult),
     },
     KnownFailure {
@@ -173,6 +200,39 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         matches: |it| it.any(|it| it.meta("failure-timeout").is_some()),
     },
     // The scheduler plans as upstream's does.
+    KnownFailure {
+        name: "surplus-instance-is-monitored-and-deleted",
+        checkers: &[Convergence, Membership],
+        matches: |it| {
+            it.any(|it| it.limit(Role::Started) == 0 && it.monitors(Role::Stopped).next().is_some())
+        },
+    },
+    KnownFailure {
+        name: "plan-never-settles",
+        checkers: &[Convergence, Prediction],
+        matches: |it| it.follows(EveryTransitionActs) || it.follows(RepeatedRestarts),
+    },
+    KnownFailure {
+        name: "migration-ignores-order",
+        checkers: &[Convergence, Order, Prediction],
+        matches: |it| {
+            it.any(|member| {
+                member.has_meta("allow-migrate", "true")
+                    && it.has_order(|order| member.is_in(&order.then.1))
+            })
+        },
+    },
+    KnownFailure {
+        name: "placement-ignores-order",
+        checkers: &[Availability, Monitor],
+        matches: |it| {
+            it.any(|member| {
+                (member.is_clone_with("interleave")
+                    || member.resource.is_promotable() && !it.says("be Started"))
+                    && it.has_order(|order| member.is_in(&order.then.1))
+            })
+        },
+    },
     KnownFailure {
         name: "partial-instance-misses-notification",
         checkers: &[Notification],
@@ -192,11 +252,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         },
     },
     KnownFailure {
-        name: "plan-never-settles",
-        checkers: &[Convergence, Prediction],
-        matches: |it| it.follows(EveryTransitionActs),
-    },
-    KnownFailure {
         name: "graph-has-unresolved-input",
         checkers: &[
             Availability,
@@ -209,25 +264,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
             Shutdown,
         ],
         matches: |it| it.follows(UnresolvedInput),
-    },
-    KnownFailure {
-        name: "migration-ignores-order",
-        checkers: &[Convergence, Order],
-        matches: |it| {
-            it.any(|it| it.has_meta("allow-migrate", "true") && it.resource.id != it.id())
-                && it.has_order(|_| true)
-        },
-    },
-    KnownFailure {
-        name: "promotion-assigned-to-blocked-instance",
-        checkers: &[Availability, Monitor],
-        matches: |it| {
-            !it.says("be Started")
-                && it.any(|member| {
-                    member.resource.is_promotable()
-                        && it.has_order(|order| member.is_in(&order.then.1))
-                })
-        },
     },
 ];
 
@@ -244,6 +280,8 @@ pub(super) fn classify(truth: &Truth, violation: &Violation) -> Option<&'static 
         .rsc
         .as_ref()
         .and_then(|id| truth.versions.iter().rev().find_map(|it| it.member(id)));
+    // Anything may run inside a container.
+    let member = member.filter(|it| !it.resource.is_container());
     let members = member.map_or_else(|| truth.config().members().collect(), Member::related);
     let evidence = Evidence { truth, violation, members };
     let mut candidates =

@@ -29,6 +29,8 @@ pub(super) struct Instance {
     /// The failure that a recurring monitor has last returned.
     pub reported: Option<i32>,
     pub pending: Option<Verb>,
+    /// The service has migrated here, and `migrate_from` has not run yet.
+    pub is_arriving: bool,
     pub started_at: u64,
     pub tuning: u32,
     /// When the monitor with each interval in milliseconds last ran.
@@ -73,6 +75,7 @@ impl Instance {
             health: Health::Good,
             reported: None,
             pending: None,
+            is_arriving: false,
             started_at: now,
             tuning: call.tuning,
             monitored_at: BTreeMap::new(),

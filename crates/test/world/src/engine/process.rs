@@ -172,10 +172,11 @@ impl World {
 
     pub(super) fn start_daemon(&mut self, node: Node, index: usize, boot: u64) {
         let (at, is_needed) = (self.now, self.is_needed_for_stop(node, index));
+        let runs = self.stack.runs(node, index);
         let state = self.node(node);
         let is_needed = is_needed && state.slots[index].awaits_respawn;
         let wanted = state.power && (state.enabled || is_needed) && state.boot == boot;
-        if !wanted || state.slots[index].life.is_some() {
+        if !wanted || !runs || state.slots[index].life.is_some() {
             return;
         }
         if state.frozen {

@@ -39,6 +39,8 @@ fn count(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
     let per_node = if role == Role::Promoted { "promoted-node-max" } else { "clone-node-max" };
     let per_node = member.meta(per_node).and_then(|it| it.parse().ok()).unwrap_or(1);
     let is_node_full = others.iter().filter(|id| id.node == call.id.node).count() >= per_node;
+    // After an edit, an instance that is now surplus may stop while its successor starts.
+    let is_node_full = is_node_full && truth.episode.configs.len() == 1;
     (has_twin || is_node_full || others.len() >= member.limit(role)).then(|| {
         let nodes: Vec<String> = others.iter().map(|id| id.node.to_string()).collect();
         format!("the service may be {role:?} on [{}]", nodes.join(", "))

@@ -8,7 +8,7 @@ use pcmk_types::ocf;
 use pcmk_types::options::cluster::{PLACEMENT_STRATEGY, SYMMETRIC_CLUSTER};
 
 use super::{Checker, Partition, Violation, placement};
-use crate::generated::config::{Member, Role, Verb};
+use crate::generated::config::{Constraint, Member, Role, Verb};
 use crate::remotes::is_remote;
 
 pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Violation> {
@@ -86,7 +86,16 @@ fn has_prerequisites(
 ) -> bool {
     let (truth, config) = (partition.truth, member.config);
     let serving = |it: Member<'_>, role| &truth.serving(it.id(), role) & &partition.online;
-    let orders = config.orders();
+    let mut orders = config.orders();
+    // clone-min applies to every kind of order.
+    orders.extend(config.constraints.iter().filter_map(|constraint| match constraint {
+        Constraint::Order(it)
+            if config.members_of(&it.first.1).any(|it| it.meta("clone-min").is_some()) =>
+        {
+            Some(it.clone())
+        }
+        _ => None,
+    }));
     let mut orders = orders.iter().filter(|it| {
         member.is_in(&it.then.1) && it.then.0 != Verb::Stop && it.then.0.role() <= role
     });

@@ -19,6 +19,8 @@ const PROTOCOL_NS: u64 = 12 * SECOND;
 pub(in crate::generated) const MONITOR_MS: u64 = 6_000;
 /// So many transitions in a row without an action are a loop.
 pub(in crate::generated) const EMPTY_TRANSITIONS: u64 = 60;
+/// So many interruptions of one working instance after a single step are a loop.
+pub(in crate::generated) const INTERRUPTIONS: u32 = 12;
 const DEFAULT_TIMEOUT_NS: u64 = 20 * SECOND;
 
 fn longest(truth: &Truth, time: impl Fn(&Config) -> u64) -> u64 {

@@ -71,7 +71,7 @@ pub(in crate::generated) fn controller_exit(
     node: Node,
     status: Option<u8>,
 ) -> Vec<Violation> {
-    let is_clean = status.is_some() && !truth.nodes[&node].is_suspect;
+    let is_clean = matches!(status, Some(0 | 100)) && !truth.nodes[&node].is_suspect;
     let left = truth
         .instances
         .iter()

@@ -55,6 +55,38 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Itself,
         applies: |truth, it| skips_fencing(it) && truth.nodes.values().any(|node| node.is_suspect),
     },
+    // Nor does a resource that does not require fencing wait for it after a failed stop.
+    Exemption {
+        gives_up: COUNTS,
+        scope: Scope::Itself,
+        applies: |truth, it| {
+            matches!(it.meta("requires"), Some("nothing" | "quorum"))
+                && it.config.is_on(&STONITH_ENABLED)
+                && has_failed_stop(truth, it)
+        },
+    },
+    // A one-way order makes a stop wait for a lost node, which only a quorate partition can fence.
+    Exemption {
+        gives_up: &[Ban, Colocation, QuorumLoss, Shutdown],
+        scope: Scope::Related,
+        applies: |truth, it| {
+            truth.has_inquorate_dc()
+                && it
+                    .config
+                    .orders()
+                    .iter()
+                    .any(|order| order.then.0 == Verb::Stop && it.is_in(&order.then.1))
+        },
+    },
+    // multiple-active=block in the defaults also blocks a fence device that a split has doubled.
+    Exemption {
+        gives_up: &[Shutdown],
+        scope: Scope::Cluster,
+        applies: |truth, it| {
+            it.config.rsc_defaults.get("multiple-active").is_some_and(|it| it == "block")
+                && !truth.left_behind.is_empty()
+        },
+    },
     // An unmanaged resource is neither started nor stopped.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_unmanaged },
     // In maintenance mode it is not monitored either, and otherwise its monitors are not renewed.
@@ -246,9 +278,13 @@ fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
 }
 
 fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
-    let may_have_failed_stop = truth.failures_of(member.id()).any(|it| it.verb == Verb::Stop);
+    // No node can use its own device, and a partition without quorum may not be allowed to fence.
+    let is_alone = truth.nodes.values().any(|node| node.is_dc() && node.ring.len() == 1);
+    let cannot_fence = !member.config.is_on(&STONITH_ENABLED)
+        || member.config.fencing == Fencing::PerNode && is_alone
+        || truth.has_inquorate_dc();
     fails_with(truth, member, "block")
-        || may_have_failed_stop && !member.config.is_on(&STONITH_ENABLED)
+        || has_failed_stop(truth, member) && cannot_fence
         || member.meta("multiple-active") == Some("block") && seems_doubled(truth, member)
 }
 
@@ -256,8 +292,13 @@ fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
 /// instances of a deleted clone count as one resource.
 fn seems_doubled(truth: &Truth, member: Member<'_>) -> bool {
     truth.doubled.contains(member.id())
+        || truth.instances_of(member.id()).any(|(_, it)| it.is_arriving)
         || truth.config().member(member.id()).is_none()
         || truth.may_have_failed(member)
+}
+
+fn has_failed_stop(truth: &Truth, member: Member<'_>) -> bool {
+    truth.failures_of(member.id()).any(|it| it.verb == Verb::Stop)
 }
 
 fn fails_with(truth: &Truth, member: Member<'_>, policy: &str) -> bool {

@@ -58,6 +58,7 @@ impl Driver {
             {
                 self.agents.acting = Some((call.rsc.clone(), call.id.node));
             }
+            self.count_interruption(&call);
             self.report(check::before_action(&self.truth, &call));
         }
         self.begin_effect(&call);
@@ -75,6 +76,19 @@ impl Driver {
         for key in keys.collect::<Vec<_>>() {
             if self.rng.chance(250) {
                 self.after(0, Timer::ChildExits(key));
+            }
+        }
+    }
+
+    fn count_interruption(&mut self, call: &Call) {
+        let works = self.truth.instances.get(&call.id).is_some_and(|it| it.serves(Role::Started));
+        if works && matches!(call.verb, Verb::Stop | Verb::Demote | Verb::MigrateTo) {
+            let count = self.wait.interruptions.entry(call.id.clone()).or_default();
+            *count += 1;
+            if *count > bounds::INTERRUPTIONS {
+                self.truth.note(Circumstance::RepeatedRestarts, None);
+                let text = format!("the {call} begins again and again");
+                self.report([check::Violation::new(check::Checker::Convergence, text)]);
             }
         }
     }
@@ -100,7 +114,7 @@ impl Driver {
             _ => {}
         }
         if call.verb.changes_role() {
-            instance.pending = Some(call.verb);
+            (instance.pending, instance.is_arriving) = (Some(call.verb), false);
             if self.site.has(Trait::AgentsSetAttributes) {
                 let name = format!("{}-state", call.rsc);
                 self.set_attribute(call.id.node, &name, Some(call.verb.name()));
@@ -226,7 +240,11 @@ impl Driver {
         };
         self.world.counters.count("agent: migrated");
         self.truth.instances.remove(&call.id);
-        let arrived = Instance { role: Role::Started, ..Instance::starting(call, self.truth.now) };
+        let arrived = Instance {
+            role: Role::Started,
+            is_arriving: true,
+            ..Instance::starting(call, self.truth.now)
+        };
         self.truth.instances.insert(InstanceId { node, ..call.id.clone() }, arrived);
         self.truth.has_run.insert((call.rsc.clone(), node));
         ocf::OK

@@ -22,7 +22,7 @@ use super::case::{Action, Case, Site, Software, Trait, Trigger};
 use super::check::{self, Violation};
 use super::config::{Config, MILLI, Verb};
 use super::known::Circumstance;
-use super::service::Call;
+use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
 use super::tap::{Process, Tapped};
 use super::truth::Truth;
@@ -71,6 +71,8 @@ struct Wait {
     /// When the driver last triggered a transition in order to test a prediction.
     prompted_at: u64,
     prompts: u32,
+    /// How often each working instance was stopped or demoted.
+    interruptions: BTreeMap<InstanceId, u32>,
 }
 
 enum Timer {
