@@ -119,9 +119,10 @@ fn told(op: &Op) -> Op {
 }
 
 /// Under which action and which ids it is recorded, and the reason where it has
-/// failed. A reload that went well is a start to the scheduler, else a monitor.
+/// failed. A reload that went well is a start or a promotion to the scheduler, else a monitor.
 fn identity(op: &Op) -> (&str, Vec<String>, Option<&str>) {
     let task = match op.action.as_str() {
+        _ if op.keeps_promotion => "promote",
         "reload" | "reload-agent" if op.status == Some(ExecStatus::Done) => "start",
         "reload" | "reload-agent" => "monitor",
         other => other,

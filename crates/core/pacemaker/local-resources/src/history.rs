@@ -43,6 +43,20 @@ impl Record {
         }
     }
 
+    /// [LRM-15] Whether the result is a successful reload of a promoted instance.
+    pub(crate) fn keeps_promotion(&self, result: &Op) -> bool {
+        let has_succeeded = |op: &Op| op.status == Some(ExecStatus::Done) && op.exit == ocf::OK;
+        let is_promoted = self.last.as_ref().is_some_and(|last| match last.action.as_str() {
+            "promote" => has_succeeded(last),
+            "monitor" => matches!(last.exit, ocf::PROMOTED | ocf::DEGRADED_PROMOTED),
+            _ => last.keeps_promotion && !mutant::active("LRM-15/weaken"),
+        });
+        matches!(result.action.as_str(), "reload" | "reload-agent")
+            && has_succeeded(result)
+            && is_promoted
+            && !mutant::active("LRM-15/remove")
+    }
+
     fn take(&mut self, op: &Op) {
         self.last_call = op.call;
         if op.is_cancelled() && op.interval_ms > 0 {

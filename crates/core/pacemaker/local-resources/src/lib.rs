@@ -60,4 +60,6 @@ pub const MUTANTS: &[&str] = &[
     "LRM-13/weaken",
     "LRM-14/remove",
     "LRM-14/weaken",
+    "LRM-15/remove",
+    "LRM-15/weaken",
 ];

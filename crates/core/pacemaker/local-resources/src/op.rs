@@ -98,6 +98,8 @@ pub(crate) struct Op {
     pub(crate) queue_ms: i32,
     /// Its resource is not registered any more.
     pub(crate) is_deleted: bool,
+    /// The action is a successful reload of a promoted instance.
+    pub(crate) keeps_promotion: bool,
 }
 
 impl Op {
@@ -168,6 +170,7 @@ impl Op {
             exec_ms: result.exec_ms,
             queue_ms: result.queue_ms,
             is_deleted: result.is_deleted,
+            keeps_promotion: false,
         })
     }
 

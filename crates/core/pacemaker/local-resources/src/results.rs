@@ -29,6 +29,7 @@ impl LocalResources {
         active: Option<Active>,
     ) {
         self.translate(&mut op);
+        op.keeps_promotion = self.history.get(&op.rsc).is_some_and(|it| it.keeps_promotion(&op));
         let agent = self.agent(&op.rsc).cloned().or(agent);
         if !op.is_cancelled() && self.is_being_described(&op, agent.as_ref()) {
             return self.late.push((op, agent, active));

@@ -284,3 +284,19 @@ pub(super) fn notifications_run_during_a_join() {
     bench.order("notify", "");
     assert_eq!(bench.ends(0), "web notify");
 }
+
+/// [LRM-15]
+#[test]
+pub(super) fn a_reload_keeps_the_role_in_the_history() {
+    let mut bench = Bench::new().running();
+    for (change, recorded) in [("promote", "promote"), ("demote", "start")] {
+        bench.order(change, "");
+        bench.ends(0);
+        for _ in 0..2 {
+            bench.order("reload", "port='81'");
+            bench.describes(AGENT);
+            bench.ends(0);
+            assert_eq!(bench.heard().pop(), Some(format!("cib web_last_0 {recorded} 0:0 {LISTS}")));
+        }
+    }
+}
