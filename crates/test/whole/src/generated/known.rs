@@ -8,6 +8,7 @@ use pcmk_types::options::cluster;
 use super::case::Software;
 use super::check::{Checker, Violation};
 use super::config::{self, Member, Role};
+use super::service::{Health, Instance};
 use super::truth::Truth;
 use crate::remotes::is_remote;
 use Checker::*;
@@ -47,21 +48,34 @@ struct KnownFailure {
 const KNOWN_FAILURES: &[KnownFailure] = &[
     // A missing history entry counts as "stopped".
     KnownFailure {
+        name: "join-loses-ticket",
+        checkers: &[NeedlessFencing, NeedlessStop],
+        matches: |it| it.follows(Join) && it.any(|it| it.ticket().is_some()),
+    },
+    KnownFailure {
+        name: "cancelled-degraded-monitor-seems-active",
+        checkers: &[Monitor],
+        matches: |it| it.has_instance(|it| it.health == Health::Degraded),
+    },
+    KnownFailure {
+        name: "demotion-hides-changed-parameters",
+        checkers: &[Ban, Orphan],
+        matches: |it| {
+            it.has_outdated_instance()
+                && it.any(|it| {
+                    it.resource.is_promotable() && it.monitors(Role::Started).next().is_none()
+                })
+        },
+    },
+    KnownFailure {
+        name: "unfinished-migration-forgotten",
+        checkers: &[InstanceCount, Monitor, Orphan],
+        matches: |it| it.has_instance(|it| it.is_arriving),
+    },
+    KnownFailure {
         name: "refreshed-instance-is-overlooked",
         checkers: &[Notification, Order],
         matches: |it| it.follows(Refresh),
-    },
-    KnownFailure {
-        name: "last-entry-hides-role-or-parameters",
-        checkers: &[Orphan, Status],
-        matches: |it| {
-            it.any(|it| {
-                it.resource.is_promotable()
-                    && [Role::Started, Role::Promoted]
-                        .iter()
-                        .any(|role| it.monitors(*role).next().is_none())
-            })
-        },
     },
     KnownFailure {
         name: "join-undoes-refresh",
@@ -98,6 +112,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         name: "changed-resource-forgotten",
         checkers: &[
             Availability,
+            Ban,
             InstanceCount,
             Monitor,
             Notification,
@@ -118,8 +133,8 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "failure-during-join-erased",
-        checkers: &[Availability, Status],
-        matches: |it| it.follows(FailureDuringJoin),
+        checkers: &[Status],
+        matches: |it| it.follows(FailureDuringJoin) && it.says("is Failed"),
     },
     KnownFailure {
         name: "refresh-restarts-resources",
@@ -127,15 +142,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         matches: |it| it.follows_any(Refresh),
     },
     // A transition's obligations end with the transition.
-    KnownFailure {
-        name: "new-dc-overtakes-migration",
-        checkers: &[InstanceCount],
-        matches: |it| {
-            it.follows(DcLostInTransition)
-                && it.follows(PendingDuringJoin)
-                && it.any(|member| it.truth.instances_of(member.id()).any(|(_, it)| it.is_arriving))
-        },
-    },
     KnownFailure {
         name: "new-dc-drops-notification",
         checkers: &[Notification],
@@ -175,7 +181,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "corosync-only-node-blocks-start",
-        checkers: &[Availability, Ban, Colocation, Convergence, Monitor, Prediction],
+        checkers: &[Availability, Ban, Colocation, Convergence, Membership, Monitor, Prediction],
         matches: |it| it.has_corosync_only_node(),
     },
     KnownFailure {
@@ -201,6 +207,18 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     // The scheduler plans as upstream's does.
     KnownFailure {
+        name: "group-stops-under-dependent",
+        checkers: &[Order],
+        matches: |it| {
+            it.says("depends on it")
+                && it.any(|member| {
+                    member.resource.id != member.id()
+                        && !member.resource.is_clone
+                        && it.has_order(|order| order.first.1 == member.resource.id)
+                })
+        },
+    },
+    KnownFailure {
         name: "surplus-instance-is-monitored-and-deleted",
         checkers: &[Convergence, Membership],
         matches: |it| {
@@ -224,7 +242,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "placement-ignores-order",
-        checkers: &[Availability, Monitor],
+        checkers: &[Availability, Colocation, Monitor],
         matches: |it| {
             it.any(|member| {
                 (member.is_clone_with("interleave")
@@ -327,8 +345,14 @@ impl<'a> Evidence<'a> {
         self.truth.instances.iter().any(|(id, instance)| {
             let member = self.truth.config().member(&instance.rsc);
             self.any(|it| it.id() == instance.rsc)
-                && member.is_none_or(|it| it.primitive.service != id.service)
+                && member.is_none_or(|it| {
+                    it.primitive.service != id.service || it.primitive.tuning != instance.tuning
+                })
         })
+    }
+
+    fn has_instance(&self, holds: impl Fn(&Instance) -> bool) -> bool {
+        self.any(|member| self.truth.instances_of(member.id()).any(|(_, it)| holds(it)))
     }
 
     fn names_remote(&self) -> bool {

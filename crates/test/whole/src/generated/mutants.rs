@@ -51,4 +51,5 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("SCHED-24/remove", Sweep, 1),
     ("SCHED-25/remove", Random, 1),
     ("SCHED-25/remove", Sweep, 1),
+    ("LRM-15/remove", Random, 1),
 ];

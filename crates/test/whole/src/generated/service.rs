@@ -120,6 +120,14 @@ pub(super) fn means_inactive(code: i32) -> bool {
 }
 
 impl Call {
+    /// Whether a clone with `notify=true` is notified of this action.
+    pub(super) fn is_notified(&self) -> bool {
+        match self.verb {
+            Verb::Promote | Verb::Demote => self.is_promotable,
+            verb => matches!(verb, Verb::Start | Verb::Stop),
+        }
+    }
+
     /// Returns `None` unless the process is an action of a resource agent.
     pub(super) fn read(node: Node, spawn: &Spawn, began_at: u64) -> Option<Self> {
         let variable = |prefix: &str, name: &str| {

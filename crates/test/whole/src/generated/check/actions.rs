@@ -158,6 +158,7 @@ fn are_in_touch(truth: &Truth, one: Node, other: Node) -> bool {
 fn announcement(truth: &Truth, member: Member<'_>, call: &Call) -> Option<String> {
     let (node, _) = truth.instances_of(member.id()).find(|(node, it)| {
         member.is_clone_with("notify")
+            && call.is_notified()
             && it.serves(Role::Started)
             && it.started_at < truth.episode.began_at
             && !it.announced.contains(&call.verb)

@@ -333,8 +333,8 @@ fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
         || config.members().any(|it| {
             it.resource.is_container() && (is_unmanaged(truth, it) || is_blocked(truth, it))
         });
-    truth.has_suspect_remote() && (!config.is_on(&STONITH_ENABLED) || skips_recovery)
-        || is_unmanaged && config.has_remotes()
+    truth.has_suspect_remote() && !config.is_on(&STONITH_ENABLED)
+        || (is_unmanaged || skips_recovery) && config.has_remotes()
 }
 
 fn has_escalated(truth: &Truth, member: Member<'_>) -> bool {

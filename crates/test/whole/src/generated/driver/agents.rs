@@ -217,7 +217,7 @@ impl Driver {
             Verb::Reload | Verb::MigrateFrom => instance.tuning = call.tuning,
             Verb::MigrateTo => return self.migrate(call),
         }
-        if Verb::ALL[..4].contains(&call.verb) {
+        if call.is_notified() {
             let peers = self.truth.instances.iter_mut().filter(|(id, it)| {
                 it.rsc == call.rsc
                     && it.serves(Role::Started)

@@ -81,7 +81,11 @@ impl Driver {
             return;
         }
         for (id, node) in &mut self.truth.nodes {
-            if node.is_up() && status.is_online(*id) && status.failed(*id).next().is_none() {
+            if node.is_up()
+                && dc.is_some_and(|dc| self.world.reaches(dc, *id))
+                && status.is_online(*id)
+                && status.failed(*id).next().is_none()
+            {
                 (node.is_suspect, node.may_have_lost_results) = (false, false);
             }
         }
