@@ -30,6 +30,8 @@ pub(crate) struct Record {
     pub(crate) last_call: i32,
     /// What it was started with, and has to be stopped with.
     pub(crate) started_with: Option<Parameters>,
+    /// The parameters with which the agent last confirmed that the resource is stopped.
+    pub(crate) stopped_with: Option<Parameters>,
 }
 
 impl Record {
@@ -78,7 +80,13 @@ impl Record {
             let has_stopped =
                 op.action == "stop" || op.action == "monitor" && op.exit == ocf::NOT_RUNNING;
             if has_stopped && !op.has_failed() && !mutant::active("LRM-13/remove") {
-                self.started_with = None;
+                self.stopped_with = self.started_with.take().or(self.stopped_with.take());
+            }
+            // The agent would reject these parameters in a stop too, and the node would be fenced.
+            let is_rejected =
+                matches!(op.exit, ocf::INVALID_PARAM | ocf::NOT_INSTALLED | ocf::NOT_CONFIGURED);
+            if op.action == "start" && is_rejected && self.stopped_with.is_some() {
+                self.started_with.clone_from(&self.stopped_with);
             }
         }
         if op.interval_ms > 0 {

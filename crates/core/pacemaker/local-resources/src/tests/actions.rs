@@ -300,3 +300,23 @@ pub(super) fn a_reload_keeps_the_role_in_the_history() {
         }
     }
 }
+
+/// [LRM-13]
+#[test]
+fn a_stop_does_not_get_the_parameters_that_a_start_rejected() {
+    for (code, port) in [(1, "bad"), (2, "80"), (5, "80"), (6, "80")] {
+        let mut bench = Bench::new();
+        bench.order("start", "port='80'");
+        bench.describes(AGENT);
+        bench.ends(0);
+        bench.order("stop", "port='bad'");
+        bench.ends(0);
+        bench.order("start", "port='bad'");
+        bench.describes(AGENT);
+        bench.ends(code);
+        bench.order("stop", "port='bad'");
+        bench.settle();
+        let wanted = ("OCF_RESKEY_port".to_owned(), port.to_owned());
+        assert!(bench.agents[0].env.contains(&wanted), "the start returned {code}");
+    }
+}

@@ -49,7 +49,10 @@ impl Plan {
                 }
                 if role == Role::Promoted {
                     has_changed |= !mutant::active("SCHED-18/weaken") && self.require_demotion(rsc);
-                } else if !self.has_instances(dependent) && self.stays_active(rsc) {
+                } else if !self.has_instances(dependent)
+                    && self.is_fully_managed(dependent)
+                    && self.stays_active(rsc)
+                {
                     // The forward order already restarts the instances of a clone or bundle.
                     has_changed |= self.require(rsc, "start");
                 }
@@ -161,9 +164,11 @@ impl Plan {
                 if input.how.is_none() || !seen.insert(input.action) {
                     continue;
                 }
-                if self.actions[input.action].is(RUNNABLE) {
-                    self.actions.order(input.action, then, Relation::ORDERED);
-                } else {
+                let flags = self.actions[input.action].flags;
+                let is_ordered = flags.has(RUNNABLE)
+                    && self.actions.order(input.action, then, Relation::ORDERED);
+                // An existing order may be disabled, and the graph drops one after a migratable stop.
+                if !is_ordered || flags.has(ActionFlags::MIGRATABLE) {
                     open.push(input.action);
                 }
             }

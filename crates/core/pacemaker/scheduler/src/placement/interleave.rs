@@ -58,7 +58,7 @@ impl Plan {
             && !mutant::active("SCHED-22/weaken")
     }
 
-    fn is_fully_managed(&self, rsc: RscIdx) -> bool {
+    pub(crate) fn is_fully_managed(&self, rsc: RscIdx) -> bool {
         self[rsc].is(RscFlags::MANAGED)
             && self[rsc].children.iter().all(|child| self.is_fully_managed(*child))
     }

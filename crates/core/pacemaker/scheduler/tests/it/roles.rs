@@ -96,6 +96,7 @@ fn without_quorum_a_stop_does_not_wait_for_a_lost_node() {
     let dependents = [
         (database(("notify", "false")), "dbs", "promote"),
         (primitive("db", &[], ""), "db", "start"),
+        (format!("<group id='dbs'>{}</group>", primitive("db", &[], "")), "dbs", "start"),
     ];
     for (xml, id, task) in dependents {
         let small = Small::of(2)
