@@ -1,4 +1,5 @@
-//! The known failures: faults of the product that no local change can fix.
+//! The known failures: faults of the product that are not fixed yet. docs/SIMULATOR.md
+//! describes each.
 //!
 //! An entry names the checkers that report the fault and the events that cause it. A campaign
 //! counts a run that matches an entry, and fails on any other violation.
@@ -19,24 +20,29 @@ use Circumstance::*;
 pub(super) enum Circumstance {
     /// A new executor has killed an action of the primitive.
     ActionKilled,
+    /// A fenced node has started its daemons before the fencer reported the result.
     BootBeforeFencingResult,
-    CibReplaced,
     /// A controller has exited while the primitive was active on its node.
     ControllerExited,
     CorosyncOnlyNodeLeft,
+    /// A DC that was not idle has exited or has entered an election.
     DcLostInTransition,
+    /// Each transition has had actions, although nothing changed in between.
     EveryTransitionActs,
     FailureDuringJoin,
     Join,
+    NodeWithoutSbdLeft,
+    /// A join has begun while an agent was changing the primitive's role.
     PendingDuringJoin,
     Refresh,
     RepeatedRestarts,
+    /// A graph has had an input that is not one of its actions.
     UnresolvedInput,
 }
 
 /// Whether the damage can go unnoticed while the cluster settles.
 pub(super) fn is_lasting(circumstance: Circumstance) -> bool {
-    matches!(circumstance, ActionKilled | ControllerExited)
+    matches!(circumstance, ActionKilled | ControllerExited | NodeWithoutSbdLeft)
 }
 
 struct KnownFailure {
@@ -143,6 +149,13 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     // A transition's obligations end with the transition.
     KnownFailure {
+        name: "lost-result-drops-notification",
+        checkers: &[Notification],
+        matches: |it| {
+            it.follows(ControllerExited) && it.follows(PendingDuringJoin) && it.says("is owed")
+        },
+    },
+    KnownFailure {
         name: "new-dc-drops-notification",
         checkers: &[Notification],
         matches: |it| it.follows(DcLostInTransition) && it.says("is owed"),
@@ -195,9 +208,12 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         matches: |it| it.follows(BootBeforeFencingResult),
     },
     KnownFailure {
-        name: "remote-watchdog-assumed",
+        name: "watchdog-assumed-without-evidence",
         checkers: &[FencingResult],
-        matches: |it| it.names_remote() && it.truth.config().fencing.has_watchdog(),
+        matches: |it| {
+            (it.names_remote() || it.follows(NodeWithoutSbdLeft))
+                && it.truth.config().fencing.has_watchdog()
+        },
     },
     // The tools do not know the DC's holds.
     KnownFailure {
@@ -205,7 +221,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         checkers: &[Prediction],
         matches: |it| it.any(|it| it.meta("failure-timeout").is_some()),
     },
-    // The scheduler plans as upstream's does.
+    // The plan is wrong although its input is right.
     KnownFailure {
         name: "group-stops-under-dependent",
         checkers: &[Order],
@@ -367,5 +383,16 @@ impl<'a> Evidence<'a> {
 
     fn has_corosync_only_node(&self) -> bool {
         self.truth.nodes.values().any(|it| it.software == Software::Corosync && !it.ring.is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_manual_describes_every_known_failure() {
+        let manual = include_str!("../../../../../docs/SIMULATOR.md");
+        for name in super::KNOWN_FAILURES.iter().map(|it| it.name) {
+            assert!(manual.contains(&format!("| `{name}` |")), "{name}");
+        }
     }
 }

@@ -61,20 +61,7 @@ fn run(case: &Case, keep: Keep) -> Run {
             let (checker, text) = (format!("{:?}", violation.checker), &violation.text);
             Some(match known::classify(&driver.truth, &violation) {
                 Some(name) => Failure::Known(name, format!("{checker}: {text}")),
-                None => Failure::Named(
-                    checker,
-                    format!(
-                        "{text} {:?}",
-                        driver
-                            .truth
-                            .episode
-                            .circumstances
-                            .iter()
-                            .filter(|it| it.1.is_none() || it.1 == violation.rsc)
-                            .map(|it| it.0)
-                            .collect::<Vec<_>>()
-                    ),
-                ),
+                None => Failure::Named(checker, text.clone()),
             })
         }
         Err(panic) => Some(Failure::Panic(panic_text(panic.as_ref()))),

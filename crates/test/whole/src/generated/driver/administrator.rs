@@ -160,7 +160,6 @@ impl Driver {
             saved.child("status")?.to_text(Form::UNFORMATTED),
         );
         self.world.counters.count("administrator: replace the CIB");
-        self.truth.note(Circumstance::CibReplaced, None);
         self.truth.episode.has_replaced_cib = true;
         self.call_cib(
             console,

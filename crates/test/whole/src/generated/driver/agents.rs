@@ -186,6 +186,8 @@ impl Driver {
             Verb::Stop if is_signalled && is_past_the_process => {
                 instance.health = Health::Failed(ocf::NOT_RUNNING);
             }
+            // An agent validates its parameters before it starts anything.
+            Verb::Start if code == ocf::NOT_CONFIGURED => instance.crash(ocf::NOT_RUNNING),
             _ if means_inactive(code) => instance.crash(ocf::NOT_RUNNING),
             _ => instance.health = Health::Failed(ocf::UNKNOWN_ERROR),
         }

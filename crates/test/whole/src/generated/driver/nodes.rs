@@ -131,7 +131,9 @@ impl Driver {
         }
         match status {
             Some(FATAL) => {
-                if !self.site.has(Trait::NoSbd(node)) {
+                if self.site.has(Trait::NoSbd(node)) {
+                    self.truth.note(Circumstance::NodeWithoutSbdLeft, None);
+                } else {
                     self.report(check::fatal_exit(&self.truth, node, daemon));
                 }
                 self.set_software(node, Software::Nothing);
