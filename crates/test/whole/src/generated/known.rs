@@ -8,7 +8,7 @@ use pcmk_types::options::cluster;
 
 use super::case::Software;
 use super::check::{Checker, Violation};
-use super::config::{self, Member, Role};
+use super::config::{self, Member, Role, Verb};
 use super::service::{Health, Instance};
 use super::truth::Truth;
 use crate::remotes::is_remote;
@@ -163,7 +163,11 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         name: "new-dc-overtakes-pending-action",
         checkers: &[Availability, Order],
-        matches: |it| it.follows(DcLostInTransition) && it.follows(PendingDuringJoin),
+        matches: |it| {
+            it.follows(DcLostInTransition)
+                && it.follows(PendingDuringJoin)
+                && !it.has_instance(|it| it.pending == Some(Verb::Promote))
+        },
     },
     KnownFailure {
         name: "remote-instance-misses-notification",
@@ -261,8 +265,9 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         checkers: &[Availability, Colocation, Monitor],
         matches: |it| {
             it.any(|member| {
-                (member.is_clone_with("interleave")
-                    || member.resource.is_promotable() && !it.says("be Started"))
+                !it.says(" with ")
+                    && (member.is_clone_with("interleave")
+                        || member.resource.is_promotable() && !it.says("be Started"))
                     && it.has_order(|order| member.is_in(&order.then.1))
             })
         },

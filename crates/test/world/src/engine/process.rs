@@ -98,7 +98,7 @@ impl World {
         self.run_with(pid, |machine, now| match item {
             Item::Input(input) => machine.handle(now, input),
             Item::Ring(event) => {
-                machine.as_ideal().expect("it is on the ideal ring").on_ring_event(now, event)
+                machine.as_ideal().expect("it is on the ideal ring").on_ring_event(now, event);
             }
             Item::Job(id, lost) => machine.end_job(now, id, lost),
         });

@@ -42,7 +42,7 @@ impl Driver {
                 self.truth.episode.affects_all = true;
             }
             Edit::Meta(which, name, value) => {
-                set(&mut self.edited(&mut config, which)?.meta, name, *value)
+                set(&mut self.edited(&mut config, which)?.meta, name, *value);
             }
             Edit::NodeAttribute(target, name, value) => {
                 let node = self.node(target)?;

@@ -58,7 +58,7 @@ impl Driver {
             }
             Action::Edit(edit) => self.edit(edit)?,
             Action::Refresh(which, target) => {
-                self.refresh(&self.primitive(which)?, self.node(target)?)?
+                self.refresh(&self.primitive(which)?, self.node(target)?)?;
             }
             Action::RefreshNode(target) => self.refresh_node(self.node(target)?)?,
             Action::Cleanup => self.clean_up()?,
@@ -69,7 +69,7 @@ impl Driver {
             Action::AddNode(node) => self.add_node(*node)?,
             Action::RemoveNode(node) => self.unlist_node(*node, None)?,
             Action::RenameNode(node) => {
-                self.unlist_node(*node, Some(format!("renamed{}", node.0)))?
+                self.unlist_node(*node, Some(format!("renamed{}", node.0)))?;
             }
         }
         Some(())

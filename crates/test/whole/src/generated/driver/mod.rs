@@ -221,7 +221,7 @@ impl Driver {
                 Tapped::Panic => self.reset(process.node, "panics"),
                 Tapped::Spawn(spawn) => self.spawn(process, &spawn),
                 Tapped::Kill(child) => {
-                    self.kill_children(|it| it.parent == process && it.child == child)
+                    self.kill_children(|it| it.parent == process && it.child == child);
                 }
                 Tapped::FencingRequested(target) => self.on_fencing_request(process.node, &target),
                 Tapped::FencingReported { target, operation, is_ok } => {
