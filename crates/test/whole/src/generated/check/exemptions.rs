@@ -71,6 +71,7 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Related,
         applies: |truth, it| {
             truth.has_inquorate_dc()
+                && truth.nodes.values().any(|node| node.is_suspect)
                 && it
                     .config
                     .orders()
