@@ -20,7 +20,7 @@ pub(crate) struct Inputs {
 }
 
 impl Inputs {
-    /// Wraps a scheduler if somebody wants its inputs. Otherwise it saves a placeholder, because
+    /// Wraps a scheduler if `WHOLE_INPUTS` is set. Otherwise it saves a placeholder, because
     /// bzip2 costs several times as much as the calculation.
     pub(crate) fn wanted(core: Schedulerd, boot: &Boot<'_>) -> Box<dyn Machine> {
         let whose = format!("{}-life{:04}", boot.node, boot.epoch);

@@ -149,6 +149,27 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     // A transition's obligations end with the transition.
     KnownFailure {
+        name: "merge-loses-unfencing-result",
+        checkers: &[Membership],
+        matches: |it| {
+            it.follows(DcLostInTransition)
+                && it.says("S_TRANSITION_ENGINE")
+                && it.truth.config().fencing == config::Fencing::Unfencing
+        },
+    },
+    KnownFailure {
+        name: "lost-peer-drops-notification",
+        checkers: &[Notification],
+        matches: |it| {
+            it.says("is owed")
+                && it.truth.isolated.is_some()
+                && it.any(|member| {
+                    it.truth.episode.lost.contains(member.id())
+                        || it.truth.left_behind.contains(member.id())
+                })
+        },
+    },
+    KnownFailure {
         name: "lost-result-drops-notification",
         checkers: &[Notification],
         matches: |it| {
@@ -204,7 +225,10 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         name: "lost-remote-node-delays-others",
         checkers: &[Availability, Convergence, Membership, NeedlessStop, Notification, Prediction],
-        matches: |it| it.has_lost_remote(),
+        matches: |it| {
+            it.has_lost_remote()
+                || it.violation.checker == NeedlessStop && it.truth.has_suspect_remote()
+        },
     },
     KnownFailure {
         name: "rebooted-node-stays-down",

@@ -104,7 +104,8 @@ const EXEMPTIONS: &[Exemption] = &[
     // A blocked resource waits for the administrator.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_blocked },
     Exemption { gives_up: &[Status], scope: Scope::Itself, applies: is_blocked },
-    // The cluster cannot recover a remote node without fencing, or with an unmanaged connection.
+    // The cluster cannot recover a remote node without fencing, or if its connection is unmanaged
+    // or inherits an on-fail that prevents it.
     Exemption { gives_up: CONTROL, scope: Scope::Cluster, applies: abandons_remote_node },
     Exemption {
         gives_up: &[Convergence, Status],
@@ -234,6 +235,16 @@ const EXEMPTIONS: &[Exemption] = &[
     },
     // After shutdown-escalation, the controller exits whatever is still running.
     Exemption { gives_up: &[Shutdown], scope: Scope::Cluster, applies: has_escalated },
+    // The instances of a deleted clone count as one resource, to which only the defaults apply.
+    Exemption {
+        gives_up: &[Orphan, Shutdown],
+        scope: Scope::Itself,
+        applies: |truth, it| {
+            let blocks =
+                it.config.rsc_defaults.get("multiple-active").is_some_and(|it| it == "block");
+            blocks && it.resource.is_clone && truth.config().member(it.id()).is_none()
+        },
+    },
     // These resources may run without quorum.
     Exemption {
         gives_up: &[QuorumLoss],
@@ -289,12 +300,10 @@ fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
         || member.meta("multiple-active") == Some("block") && seems_doubled(truth, member)
 }
 
-/// A failed probe or migration also makes a resource count as active on a second node. The
-/// instances of a deleted clone count as one resource.
+/// A failed probe or migration also makes a resource count as active on a second node.
 fn seems_doubled(truth: &Truth, member: Member<'_>) -> bool {
     truth.doubled.contains(member.id())
         || truth.instances_of(member.id()).any(|(_, it)| it.is_arriving)
-        || truth.config().member(member.id()).is_none()
         || truth.may_have_failed(member)
 }
 
@@ -324,8 +333,10 @@ fn fences_without_quorum(member: Member<'_>) -> bool {
 
 fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
     let config = member.config;
-    let skips_recovery =
-        config.op_defaults.get("on-fail").is_some_and(|it| it == "ignore" || it == "block");
+    let skips_recovery = config
+        .op_defaults
+        .get("on-fail")
+        .is_some_and(|it| ["ignore", "block", "standby"].contains(&it.as_str()));
     let is_unmanaged = config
         .nodes
         .values()

@@ -10,6 +10,7 @@ use super::{Driver, Timer, Work};
 use crate::generated::case::Trait;
 use crate::generated::check;
 use crate::generated::config::{MILLI, SECOND, Verb};
+use crate::generated::known::Circumstance;
 
 #[derive(Default)]
 pub(super) struct Devices {
@@ -151,6 +152,9 @@ impl Driver {
             self.world.counters.count("checked: fencing result");
             let requested_at = self.devices.requested_at.get(&target).copied();
             self.report(check::fencing_result(&self.truth, target, requested_at));
+            if self.truth.nodes[&target].has_pacemaker() {
+                self.truth.note(Circumstance::BootBeforeFencingResult, None);
+            }
         }
     }
 }
