@@ -34,6 +34,8 @@ pub(super) enum Circumstance {
     NodeWithoutSbdLeft,
     /// A join has begun while an agent was changing the primitive's role.
     PendingDuringJoin,
+    /// The same, on a node whose join omits pending actions.
+    PendingOnUpstreamPeer,
     Refresh,
     RepeatedRestarts,
     /// A graph has had an input that is not one of its actions.
@@ -53,6 +55,11 @@ struct KnownFailure {
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
     // A missing history entry counts as "stopped".
+    KnownFailure {
+        name: "upstream-peer-omits-pending-action",
+        checkers: &[InstanceCount, PromotionCount],
+        matches: |it| it.follows(PendingOnUpstreamPeer) && it.follows(DcLostInTransition),
+    },
     KnownFailure {
         name: "join-loses-ticket",
         checkers: &[NeedlessFencing, NeedlessStop],

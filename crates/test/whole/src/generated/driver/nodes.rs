@@ -165,7 +165,10 @@ impl Driver {
         if state == "S_INTEGRATION" {
             self.narrate(node, format_args!("the DC {node} begins a join"));
             let pending = self.pending_calls().filter(|call| call.verb.changes_role());
-            for rsc in pending.map(|call| call.rsc.clone()).collect::<Vec<_>>() {
+            for (rsc, at) in pending.map(|it| (it.rsc.clone(), it.id.node)).collect::<Vec<_>>() {
+                if self.site.has(Trait::UpstreamPeer(at)) {
+                    self.truth.note(Circumstance::PendingOnUpstreamPeer, Some(&rsc));
+                }
                 self.truth.note(Circumstance::PendingDuringJoin, Some(&rsc));
             }
             self.truth.note(Circumstance::Join, None);
