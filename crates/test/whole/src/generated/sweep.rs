@@ -19,7 +19,15 @@ use super::stack::KILLABLE;
 const SPARE: Node = Node(5);
 
 /// For each point of the sweep, the index of its operation and its fault.
-static POINTS: LazyLock<Vec<(usize, Step)>> = LazyLock::new(|| {
+static POINTS: LazyLock<Vec<(usize, Step)>> = LazyLock::new(points);
+
+/// A mutant is active on one thread and can change an operation's actions. The points are counted
+/// on a new thread, so that a seed selects the same point whichever thread asks first.
+fn points() -> Vec<(usize, Step)> {
+    std::thread::spawn(count_points).join().expect("the standard operations do not panic")
+}
+
+fn count_points() -> Vec<(usize, Step)> {
     let mut points = Vec::new();
     for (operation, case) in operations().iter().enumerate() {
         let mut driver = Driver::new(case, &case.config, Keep::Hash);
@@ -33,7 +41,7 @@ static POINTS: LazyLock<Vec<(usize, Step)>> = LazyLock::new(|| {
         }
     }
     points
-});
+}
 
 pub(super) fn size() -> u64 {
     POINTS.len() as u64
@@ -112,5 +120,16 @@ fn cluster() -> Config {
         resources,
         constraints,
         ..Config::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn an_active_mutant_does_not_change_the_points() {
+        let expected = super::points();
+        sansio::mutant::set(Some("LRM-14/remove"));
+        assert_ne!(super::count_points(), expected);
+        assert_eq!(super::points(), expected);
     }
 }
