@@ -7,7 +7,7 @@ pub(crate) fn is_xml_char(c: char) -> bool {
 
 /// The first character of a text that XML does not allow, with its offset.
 pub(crate) fn first_bad_char(text: &str) -> Option<(usize, char)> {
-    if plain_prefix_len(text.as_bytes()) == text.len() {
+    if is_all_plain(text) {
         return None;
     }
     // Only control characters and those from U+F000 on can be bad; whole
@@ -68,6 +68,11 @@ pub(crate) fn is_blank(text: &str) -> bool {
 #[inline]
 pub(crate) fn is_plain(b: u8) -> bool {
     PLAIN[usize::from(b)]
+}
+
+#[inline]
+pub(crate) fn is_all_plain(text: &str) -> bool {
+    plain_prefix_len(text.as_bytes()) == text.len()
 }
 
 /// The number of leading bytes for which [`is_plain`] holds.

@@ -1,6 +1,9 @@
 //! Names of elements and attributes, each kept once and compared by number.
 
+mod common;
+
 use crate::chars::is_name;
+pub(crate) use common::CommonSet;
 
 /// A name of a document; equal numbers are equal names within that document
 /// and its snapshots.
@@ -16,6 +19,12 @@ impl Name {
     pub(crate) const COMMENT: Self = Self(3);
     /// The attribute `id`, known in every document.
     pub(crate) const ID: Self = Self(4);
+
+    /// Whether the number means the same name in every document.
+    #[inline]
+    pub(crate) fn is_common(self) -> bool {
+        self.0 < common::LIMIT
+    }
 }
 
 /// The most names a document may have.
@@ -37,117 +46,125 @@ pub(crate) enum Refused {
 /// All names of a document.
 #[derive(Debug, Clone)]
 pub(crate) struct Names {
-    /// Each name as it stands before a value: ` name="`.
+    common: CommonSet,
+    /// Each other name as it stands before a value: ` name="`.
     quoted: String,
     /// Where each starts and ends there.
     spans: Vec<(u32, u32)>,
-    /// Open addressing over the names, 0 for a free place.
+    /// Open addressing over the other names, 0 for a free place.
     slots: Vec<u16>,
 }
 
 impl Names {
     pub(crate) fn new() -> Self {
-        // Room for the names of a usual message.
-        let (quoted, spans) = (String::with_capacity(1024), Vec::with_capacity(64));
-        let mut names = Self { quoted, spans, slots: vec![0; 256] };
-        for reserved in ["", "#text", "#cdata", "#comment"] {
-            names.push(reserved);
-        }
-        names.insert("id", names.place("id"));
-        names
+        let mut common = CommonSet::default();
+        (0..=Name::ID.0).for_each(|number| _ = common.insert(Name(number)));
+        Self { common, quoted: String::new(), spans: Vec::new(), slots: Vec::new() }
     }
 
     /// The number of a name that the document has.
     #[inline]
     pub(crate) fn find(&self, name: &str) -> Option<Name> {
-        match self.slots[self.place(name)] {
-            0 => None,
-            number => Some(Name(number)),
+        match common::find(name) {
+            Some(found) => self.common.contains(found).then_some(found),
+            None => self.find_other(name),
         }
+    }
+
+    fn find_other(&self, name: &str) -> Option<Name> {
+        let number = if self.slots.is_empty() { 0 } else { self.slots[self.place(name)] };
+        (number != 0).then_some(Name(number))
     }
 
     /// The number of a name, which may be new: then it is checked.
     #[inline]
     pub(crate) fn intern(&mut self, name: &str) -> Result<Name, Refused> {
-        let place = self.place(name);
-        match self.slots[place] {
-            0 => self.add(name, place),
-            number => Ok(Name(number)),
+        match common::find(name) {
+            Some(found) => Ok(self.add_common(found)),
+            None => self.find_other(name).map_or_else(|| self.add(name), Ok),
         }
     }
 
+    #[inline]
+    pub(crate) fn has_common(&self, name: Name) -> bool {
+        self.common.contains(name)
+    }
+
+    #[inline]
+    pub(crate) fn add_common(&mut self, name: Name) -> Name {
+        self.common.insert(name);
+        name
+    }
+
     #[inline(never)]
-    fn add(&mut self, name: &str, place: usize) -> Result<Name, Refused> {
+    fn add(&mut self, name: &str) -> Result<Name, Refused> {
         if name.len() > LONGEST_NAME || !is_name(name) {
             return Err(Refused::Invalid);
         }
         if self.len() >= MOST_NAMES || self.quoted.len() > MOST_BYTES {
             return Err(Refused::TooMany);
         }
-        Ok(self.insert(name, place))
+        if self.spans.len() * 2 >= self.slots.len() {
+            self.grow();
+        }
+        let (number, place) = (self.next_number(), self.place(name));
+        let offset = |text: &str| u32::try_from(text.len()).expect("bounded by MOST_BYTES");
+        let start = offset(&self.quoted);
+        self.quoted.extend([" ", name, "=\""]);
+        self.spans.push((start, offset(&self.quoted)));
+        self.slots[place] = number;
+        Ok(Name(number))
     }
 
     /// The name as text.
     #[inline]
     pub(crate) fn text(&self, name: Name) -> &str {
+        if name.is_common() {
+            return common::text(name);
+        }
         let quoted = self.quoted(name);
         &quoted[1..quoted.len() - 2]
     }
 
-    /// The name for comparisons, which need no check of character boundaries.
-    #[inline]
-    fn bytes_of(&self, name: Name) -> &[u8] {
-        let (start, end) = self.spans[usize::from(name.0)];
-        &self.quoted.as_bytes()[start as usize + 1..end as usize - 2]
-    }
-
     #[inline]
     pub(crate) fn is(&self, name: Name, text: &str) -> bool {
-        let known = self.bytes_of(name);
-        known.len() == text.len() && starts_with(known, text.as_bytes())
+        let known = self.text(name);
+        known.len() == text.len() && starts_with(known.as_bytes(), text.as_bytes())
     }
 
     /// ` name="`
     #[inline]
     pub(crate) fn quoted(&self, name: Name) -> &str {
-        let (start, end) = self.spans[usize::from(name.0)];
+        let Some(index) = name.0.checked_sub(common::LIMIT) else { return common::quoted(name) };
+        let (start, end) = self.spans[usize::from(index)];
         &self.quoted[start as usize..end as usize]
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.spans.len()
+        self.common.len() + self.spans.len()
     }
 
-    fn insert(&mut self, name: &str, place: usize) -> Name {
-        let number = u16::try_from(self.len()).expect("bounded by MOST_NAMES");
-        self.push(name);
-        self.slots[place] = number;
-        if self.len() * 2 > self.slots.len() {
-            self.grow();
-        }
-        Name(number)
+    /// The names of elements and attributes.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
+        let names = (Name::ID.0..self.next_number()).map(Name);
+        names.filter(|it| !it.is_common() || self.common.contains(*it)).map(|it| self.text(it))
     }
 
-    #[inline]
-    fn push(&mut self, name: &str) {
-        let offset = |text: &str| u32::try_from(text.len()).expect("bounded by MOST_BYTES");
-        let start = offset(&self.quoted);
-        self.quoted.push(' ');
-        self.quoted.push_str(name);
-        self.quoted.push_str("=\"");
-        self.spans.push((start, offset(&self.quoted)));
+    fn next_number(&self) -> u16 {
+        common::LIMIT + u16::try_from(self.spans.len()).expect("bounded by MOST_NAMES")
     }
 
     fn grow(&mut self) {
-        self.slots = vec![0; self.slots.len() * 2];
-        for number in Name::ID.0..u16::try_from(self.len()).expect("bounded") {
+        self.slots = vec![0; (self.slots.len() * 2).max(64)];
+        self.quoted.reserve(256);
+        self.spans.reserve(16);
+        for number in common::LIMIT..self.next_number() {
             let place = self.place(self.text(Name(number)));
             self.slots[place] = number;
         }
     }
 
     /// Where the name stands, or the free place where it would.
-    #[inline]
     fn place(&self, name: &str) -> usize {
         let mask = self.slots.len() - 1;
         let mut place = hash(name.as_bytes(), 0) & mask;
@@ -169,6 +186,7 @@ pub(crate) fn starts_with(bytes: &[u8], prefix: &[u8]) -> bool {
         one.first_chunk::<N>() == two.first_chunk() && one.last_chunk::<N>() == two.last_chunk()
     }
     bytes.get(..prefix.len()).is_some_and(|head| match prefix.len() {
+        1 => head[0] == prefix[0],
         2..=3 => same_ends::<2>(head, prefix),
         4..=7 => same_ends::<4>(head, prefix),
         8..=15 => same_ends::<8>(head, prefix),

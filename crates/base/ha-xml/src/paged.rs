@@ -4,7 +4,7 @@
 //! pages (one pointer a page), each first write to a page copies that page;
 //! everything else stays shared for as long as anybody holds it.
 
-use std::sync::Arc;
+use triomphe::Arc;
 
 /// Elements in pages of `N`, which is a power of two. The pages are no longer than they
 /// had to be: most documents are messages with a handful of elements.
@@ -26,17 +26,23 @@ impl<T, const N: usize> Clone for Paged<T, N> {
 
 impl<T: Copy + Default, const N: usize> Paged<T, N> {
     pub(crate) fn new() -> Self {
-        Self { table: Arc::new([]), len: 0 }
+        Self::from_slice(&[])
     }
 
     pub(crate) fn from_slice(items: &[T]) -> Self {
         Self { table: items.chunks(N).map(Arc::from).collect(), len: items.len() }
     }
 
+    /// The elements in a first page that has room for more.
+    pub(crate) fn with_room(items: &[T], room: usize) -> Self {
+        debug_assert!(items.len() <= room && room <= N);
+        Self { table: std::iter::once(padded(items, room)).collect(), len: items.len() }
+    }
+
     /// Of pages whose ends may be missing, of which the last holds `last` elements.
     pub(crate) fn from_pages(pages: Vec<Arc<[T]>>, last: usize) -> Self {
         let len = (pages.len() * N + last).saturating_sub(N);
-        Self { table: pages.into(), len }
+        Self { table: pages.into_iter().collect(), len }
     }
 
     pub(crate) fn filled(len: usize) -> Self {
@@ -83,11 +89,15 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
         if len <= self.len {
             return;
         }
+        if self.table.first().is_some_and(|first| len <= first.len()) {
+            self.len = len;
+            return;
+        }
         let pages = len.div_ceil(N);
         if pages > self.table.len() {
             let room = pages.max(self.table.len() * 2);
             let used = self.table.iter().cloned();
-            let spare = std::iter::repeat_n(Arc::from([]), room - self.table.len());
+            let spare = std::iter::repeat_n(Arc::from(&[] as &[T]), room - self.table.len());
             self.table = used.chain(spare).collect();
         }
         for page in self.len / N..pages {
@@ -103,17 +113,21 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
             return;
         }
         let room = if page == 0 { len.next_power_of_two().max(FIRST).min(N) } else { N };
-        let mut longer: Arc<[T]> = std::iter::repeat_n(T::default(), room).collect();
-        Arc::make_mut(&mut longer)[..old.len()].copy_from_slice(old);
+        let longer = padded(old, room);
         self.own_table()[page] = longer;
     }
 
+    #[inline]
     fn own_table(&mut self) -> &mut [Arc<[T]>] {
-        Arc::make_mut(&mut self.table)
+        if !self.table.is_unique() {
+            self.table = self.table.iter().cloned().collect();
+        }
+        Arc::get_mut(&mut self.table).expect("no snapshot shares the copy")
     }
 
+    #[inline]
     fn page_mut(&mut self, page: usize) -> &mut [T] {
-        Arc::make_mut(&mut self.own_table()[page])
+        unshared(&mut self.own_table()[page])
     }
 
     /// Bytes of pages in use, and of the table.
@@ -121,6 +135,21 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
         let elements: usize = self.table.iter().map(|page| page.len()).sum();
         elements * size_of::<T>() + self.table.len() * size_of::<Arc<[T]>>()
     }
+}
+
+/// The elements of a page, which is copied first if a snapshot shares it.
+#[inline]
+pub(crate) fn unshared<T: Copy>(page: &mut Arc<[T]>) -> &mut [T] {
+    if !page.is_unique() {
+        *page = Arc::from(&**page);
+    }
+    Arc::get_mut(page).expect("no snapshot shares the copy")
+}
+
+fn padded<T: Copy + Default>(items: &[T], room: usize) -> Arc<[T]> {
+    let mut page: Arc<[T]> = std::iter::repeat_n(T::default(), room).collect();
+    unshared(&mut page)[..items.len()].copy_from_slice(items);
+    page
 }
 
 #[cfg(test)]

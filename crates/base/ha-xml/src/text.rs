@@ -4,9 +4,9 @@
 //! there as it is costs no copy. What is decoded or set later goes to the
 //! tail, which becomes a page when it is full.
 
-use std::sync::Arc;
+use triomphe::Arc;
 
-use crate::chars::plain_prefix_len;
+use crate::chars::is_all_plain;
 
 /// A full tail becomes a page.
 const TAIL_BYTES: usize = 16 * 1024;
@@ -35,10 +35,15 @@ impl TextRef {
         Self { at, len_and_plain: len | if plain { PLAIN_BIT } else { 0 }, page: 0 }
     }
 
+    #[inline]
+    fn new(page: u16, at: usize, len: usize, plain: bool) -> Self {
+        let number = |n: usize| u32::try_from(n).expect("texts stay below 2 GiB");
+        Self { page, ..Self::in_source(number(at), number(len), plain) }
+    }
+
     /// A slice that is not asked whether it needs escaping: contents never are.
     pub(crate) fn unchecked(page: u16, at: usize, len: usize) -> Self {
-        let number = |n: usize| u32::try_from(n).expect("texts stay below 2 GiB");
-        Self { at: number(at), len_and_plain: number(len), page }
+        Self::new(page, at, len, false)
     }
 
     #[inline]
@@ -72,7 +77,7 @@ impl Texts {
     pub(crate) fn parsed(source: Arc<String>, decoded: String) -> Self {
         let mut pages = vec![source];
         if !decoded.is_empty() {
-            pages.push(decoded.into());
+            pages.push(Arc::new(decoded));
         }
         Self { pages: Arc::new(pages), has_source: true, ..Self::empty() }
     }
@@ -93,7 +98,7 @@ impl Texts {
     ///
     /// # Panics
     /// From 2 GiB on, or when [`Texts::is_crowded`]; callers check both.
-    pub(crate) fn add(&mut self, text: &str) -> TextRef {
+    pub(crate) fn add(&mut self, text: &str, is_plain: bool) -> TextRef {
         self.added += text.len();
         if text.len() > TAIL_BYTES - self.tail.len() && !self.tail.is_empty() {
             let tail = std::mem::take(&mut self.tail);
@@ -102,16 +107,16 @@ impl Texts {
         let page = u16::try_from(self.pages.len()).expect("compacted before MOST_PAGES");
         if text.len() > TAIL_BYTES {
             Arc::make_mut(&mut self.pages).push(Arc::new(text.to_owned()));
-            return made(page, 0, text);
+            return TextRef::new(page, 0, text.len(), is_plain);
         }
-        if self.tail.capacity() == 0 || Arc::strong_count(&self.tail) > 1 {
+        if self.tail.capacity() == 0 || !self.tail.is_unique() {
             let room = self.tail.len() + text.len() + TAIL_ROOM;
             self.tail = Arc::new(String::with_capacity(room) + self.tail.as_str());
         }
         let tail = Arc::make_mut(&mut self.tail);
         let at = tail.len();
         tail.push_str(text);
-        made(page, at, text)
+        TextRef::new(page, at, text.len(), is_plain)
     }
 
     /// Whether texts must be compacted before more are added.
@@ -126,7 +131,5 @@ impl Texts {
 
 /// The reference to a text that lies at `at` of a page.
 pub(crate) fn made(page: u16, at: usize, text: &str) -> TextRef {
-    let plain = if plain_prefix_len(text.as_bytes()) == text.len() { PLAIN_BIT } else { 0 };
-    let number = |n: usize| u32::try_from(n).expect("texts stay below 2 GiB");
-    TextRef { at: number(at), len_and_plain: number(text.len()) | plain, page }
+    TextRef::new(page, at, text.len(), is_all_plain(text))
 }

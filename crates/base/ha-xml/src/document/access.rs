@@ -31,8 +31,7 @@ impl Document {
 
     /// Each name that an element or attribute has or has had, once.
     pub fn all_names(&self) -> impl Iterator<Item = &str> {
-        let numbers = (0..=u16::MAX).take(self.names.len()).skip(Name::ID.0.into());
-        numbers.map(|number| self.names.text(Name(number)))
+        self.names.iter()
     }
 
     /// How many nodes it has.

@@ -27,7 +27,8 @@ impl Document {
             let record = self.nodes.at(node.index());
             let run = self.attrs.run_mut(record.attrs as usize, usize::from(record.attrs_len));
             for attr in run {
-                *attr = AttrRecord::new(attr.name, texts.add(old.text(attr.value())));
+                let value = attr.value();
+                *attr = AttrRecord::new(attr.name, texts.add(old.text(value), value.is_plain()));
             }
         }
         self.texts.added = 0;

@@ -1,5 +1,7 @@
 //! Trees from one document into another.
 
+use triomphe::Arc;
+
 use super::{Document, Kind, NodeId, NodeRef};
 use crate::error::EditError;
 use crate::names::Name;
@@ -15,12 +17,17 @@ impl NameMap {
         from: NodeRef<'_>,
         name: Name,
     ) -> Result<Name, EditError> {
+        if name.is_common() {
+            if !into.names.has_common(name) {
+                Arc::make_mut(&mut into.names).add_common(name);
+            }
+            return Ok(name);
+        }
         let index = usize::from(name.0);
         if let Some(Some(known)) = self.0.get(index) {
             return Ok(*known);
         }
-        let mapped =
-            if name <= Name::ID { name } else { into.intern(from.document().name_text(name))? };
+        let mapped = into.intern(from.document().name_text(name))?;
         if self.0.len() <= index {
             self.0.resize(index + 64, None);
         }
@@ -68,6 +75,16 @@ impl Document {
             return Err(error);
         }
         Ok(top)
+    }
+
+    /// Appends a copy of an element without its children.
+    pub(crate) fn add_shallow_copy(
+        &mut self,
+        parent: NodeId,
+        source: NodeRef<'_>,
+    ) -> Result<(), EditError> {
+        let node = self.add_element(parent, source.name())?;
+        self.copy_attrs(node, source, &mut NameMap::default())
     }
 
     /// Attributes and children of `source` for an element that has none.
@@ -135,7 +152,7 @@ impl Document {
         self.take_run(node, records.len())?;
         for attr in records {
             let name = names.map(self, source, attr.name)?;
-            let value = self.add_text(from.value(*attr));
+            let value = self.add_text(from.value(*attr), attr.value().is_plain());
             let record = self.record_mut(node);
             let at = usize::from(record.attrs_len);
             record.attrs_len += 1;

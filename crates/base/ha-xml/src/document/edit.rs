@@ -1,10 +1,10 @@
 //! Changes in place. Each costs what it touches, is noted in the log when one
 //! is open, and keeps the index of ids true.
 
-use std::sync::Arc;
+use triomphe::Arc;
 
 use super::{AttrRecord, Document, Kind, MOST_ATTRIBUTES, NodeId, NodeRef, Record};
-use crate::chars::first_bad_char;
+use crate::chars::{first_bad_char, is_all_plain};
 use crate::error::EditError;
 use crate::names::{Name, Refused};
 use crate::text::TextRef;
@@ -24,7 +24,7 @@ impl Document {
     /// reached.
     pub fn set_attr(&mut self, node: NodeId, name: &str, value: &str) -> Result<bool, EditError> {
         self.need_element(node)?;
-        check_text(value)?;
+        let is_plain = check_text(value)?;
         let name = self.intern(name)?;
         let record = *self.record(node);
         let found = self.attr_records(&record).iter().position(|attr| attr.name == name);
@@ -43,7 +43,7 @@ impl Document {
             Some(at) => at,
             None => self.grow_attrs(node)?,
         };
-        let value = self.add_text(value);
+        let value = self.add_text(value, is_plain);
         let run = self.attrs_mut(node);
         run[at] = AttrRecord::new(name, value);
         if name == Name::ID {
@@ -230,16 +230,16 @@ impl Document {
     }
 
     /// Adds a text that was checked.
-    pub(super) fn add_text(&mut self, text: &str) -> TextRef {
+    pub(super) fn add_text(&mut self, text: &str, is_plain: bool) -> TextRef {
         if self.texts.is_crowded() {
             self.compact_texts();
         }
-        self.texts.add(text)
+        self.texts.add(text, is_plain)
     }
 
     pub(super) fn put_content(&mut self, node: NodeId, content: &str) -> Result<(), EditError> {
         let at = self.grow_attrs(node)?;
-        let content = self.add_text(content);
+        let content = self.add_text(content, is_all_plain(content));
         self.attrs_mut(node)[at] = AttrRecord::new(Name::NONE, content);
         Ok(())
     }
@@ -253,7 +253,7 @@ impl Document {
     fn grow_attrs(&mut self, node: NodeId) -> Result<usize, EditError> {
         let record = *self.record(node);
         let len = usize::from(record.attrs_len);
-        if record.attrs_len == record.attrs_cap {
+        if record.attrs_len == record.attrs_cap && !self.extend_last_run(node) {
             let old: Vec<AttrRecord> = self.attr_records(&record).to_vec();
             self.free_run(node);
             let least = if self.node(node).is_element() { FIRST_RUN } else { 1 };
@@ -263,6 +263,20 @@ impl Document {
         }
         self.record_mut(node).attrs_len = record.attrs_len + 1;
         Ok(len)
+    }
+
+    /// Doubles a node's run in place if it is the last one and its page has room. That is the
+    /// usual case while an element is being built.
+    fn extend_last_run(&mut self, node: NodeId) -> bool {
+        let Record { attrs, attrs_cap, .. } = *self.record(node);
+        let (start, cap) = (attrs as usize, usize::from(attrs_cap));
+        let fits = start % super::ATTRIBUTES_PAGE + 2 * cap <= super::ATTRIBUTES_PAGE;
+        let extends = cap > 0 && fits && start + cap == self.attrs.len();
+        if extends {
+            self.attrs.resize(start + 2 * cap);
+            self.record_mut(node).attrs_cap = 2 * attrs_cap;
+        }
+        extends
     }
 
     /// Gives a node an empty run with room for `len` attributes.
@@ -380,12 +394,16 @@ pub(super) fn refusal(refused: Refused, name: &str) -> EditError {
     }
 }
 
-pub(super) fn check_text(text: &str) -> Result<(), EditError> {
+/// Returns whether the text can be written without escaping.
+fn check_text(text: &str) -> Result<bool, EditError> {
     if text.len() >= LONGEST_TEXT {
         return Err(EditError::TooLarge);
     }
+    if is_all_plain(text) {
+        return Ok(true);
+    }
     match first_bad_char(text) {
         Some((_, c)) => Err(EditError::InvalidCharacter(c)),
-        None => Ok(()),
+        None => Ok(false),
     }
 }

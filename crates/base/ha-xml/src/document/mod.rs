@@ -9,7 +9,8 @@ mod ids;
 mod node;
 
 use std::num::NonZeroU32;
-use std::sync::Arc;
+
+use triomphe::Arc;
 
 use crate::names::{Name, Names};
 use crate::paged::Paged;
@@ -140,9 +141,9 @@ impl Document {
         let name = names.intern(root).map_err(|refused| edit::refusal(refused, root))?;
         let nodes = [Record::default(), Record { name, ..Record::default() }];
         Ok(Self {
-            nodes: Paged::from_slice(&nodes),
+            nodes: Paged::with_room(&nodes, 8),
             // Record 0 stands for "no run".
-            attrs: Paged::from_slice(&[AttrRecord::default()]),
+            attrs: Paged::with_room(&[AttrRecord::default()], 32),
             texts: Texts::empty(),
             names: Arc::new(names),
             root: NodeId::from_index(1),

@@ -4,24 +4,29 @@ use super::builder::{Builder, DECODED};
 use super::{Fault, refs};
 use crate::chars::is_space;
 use crate::document::AttrRecord;
-use crate::names::Name;
+use crate::names::{CommonSet, Name};
 use crate::text::{TextRef, made};
 
 /// Which names the element at hand has already: the element's number by name.
 #[derive(Default)]
 pub(super) struct Seen {
     element: u32,
+    common: CommonSet,
     by_name: Vec<u32>,
 }
 
 impl Seen {
     pub(super) fn begin_element(&mut self) {
         self.element += 1;
+        self.common = CommonSet::default();
     }
 
     /// Notes a name of the element; says whether it was there.
     #[inline]
     pub(super) fn note(&mut self, name: Name) -> bool {
+        if name.is_common() {
+            return !self.common.insert(name);
+        }
         let index = usize::from(name.0);
         if index >= self.by_name.len() {
             self.by_name.resize(index + 64, 0);

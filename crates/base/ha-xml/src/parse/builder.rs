@@ -1,6 +1,6 @@
 //! Records from events.
 
-use std::sync::Arc;
+use triomphe::Arc;
 
 use super::attrs::{self, Seen};
 use super::runs::Runs;
@@ -14,6 +14,9 @@ use crate::text::{TextRef, made};
 /// The page of what was decoded.
 pub(super) const DECODED: u16 = 1;
 
+/// Names may share a slot, because a prediction is always compared with the source.
+const PREDICTIONS: usize = 512;
+
 pub(super) struct Builder<'s> {
     source: &'s str,
     options: ParseOptions,
@@ -23,7 +26,7 @@ pub(super) struct Builder<'s> {
     pub(super) decoded: String,
     pub(super) seen: Seen,
     /// Which attribute stood behind a name (of an element or attribute) last.
-    next_names: Vec<Name>,
+    next_names: [Name; PREDICTIONS],
     /// Elements that are open, each with whether it has text by libxml2's rule.
     open: Vec<(NodeId, bool)>,
     text: Pending,
@@ -54,7 +57,7 @@ impl<'s> Builder<'s> {
             names: Names::new(),
             decoded: String::new(),
             seen: Seen::default(),
-            next_names: vec![Name::NONE; 192],
+            next_names: [Name::NONE; PREDICTIONS],
             open: Vec::with_capacity(16),
             text: Pending::None,
             after_cdata: false,
@@ -151,15 +154,11 @@ impl<'s> Builder<'s> {
     /// The attribute that followed `previous` the last time, or [`Name::NONE`].
     #[inline]
     pub(super) fn likely_attribute(&self, element: Name, previous: Name) -> Name {
-        self.next_names.get(prediction_slot(element, previous)).copied().unwrap_or(Name::NONE)
+        self.next_names[prediction_slot(element, previous)]
     }
 
     pub(super) fn note_attribute(&mut self, element: Name, previous: Name, name: Name) {
-        let index = prediction_slot(element, previous);
-        if index >= self.next_names.len() {
-            self.next_names.resize(index + 64, Name::NONE);
-        }
-        self.next_names[index] = name;
+        self.next_names[prediction_slot(element, previous)] = name;
     }
 
     fn push(&mut self, name: Name) -> NodeId {
@@ -360,8 +359,9 @@ impl<'s> Builder<'s> {
 /// Nearly all elements have an `id`, so the element predicts the attribute after it.
 #[inline]
 fn prediction_slot(element: Name, previous: Name) -> usize {
-    match previous {
-        Name::ID => usize::from(element.0) * 2 + 1,
-        _ => usize::from(previous.0) * 2,
-    }
+    let slot = match previous {
+        Name::ID => usize::from(element.0) + PREDICTIONS / 2,
+        _ => usize::from(previous.0),
+    };
+    slot % PREDICTIONS
 }

@@ -11,10 +11,10 @@ mod runs;
 mod simple;
 
 use std::string::FromUtf8Error;
-use std::sync::Arc;
 
 use quick_xml::Reader;
 use quick_xml::events::Event;
+use triomphe::Arc;
 
 use crate::chars::{first_bad_char, is_blank};
 use crate::document::Document;

@@ -1,9 +1,9 @@
 //! Runs of attributes, gathered into the pages that the tree keeps.
 
-use std::sync::Arc;
+use triomphe::Arc;
 
 use crate::document::{ATTRIBUTES_PAGE, AttrRecord};
-use crate::paged::Paged;
+use crate::paged::{Paged, unshared};
 
 pub(super) struct Runs {
     pages: Vec<Arc<[AttrRecord]>>,
@@ -32,7 +32,7 @@ impl Runs {
             Some(at) => &mut self.page[at],
             None => {
                 let page = &mut self.pages[index / ATTRIBUTES_PAGE];
-                &mut Arc::make_mut(page)[index % ATTRIBUTES_PAGE]
+                &mut unshared(page)[index % ATTRIBUTES_PAGE]
             }
         }
     }
@@ -61,6 +61,9 @@ impl Runs {
 
     pub(super) fn finish(mut self) -> Paged<AttrRecord, ATTRIBUTES_PAGE> {
         let last = self.closed;
+        if self.pages.is_empty() {
+            return Paged::from_slice(&self.page[..last]);
+        }
         self.keep_page();
         Paged::from_pages(self.pages, last)
     }

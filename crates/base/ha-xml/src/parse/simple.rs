@@ -4,7 +4,7 @@
 //! It reads each byte once, where the general parser reads it four times. It reports no errors: any
 //! other input, valid or not, is left to the general parser.
 
-use std::sync::Arc;
+use triomphe::Arc;
 
 use super::builder::Builder;
 use super::{ParseOptions, attrs};

@@ -88,11 +88,7 @@ fn modify(
         }
     }
     let result = patch.add_element(change, "change-result")?;
-    let result = patch.add_element(result, node.name())?;
-    for attr in node.attrs() {
-        patch.set_attr(result, attr.name, attr.value)?;
-    }
-    Ok(())
+    patch.add_shallow_copy(result, node)
 }
 
 /// A touched node when it is come to, and a moved one when it is left.
