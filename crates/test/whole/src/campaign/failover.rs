@@ -8,7 +8,7 @@ use checkers::Settings;
 use observe::{Event, Node, Observation};
 use sansio::Rng;
 use scenario::Picture;
-use world::campaign::{Maker, Of, Plan, RSC, Subject};
+use world::campaign::{Maker, Of, Plan, RSC, Recovery, Runner, Subject};
 use world::corosync::Corosync;
 use world::corosync::knet::KnetShape;
 use world::corosync::shape::Shape as Ring;
@@ -55,6 +55,10 @@ impl Subject for Failover {
         }
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
     fn shape(&self, plan: &Plan) -> String {
         format!("{:?} with {:?}", Trial::of(plan.seed), knet(plan))
     }
@@ -78,33 +82,8 @@ impl Subject for Failover {
         })
     }
 
-    fn settings(&self, plan: &Plan, settings: &mut Settings) {
-        super::common_settings(settings, TOKEN_MS, plan.nodes == 2);
-    }
-
-    fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
-        let (trial, eviction_ms) = (Trial::of(plan.seed), first_eviction_ms(plan, seen));
-        dc::two_decide(seen, settings).or_else(|| {
-            (!trial.allows(eviction_ms, *self == Self::Fast))
-                .then(|| format!("{trial:?}: the first eviction came after {eviction_ms:?} ms"))
-        })
-    }
-
-    fn outcomes(&self, plan: &Plan, seen: &[Observation]) -> Vec<&'static str> {
-        let is_evicted = first_eviction_ms(plan, seen).is_some();
-        Trial::of(plan.seed).false_eviction().filter(|_| is_evicted).into_iter().collect()
-    }
-
     fn covers_daemons(&self) -> bool {
         false
-    }
-
-    fn converge_ns(&self, _: &Plan) -> u64 {
-        CONVERGE_NS
-    }
-
-    fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
-        disunion(world, picture).or_else(|| homeless(picture, vec![RSC.into()]))
     }
 
     fn faults(&self) -> &'static [&'static str] {
@@ -122,6 +101,33 @@ impl Subject for Failover {
 
     fn mutants(&self) -> Vec<&'static str> {
         Vec::new()
+    }
+}
+
+impl Recovery for Failover {
+    fn settings(&self, plan: &Plan, settings: &mut Settings) {
+        super::common_settings(settings, TOKEN_MS, plan.nodes == 2);
+    }
+
+    fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
+        let (trial, eviction_ms) = (Trial::of(plan.seed), first_eviction_ms(plan, seen));
+        dc::two_decide(seen, settings).or_else(|| {
+            (!trial.allows(eviction_ms, *self == Self::Fast))
+                .then(|| format!("{trial:?}: the first eviction came after {eviction_ms:?} ms"))
+        })
+    }
+
+    fn outcomes(&self, plan: &Plan, seen: &[Observation]) -> Vec<&'static str> {
+        let is_evicted = first_eviction_ms(plan, seen).is_some();
+        Trial::of(plan.seed).false_eviction().filter(|_| is_evicted).into_iter().collect()
+    }
+
+    fn converge_ns(&self, _: &Plan) -> u64 {
+        CONVERGE_NS
+    }
+
+    fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
+        disunion(world, picture).or_else(|| homeless(picture, vec![RSC.into()]))
     }
 }
 

@@ -2,11 +2,8 @@
 
 use std::sync::LazyLock;
 
-use checkers::Settings;
-use observe::Observation;
-use scenario::Picture;
-use world::campaign::{Of, Plan, Subject};
-use world::{Stack, World};
+use world::Stack;
+use world::campaign::{Of, Plan, Runner, Subject};
 
 use super::Cluster;
 
@@ -37,6 +34,10 @@ impl Subject for IdealCluster {
         Plan { of: Of::Other(&Self), ..Cluster.plan(seed, nodes) }
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(&Cluster)
+    }
+
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
         let mut whole = super::whole(plan);
         whole.ring.shape.ideal = true;
@@ -49,36 +50,6 @@ impl Subject for IdealCluster {
 
     fn lives_twice(&self, seed: u64) -> bool {
         Cluster.lives_twice(seed)
-    }
-
-    fn settings(&self, plan: &Plan, settings: &mut Settings) {
-        Cluster.settings(plan, settings);
-    }
-
-    fn judge(&self, plan: &Plan, seen: &[Observation], settings: &Settings) -> Option<String> {
-        Cluster.judge(plan, seen, settings)
-    }
-
-    fn converge_ns(&self, plan: &Plan) -> u64 {
-        Cluster.converge_ns(plan)
-    }
-
-    fn heal(&self, world: &mut World) {
-        Cluster.heal(world);
-    }
-
-    fn nudge(&self, world: &mut World) {
-        Cluster.nudge(world);
-    }
-
-    fn obstacle(
-        &self,
-        plan: &Plan,
-        world: &World,
-        picture: &Picture,
-        healed: usize,
-    ) -> Option<String> {
-        Cluster.obstacle(plan, world, picture, healed)
     }
 
     fn faults(&self) -> &'static [&'static str] {

@@ -16,7 +16,7 @@ use checkers::Settings;
 use observe::{Node, Observation};
 use sansio::Rng;
 use scenario::Picture;
-use world::campaign::{self, Fault, Maker, Of, Plan, RSC, Subject, Subjects};
+use world::campaign::{self, Fault, Maker, Of, Plan, RSC, Recovery, Runner, Subject, Subjects};
 use world::corosync::shape::Shape as Ring;
 use world::corosync::{CLIENT, Corosync};
 use world::{Stack, World};
@@ -107,6 +107,10 @@ impl Subject for Cluster {
         &["generated"]
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
         plan(seed, nodes, |maker, shape| match maker.rng.chance(ROUTINE_SHARE) {
             _ if disks::is_drawn(seed) => disks::draw(maker),
@@ -129,6 +133,33 @@ impl Subject for Cluster {
         Box::new(whole(plan))
     }
 
+    fn faults(&self) -> &'static [&'static str] {
+        FAULTS
+    }
+
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        UNREACHABLE
+    }
+
+    fn run_scenario(
+        &self,
+        scenario: &scenario::Scenario,
+        seed: u64,
+        keep: world::Keep,
+    ) -> Result<world::Outcome, String> {
+        crate::run::run_scenario(scenario, seed, keep)
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        hunts::mutants()
+    }
+
+    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+        hunts::plan(mutant, seed)
+    }
+}
+
+impl Recovery for Cluster {
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
         common_settings(settings, Ring::plain().token_ms, shape(plan).either);
         // The resource that is always there starts after them.
@@ -175,31 +206,6 @@ impl Subject for Cluster {
             })?;
             Some(format!("the CIBs of {} and {other} differ", nodes[0]))
         })
-    }
-
-    fn faults(&self) -> &'static [&'static str] {
-        FAULTS
-    }
-
-    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
-        UNREACHABLE
-    }
-
-    fn run_scenario(
-        &self,
-        scenario: &scenario::Scenario,
-        seed: u64,
-        keep: world::Keep,
-    ) -> Result<world::Outcome, String> {
-        crate::run::run_scenario(scenario, seed, keep)
-    }
-
-    fn mutants(&self) -> Vec<&'static str> {
-        hunts::mutants()
-    }
-
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
-        hunts::plan(mutant, seed)
     }
 }
 

@@ -27,11 +27,16 @@ mod xml;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use world::campaign::{Explanation, Failure, Of, Plan, Run, SHRINK_RUNS, Subject, panic_text};
+use world::campaign::{
+    Explanation, Failure, Of, Plan, Run, Runner, SHRINK_RUNS, Subject, panic_text,
+};
 use world::{Keep, Stack};
 
 use case::Case;
 use driver::Driver;
+
+/// The environment variable that makes `--seed` run the result of an earlier `--shrink`.
+const RECIPE: &str = "WHOLE_SHRUNK";
 
 /// The campaigns on generated clusters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,45 +101,40 @@ impl Subject for Generated {
         Plan { seed, nodes, of, local_bound: 0, shadow: false, faults: Vec::new(), heal_at: 0 }
     }
 
-    fn seed_count(&self) -> Option<u64> {
-        (*self == Self::Sweep).then(sweep::size)
+    fn runner(&self) -> Runner<'_> {
+        Runner::Own(match self {
+            Self::Random => |plan, keep| run(&Self::Random.case(plan), keep),
+            Self::Sweep => |plan, keep| run(&Self::Sweep.case(plan), keep),
+        })
     }
 
-    fn run_itself(&self, plan: &Plan, keep: Keep) -> Option<Run> {
-        Some(run(&self.case(plan), keep))
+    fn seed_count(&self) -> Option<u64> {
+        (*self == Self::Sweep).then(sweep::size)
     }
 
     fn explain(&self, plan: &Plan, keep: Keep, shrinks: bool) -> Explanation {
         let mut case = self.case(plan);
         let failure = |case: &Case| run(case, Keep::Hash).fault.map(|it| it.name().to_owned());
-        if shrinks && let Some(name) = failure(&case) {
-            case = shrink::shrink(case, SHRINK_RUNS, |it| failure(it).as_ref() == Some(&name));
+        let mut hint = String::new();
+        if let Ok(recipe) = std::env::var(RECIPE) {
+            let Some(replayed) = shrink::replay(case, &recipe) else {
+                eprintln!("sim: {RECIPE} does not fit this seed; get a new value with --shrink");
+                std::process::exit(2);
+            };
+            case = replayed;
+        } else if shrinks && let Some(name) = failure(&case) {
+            let shrunk =
+                shrink::shrink(case, SHRINK_RUNS, |it| failure(it).as_ref() == Some(&name));
+            hint = format!("to repeat this case, set {RECIPE}={}\n", shrunk.recipe.join(","));
+            case = shrunk.case;
         }
         let second_hash = run(&case, Keep::Hash).hash;
-        Explanation { run: run(&case, keep), second_hash, description: case.to_string() }
+        Explanation { run: run(&case, keep), second_hash, description: format!("{case}{hint}") }
     }
 
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
         let case = self.case(plan);
         Box::new(stack::GeneratedStack::new(&case, &case.config))
-    }
-
-    fn settings(&self, _: &Plan, _: &mut checkers::Settings) {
-        unreachable!("the driver runs its own checkers")
-    }
-
-    fn converge_ns(&self, _: &Plan) -> u64 {
-        unreachable!("the driver computes its own bounds")
-    }
-
-    fn obstacle(
-        &self,
-        _: &Plan,
-        _: &world::World,
-        _: &scenario::Picture,
-        _: usize,
-    ) -> Option<String> {
-        unreachable!("the driver decides when the cluster has settled")
     }
 
     fn lives_twice(&self, seed: u64) -> bool {

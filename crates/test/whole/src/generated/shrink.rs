@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use world::Keep;
 
 use super::case::{Case, Trigger};
-use super::config::{Fencing, NodeKind, Options};
+use super::config::{Fencing, Member, NodeKind, Options};
 use super::driver::Driver;
 
 /// Applies simplification number `index`, or returns `None` if there are not that many.
@@ -91,46 +91,97 @@ const WATCHDOG_TIMEOUT: &str = "stonith-watchdog-timeout";
 /// Without these options, the rest of the configuration would make no sense.
 const STRUCTURAL: [&str; 5] = ["promotable", "remote-node", "role", "timeout", WATCHDOG_TIMEOUT];
 
-/// Drops the steps after the violation, and tries to drop the resources that it does not concern.
-fn focus(case: &mut Case, fails: impl Fn(&Case) -> bool) {
-    let mut driver = Driver::new(case, &case.config, Keep::Hash);
-    let Ok(Err(violation)) = catch_unwind(AssertUnwindSafe(|| driver.run(case))) else { return };
-    case.steps.truncate(driver.actions_before_step.len());
-    let Some(member) = violation.rsc.and_then(|id| case.config.member(&id)) else { return };
-    let (related, mut smaller) = (member.related(), case.clone());
-    for resource in case.config.resources.iter().filter(|it| !it.is_container()) {
-        if !related.iter().any(|it| it.is_in(&resource.id)) {
-            smaller.config.remove_resource(&resource.id);
+/// The passes that need to know the violation. They come before [`PASSES`] in a recipe's numbers.
+const FOCUS: [Pass; 2] = [
+    |case, count| (count <= case.steps.len()).then(|| case.steps.truncate(count)),
+    |case, index| {
+        let config = case.config.clone();
+        let related = config.members().nth(index)?.related();
+        for resource in config.resources.iter().filter(|it| !it.is_container()) {
+            if !related.iter().any(|it| it.is_in(&resource.id)) {
+                case.config.remove_resource(&resource.id);
+            }
         }
+        Some(())
+    },
+];
+
+/// A case, and the simplifications that have led to it.
+pub(super) struct Shrunk {
+    pub case: Case,
+    /// `PASS.INDEX` for each simplification. With these, [`replay`] needs no search.
+    pub recipe: Vec<String>,
+}
+
+impl Shrunk {
+    /// Keeps a simplification if the case still fails. Returns `None` if there is no such one.
+    fn attempt(
+        &mut self,
+        pass: usize,
+        index: usize,
+        mut fails: impl FnMut(&Case) -> bool,
+    ) -> Option<bool> {
+        let mut smaller = self.case.clone();
+        simplify(&mut smaller, pass, index)?;
+        let is_new = smaller != self.case && !smaller.config.resources.is_empty();
+        let is_kept = is_new && fails(&smaller);
+        if is_kept {
+            self.case = smaller;
+            self.recipe.push(format!("{pass}.{index}"));
+        }
+        Some(is_kept)
     }
-    if fails(&smaller) {
-        *case = smaller;
+
+    /// Drops the steps after the violation, and tries to drop the resources that it does not concern.
+    fn focus(&mut self, fails: impl Fn(&Case) -> bool) {
+        let case = self.case.clone();
+        let mut driver = Driver::new(&case, &case.config, Keep::Hash);
+        let Ok(Err(violation)) = catch_unwind(AssertUnwindSafe(|| driver.run(&case))) else {
+            return;
+        };
+        self.attempt(0, driver.actions_before_step.len(), &fails);
+        let is_concerned = |it: Member<'_>| violation.rsc.as_deref() == Some(it.id());
+        if let Some(index) = case.config.members().position(is_concerned) {
+            self.attempt(1, index, fails);
+        }
     }
 }
 
 /// Returns a case that no single simplification keeps failing, or the smallest one after
 /// `tries` runs.
-pub(super) fn shrink(mut best: Case, mut tries: u32, fails: impl Fn(&Case) -> bool) -> Case {
-    focus(&mut best, &fails);
+pub(super) fn shrink(case: Case, mut tries: u32, fails: impl Fn(&Case) -> bool) -> Shrunk {
+    let mut best = Shrunk { case, recipe: Vec::new() };
+    best.focus(&fails);
     loop {
-        let before = best.clone();
-        for pass in PASSES {
-            let (mut index, mut smaller) = (0, best.clone());
-            while tries > 0 && pass(&mut smaller, index).is_some() {
-                let is_new = smaller != best && !smaller.config.resources.is_empty();
-                tries -= u32::from(is_new);
-                if is_new && fails(&smaller) {
-                    best.clone_from(&smaller);
-                } else {
-                    smaller.clone_from(&best);
-                    index += 1;
-                }
+        let before = best.recipe.len();
+        for pass in FOCUS.len()..FOCUS.len() + PASSES.len() {
+            let mut index = 0;
+            while tries > 0 {
+                let counted = |case: &Case| {
+                    tries -= 1;
+                    fails(case)
+                };
+                let Some(is_kept) = best.attempt(pass, index, counted) else { break };
+                index += usize::from(!is_kept);
             }
         }
-        if best == before {
+        if best.recipe.len() == before {
             return best;
         }
     }
+}
+
+/// Applies the comma-separated recipe of an earlier [`shrink`], unless it does not fit the case.
+pub(super) fn replay(mut case: Case, recipe: &str) -> Option<Case> {
+    for simplification in recipe.split_terminator(',') {
+        let (pass, index) = simplification.split_once('.')?;
+        simplify(&mut case, pass.parse().ok()?, index.parse().ok()?)?;
+    }
+    Some(case)
+}
+
+fn simplify(case: &mut Case, pass: usize, index: usize) -> Option<()> {
+    FOCUS.iter().chain(PASSES).nth(pass)?(case, index)
 }
 
 fn remove<T>(items: &mut Vec<T>, index: usize) -> Option<()> {

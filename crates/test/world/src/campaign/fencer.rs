@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use observe::Node;
 use sansio::Rng;
-use scenario::Picture;
 
 use super::draw::{MILLI, SECOND};
 use super::plan::{Fault, Of, Plan, Timed};
-use super::{Subject, whole_ring};
+use super::{Runner, Subject};
+use crate::Stack;
 use crate::fencer::shape::Profile;
 use crate::fencer::{Fencers, Manner, NAME};
-use crate::{Stack, World};
 
 /// Fencers in a room of their own: [`crate::fencer`].
 pub(super) struct Fencer;
@@ -27,6 +26,13 @@ impl Subject for Fencer {
         plan(seed, rng, profile, nodes)
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Own(|plan, keep| match &plan.of {
+            Of::Fencer(shape) => crate::fencer::live(plan, shape, keep),
+            _ => unreachable!("the fencer's plans have its shape"),
+        })
+    }
+
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
         let rng = Rng::new(seed).fork(0x00fe_9ce2);
         plan(seed, rng, Profile::for_mutant(mutant), None)
@@ -34,17 +40,6 @@ impl Subject for Fencer {
 
     fn stack(&self, _: &Plan) -> Box<dyn Stack> {
         Box::new(Fencers)
-    }
-
-    /// The room judges for itself.
-    fn settings(&self, _: &Plan, _: &mut checkers::Settings) {}
-
-    fn converge_ns(&self, _: &Plan) -> u64 {
-        120 * SECOND
-    }
-
-    fn obstacle(&self, _: &Plan, world: &World, picture: &Picture, _: usize) -> Option<String> {
-        whole_ring(picture, &world.nodes())
     }
 
     fn faults(&self) -> &'static [&'static str] {

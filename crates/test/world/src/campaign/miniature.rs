@@ -6,7 +6,7 @@ use scenario::{Picture, PowerMode};
 
 use super::draw::{Draw, MILLI, Maker, SECOND};
 use super::plan::{Fault, Of, Plan};
-use super::{Subject, whole_ring};
+use super::{Recovery, Runner, Subject, whole_ring};
 use crate::miniature::Miniature as Stacked;
 use crate::sim::{FENCE_WINDOW_NS, MINORITY_STOP_NS};
 use crate::{Stack, World};
@@ -30,6 +30,10 @@ impl Subject for Miniature {
         plan(seed, nodes)
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
     fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
         let chatter_ms = match &plan.of {
             Of::Miniature { chatter_ms } => *chatter_ms,
@@ -38,6 +42,25 @@ impl Subject for Miniature {
         Box::new(Stacked { chatter_ms })
     }
 
+    fn faults(&self) -> &'static [&'static str] {
+        FAULTS
+    }
+
+    fn run_scenario(
+        &self,
+        scenario: &scenario::Scenario,
+        seed: u64,
+        keep: crate::Keep,
+    ) -> Result<crate::Outcome, String> {
+        crate::run_scenario(scenario, seed, keep)
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        ::miniature::MUTANTS.to_vec()
+    }
+}
+
+impl Recovery for Miniature {
     fn settings(&self, _: &Plan, settings: &mut checkers::Settings) {
         settings.minority_stop_ns = MINORITY_STOP_NS;
         // Its keeper looks after itself: a pause is no matter of its ring.
@@ -61,23 +84,6 @@ impl Subject for Miniature {
             let other = nodes.iter().find(|node| picture.state(**node) != state)?;
             Some(format!("{} and {other} differ in their state", nodes[0]))
         })
-    }
-
-    fn faults(&self) -> &'static [&'static str] {
-        FAULTS
-    }
-
-    fn run_scenario(
-        &self,
-        scenario: &scenario::Scenario,
-        seed: u64,
-        keep: crate::Keep,
-    ) -> Result<crate::Outcome, String> {
-        crate::run_scenario(scenario, seed, keep)
-    }
-
-    fn mutants(&self) -> Vec<&'static str> {
-        ::miniature::MUTANTS.to_vec()
     }
 }
 

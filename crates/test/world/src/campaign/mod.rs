@@ -44,6 +44,9 @@ pub trait Subject: Sync {
     /// The plan of a seed; `nodes` overrides the number of nodes.
     fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan;
 
+    /// What executes and judges a plan.
+    fn runner(&self) -> Runner<'_>;
+
     /// The names of the stacks whose campaigns a campaign of this one includes.
     fn includes(&self) -> &'static [&'static str] {
         &[]
@@ -51,12 +54,6 @@ pub trait Subject: Sync {
 
     /// The number of seeds that cover everything, if the subject enumerates its cases.
     fn seed_count(&self) -> Option<u64> {
-        None
-    }
-
-    /// Runs a plan with the subject's own driver and checkers, if it has them. The plan's faults,
-    /// [`Self::settings`], [`Self::converge_ns`] and [`Self::obstacle`] are then unused.
-    fn run_itself(&self, _: &Plan, _: Keep) -> Option<Run> {
         None
     }
 
@@ -78,9 +75,6 @@ pub trait Subject: Sync {
     /// The stack of a plan.
     fn stack(&self, plan: &Plan) -> Box<dyn Stack>;
 
-    /// What the checkers are told, beyond votes of one for each node.
-    fn settings(&self, plan: &Plan, settings: &mut checkers::Settings);
-
     /// The shape of a plan's cluster, in words.
     fn shape(&self, plan: &Plan) -> String {
         format!("{:?}", plan.of)
@@ -91,45 +85,10 @@ pub trait Subject: Sync {
         true
     }
 
-    /// What the stack's own rule finds in a run, beyond all checkers.
-    fn judge(&self, _: &Plan, _: &[Observation], _: &checkers::Settings) -> Option<String> {
-        None
-    }
-
-    /// The names of counters that the run increases, for outcomes that are no failures.
-    fn outcomes(&self, _: &Plan, _: &[Observation]) -> Vec<&'static str> {
-        Vec::new()
-    }
-
     /// Whether a long campaign must reach every state and timer, and not only every fault.
     fn covers_daemons(&self) -> bool {
         true
     }
-
-    /// How long a healed cluster may take to be whole, in nanoseconds.
-    fn converge_ns(&self, plan: &Plan) -> u64;
-
-    /// How long after the last thing that happened every partition has found
-    /// itself; None: rests are not judged.
-    fn settle_ns(&self, _: &Plan) -> Option<u64> {
-        None
-    }
-
-    /// Repairs what is this stack's own.
-    fn heal(&self, _: &mut World) {}
-
-    /// What keeps a cluster from being whole that was healed before the
-    /// observation of this index.
-    fn obstacle(
-        &self,
-        plan: &Plan,
-        world: &World,
-        picture: &Picture,
-        healed: usize,
-    ) -> Option<String>;
-
-    /// Called now and then while a healed cluster is waited for.
-    fn nudge(&self, _: &mut World) {}
 
     /// Every fault that plans can draw, as the world counts it when it takes
     /// effect.
@@ -160,6 +119,56 @@ pub trait Subject: Sync {
     fn hunting_plan(&self, _: &str, seed: u64) -> Plan {
         self.plan(seed, None)
     }
+}
+
+/// What executes and judges the plans of a [`Subject`].
+#[derive(Clone, Copy)]
+pub enum Runner<'a> {
+    /// The common runner injects the plan's faults, heals the cluster and waits for it to recover.
+    Common(&'a dyn Recovery),
+    /// The subject has its own driver and checkers.
+    Own(fn(&Plan, Keep) -> Run),
+}
+
+/// How the common runner heals and judges a subject's cluster.
+pub trait Recovery {
+    /// What the checkers are told, beyond votes of one for each node.
+    fn settings(&self, plan: &Plan, settings: &mut checkers::Settings);
+
+    /// What the stack's own rule finds in a run, beyond all checkers.
+    fn judge(&self, _: &Plan, _: &[Observation], _: &checkers::Settings) -> Option<String> {
+        None
+    }
+
+    /// The names of counters that the run increases, for outcomes that are no failures.
+    fn outcomes(&self, _: &Plan, _: &[Observation]) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// How long a healed cluster may take to be whole, in nanoseconds.
+    fn converge_ns(&self, plan: &Plan) -> u64;
+
+    /// How long after the last thing that happened every partition has found
+    /// itself; None: rests are not judged.
+    fn settle_ns(&self, _: &Plan) -> Option<u64> {
+        None
+    }
+
+    /// Repairs what is this stack's own.
+    fn heal(&self, _: &mut World) {}
+
+    /// What keeps a cluster from being whole that was healed before the
+    /// observation of this index.
+    fn obstacle(
+        &self,
+        plan: &Plan,
+        world: &World,
+        picture: &Picture,
+        healed: usize,
+    ) -> Option<String>;
+
+    /// Called now and then while a healed cluster is waited for.
+    fn nudge(&self, _: &mut World) {}
 }
 
 /// The most runs that shrinking may use.

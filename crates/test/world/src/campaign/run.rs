@@ -7,7 +7,8 @@ use checkers::{Settings, Violation};
 use observe::{Observation, PowerCause};
 use scenario::Picture;
 
-use super::plan::{Fault as Injected, Of, Plan};
+use super::plan::{Fault as Injected, Plan};
+use super::{Recovery, Runner};
 use crate::{Config, Counters, Keep, World};
 
 const SECOND: u64 = 1_000_000_000;
@@ -118,14 +119,12 @@ pub struct Run {
 
 /// Runs a plan once.
 pub fn run(plan: &Plan, keep: Keep) -> Run {
-    if let Of::Fencer(shape) = &plan.of {
-        return crate::fencer::live(plan, shape, keep);
-    }
-    if let Some(run) = plan.subject().run_itself(plan, keep) {
-        return run;
-    }
+    let subject = match plan.subject().runner() {
+        Runner::Common(subject) => subject,
+        Runner::Own(run) => return run(plan, keep),
+    };
     let mut world = make_world(plan, keep);
-    let result = catch_unwind(AssertUnwindSafe(|| live(&mut world, plan)));
+    let result = catch_unwind(AssertUnwindSafe(|| live(&mut world, plan, subject)));
     let life = result.unwrap_or_else(|panic| {
         let fault = Some(Fault::Panic(panic_text(panic.as_ref())));
         Life { fault, ..Life::default() }
@@ -133,7 +132,7 @@ pub fn run(plan: &Plan, keep: Keep) -> Run {
     for (what, more) in world.stack().tally() {
         world.counters.add(what, more);
     }
-    for what in plan.subject().outcomes(plan, world.observations()) {
+    for what in subject.outcomes(plan, world.observations()) {
         world.counters.count(what);
     }
     Run {
@@ -181,17 +180,16 @@ struct Life {
 }
 
 /// Safety under faults, then healing and a deadline to be whole again.
-fn live(world: &mut World, plan: &Plan) -> Life {
-    let subject = plan.subject();
+fn live(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Life {
     for node in world.all_nodes() {
         world.start(node);
     }
-    let rests = suffer(world, plan);
+    let rests = suffer(world, plan, subject.settle_ns(plan));
     heal(world);
     world.stack().healed();
     subject.heal(world);
     let healed_at = world.now();
-    let stuck = converge(world, plan);
+    let stuck = converge(world, plan, subject);
     let quiet_from = stuck.is_none().then(|| world.now() - QUIET_NS);
     let mut settings = Settings::majority(plan.nodes);
     settings.unable = world.unable();
@@ -213,8 +211,7 @@ fn live(world: &mut World, plan: &Plan) -> Life {
 
 /// Lives through the faults; gives the times before which nothing had happened
 /// for so long that every partition has found itself.
-fn suffer(world: &mut World, plan: &Plan) -> Vec<u64> {
-    let settle_ns = plan.subject().settle_ns(plan);
+fn suffer(world: &mut World, plan: &Plan, settle_ns: Option<u64>) -> Vec<u64> {
     let mut rests = Vec::new();
     let mut last = 0;
     for timed in plan.faults.iter().filter(|timed| timed.at < plan.heal_at) {
@@ -248,8 +245,7 @@ fn heal(world: &mut World) {
 
 /// None once the cluster has been whole for a while, else what stands against
 /// it at the deadline. A fencing that was under way may break it once more.
-fn converge(world: &mut World, plan: &Plan) -> Option<String> {
-    let subject = plan.subject();
+fn converge(world: &mut World, plan: &Plan, subject: &dyn Recovery) -> Option<String> {
     let deadline = world.now() + subject.converge_ns(plan);
     let mut picture = Picture::default();
     let healed = world.observations().len();

@@ -9,7 +9,7 @@ use checkers::Settings;
 use observe::{Node, Observation};
 use sansio::Rng;
 use scenario::Picture;
-use world::campaign::{Of, Plan, RSC, Subject};
+use world::campaign::{Of, Plan, RSC, Recovery, Runner, Subject};
 use world::corosync::CLIENT;
 use world::{Stack, World};
 
@@ -49,6 +49,10 @@ impl Subject for RemoteCluster {
         Plan { of: Of::Other(&RemoteCluster), ..plan }
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
     fn shape(&self, plan: &Plan) -> String {
         format!("{}, {:?}", Cluster.shape(plan), remotes(plan.seed))
     }
@@ -61,6 +65,22 @@ impl Subject for RemoteCluster {
         Box::new(Whole { remotes: remotes(plan.seed), ..super::whole(plan) })
     }
 
+    fn faults(&self) -> &'static [&'static str] {
+        FAULTS
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        hunts::mutants()
+    }
+
+    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
+        let remote = remotes(seed).nodes()[0];
+        let plan = super::plan(seed, None, |maker, _| hunts::draw(maker, mutant, remote));
+        Plan { of: Of::Other(&RemoteCluster), ..plan }
+    }
+}
+
+impl Recovery for RemoteCluster {
     fn settings(&self, plan: &Plan, settings: &mut Settings) {
         Cluster.settings(plan, settings);
         let guest = |node| Some((remotes::container(node)?, node));
@@ -103,20 +123,6 @@ impl Subject for RemoteCluster {
             .obstacle(plan, world, picture, healed)
             .or_else(|| nodes.iter().find_map(|node| unused(world, picture, *node)))
             .or_else(|| homeless(picture, at_rest()))
-    }
-
-    fn faults(&self) -> &'static [&'static str] {
-        FAULTS
-    }
-
-    fn mutants(&self) -> Vec<&'static str> {
-        hunts::mutants()
-    }
-
-    fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
-        let remote = remotes(seed).nodes()[0];
-        let plan = super::plan(seed, None, |maker, _| hunts::draw(maker, mutant, remote));
-        Plan { of: Of::Other(&RemoteCluster), ..plan }
     }
 }
 

@@ -9,7 +9,7 @@ use scenario::Picture;
 
 use super::draw::{Maker, SECOND};
 use super::plan::{Of, Plan};
-use super::{Subject, whole_ring};
+use super::{Recovery, Runner, Subject, whole_ring};
 use crate::cib::CibManager;
 use crate::cib::shape::Shape;
 use crate::{Stack, World};
@@ -30,6 +30,10 @@ impl Subject for Cib {
         plan(seed, rng, profile, nodes)
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
         let rng = Rng::new(seed).fork(0x00c1_b0c2);
         match Profile::for_mutant(mutant) {
@@ -42,6 +46,21 @@ impl Subject for Cib {
         Box::new(CibManager::new(shape(plan).clone()))
     }
 
+    fn faults(&self) -> &'static [&'static str] {
+        FAULTS
+    }
+
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        UNREACHABLE
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        let all = based::MUTANTS.iter().chain(cpg_client::MUTANTS);
+        all.copied().filter(|mutant| !is_hardly_met(mutant)).collect()
+    }
+}
+
+impl Recovery for Cib {
     fn settings(&self, plan: &Plan, settings: &mut checkers::Settings) {
         settings.watched = true;
         settings.may_restart_lower = settings.votes.keys().copied().collect();
@@ -71,19 +90,6 @@ impl Subject for Cib {
                 world.order(node, crate::corosync::CLIENT, order).expect("the client is a daemon");
             }
         }
-    }
-
-    fn faults(&self) -> &'static [&'static str] {
-        FAULTS
-    }
-
-    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
-        UNREACHABLE
-    }
-
-    fn mutants(&self) -> Vec<&'static str> {
-        let all = based::MUTANTS.iter().chain(cpg_client::MUTANTS);
-        all.copied().filter(|mutant| !is_hardly_met(mutant)).collect()
     }
 }
 

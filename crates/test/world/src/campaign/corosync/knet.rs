@@ -11,7 +11,7 @@ use scenario::Picture;
 use super::profile::Profile;
 use super::{Corosync, plan_of};
 use crate::campaign::draw::{Draw, MILLI, Maker, SECOND};
-use crate::campaign::{Fault, LinkFault, Of, Plan, Subject};
+use crate::campaign::{Fault, LinkFault, Of, Plan, Recovery, Runner, Subject};
 use crate::corosync::knet::KnetShape;
 use crate::corosync::shape::{Shape, configuration};
 use crate::{Stack, World};
@@ -47,6 +47,10 @@ impl Subject for Knet {
         plan_of(seed, rng, (nodes, shape), |maker| maker.make(&menu))
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
     fn lives_twice(&self, seed: u64) -> bool {
         seed.is_multiple_of(10)
     }
@@ -55,6 +59,41 @@ impl Subject for Knet {
         Corosync.stack(plan)
     }
 
+    fn faults(&self) -> &'static [&'static str] {
+        &[
+            "fault: MTU black hole",
+            "fault: cut",
+            "fault: daemon killed",
+            "fault: daemon paused",
+            "fault: datagram doubled",
+            "fault: datagram lost",
+            "fault: datagram out of order",
+            "fault: one-way cut",
+            "fault: queue of a slow port full",
+            "hostile: repeated",
+            "key: changed",
+        ]
+    }
+
+    /// Knet's sockets outlast their interfaces, so nothing checks those.
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        &[
+            ("corosync", "downcheck"),
+            ("corosync", "heartbeat"),
+            ("corosync", "quorum-device"),
+            ("corosync", "cfg-shutdown"),
+            ("corosync", "stopped"),
+            ("corosync", "rewrite"),
+        ]
+    }
+
+    /// Knet's own mutants need forged packets, which its unit tests make.
+    fn mutants(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+}
+
+impl Recovery for Knet {
     fn settings(&self, plan: &Plan, settings: &mut checkers::Settings) {
         Corosync.settings(plan, settings);
     }
@@ -97,39 +136,6 @@ impl Subject for Knet {
 
     fn nudge(&self, world: &mut World) {
         Corosync.nudge(world);
-    }
-
-    fn faults(&self) -> &'static [&'static str] {
-        &[
-            "fault: MTU black hole",
-            "fault: cut",
-            "fault: daemon killed",
-            "fault: daemon paused",
-            "fault: datagram doubled",
-            "fault: datagram lost",
-            "fault: datagram out of order",
-            "fault: one-way cut",
-            "fault: queue of a slow port full",
-            "hostile: repeated",
-            "key: changed",
-        ]
-    }
-
-    /// Knet's sockets outlast their interfaces, so nothing checks those.
-    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
-        &[
-            ("corosync", "downcheck"),
-            ("corosync", "heartbeat"),
-            ("corosync", "quorum-device"),
-            ("corosync", "cfg-shutdown"),
-            ("corosync", "stopped"),
-            ("corosync", "rewrite"),
-        ]
-    }
-
-    /// Knet's own mutants need forged packets, which its unit tests make.
-    fn mutants(&self) -> Vec<&'static str> {
-        Vec::new()
     }
 }
 

@@ -14,7 +14,7 @@ use scenario::Picture;
 
 use super::draw::{MILLI, Maker, SECOND};
 use super::plan::{Of, Plan};
-use super::{Subject, whole_ring};
+use super::{Recovery, Runner, Subject, whole_ring};
 use crate::corosync::Corosync as Stacked;
 use crate::corosync::shape::{Shape, configuration};
 use crate::{Stack, World};
@@ -36,6 +36,10 @@ impl Subject for Corosync {
         plan(seed, rng, profile, nodes)
     }
 
+    fn runner(&self) -> Runner<'_> {
+        Runner::Common(self)
+    }
+
     fn hunting_plan(&self, mutant: &str, seed: u64) -> Plan {
         let mut rng = Rng::new(seed).fork(0xc0c1);
         match Profile::for_mutant(mutant, &mut rng) {
@@ -52,6 +56,20 @@ impl Subject for Corosync {
         Box::new(Stacked { shape })
     }
 
+    fn faults(&self) -> &'static [&'static str] {
+        FAULTS
+    }
+
+    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
+        UNREACHABLE
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        totem::MUTANTS.iter().chain(votequorum::MUTANTS).copied().collect()
+    }
+}
+
+impl Recovery for Corosync {
     fn settings(&self, plan: &Plan, settings: &mut checkers::Settings) {
         let Of::Corosync(shape) = &plan.of else { return };
         settings.votes.extend(shape.votes.iter().map(|(node, votes)| (*node, *votes)));
@@ -121,18 +139,6 @@ impl Subject for Corosync {
         for node in world.nodes() {
             world.order(node, crate::corosync::CLIENT, "speak").expect("the client is a daemon");
         }
-    }
-
-    fn faults(&self) -> &'static [&'static str] {
-        FAULTS
-    }
-
-    fn unreachable(&self) -> &'static [(&'static str, &'static str)] {
-        UNREACHABLE
-    }
-
-    fn mutants(&self) -> Vec<&'static str> {
-        totem::MUTANTS.iter().chain(votequorum::MUTANTS).copied().collect()
     }
 }
 
