@@ -117,6 +117,8 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-63/weaken",
     "CTRL-64/remove",
     "CTRL-64/weaken",
+    "CTRL-65/remove",
+    "CTRL-65/weaken",
     "REM-1/remove",
     "REM-1/weaken",
     "REM-2/remove",

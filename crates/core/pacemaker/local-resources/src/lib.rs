@@ -62,4 +62,6 @@ pub const MUTANTS: &[&str] = &[
     "LRM-14/weaken",
     "LRM-15/remove",
     "LRM-15/weaken",
+    "LRM-16/remove",
+    "LRM-16/weaken",
 ];

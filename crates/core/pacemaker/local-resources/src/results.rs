@@ -2,10 +2,11 @@
 
 use alerts::{Event, ResourceResult};
 use pcmk_types::interval::readable_interval;
+use pcmk_types::key::op_key;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::{ExecStatus, FeatureSet};
-use sansio::Now;
 use sansio::edge::Level;
+use sansio::{Now, mutant};
 
 use crate::entry::is_state;
 use crate::op::{Agent, Op};
@@ -105,12 +106,32 @@ impl LocalResources {
         let Some(active) = active else { return false };
         if active.is_to_go && op.key.is_some() {
             self.forget_entry_of(op);
+            if self.forget_degraded_result(op) {
+                return true;
+            }
             // The entry of its last failure stays: the DC would see nothing go.
             let record = self.history.get(&op.rsc);
             let failed = record.and_then(|record| record.failed.as_ref());
             return failed.is_some_and(|failed| failed.name() == op.name());
         }
         op.is_deleted
+    }
+
+    /// [LRM-16] A degraded result is stored as the last failure, but the scheduler reads it as the
+    /// success of a monitor that is still active. Returns whether the cancelled monitor had one.
+    fn forget_degraded_result(&mut self, cancelled: &Op) -> bool {
+        let is_degraded = |op: &mut Op| {
+            op.name() == cancelled.name()
+                && (op.exit == ocf::DEGRADED
+                    || op.exit == ocf::DEGRADED_PROMOTED && !mutant::active("LRM-16/weaken"))
+                && !mutant::active("LRM-16/remove")
+        };
+        let record = self.history.get_mut(&cancelled.rsc);
+        let Some(result) = record.and_then(|it| it.failed.take_if(is_degraded)) else {
+            return false;
+        };
+        self.forget_entry(&result.rsc, &op_key(&result.rsc, "last_failure", 0), result.call);
+        true
     }
 
     /// The DC, crmsh and people read these lines.

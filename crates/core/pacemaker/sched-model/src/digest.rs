@@ -303,7 +303,7 @@ impl Cluster {
         let entry = &self.histories[entry];
         let restart_differs = match (entry.restart_digest(), &digest.restart) {
             (Some(was), Some(is)) => *was != **is,
-            _ => false,
+            _ => entry.repeats_after_expiry(),
         };
         digest.verdict = if restart_differs {
             Verdict::Restart

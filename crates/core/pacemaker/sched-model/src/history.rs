@@ -103,6 +103,14 @@ impl Entry {
         self.element.get().attr("op-restart-digest")
     }
 
+    /// [SCHED-31] Whether this is an expired failure of a recurring operation. The executor reports
+    /// only changes, so the operation must be requested again to show whether it still fails.
+    pub(crate) fn repeats_after_expiry(&self) -> bool {
+        self.is_outdated
+            && !sansio::mutant::active("SCHED-31/remove")
+            && !(sansio::mutant::active("SCHED-31/weaken") && self.rc == Some(ocf::NOT_RUNNING))
+    }
+
     /// Whether it looked for the resource once.
     pub fn is_probe(&self) -> bool {
         self.task.as_deref() == Some("monitor") && self.interval_ms == 0

@@ -9,7 +9,7 @@ use pcmk_types::options::cluster;
 use super::case::Software;
 use super::check::{Checker, Violation};
 use super::config::{self, Member, Role, Verb};
-use super::service::{Health, Instance};
+use super::service::Instance;
 use super::truth::Truth;
 use crate::remotes::is_remote;
 use Checker::*;
@@ -64,11 +64,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         name: "join-loses-ticket",
         checkers: &[NeedlessFencing, NeedlessStop],
         matches: |it| it.follows(Join) && it.any(|it| it.ticket().is_some()),
-    },
-    KnownFailure {
-        name: "cancelled-degraded-monitor-seems-active",
-        checkers: &[Monitor],
-        matches: |it| it.has_instance(|it| it.health == Health::Degraded),
     },
     KnownFailure {
         name: "demotion-hides-changed-parameters",
@@ -258,38 +253,9 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     // The plan is wrong although its input is right.
     KnownFailure {
-        name: "group-stops-under-dependent",
-        checkers: &[Order],
-        matches: |it| {
-            it.says("depends on it")
-                && it.any(|member| {
-                    member.resource.id != member.id()
-                        && !member.resource.is_clone
-                        && it.has_order(|order| order.first.1 == member.resource.id)
-                })
-        },
-    },
-    KnownFailure {
-        name: "surplus-instance-is-monitored-and-deleted",
-        checkers: &[Convergence, Membership],
-        matches: |it| {
-            it.any(|it| it.limit(Role::Started) == 0 && it.monitors(Role::Stopped).next().is_some())
-        },
-    },
-    KnownFailure {
         name: "plan-never-settles",
         checkers: &[Convergence, Prediction],
         matches: |it| it.follows(EveryTransitionActs) || it.follows(RepeatedRestarts),
-    },
-    KnownFailure {
-        name: "migration-ignores-order",
-        checkers: &[Convergence, Order, Prediction],
-        matches: |it| {
-            it.any(|member| {
-                member.has_meta("allow-migrate", "true")
-                    && it.has_order(|order| member.is_in(&order.then.1))
-            })
-        },
     },
     KnownFailure {
         name: "placement-ignores-order",
@@ -304,36 +270,12 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         },
     },
     KnownFailure {
-        name: "partial-instance-misses-notification",
-        checkers: &[Notification],
-        matches: |it| {
-            it.any(|it| {
-                it.is_clone_with("notify")
-                    && (it.resource.members.len() > 1 || it.is_clone_with("globally-unique"))
-            })
-        },
-    },
-    KnownFailure {
         name: "utilization-misplaces-resource",
         checkers: &[Availability, Convergence],
         matches: |it| {
             it.truth.config().property(&cluster::PLACEMENT_STRATEGY) != "default"
                 && it.members.len() > 1
         },
-    },
-    KnownFailure {
-        name: "graph-has-unresolved-input",
-        checkers: &[
-            Availability,
-            Ban,
-            Colocation,
-            Monitor,
-            Notification,
-            Prediction,
-            QuorumLoss,
-            Shutdown,
-        ],
-        matches: |it| it.follows(UnresolvedInput),
     },
 ];
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use ha_xml::Document;
 use messages::State as Presence;
 use pcmk_types::ExecStatus;
+use pcmk_types::score::INFINITY;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
 use transition::{Action, ActionIx, Next};
@@ -110,6 +111,15 @@ impl FencingState {
         *count += 1;
         *count
     }
+}
+
+/// [CTRL-65] If no transition follows a failed fencing, this one executes the actions that do not
+/// depend on it. Otherwise an unrelated shutdown or recovery would stop halfway.
+fn abort_priority(next: Next, is_exhausted: bool) -> i32 {
+    let continues = next == Next::Wait
+        && !mutant::active("CTRL-65/remove")
+        && !(is_exhausted && mutant::active("CTRL-65/weaken"));
+    if continues { 0 } else { INFINITY }
 }
 
 pub(crate) struct Fencing<'a> {
@@ -267,7 +277,7 @@ impl Fencing<'_> {
             self.state.retry_delay = Some(UNFENCING_RETRY);
         }
         let (level, next, consequence) = if gives_up {
-            (Level::Warning, Next::Wait, "aborting transition and giving up for now")
+            (Level::Warning, Next::Wait, "giving up for now")
         } else {
             (Level::Notice, Next::Restart, "aborting transition")
         };
@@ -288,7 +298,12 @@ impl Fencing<'_> {
             self.rt.log(Level::Warning, text);
             next = Next::Wait;
         }
-        self.transition.abort(self.rt, self.fsm, Abort::new(next, "Stonith failed").by(target));
+        let abort = Abort::new(next, "Stonith failed").by(target);
+        self.transition.abort(
+            self.rt,
+            self.fsm,
+            abort.below(abort_priority(next, exhausted.is_some())),
+        );
     }
 
     /// The digests tell the scheduler with which device parameters the node was unfenced.

@@ -144,6 +144,22 @@ fn a_transition_hears_of_the_end_of_what_had_failed() {
     assert!(heard[1].starts_with("tell tengine@dc "), "{heard:?}");
 }
 
+/// [LRM-16]
+#[test]
+pub(super) fn a_degraded_result_is_deleted_with_its_monitor() {
+    for (code, is_deleted) in [(190, true), (191, true), (1, false)] {
+        let mut bench = Bench::new().running();
+        bench.order("monitor", "CRM_meta_interval='10000'");
+        bench.ends(code);
+        bench.heard();
+        bench.order("cancel", "CRM_meta_operation='monitor' CRM_meta_interval='10000'");
+        let heard = bench.heard();
+        let deletes = |it: &String| it.starts_with("cib-delete") && it.contains("last_failure_0");
+        assert_eq!(heard.iter().any(deletes), is_deleted, "{heard:?}");
+        assert!(heard.iter().any(|it| it.starts_with("tell tengine@dc ")), "{heard:?}");
+    }
+}
+
 #[test]
 fn notifications_are_answered_and_never_recorded() {
     let mut bench = Bench::new().running();

@@ -12,7 +12,8 @@ mod removal;
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 7] = [
+    let rules: [fn(); 8] = [
+        actions::a_degraded_result_is_deleted_with_its_monitor,
         actions::a_reload_keeps_the_role_in_the_history,
         actions::an_action_on_an_instance_gets_its_parameters,
         actions::notifications_run_during_a_join,

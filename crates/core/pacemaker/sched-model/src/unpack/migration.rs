@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use pcmk_types::{ExecStatus, ocf};
+use sansio::mutant;
 
 use super::entry::Look;
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
 use crate::history::{EntryId, RscHistory};
-use crate::ids::NodeIdx;
-use crate::role::Role;
+use crate::ids::{NodeIdx, RscIdx};
+use crate::role::{MultiplyActive, Role};
 
 /// Source and target of a migration, by name.
 struct Ends {
@@ -18,6 +19,22 @@ struct Ends {
 }
 
 impl Cluster {
+    /// [SCHED-26] The history of an anonymous instance has no instance number.
+    fn name_in_history(&self, rsc: RscIdx) -> Arc<str> {
+        let name = self[rsc].history_name.as_deref().filter(|_| !mutant::active("SCHED-26/remove"));
+        name.map_or_else(|| Arc::clone(&self[rsc].id), Arc::from)
+    }
+
+    /// [SCHED-28] Whether a resource is active only on the two ends of its migration.
+    pub(super) fn is_only_migrating(&self, rsc: RscIdx) -> bool {
+        let resource = &self[rsc];
+        let ends = [resource.partial_source, resource.partial_target];
+        resource.running_on.iter().all(|node| ends.contains(&Some(*node)))
+            && !mutant::active("SCHED-28/remove")
+            && !(mutant::active("SCHED-28/weaken")
+                && resource.multiply_active == MultiplyActive::Block)
+    }
+
     /// The ends of a migration, where the entry is on the one it should be on.
     fn ends(
         &self,
@@ -134,7 +151,7 @@ impl Cluster {
     pub(super) fn unpack_migrate_to_success(&mut self, look: &Look) {
         let Look { rsc, node, entry, .. } = *look;
         let Some(ends) = self.ends(entry, Some(node), None) else { return };
-        let id = Arc::clone(&self[rsc].id);
+        let id = self.name_in_history(rsc);
         if self.began_anew_after(&id, &ends.source, entry) {
             return;
         }
@@ -174,12 +191,12 @@ impl Cluster {
             return;
         }
         if let Some(target) = active {
-            self.add_running(rsc, target, false);
             let source = self.node_named(&ends.source);
             if let Some(source) = source.filter(|source| self[*source].online) {
                 self[rsc].partial_target = Some(target);
                 self[rsc].partial_source = Some(source);
             }
+            self.add_running(rsc, target, false);
         } else if !source_newer {
             self.fail_migration(look);
         }
@@ -194,7 +211,7 @@ impl Cluster {
     pub(super) fn unpack_migrate_to_failure(&mut self, look: &Look) {
         let Look { rsc, node, entry, .. } = *look;
         let Some(ends) = self.ends(entry, Some(node), None) else { return };
-        let id = Arc::clone(&self[rsc].id);
+        let id = self.name_in_history(rsc);
         self[rsc].role = Role::Started;
         let from = self.if_done(self.find_migrate_from(&id, &ends));
         if !self.is_unknown_on(&id, &ends.target)
@@ -212,7 +229,7 @@ impl Cluster {
     pub(super) fn unpack_migrate_from_failure(&mut self, look: &Look) {
         let Look { rsc, node, entry, .. } = *look;
         let Some(ends) = self.ends(entry, None, Some(node)) else { return };
-        let id = Arc::clone(&self[rsc].id);
+        let id = self.name_in_history(rsc);
         self[rsc].role = Role::Started;
         let to = self.if_done(self.find_migrate_to(&id, &ends));
         if !self.is_unknown_on(&id, &ends.source)

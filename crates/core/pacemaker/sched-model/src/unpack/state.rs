@@ -419,7 +419,10 @@ impl Cluster {
             }
             return;
         }
-        if self[rsc].kind() == Kind::Primitive && self.active_count(rsc) > 1 {
+        if self[rsc].kind() == Kind::Primitive
+            && self.active_count(rsc) > 1
+            && !self.is_only_migrating(rsc)
+        {
             self.note_multiply_active(rsc);
         }
         if let Some(parent) = self[rsc].parent {

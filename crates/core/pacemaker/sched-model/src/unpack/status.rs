@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::{int_at_least, integer};
+use sansio::mutant;
 
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
@@ -159,6 +160,19 @@ impl Cluster {
         any
     }
 
+    /// [SCHED-32] A connection is known to be stopped only when the history of every cluster node
+    /// has been read.
+    fn has_read_all_hosts(&self) -> bool {
+        let states = self.histories.states.iter();
+        let nodes =
+            states.filter_map(|it| self.node_with(it.id.as_deref()?, Some(it.name.as_deref()?)));
+        let mut hosts = nodes.filter(|node| !self[*node].is_remote());
+        if mutant::active("SCHED-32/weaken") {
+            return hosts.any(|node| self[node].unpacked);
+        }
+        hosts.all(|node| self[node].unpacked) || mutant::active("SCHED-32/remove")
+    }
+
     /// Whether the history of a node says something by now.
     fn history_counts(&self, node: NodeIdx) -> bool {
         let options = &self.options;
@@ -167,9 +181,9 @@ impl Cluster {
             let connection = self[node].connection;
             connection.is_some_and(|rsc| started(self[rsc].role)) && started(self[container].role)
         } else if self[node].is_remote() {
-            self[node]
-                .connection
-                .is_some_and(|rsc| options.shutdown_lock || started(self[rsc].role))
+            self[node].connection.is_some_and(|rsc| {
+                started(self[rsc].role) || options.shutdown_lock && self.has_read_all_hosts()
+            })
         } else {
             options.fencing || options.shutdown_lock || self[node].online
         }

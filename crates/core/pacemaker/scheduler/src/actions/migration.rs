@@ -1,5 +1,6 @@
 //! Live migration.
 
+use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
 
 use crate::plan::Plan;
@@ -13,6 +14,41 @@ impl Plan {
             && !resource.flags.any(RscFlags::FAILED | RscFlags::START_PENDING)
             && clean(current)
             && clean(resource.assigned_node())
+            && !self.has_sibling_on_target(rsc)
+    }
+
+    /// [SCHED-26] An agent cannot tell two anonymous instances on one node apart, so stopping the
+    /// one that is there would also stop the one that arrives.
+    fn has_sibling_on_target(&self, rsc: RscIdx) -> bool {
+        let (clone, target) = (self.uber_parent(rsc), self[rsc].assigned_node());
+        let is_there = |instance: &RscIdx| {
+            self.in_instance(*instance, &self[rsc].def.id).is_some_and(|other| {
+                other != rsc && target.is_some_and(|node| self[other].running_on.contains(&node))
+            })
+        };
+        self.is_anonymous_clone(clone)
+            && self[clone].children.iter().any(is_there)
+            && !mutant::active("SCHED-26/weaken")
+    }
+
+    /// [SCHED-27] Replaces a migration that would wait for itself with a stop and a start. Returns
+    /// whether there was one. The orders must then be evaluated again.
+    pub(crate) fn cancel_looping_migration(&mut self) -> bool {
+        for at in self.actions.latest_first() {
+            let action = &self.actions[at];
+            let Some(rsc) = action.rsc.filter(|_| &*action.task == "migrate_to") else { continue };
+            let start = self.latest_action(rsc, "start", self[rsc].assigned_node());
+            if let Some(start) = start.filter(|it| self.actions[*it].is(ActionFlags::MIGRATABLE))
+                && !mutant::active("SCHED-27/remove")
+                && !(mutant::active("SCHED-27/weaken") && self[rsc].parent.is_none())
+                && self.belongs_in_graph(at)
+                && (0..self.actions[at].before.len()).any(|input| self.has_loop(at, at, input))
+            {
+                self.actions.set_flag(start, ActionFlags::MIGRATABLE, false);
+                return true;
+            }
+        }
+        false
     }
 
     /// Stops what a migration left where it came from.

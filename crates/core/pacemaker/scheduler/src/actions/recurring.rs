@@ -48,10 +48,19 @@ impl Plan {
             if let Some(start) = start {
                 self.recur_where_active(rsc, start, node, &op);
             }
-            if op.role == Role::Stopped && self[rsc].is(RscFlags::UNIQUE) {
+            if op.role == Role::Stopped && self.is_monitored_where_inactive(rsc) {
                 self.recur_where_inactive(rsc, node, &op);
             }
         }
+    }
+
+    /// [SCHED-30] The history of a surplus instance is deleted in each transition, and the entry of
+    /// a monitor would cause the next one.
+    fn is_monitored_where_inactive(&self, rsc: RscIdx) -> bool {
+        let is_surplus = self[rsc].is(RscFlags::REMOVED)
+            && !mutant::active("SCHED-30/remove")
+            && !(mutant::active("SCHED-30/weaken") && self[rsc].running_on.is_empty());
+        self[rsc].is(RscFlags::UNIQUE) && !is_surplus
     }
 
     fn read_recurring(&self, rsc: RscIdx, op: &OpConfig, all: &[OpConfig]) -> Option<Recurring> {

@@ -253,26 +253,31 @@ impl Plan {
         let met = self.cluster_pseudo(&format!("clone-one-or-more:{id}"));
         self.actions[met].required_runnable_before = minimum;
         self.actions[met].flags.set(ActionFlags::MIN_RUNNABLE);
-        let some = Relation::MIN_RUNNABLE | Relation::FIRST_IMPLIES_THEN_GRAPHED;
         for child in self[first.0].children.clone() {
             self.order_completion(child, first.1, met);
-            let first = self.end(child, first.1);
-            self.add_order(first, End::of(met), some);
         }
         let then = self.end(then.0, then.1);
         self.add_order(End::of(met), then, how | Relation::UNRUNNABLE_FIRST_BLOCKS);
     }
 
-    /// [SCHED-20] Orders `then` after the completion of a task of a group, clone or bundle, whose
-    /// `start` and `promote` events only mark the beginning.
+    /// [SCHED-20] Lets a task count towards the minimum of `then`, and orders `then` after its
+    /// completion. The `start` and `promote` events of a group, clone or bundle only mark the
+    /// beginning, and those of a group are runnable even if its members are blocked.
     fn order_completion(&mut self, rsc: RscIdx, task: &str, then: ActionIdx) {
+        let counts = Relation::MIN_RUNNABLE | Relation::FIRST_IMPLIES_THEN_GRAPHED;
         let done = match task {
-            "start" => "running",
-            "promote" => "promoted",
-            _ => return,
+            _ if mutant::active("SCHED-20/remove") => None,
+            "start" => Some("running"),
+            "promote" => Some("promoted"),
+            _ => None,
         };
-        if self[rsc].kind() != Kind::Primitive && !mutant::active("SCHED-20/remove") {
-            self.order_before(rsc, done, then, Relation::ORDERED);
+        match (self[rsc].kind(), done) {
+            (Kind::Primitive, _) | (_, None) => self.order_before(rsc, task, then, counts),
+            (Kind::Group, Some(done)) => self.order_before(rsc, done, then, counts),
+            (Kind::Clone | Kind::Bundle, Some(done)) => {
+                self.order_before(rsc, done, then, Relation::ORDERED);
+                self.order_before(rsc, task, then, counts);
+            }
         }
     }
 
@@ -348,11 +353,8 @@ impl Plan {
         if set1.require_all == Some(false) && !going_down {
             let some = self.cluster_pseudo(&format!("one-or-more:{}", set1.id));
             self.actions[some].flags.set(ActionFlags::MIN_RUNNABLE);
-            let one = Relation::MIN_RUNNABLE | Relation::FIRST_IMPLIES_THEN_GRAPHED;
             for first in firsts {
                 self.order_completion(first, &task1, some);
-                let first = self.end(first, &task1);
-                self.add_order(first, End::of(some), one);
             }
             for then in thens {
                 let then = self.end(then, &task2);

@@ -19,6 +19,13 @@ const NO_CHANGE: Relation = Relation::ORDERED
     .with(Relation::THEN_IMPLIES_FIRST_GRAPHED)
     .with(Relation::FIRST_IMPLIES_THEN_GRAPHED);
 
+/// [SCHED-29] A `Serialize` order keeps two actions from overlapping. It requires neither.
+fn is_only_serialized(how: Relation, first_task: &str) -> bool {
+    how.without(NO_CHANGE) == Relation::SERIALIZE
+        && !mutant::active("SCHED-29/remove")
+        && !(mutant::active("SCHED-29/weaken") && first_task == "start")
+}
+
 /// What of an action's name in the graph may change while that is made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Face {
@@ -236,7 +243,7 @@ impl Plan {
         let runnable = other.is(ActionFlags::RUNNABLE);
         let migratable = other.is(ActionFlags::MIGRATABLE);
         let stops = other.key.ends_with("_stop_0");
-        let blocks = !how.without(NO_CHANGE).is_none();
+        let blocks = !how.without(NO_CHANGE).is_none() && !is_only_serialized(how, &other.task);
         let dead = !runnable
             && (!blocks || how.any(Relation::MIN_RUNNABLE | Relation::UNMIGRATABLE_THEN_BLOCKS));
         let replaced = migratable

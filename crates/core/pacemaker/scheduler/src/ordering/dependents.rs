@@ -25,7 +25,7 @@ fn resource_and_role(end: &End) -> Option<(RscIdx, Role)> {
 }
 
 impl Plan {
-    /// [SCHED-18] Requires the stops and demotions that orders with a promoted role call for.
+    /// [SCHED-18] Requires the stops and demotions that mandatory orders call for.
     /// Returns whether an action has become required.
     pub(super) fn interrupt_dependents(&mut self) -> bool {
         if mutant::active("SCHED-18/remove") {
@@ -34,26 +34,26 @@ impl Plan {
         let reversed: Vec<_> = (self.orders.iter())
             .filter(|order| order.how.has(Relation::THEN_IMPLIES_FIRST))
             .filter_map(|order| resource_and_role(&order.first).zip(resource_and_role(&order.then)))
-            .filter(|((_, role), (_, needed))| [role, needed].contains(&&Role::Promoted))
             .collect();
         let mut has_changed = false;
         for ((dependent, role), (prerequisite, needed)) in reversed {
             let interleaves = self[dependent].kind() == Kind::Clone
                 && self[prerequisite].kind() == Kind::Clone
                 && is_true(self[dependent].meta("interleave"));
+            if !interleaves && !self.loses_role(prerequisite, needed, None) {
+                continue;
+            }
+            // The forward order already restarts the instances of a clone or bundle.
+            let may_restart = !self.has_instances(dependent) && self.is_fully_managed(dependent);
             for rsc in self.primitives_in_role(dependent, role) {
-                let node = self.current_node(rsc).filter(|_| interleaves);
-                if !self[rsc].is(RscFlags::MANAGED) || !self.loses_role(prerequisite, needed, node)
-                {
+                let keeps_partner =
+                    interleaves && !self.loses_role(prerequisite, needed, self.current_node(rsc));
+                if !self[rsc].is(RscFlags::MANAGED) || keeps_partner {
                     continue;
                 }
                 if role == Role::Promoted {
                     has_changed |= !mutant::active("SCHED-18/weaken") && self.require_demotion(rsc);
-                } else if !self.has_instances(dependent)
-                    && self.is_fully_managed(dependent)
-                    && self.stays_active(rsc)
-                {
-                    // The forward order already restarts the instances of a clone or bundle.
+                } else if may_restart && self.stays_active(rsc) {
                     has_changed |= self.require(rsc, "start");
                 }
             }

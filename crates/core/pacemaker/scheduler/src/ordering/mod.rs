@@ -56,6 +56,17 @@ impl Plan {
         self.order_probes(&orders);
         self.track_changes(true);
         self.orders = orders;
+        self.evaluate_orders();
+        self.skip_unreachable_dependents();
+        self.monitor_blocked_promotions();
+        self.order_after_pending_starts();
+        self.disable_invalid_orderings();
+        while self.cancel_looping_migration() {
+            self.evaluate_orders();
+        }
+    }
+
+    fn evaluate_orders(&mut self) {
         loop {
             for action in self.actions.latest_first() {
                 self.update_for_orderings(action);
@@ -64,10 +75,6 @@ impl Plan {
                 break;
             }
         }
-        self.skip_unreachable_dependents();
-        self.monitor_blocked_promotions();
-        self.order_after_pending_starts();
-        self.disable_invalid_orderings();
     }
 
     /// The results that are kept to save time rely on the record of changes, and end with it.

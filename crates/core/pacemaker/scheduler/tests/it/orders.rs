@@ -105,10 +105,22 @@ fn a_one_way_order_does_not_block_a_stop_after_its_first_action() {
     }
 }
 
+#[test]
+fn a_serialized_action_does_not_wait_for_a_blocked_one() {
+    let small = Small::of(1)
+        .primitive("base", &[("target-role", "Stopped")], "")
+        .primitive("blocked", &[], "")
+        .primitive("app", &[], "")
+        .constraint("<rsc_order id='a' first='base' then='blocked'/>")
+        .constraint("<rsc_order id='b' first='blocked' then='app' kind='Serialize'/>");
+    assert_sequence(&small, &["app_start_0"]);
+}
+
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 3] = [
+    let rules: [fn(); 4] = [
+        a_serialized_action_does_not_wait_for_a_blocked_one,
         a_dependent_waits_for_a_pending_action,
         a_dependent_stops_before_an_implied_demotion,
         a_one_way_order_does_not_block_a_stop_after_its_first_action,
@@ -118,6 +130,8 @@ fn every_mutant_is_found() {
         let is_found = rules
             .iter()
             .chain(&crate::roles::RULES)
+            .chain(&crate::migrations::RULES)
+            .chain(&crate::recurring::RULES)
             .any(|rule| std::panic::catch_unwind(rule).is_err());
         sansio::mutant::set(None);
         assert!(is_found, "{mutant} survives");

@@ -3,11 +3,11 @@
 use crate::cluster::{LOST, Small, entry, primitive};
 use crate::orders::assert_sequence;
 
-fn cluster(nodes: usize) -> Small {
+pub(crate) fn cluster(nodes: usize) -> Small {
     Small::of(nodes).option("enable-startup-probes", "false")
 }
 
-fn clone(id: &str, meta: &[(&str, &str)], child: &str) -> String {
+pub(crate) fn clone(id: &str, meta: &[(&str, &str)], child: &str) -> String {
     let pair = |(name, value): &(&str, &str)| {
         format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>")
     };
@@ -41,12 +41,12 @@ fn order(first_action: &str, first: &str, then_action: &str, then: &str) -> Stri
     )
 }
 
-fn ban(rsc: &str, node: &str) -> String {
+pub(crate) fn ban(rsc: &str, node: &str) -> String {
     format!("<rsc_location id='{rsc}-{node}' rsc='{rsc}' node='{node}' score='-INFINITY'/>")
 }
 
 /// Whether an action's key and node contain this text.
-fn does(small: &Small, text: &str) -> bool {
+pub(crate) fn does(small: &Small, text: &str) -> bool {
     small.actions().iter().any(|action| action.contains(text))
 }
 
@@ -220,6 +220,29 @@ fn an_interleaved_clone_avoids_every_instance() {
     let actions = small.actions();
     assert!(actions.iter().any(|it| it.starts_with("base")), "{actions:?}");
     assert!(actions.iter().all(|it| !it.starts_with("db")), "{actions:?}");
+}
+
+#[test]
+fn a_blocked_group_does_not_count_towards_a_minimum() {
+    let group = format!("<group id='g'>{}</group>", primitive("a", &[], ""));
+    let small = cluster(2)
+        .primitive("base", &[("target-role", "Stopped")], "")
+        .resource(&clone("gs", &[("clone-min", "2")], &group))
+        .primitive("app", &[], "")
+        .constraint(&order("start", "base", "start", "gs"))
+        .constraint(&order("start", "gs", "start", "app"));
+    assert!(!does(&small, "app_start"), "{:?}", small.actions());
+}
+
+#[test]
+fn a_dependent_stops_while_its_only_prerequisite_is_recovered() {
+    let small = cluster(1)
+        .resource(&database(("notify", "false")))
+        .primitive("app", &[("allow-migrate", "true")], "")
+        .constraint(&order("start", "dbs", "start", "app"))
+        .ran(0, "db", "promote", 1)
+        .ran(0, "app", "start", 0);
+    assert_sequence(&small, &["app_stop_0", "db_stop_0", "db_start_0", "app_start_0"]);
 }
 
 /// The tests that the mutants are run against.

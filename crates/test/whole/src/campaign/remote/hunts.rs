@@ -4,7 +4,7 @@
 //! are not simulated. The tests of the cores detect all of them.
 
 use observe::Node;
-use world::campaign::Maker;
+use world::campaign::{Fault, Maker};
 
 use super::menu::{self, RemoteDraw};
 use super::{CONNECTED_NS, moments};
@@ -15,8 +15,15 @@ const HUNTS: &[(&str, RemoteDraw)] = &[
     ("REM-3/weaken", menu::kill),
     ("REM-9/remove", moments::start_goes_unrecorded),
     ("REM-9/weaken", moments::start_goes_unrecorded),
-    ("RMD-1/remove", menu::leave),
+    ("RMD-1/remove", leave_slowly),
 ];
+
+/// The remote node stops while the agents are slow, so that its resources need more time than the
+/// controller has for acknowledging the shutdown.
+fn leave_slowly(maker: &mut Maker, remote: Node, at: u64) {
+    maker.add(at, Fault::Agents([0; 4], 15 * SECOND));
+    maker.add(at, Fault::Stop(remote));
+}
 
 pub(super) fn mutants() -> Vec<&'static str> {
     HUNTS.iter().map(|(mutant, _)| *mutant).collect()

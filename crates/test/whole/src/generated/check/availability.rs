@@ -20,6 +20,10 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Vio
     if siblings().any(is_fatal) || member.ticket().is_some() && !partition.status.has_ticket() {
         return None;
     }
+    // A remote node needs a cluster node that is not shutting down for its connection.
+    if partition.online.iter().all(|node| is_remote(*node)) {
+        return None;
+    }
     [Role::Started, Role::Promoted].into_iter().find_map(|role| {
         let count = truth.instances_of(id).filter(|(_, it)| it.serves(role)).count();
         if count >= member.limit(role) {

@@ -16,6 +16,7 @@ use super::{Checker, Violation};
 use crate::generated::case::Software;
 use crate::generated::config::{Fencing, Member, NodeKind, Resource, Role, Verb};
 use crate::generated::truth::Truth;
+use crate::remotes::is_remote;
 
 struct Exemption {
     gives_up: &'static [Checker],
@@ -55,14 +56,17 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Itself,
         applies: |truth, it| skips_fencing(it) && truth.nodes.values().any(|node| node.is_suspect),
     },
-    // Nor does a resource that does not require fencing wait for it after a failed stop.
+    // Nor does a resource that does not require fencing wait for it after a failed stop on its node.
     Exemption {
         gives_up: COUNTS,
         scope: Scope::Itself,
         applies: |truth, it| {
             matches!(it.meta("requires"), Some("nothing" | "quorum"))
                 && it.config.is_on(&STONITH_ENABLED)
-                && has_failed_stop(truth, it)
+                && truth.failures.iter().any(|failure| {
+                    failure.verb == Verb::Stop
+                        && truth.has_run.contains(&(it.id().to_owned(), failure.node))
+                })
         },
     },
     // A one-way order makes a stop wait for a lost node, which only a quorate partition can fence.
@@ -84,8 +88,7 @@ const EXEMPTIONS: &[Exemption] = &[
         gives_up: &[Shutdown],
         scope: Scope::Cluster,
         applies: |truth, it| {
-            it.config.rsc_defaults.get("multiple-active").is_some_and(|it| it == "block")
-                && !truth.left_behind.is_empty()
+            has_default(it, "multiple-active", "block") && !truth.left_behind.is_empty()
         },
     },
     // An unmanaged resource is neither started nor stopped.
@@ -150,10 +153,11 @@ const EXEMPTIONS: &[Exemption] = &[
     Exemption {
         gives_up: &[NeedlessFencing],
         scope: Scope::Cluster,
-        applies: |_, it| {
-            let is_stopped =
-                it.config.rsc_defaults.get("target-role").is_some_and(|it| it == "Stopped");
-            (is_stopped || it.config.is_on(&STOP_ALL_RESOURCES)) && it.config.has_remotes()
+        applies: |truth, it| {
+            let is_stopped = has_default(it, "target-role", "Stopped")
+                || it.config.is_on(&STOP_ALL_RESOURCES)
+                || it.config.cluster_nodes().all(|node| !truth.nodes[&node].is_up());
+            is_stopped && it.config.has_remotes()
         },
     },
     // A node that boots without Pacemaker is fenced after each node-pending-timeout.
@@ -234,14 +238,17 @@ const EXEMPTIONS: &[Exemption] = &[
         },
     },
     // After shutdown-escalation, the controller exits whatever is still running.
-    Exemption { gives_up: &[Shutdown], scope: Scope::Cluster, applies: has_escalated },
+    Exemption {
+        gives_up: &[Notification, Shutdown],
+        scope: Scope::Cluster,
+        applies: has_escalated,
+    },
     // The instances of a deleted clone count as one resource, to which only the defaults apply.
     Exemption {
         gives_up: &[Orphan, Shutdown],
         scope: Scope::Itself,
         applies: |truth, it| {
-            let blocks =
-                it.config.rsc_defaults.get("multiple-active").is_some_and(|it| it == "block");
+            let blocks = has_default(it, "multiple-active", "block");
             blocks && it.resource.is_clone && truth.config().member(it.id()).is_none()
         },
     },
@@ -337,16 +344,22 @@ fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
         .op_defaults
         .get("on-fail")
         .is_some_and(|it| ["ignore", "block", "standby"].contains(&it.as_str()));
-    let is_unmanaged = config
-        .nodes
-        .values()
-        .any(|node| node.attributes.contains_key("maintenance"))
-        || ["is-managed", "maintenance"].iter().any(|name| config.rsc_defaults.contains_key(name))
-        || config.members().any(|it| {
-            it.resource.is_container() && (is_unmanaged(truth, it) || is_blocked(truth, it))
-        });
+    let is_unmanaged =
+        config.nodes.values().any(|node| node.attributes.contains_key("maintenance"))
+            || has_default(member, "is-managed", "false")
+            || has_default(member, "maintenance", "true")
+            || config.members().any(|it| {
+                it.resource.is_container() && (is_unmanaged(truth, it) || is_blocked(truth, it))
+            });
+    let has_lost_remote = truth.has_suspect_remote()
+        || truth.nodes.iter().any(|(id, it)| is_remote(*id) && !it.is_up());
     truth.has_suspect_remote() && !config.is_on(&STONITH_ENABLED)
-        || (is_unmanaged || skips_recovery) && config.has_remotes()
+        || skips_recovery && has_lost_remote
+        || is_unmanaged && config.has_remotes()
+}
+
+fn has_default(member: Member<'_>, name: &str, value: &str) -> bool {
+    member.config.rsc_defaults.get(name).is_some_and(|it| it == value)
 }
 
 fn has_escalated(truth: &Truth, member: Member<'_>) -> bool {

@@ -80,6 +80,13 @@ impl Driver {
         let here =
             self.truth.instances.iter().filter(|(id, _)| id.node == node && !is_remote(node));
         self.truth.unconfirmed.extend(here.map(|(id, it)| (id.clone(), it.held)));
+        // The node may have hosted connections, and with them the history of the remote nodes.
+        let hosted = self.truth.instances.iter().filter(|(id, _)| is_remote(id.node));
+        for rsc in
+            hosted.filter(|_| !is_remote(node)).map(|(_, it)| it.rsc.clone()).collect::<Vec<_>>()
+        {
+            self.truth.note(Circumstance::ControllerExited, Some(&rsc));
+        }
         let lost = self.truth.instances.extract_if(.., |id, _| id.node == node);
         self.truth.episode.lost.extend(lost.map(|(_, it)| it.rsc));
         let state = self.truth.node(node);

@@ -2,8 +2,8 @@
 
 use pcmk_types::{ExecStatus, ocf};
 
-use super::kit::{Kit, UUID, action, plan, start};
-use super::rules::START;
+use super::kit::{Kit, UUID, action, fence, plan, start};
+use super::rules::{START, fenced, last_call};
 
 /// Action 1, on node 2, with further attributes.
 fn first(task: &str, meta: &str) -> String {
@@ -89,4 +89,26 @@ pub(super) fn a_monitor_of_an_earlier_dc_can_be_cancelled() {
     kit.core.results().on_entry(entry.root(), Some("2"));
     kit.run();
     assert_eq!(kit.count("peer", &START), 1);
+}
+
+#[test]
+pub(super) fn independent_actions_continue_after_the_last_failed_fencing() {
+    let mut kit = Kit::decides();
+    kit.plan(&plan(50, &fence("")));
+    for attempt in 2..=10 {
+        let others = start(2, 2, "1") + &action(3, "stop", "id='web3'", 2, "") + &start(4, 2, "3");
+        let graph = if attempt == 10 { fence("") + &others } else { fence("") };
+        kit.graphs.push_back(plan(49 + attempt, &graph));
+        kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    }
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    let text = format!(
+        "<lrm_rsc_op operation_key='web3_stop_0' on_node='n2' op-status='0' rc-code='0' \
+         transition-key='3:59:0:{UUID}'/>"
+    );
+    let entry = ha_xml::Document::parse(text.as_bytes()).expect("XML");
+    kit.core.results().on_entry(entry.root(), Some("2"));
+    kit.run();
+    assert_eq!(kit.count("log", &["Too many failures"]), 1);
+    assert_eq!((kit.is_under_way(2), kit.is_under_way(4)), (false, true));
 }

@@ -1,0 +1,66 @@
+//! Migrations that were interrupted, or that cannot be executed.
+
+use crate::cluster::{Small, entry, primitive};
+use crate::orders::assert_sequence;
+use crate::roles::{ban, clone, cluster, does};
+
+const MIGRATABLE: (&str, &str) = ("allow-migrate", "true");
+
+/// `vm` has left node one for node two, and `migrate_from` has not run yet.
+fn halfway(resource: &str, id: &str) -> Small {
+    let ends = "migrate_source='one' migrate_target='two' interval=";
+    cluster(2)
+        .resource(resource)
+        .constraint(&ban(id, "one"))
+        .history(0, entry("vm", "migrate_to", 0).replace("interval=", ends))
+        .history(1, entry("vm", "monitor", 7).replace("1699999000", "1699998000"))
+}
+
+#[test]
+fn an_interrupted_migration_continues_whatever_multiple_active_is() {
+    for policy in ["stop_start", "stop_only", "block"] {
+        let vm = primitive("vm", &[MIGRATABLE, ("multiple-active", policy)], "");
+        assert_sequence(&halfway(&vm, "vm"), &["vm_migrate_from_0", "vm_stop_0"]);
+    }
+}
+
+#[test]
+fn an_anonymous_instance_does_not_migrate_twice() {
+    let vms = clone("vms", &[("clone-max", "1")], &primitive("vm", &[MIGRATABLE], ""));
+    let small = halfway(&vms, "vms");
+    assert_sequence(&small, &["vm_migrate_from_0", "vm_stop_0"]);
+    assert!(does(&small, "vm_stop_0 one") && !does(&small, "migrate_to"), "{:?}", small.actions());
+}
+
+#[test]
+fn an_anonymous_instance_does_not_migrate_to_the_node_of_another() {
+    let vms = clone("vms", &[("clone-max", "1")], &primitive("vm", &[MIGRATABLE], ""));
+    let small = cluster(2).resource(&vms).constraint(&ban("vms", "one")).ran(0, "vm", "start", 0);
+    assert!(does(&small, "migrate_to"));
+    let small = small.ran(1, "vm", "start", 0);
+    assert!(does(&small, "vm_stop_0 one") && !does(&small, "migrate_to"), "{:?}", small.actions());
+}
+
+#[test]
+fn a_migration_that_would_wait_for_itself_becomes_a_stop_and_a_start() {
+    let small = cluster(2)
+        .primitive("base", &[], "")
+        .primitive("vm", &[MIGRATABLE], "")
+        .constraint("<rsc_colocation id='c' rsc='vm' with-rsc='base' score='-INFINITY'/>")
+        .constraint("<rsc_order id='o' first='base' then='vm' symmetrical='false'/>")
+        .constraint(&ban("base", "one"))
+        .ran(0, "base", "start", 0)
+        .ran(1, "vm", "start", 0);
+    assert!(!does(&small, "migrate"), "{:?}", small.actions());
+    assert!(does(&small, "vm_start_0 one"), "{:?}", small.actions());
+    assert_sequence(&small, &["vm_stop_0", "base_start_0", "vm_start_0"]);
+}
+
+/// The tests that the mutants are run against.
+#[cfg(debug_assertions)]
+pub(crate) const RULES: [fn(); 4] = [
+    an_interrupted_migration_continues_whatever_multiple_active_is,
+    an_anonymous_instance_does_not_migrate_twice,
+    an_anonymous_instance_does_not_migrate_to_the_node_of_another,
+    a_migration_that_would_wait_for_itself_becomes_a_stop_and_a_start,
+];
