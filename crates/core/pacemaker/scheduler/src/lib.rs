@@ -69,4 +69,10 @@ pub const MUTANTS: &[&str] = &[
     "SCHED-31/weaken",
     "SCHED-32/remove",
     "SCHED-32/weaken",
+    "SCHED-33/remove",
+    "SCHED-33/weaken",
+    "SCHED-34/remove",
+    "SCHED-34/weaken",
+    "SCHED-35/remove",
+    "SCHED-35/weaken",
 ];

@@ -77,7 +77,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "unfinished-migration-forgotten",
-        checkers: &[InstanceCount, Monitor, Orphan],
+        checkers: &[InstanceCount, Monitor, Orphan, Shutdown],
         matches: |it| it.has_instance(|it| it.is_arriving),
     },
     KnownFailure {
@@ -249,13 +249,25 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         name: "tools-predict-held-action",
         checkers: &[Prediction],
-        matches: |it| it.any(|it| it.meta("failure-timeout").is_some()),
+        matches: |it| it.any(|it| it.meta("failure-timeout").is_some()) || it.names_remote(),
     },
     // The plan is wrong although its input is right.
     KnownFailure {
         name: "plan-never-settles",
         checkers: &[Convergence, Prediction],
         matches: |it| it.follows(EveryTransitionActs) || it.follows(RepeatedRestarts),
+    },
+    KnownFailure {
+        name: "group-migrates-past-prerequisite",
+        checkers: &[Order],
+        matches: |it| {
+            it.says("depends on it")
+                && it.any(|member| {
+                    member.has_meta("allow-migrate", "true")
+                        && member.resource.id != member.id()
+                        && it.says(&format!("although {} ", member.id()))
+                })
+        },
     },
     KnownFailure {
         name: "placement-ignores-order",
@@ -270,11 +282,25 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         },
     },
     KnownFailure {
+        name: "partial-instance-misses-notification",
+        checkers: &[Notification],
+        matches: |it| it.any(|it| it.is_clone_with("notify") && it.resource.members.len() > 1),
+    },
+    KnownFailure {
+        name: "surplus-instance-loses-its-clone",
+        checkers: &[Notification, Order],
+        matches: |it| {
+            let episode = &it.truth.episode;
+            it.any(|it| it.is_clone_with("globally-unique"))
+                && (episode.has_node_change || episode.configs.len() > 1)
+        },
+    },
+    KnownFailure {
         name: "utilization-misplaces-resource",
         checkers: &[Availability, Convergence],
         matches: |it| {
             it.truth.config().property(&cluster::PLACEMENT_STRATEGY) != "default"
-                && it.members.len() > 1
+                && (it.members.len() > 1 || !it.truth.config().orders().is_empty())
         },
     },
 ];

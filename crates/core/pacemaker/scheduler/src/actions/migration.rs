@@ -15,6 +15,7 @@ impl Plan {
             && clean(current)
             && clean(resource.assigned_node())
             && !self.has_sibling_on_target(rsc)
+            && !self.is_fence_device(rsc)
     }
 
     /// [SCHED-26] An agent cannot tell two anonymous instances on one node apart, so stopping the
@@ -37,18 +38,30 @@ impl Plan {
         for at in self.actions.latest_first() {
             let action = &self.actions[at];
             let Some(rsc) = action.rsc.filter(|_| &*action.task == "migrate_to") else { continue };
-            let start = self.latest_action(rsc, "start", self[rsc].assigned_node());
-            if let Some(start) = start.filter(|it| self.actions[*it].is(ActionFlags::MIGRATABLE))
-                && !mutant::active("SCHED-27/remove")
+            if !mutant::active("SCHED-27/remove")
                 && !(mutant::active("SCHED-27/weaken") && self[rsc].parent.is_none())
                 && self.belongs_in_graph(at)
                 && (0..self.actions[at].before.len()).any(|input| self.has_loop(at, at, input))
+                && self.cancel_migration(rsc)
             {
-                self.actions.set_flag(start, ActionFlags::MIGRATABLE, false);
                 return true;
             }
         }
         false
+    }
+
+    /// Returns whether the resource was to migrate. The orders then make its start and stop real.
+    fn cancel_migration(&mut self, rsc: RscIdx) -> bool {
+        let start = self.latest_action(rsc, "start", self[rsc].assigned_node());
+        let start = start.filter(|at| self.actions[*at].is(ActionFlags::MIGRATABLE));
+        start.inspect(|at| self.actions.set_flag(*at, ActionFlags::MIGRATABLE, false)).is_some()
+    }
+
+    /// [SCHED-35] A fence device inherits `allow-migrate` from the defaults, but has no such action.
+    fn is_fence_device(&self, rsc: RscIdx) -> bool {
+        self[rsc].is(RscFlags::FENCE_DEVICE)
+            && !mutant::active("SCHED-35/remove")
+            && !(mutant::active("SCHED-35/weaken") && self[rsc].parent.is_none())
     }
 
     /// Stops what a migration left where it came from.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use pcmk_types::key::notify_key;
 use pcmk_types::score::INFINITY;
+use sansio::mutant;
 use sched_model::sort::merge_sort;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
@@ -177,6 +178,20 @@ impl Plan {
         }
     }
 
+    /// [SCHED-33] Requires the events around a stop or demotion that an order has caused. The graph
+    /// omits an input that is still optional, so this cannot wait for the clone's turn.
+    pub(crate) fn require_stop_notifications(&mut self) {
+        for (clone, notes) in self.notes.clone() {
+            let is_skipped = mutant::active("SCHED-33/remove")
+                || mutant::active("SCHED-33/weaken") && notes.promote.is_some();
+            for notes in notes.stop.iter().chain(&notes.demote).filter(|_| !is_skipped) {
+                let mut told = Told::default();
+                self.collect(clone, true, &mut told);
+                self.require_notes(notes, &told);
+            }
+        }
+    }
+
     /// Instances are told of a stop that a fencing stands for.
     pub(crate) fn notify_after_fencing(
         &mut self,
@@ -275,6 +290,10 @@ impl Plan {
         }
         pairs.push(("notify_all_uname", self.node_names(&self.node_order, false)));
         told.pairs = pairs;
+        self.require_notes(notes, told);
+    }
+
+    fn require_notes(&mut self, notes: &Notes, told: &Told) {
         let happens = match notes.task {
             "stop" => &told.stop,
             "start" => &told.start,

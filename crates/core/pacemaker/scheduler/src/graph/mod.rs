@@ -46,6 +46,7 @@ pub(crate) struct Draft {
 impl Plan {
     pub(crate) fn create_graph(&mut self) {
         self.graph = Graph { settings: self.settings(), synapses: Vec::new() };
+        self.require_stop_notifications();
         for rsc in self.top.clone() {
             self.add_actions_to_graph(rsc);
         }

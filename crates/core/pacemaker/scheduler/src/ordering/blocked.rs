@@ -1,7 +1,8 @@
 //! What cannot start blocks what must be with it.
 
 use pcmk_types::score::INFINITY;
-use sched_model::{ActionFlags, ActionIdx, Role, RscIdx};
+use sansio::mutant;
+use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
 
 use crate::plan::Plan;
 
@@ -51,6 +52,18 @@ impl Plan {
         }
     }
 
+    /// [SCHED-34] An action that a colocation has blocked also blocks those that a one-way order
+    /// puts after it.
+    fn block_ordered_after(&mut self, at: ActionIdx) {
+        let is_skipped = mutant::active("SCHED-34/remove")
+            || mutant::active("SCHED-34/weaken") && &*self.actions[at].task == "start";
+        for then in self.actions[at].after.clone() {
+            if then.how.has(Relation::ASYMMETRIC) && !is_skipped {
+                self.update_for_orderings(then.action);
+            }
+        }
+    }
+
     fn block(&mut self, rsc: RscIdx, task: &str, reason: RscIdx) {
         for at in self[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
             let action = &self.actions[at];
@@ -61,6 +74,7 @@ impl Plan {
                 action.because(Some(&text), false);
                 self.block_colocation_dependents(at);
                 self.update_for_orderings(at);
+                self.block_ordered_after(at);
             }
         }
         for child in self[rsc].children.clone() {

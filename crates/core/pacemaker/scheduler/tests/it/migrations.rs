@@ -56,9 +56,21 @@ fn a_migration_that_would_wait_for_itself_becomes_a_stop_and_a_start() {
     assert_sequence(&small, &["vm_stop_0", "base_start_0", "vm_start_0"]);
 }
 
+#[test]
+fn a_fence_device_does_not_migrate() {
+    let device = primitive("power", &[MIGRATABLE], "");
+    let as_device = |xml: String| xml.replace(r#""ocf" provider="systole""#, "'stonith'");
+    let small = cluster(2)
+        .resource(&as_device(device))
+        .constraint(&ban("power", "one"))
+        .history(0, as_device(entry("power", "start", 0)));
+    assert_eq!(small.actions(), ["power_start_0 two", "power_stop_0 one"]);
+}
+
 /// The tests that the mutants are run against.
 #[cfg(debug_assertions)]
-pub(crate) const RULES: [fn(); 4] = [
+pub(crate) const RULES: [fn(); 5] = [
+    a_fence_device_does_not_migrate,
     an_interrupted_migration_continues_whatever_multiple_active_is,
     an_anonymous_instance_does_not_migrate_twice,
     an_anonymous_instance_does_not_migrate_to_the_node_of_another,

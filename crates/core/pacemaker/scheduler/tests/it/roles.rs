@@ -245,9 +245,40 @@ fn a_dependent_stops_while_its_only_prerequisite_is_recovered() {
     assert_sequence(&small, &["app_stop_0", "db_stop_0", "db_start_0", "app_start_0"]);
 }
 
+#[test]
+fn a_prerequisite_waits_for_a_notified_clone_in_a_chain_of_restarts() {
+    for (task, inverse) in [("start", "db_stop_0"), ("promote", "db_demote_0")] {
+        let small = cluster(1)
+            .primitive("disk", &[], "")
+            .resource(&format!("<group id='g'>{}</group>", primitive("base", &[], "")))
+            .resource(&database(("notify", "true")))
+            .constraint(&(order("start", "disk", "start", "g") + &order("start", "g", task, "dbs")))
+            .attribute(0, "master-db", "10")
+            .ran(0, "base", "start", 0)
+            .ran(0, "db", task, 0);
+        assert_sequence(&small, &[inverse, "base_stop_0"]);
+    }
+}
+
+#[test]
+fn a_start_that_a_colocation_blocks_is_not_awaited() {
+    let one_way =
+        |first, then| order("start", first, "start", then).replace("/>", " symmetrical='false'/>");
+    let small = ["b", "c", "d"]
+        .iter()
+        .fold(cluster(1).primitive("a", &[("target-role", "Stopped")], ""), |all, id| {
+            all.primitive(id, &[], "")
+        })
+        .constraint(&(one_way("a", "b") + &one_way("c", "d")))
+        .constraint("<rsc_colocation id='c' rsc='c' with-rsc='b' score='INFINITY'/>");
+    assert_eq!(small.actions(), [""; 0]);
+}
+
 /// The tests that the mutants are run against.
 #[cfg(debug_assertions)]
-pub(crate) const RULES: [fn(); 9] = [
+pub(crate) const RULES: [fn(); 11] = [
+    a_prerequisite_waits_for_a_notified_clone_in_a_chain_of_restarts,
+    a_start_that_a_colocation_blocks_is_not_awaited,
     a_connection_stops_after_a_resource_that_could_not_migrate,
     an_interleaved_clone_avoids_every_instance,
     a_switchover_restarts_a_dependent_on_any_node,

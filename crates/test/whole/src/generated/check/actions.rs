@@ -107,8 +107,16 @@ fn missing_prerequisite(
         let is_unpaired = !order.is_symmetrical
             && is_per_node(*first, order)
             && partners(truth, *first, call, order).next().is_none();
+        // With clone-min, the instances on any nodes satisfy the order.
+        let has_minimum = first.resource.id != member.resource.id
+            && first.meta("clone-min").and_then(|it| it.parse().ok()).is_some_and(|least| {
+                least > 0
+                    && truth.instances_of(first.id()).filter(|(_, it)| it.role >= role).count()
+                        >= least
+            });
         !truth.episode.lost.contains(first.id())
             && !is_unpaired
+            && !has_minimum
             && partners(truth, *first, call, order).all(|(_, it)| it.role < role)
     })?;
     Some(format!("{} has not completed its {}", first.id(), order.first.0.name()))

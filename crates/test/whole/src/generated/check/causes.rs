@@ -27,8 +27,10 @@ pub(in crate::generated) fn fencing_cause(
                     || truth.episode.has_replaced_cib)
         }
     };
+    // A remote node shares the fate of its host if no other node may take the connection.
+    let is_concerned = |node| node == target || is_remote(target) && !is_remote(node);
     let has_failed_stop =
-        truth.failures.iter().any(|it| it.node == target && it.verb == Verb::Stop);
+        truth.failures.iter().any(|it| is_concerned(it.node) && it.verb == Verb::Stop);
     let text = format!("{origin} requests the fencing of {target}, which has had no fault");
     (!node.is_suspect && !is_unreachable && !has_failed_stop)
         .then(|| Violation::new(Checker::NeedlessFencing, text))

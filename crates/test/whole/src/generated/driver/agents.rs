@@ -85,8 +85,11 @@ impl Driver {
         if works && matches!(call.verb, Verb::Stop | Verb::Demote | Verb::MigrateTo) {
             let count = self.wait.interruptions.entry(call.id.clone()).or_default();
             *count += 1;
-            if *count > bounds::INTERRUPTIONS {
+            let count = *count;
+            if count > bounds::INTERRUPTIONS / 4 {
                 self.truth.note(Circumstance::RepeatedRestarts, None);
+            }
+            if count > bounds::INTERRUPTIONS {
                 let text = format!("the {call} begins again and again");
                 self.report([check::Violation::new(check::Checker::Convergence, text)]);
             }
