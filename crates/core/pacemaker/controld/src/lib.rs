@@ -119,6 +119,8 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-64/weaken",
     "CTRL-65/remove",
     "CTRL-65/weaken",
+    "CTRL-66/remove",
+    "CTRL-66/weaken",
     "REM-1/remove",
     "REM-1/weaken",
     "REM-2/remove",

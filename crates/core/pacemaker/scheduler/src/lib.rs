@@ -75,4 +75,8 @@ pub const MUTANTS: &[&str] = &[
     "SCHED-34/weaken",
     "SCHED-35/remove",
     "SCHED-35/weaken",
+    "SCHED-36/remove",
+    "SCHED-36/weaken",
+    "SCHED-37/remove",
+    "SCHED-37/weaken",
 ];

@@ -81,6 +81,8 @@ pub(crate) struct Order {
     pub(crate) first: End,
     /// The second.
     pub(crate) then: End,
+    /// Whether this is the reverse of a configured order, so that `first` needs `then`'s resource.
+    pub(crate) is_dependency: bool,
 }
 
 /// One end of an order.

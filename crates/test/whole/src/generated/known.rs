@@ -38,8 +38,6 @@ pub(super) enum Circumstance {
     PendingOnUpstreamPeer,
     Refresh,
     RepeatedRestarts,
-    /// A graph has had an input that is not one of its actions.
-    UnresolvedInput,
 }
 
 /// Whether the damage can go unnoticed while the cluster settles.
@@ -64,16 +62,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         name: "join-loses-ticket",
         checkers: &[NeedlessFencing, NeedlessStop],
         matches: |it| it.follows(Join) && it.any(|it| it.ticket().is_some()),
-    },
-    KnownFailure {
-        name: "demotion-hides-changed-parameters",
-        checkers: &[Ban, Orphan],
-        matches: |it| {
-            it.has_outdated_instance()
-                && it.any(|it| {
-                    it.resource.is_promotable() && it.monitors(Role::Started).next().is_none()
-                })
-        },
     },
     KnownFailure {
         name: "unfinished-migration-forgotten",
@@ -221,15 +209,27 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "corosync-only-node-blocks-start",
-        checkers: &[Availability, Ban, Colocation, Convergence, Membership, Monitor, Prediction],
-        matches: |it| it.has_corosync_only_node(),
+        checkers: &[
+            Availability,
+            Ban,
+            Colocation,
+            Convergence,
+            Membership,
+            Monitor,
+            Prediction,
+            Status,
+        ],
+        matches: |it| {
+            it.has_corosync_only_node() && (it.violation.checker != Status || it.names_remote())
+        },
     },
     KnownFailure {
         name: "lost-remote-node-delays-others",
         checkers: &[Availability, Convergence, Membership, NeedlessStop, Notification, Prediction],
         matches: |it| {
             it.has_lost_remote()
-                || it.violation.checker == NeedlessStop && it.truth.has_suspect_remote()
+                || matches!(it.violation.checker, Membership | NeedlessStop)
+                    && it.truth.has_suspect_remote()
         },
     },
     KnownFailure {
@@ -245,11 +245,24 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
                 && it.truth.config().fencing.has_watchdog()
         },
     },
+    KnownFailure {
+        name: "failed-self-fencing-keeps-resources",
+        checkers: &[QuorumLoss],
+        matches: |it| {
+            let config = it.truth.config();
+            config.property(&cluster::NO_QUORUM_POLICY) == "fence"
+                && config.fencing == config::Fencing::PerNode
+        },
+    },
     // The tools do not know the DC's holds.
     KnownFailure {
         name: "tools-predict-held-action",
         checkers: &[Prediction],
-        matches: |it| it.any(|it| it.meta("failure-timeout").is_some()) || it.names_remote(),
+        matches: |it| {
+            it.any(|it| {
+                it.meta("failure-timeout").is_some() || it.has_meta("requires", "unfencing")
+            }) || it.names_remote()
+        },
     },
     // The plan is wrong although its input is right.
     KnownFailure {

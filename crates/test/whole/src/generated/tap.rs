@@ -31,8 +31,6 @@ pub(super) enum Tapped {
     Kill(Child),
     /// The daemon resets its node.
     Panic,
-    /// A transition has ended with an action whose input is not in the graph.
-    UnresolvedInput,
     ControllerState(&'static str),
     /// A client asked the fencer to fence the node with this name.
     FencingRequested(String),
@@ -107,10 +105,6 @@ impl Around for Tap {
                 Output::Spawn(spawn) => Tapped::Spawn(Box::new(spawn)),
                 Output::Kill(child) => Tapped::Kill(child),
                 Output::Reset(_) => Tapped::Panic,
-                Output::Log { part, level, text } if text.contains("Unresolved dependency") => {
-                    self.report(Some(Tapped::UnresolvedInput));
-                    return Some(Output::Log { part, level, text });
-                }
                 Output::Exit { code } => {
                     self.exit_status = Some(code);
                     return Some(Output::Exit { code });

@@ -323,6 +323,9 @@ impl Controller {
             (Next::Restart, State::Transition) => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Transition aborted");
             }
+            (Next::Done, State::Transition) if self.transition.take_unfinished_recovery() => {
+                self.transition.recalculate(&mut self.rt, &mut self.fsm, "Instance recovered");
+            }
             (Next::Done | Next::Wait, State::Transition) => {
                 self.fsm.raise(Signal::TransitionComplete);
             }

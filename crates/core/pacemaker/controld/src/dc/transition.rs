@@ -13,8 +13,8 @@ use std::time::Duration;
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::transition_key;
 use pcmk_types::score::INFINITY;
-use sansio::Mono;
 use sansio::edge::Level;
+use sansio::{Mono, mutant};
 use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
 
 use self::gate::Gate;
@@ -198,6 +198,8 @@ pub(crate) struct Transition {
     needs_pass: bool,
     /// The IDs of actions outside any transition whose results were seen in the current patch.
     external_actions: BTreeSet<i64>,
+    /// A promotion or demotion has failed, and no transition has completed since.
+    has_failed_role_change: bool,
 }
 
 impl Transition {
@@ -211,6 +213,7 @@ impl Transition {
             holds: Holds::default(),
             needs_pass: false,
             external_actions: BTreeSet::new(),
+            has_failed_role_change: false,
         }
     }
 
@@ -465,6 +468,15 @@ impl Transition {
         }
         walk.confirm(index, has_failed);
         self.needs_pass = true;
+        let task = &*walk.action(index).header.operation;
+        self.has_failed_role_change |= has_failed
+            && (task == "promote" || task == "demote" && !mutant::active("CTRL-66/weaken"));
+    }
+
+    /// [CTRL-66] Whether the transition that has just completed was the recovery from a failed
+    /// promotion or demotion. That leaves the instance below its role, so another must follow.
+    pub(crate) fn take_unfinished_recovery(&mut self) -> bool {
+        std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove")
     }
 
     /// Makes pending probes ready again, because their node has not started them.

@@ -3,6 +3,7 @@
 
 use pcmk_types::interval::readable_interval;
 use pcmk_types::key::op_key;
+use sansio::mutant;
 use sched_model::digest::{Digest, Verdict};
 use sched_model::history::EntryId;
 use sched_model::{ActionFlags, Kind, NodeIdx, Relation, RscFlags, RscIdx};
@@ -109,7 +110,9 @@ impl Plan {
             return;
         }
         let starts = ["monitor", "start", "promote", "migrate_from"];
-        if interval_ms == 0 && !starts.iter().any(|name| task.eq_ignore_ascii_case(name)) {
+        let shows_parameters = starts.iter().any(|name| task.eq_ignore_ascii_case(name))
+            || self.is_last_demotion(rsc, id);
+        if interval_ms == 0 && !shows_parameters {
             return;
         }
         if self.needs_replica_address(rsc) {
@@ -119,6 +122,16 @@ impl Plan {
         } else {
             self.forget_if_changed(rsc, node, id);
         }
+    }
+
+    /// [SCHED-37] A demotion replaces the entry of the start or promotion, and is then the only
+    /// record of the instance's parameters.
+    fn is_last_demotion(&self, rsc: RscIdx, id: EntryId) -> bool {
+        let entry = &self.histories[id];
+        entry.task.as_deref() == Some("demote")
+            && !self[rsc].is(RscFlags::FAILED)
+            && !mutant::active("SCHED-37/remove")
+            && !(mutant::active("SCHED-37/weaken") && entry.restart_digest().is_none())
     }
 
     fn schedule_cancel(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) {
@@ -144,7 +157,7 @@ impl Plan {
             }
             return true;
         }
-        let once = matches!(task.as_str(), "monitor" | "migrate_from" | "promote");
+        let once = matches!(task.as_str(), "monitor" | "migrate_from" | "promote" | "demote");
         let task = if interval_ms == 0 && once { "start" } else { task.as_str() };
         let digest = self.compare_digest(rsc, id, node);
         if self.only_private_changed(id, &digest) {

@@ -132,6 +132,7 @@ impl Plan {
         let known = self.on(rsc, &op.key, node);
         let optional = self.actions[start].is(ActionFlags::OPTIONAL)
             && !known.is_empty()
+            && !(op.role == Role::Promoted && self.repeats_promotion(rsc))
             && !known.iter().any(|known| self.actions[*known].is(ActionFlags::RESCHEDULE));
         let next_role = self[rsc].next_role;
         let fits = match op.role {
@@ -251,7 +252,8 @@ impl Plan {
                 }
             }
             self.recur_after_stops(rsc, other, monitor);
-            if !self[other].online || self[other].unclean {
+            // A controller that exits cancels its monitors, and the DC would wait for their results.
+            if !self[other].online || self[other].unclean || self[other].shutdown {
                 self.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
             }
         }

@@ -219,7 +219,7 @@ impl Plan {
             if restarts {
                 how.set(Relation::THEN_IMPLIES_FIRST);
             }
-            self.order_tasks(then, then_task, first, first_task, how);
+            self.order_reverse((then, then_task), (first, first_task), how);
         }
     }
 
@@ -322,7 +322,7 @@ impl Plan {
         if let Some(task) = inverse(&task).filter(|_| in_turn) {
             let how = relation(kind, task, Symmetry::Inverse);
             for pair in members.windows(2) {
-                self.order_tasks(pair[1], task, pair[0], task, how);
+                self.order_reverse((pair[1], task), (pair[0], task), how);
             }
         }
         Some(())
@@ -374,9 +374,15 @@ impl Plan {
         if set2.sequential == Some(true) {
             thens = end_of(&thens, !inverse);
         }
+        // With require-all=false, a dependent needs no particular member of the other set.
+        let is_dependency = inverse && set2.require_all != Some(false);
         for first in firsts {
             for then in &thens {
-                self.order_tasks(first, &task1, *then, &task2, how);
+                if is_dependency {
+                    self.order_reverse((first, &task1), (*then, &task2), how);
+                } else {
+                    self.order_tasks(first, &task1, *then, &task2, how);
+                }
             }
         }
         Some(())
@@ -409,6 +415,13 @@ impl Plan {
         self.add_order(first, then, how);
     }
 
+    /// Adds the reverse direction of a configured order.
+    fn order_reverse(&mut self, first: (RscIdx, &str), then: (RscIdx, &str), how: Relation) {
+        let at = self.orders.len();
+        self.order_tasks(first.0, first.1, then.0, then.1, how);
+        self.orders[at].is_dependency = how.has(Relation::THEN_IMPLIES_FIRST);
+    }
+
     /// Orders one end before the other.
     pub(crate) fn add_order(&mut self, first: End, then: End, how: Relation) {
         let complete = |plan: &Self, mut end: End| {
@@ -419,7 +432,12 @@ impl Plan {
             }
             end
         };
-        let order = Order { how, first: complete(self, first), then: complete(self, then) };
+        let order = Order {
+            how,
+            first: complete(self, first),
+            then: complete(self, then),
+            is_dependency: false,
+        };
         self.orders.push(order.clone());
         self.order_migrations(&order);
     }

@@ -52,14 +52,26 @@ impl Plan {
         }
     }
 
-    /// [SCHED-34] An action that a colocation has blocked also blocks those that a one-way order
-    /// puts after it.
-    fn block_ordered_after(&mut self, at: ActionIdx) {
-        let is_skipped = mutant::active("SCHED-34/remove")
-            || mutant::active("SCHED-34/weaken") && &*self.actions[at].task == "start";
-        for then in self.actions[at].after.clone() {
-            if then.how.has(Relation::ASYMMETRIC) && !is_skipped {
-                self.update_for_orderings(then.action);
+    /// [SCHED-34] Blocks what follows a start or promotion that was found to be unrunnable only after
+    /// its successors had been evaluated.
+    pub(super) fn block_ordered_after(&mut self) {
+        let blocks = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC;
+        let mut open: Vec<ActionIdx> = self.actions.latest_first().collect();
+        while let Some(first) = open.pop() {
+            let action = &self.actions[first];
+            if action.flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL | ActionFlags::PSEUDO)
+                || !matches!(&*action.task, "start" | "promote")
+                || mutant::active("SCHED-34/remove")
+            {
+                continue;
+            }
+            for then in action.after.clone() {
+                let is_missed =
+                    mutant::active("SCHED-34/weaken") && self.actions[then.action].is_recurring();
+                if then.how.any(blocks) && self.belongs_in_graph(then.action) && !is_missed {
+                    self.update_for_orderings(then.action);
+                    open.extend(Some(then.action).filter(|it| !self.belongs_in_graph(*it)));
+                }
             }
         }
     }
@@ -74,7 +86,6 @@ impl Plan {
                 action.because(Some(&text), false);
                 self.block_colocation_dependents(at);
                 self.update_for_orderings(at);
-                self.block_ordered_after(at);
             }
         }
         for child in self[rsc].children.clone() {

@@ -32,7 +32,7 @@ impl Plan {
             return false;
         }
         let reversed: Vec<_> = (self.orders.iter())
-            .filter(|order| order.how.has(Relation::THEN_IMPLIES_FIRST))
+            .filter(|order| order.is_dependency)
             .filter_map(|order| resource_and_role(&order.first).zip(resource_and_role(&order.then)))
             .collect();
         let mut has_changed = false;

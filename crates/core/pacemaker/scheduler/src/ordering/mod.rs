@@ -57,6 +57,7 @@ impl Plan {
         self.track_changes(true);
         self.orders = orders;
         self.evaluate_orders();
+        self.block_ordered_after();
         self.skip_unreachable_dependents();
         self.monitor_blocked_promotions();
         self.order_after_pending_starts();

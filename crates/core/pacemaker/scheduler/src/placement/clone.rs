@@ -7,7 +7,7 @@ use sched_model::resource::Variant;
 use sched_model::sort::merge_sort;
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
-use crate::plan::{ColocationIdx, Plan};
+use crate::plan::{Colocation, ColocationIdx, Plan};
 
 impl Plan {
     pub(crate) fn assign_clone(
@@ -74,6 +74,28 @@ impl Plan {
         }
     }
 
+    /// [SCHED-36] An instance that is already assigned stays on its node, so a colocation of its
+    /// promoted role must forbid the promotion instead. Returns the change of its priority.
+    fn forbid_promotion_without(
+        &mut self,
+        dependent: RscIdx,
+        primaries: &[(NodeIdx, i32)],
+        colocation: &Colocation,
+    ) -> i32 {
+        let node = self.location(dependent, Whence::Assigned);
+        let value = |node| self.coloc_attr(node, &colocation.attribute, dependent);
+        let is_apart = node.is_some_and(|own| {
+            !primaries.iter().any(|(other, _)| Self::same_coloc_value(value(own), value(*other)))
+        });
+        let is_missed = mutant::active("SCHED-36/remove")
+            || mutant::active("SCHED-36/weaken") && self[dependent].role == Role::Promoted;
+        if colocation.dependent_role != Role::Promoted || !is_apart || is_missed {
+            return 0;
+        }
+        self[dependent].priority = -INFINITY;
+        -INFINITY
+    }
+
     pub(crate) fn colocate_with_clone(
         &mut self,
         dependent: RscIdx,
@@ -122,7 +144,7 @@ impl Plan {
             self.intersect_nodes(dependent, &nodes, false);
             self.because_of_colocation(index);
             self.settle(dependent);
-            return 0;
+            return self.forbid_promotion_without(dependent, &nodes, &colocation);
         }
         let instances = self[clone].children.clone();
         instances.into_iter().fold(0, |delta, instance| {

@@ -41,6 +41,13 @@ fn a_surplus_instance_gets_no_monitor() {
 }
 
 #[test]
+fn a_node_that_shuts_down_gets_no_monitor() {
+    let small = cluster(2).primitive("app", &[], &MONITOR.replace("/>", " role='Stopped'/>"));
+    let small = small.ran(0, "app", "start", 0).attribute(0, "shutdown", "1");
+    assert_eq!(small.actions(), ["app_start_0 two", "app_stop_0 one", "do_shutdown-one one"]);
+}
+
+#[test]
 fn a_failure_on_a_remote_node_is_recovered_if_its_host_is_listed_after_it() {
     let connected = entry("far", "start", 0).replace("Nothing", "remote");
     let cib = cluster(2)

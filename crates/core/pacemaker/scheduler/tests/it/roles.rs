@@ -261,24 +261,102 @@ fn a_prerequisite_waits_for_a_notified_clone_in_a_chain_of_restarts() {
 }
 
 #[test]
-fn a_start_that_a_colocation_blocks_is_not_awaited() {
-    let one_way =
-        |first, then| order("start", first, "start", then).replace("/>", " symmetrical='false'/>");
-    let small = ["b", "c", "d"]
-        .iter()
-        .fold(cluster(1).primitive("a", &[("target-role", "Stopped")], ""), |all, id| {
-            all.primitive(id, &[], "")
-        })
-        .constraint(&(one_way("a", "b") + &one_way("c", "d")))
-        .constraint("<rsc_colocation id='c' rsc='c' with-rsc='b' score='INFINITY'/>");
-    assert_eq!(small.actions(), [""; 0]);
+fn nothing_waits_for_a_blocked_start() {
+    let stopped = || cluster(1).primitive("a", &[("target-role", "Stopped")], "");
+    for symmetrical in ["true", "false"] {
+        let end = format!(" symmetrical='{symmetrical}'/>");
+        let after = |first, then| order("start", first, "start", then).replace("/>", &end);
+        let small = ["b", "c", "d"]
+            .iter()
+            .fold(stopped(), |all, id| all.primitive(id, &[], ""))
+            .constraint(&(after("a", "b") + &after("c", "d")))
+            .constraint("<rsc_colocation id='c' rsc='c' with-rsc='b' score='INFINITY'/>");
+        assert_eq!(small.actions(), [""; 0]);
+    }
+    let monitor = "<operations><op id='m' name='monitor' interval='10'/></operations>";
+    let group = format!("<group id='app'>{}</group>", primitive("b", &[], monitor));
+    let small = stopped().resource(&group).constraint(&after_any(&["a"]));
+    assert!(!does(&small, "b_"), "{:?}", small.actions());
+}
+
+/// Orders `app` after any one of these resources.
+fn after_any(ids: &[&str]) -> String {
+    let refs: String = ids.iter().map(|id| format!("<resource_ref id='{id}'/>")).collect();
+    format!(
+        "<rsc_order id='any'><resource_set id='s' sequential='false' require-all='false'>{refs}
+        </resource_set><resource_set id='t'><resource_ref id='app'/></resource_set></rsc_order>"
+    )
+}
+
+#[test]
+fn a_dependent_keeps_running_if_one_of_its_alternatives_stops() {
+    let small = cluster(1).primitive("a", &[("target-role", "Stopped")], "");
+    let small = small.primitive("b", &[], "").primitive("app", &[], "");
+    let small = ["a", "b", "app"].iter().fold(small, |all, id| all.ran(0, id, "start", 0));
+    let small = small.constraint(&after_any(&["a", "b"]));
+    assert!(does(&small, "a_stop_0") && !does(&small, "app_"), "{:?}", small.actions());
+}
+
+#[test]
+fn a_resource_keeps_running_while_its_connection_restarts() {
+    let state = format!(
+        "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>
+        <lrm_resources>{}</lrm_resources></lrm></node_state>",
+        entry("app", "start", 0)
+    );
+    let connected =
+        entry("far", "start", 0).replace("Nothing", "remote").replace("systole", "pacemaker");
+    let connection = primitive("far", &[("allow-migrate", "false")], "");
+    let small = cluster(2)
+        .primitive("app", &[("resource-stickiness", "100")], "")
+        .resource(&connection.replace("Nothing", "remote").replace("systole", "pacemaker"))
+        .constraint(&ban("far", "one"))
+        .history(0, connected)
+        .status(&state);
+    assert_eq!(small.actions(), ["far_start_0 two", "far_stop_0 one"]);
+}
+
+#[test]
+fn the_promoted_role_follows_a_plain_clone() {
+    let small = cluster(2)
+        .resource(&clone("bases", &[], &primitive("base", &[], "")))
+        .resource(&database(("notify", "false")))
+        .constraint(&ban("bases", "one"))
+        .constraint(
+            "<rsc_colocation id='c' rsc='dbs' rsc-role='Promoted' with-rsc='bases' score='INFINITY'/>",
+        )
+        .attribute(0, "master-db", "100")
+        .attribute(1, "master-db", "10")
+        .ran(0, "db", "promote", 0)
+        .ran(1, "db", "start", 0)
+        .ran(1, "base", "start", 0);
+    assert!(does(&small, "db_promote_0 two"), "{:?}", small.actions());
+    assert!(does(&small, "db_demote_0 one") && !does(&small, "db_stop"), "{:?}", small.actions());
+}
+
+#[test]
+fn a_demoted_instance_restarts_after_a_change() {
+    let demoted = |history| cluster(1).resource(&database(("notify", "false"))).history(0, history);
+    assert!(!does(&demoted(entry("db", "demote", 0)), "db_stop"));
+    let outdated = demoted(entry("db", "demote", 0).replace("f2317", "00000"));
+    assert_sequence(&outdated, &["db_stop_0", "db_start_0"]);
+}
+
+#[test]
+fn a_repeated_promotion_is_followed_by_its_monitor() {
+    let pending =
+        monitored("promote", 10_000, 8).replacen("op-status=\"0\"", "op-status=\"-1\"", 1);
+    let small = cluster(1).resource(&database(("notify", "false"))).attribute(0, "master-db", "10");
+    assert_sequence(&small.history(0, pending), &["db_promote_0", "db_monitor_10000"]);
 }
 
 /// The tests that the mutants are run against.
 #[cfg(debug_assertions)]
-pub(crate) const RULES: [fn(); 11] = [
+pub(crate) const RULES: [fn(); 13] = [
     a_prerequisite_waits_for_a_notified_clone_in_a_chain_of_restarts,
-    a_start_that_a_colocation_blocks_is_not_awaited,
+    nothing_waits_for_a_blocked_start,
+    the_promoted_role_follows_a_plain_clone,
+    a_demoted_instance_restarts_after_a_change,
     a_connection_stops_after_a_resource_that_could_not_migrate,
     an_interleaved_clone_avoids_every_instance,
     a_switchover_restarts_a_dependent_on_any_node,

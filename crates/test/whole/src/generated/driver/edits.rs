@@ -120,6 +120,7 @@ impl Driver {
             ..Call::new(Operation::Replace)
         };
         self.call_cib(console, "crm_resource", call);
+        self.edited_at = self.world.now();
         self.world.counters.count("administrator: edit");
         let config = Rc::new(config);
         self.truth.versions.push(Rc::clone(&config));

@@ -21,11 +21,13 @@ use world::{Keep, World};
 use super::case::{Action, Case, Site, Software, Trait, Trigger};
 use super::check::{self, Violation};
 use super::config::{Config, MILLI, Verb};
-use super::known::Circumstance;
 use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
 use super::tap::{Process, Tapped};
 use super::truth::Truth;
+
+/// The time that a tool needs for an edit.
+const EDIT_NS: u64 = 100 * MILLI;
 
 pub(super) struct Driver {
     pub world: World,
@@ -48,6 +50,7 @@ pub(super) struct Driver {
     starving: BTreeMap<Node, u64>,
     /// The DC's CIB when the cluster last settled.
     saved_cib: Option<ha_xml::Document>,
+    edited_at: u64,
     wait: Wait,
     violation: Option<Violation>,
 }
@@ -134,6 +137,7 @@ impl Driver {
             devices: fence_devices::Devices::default(),
             starving: BTreeMap::new(),
             saved_cib: None,
+            edited_at: 0,
             wait: Wait::default(),
             violation: None,
         }
@@ -144,10 +148,23 @@ impl Driver {
         self.set_up_site();
         for step in &case.steps {
             self.wait_for(step.0)?;
+            if matches!(step.1, Action::Edit(_)) {
+                self.await_previous_edit()?;
+            }
             self.narrate(Node(0), format!("step: {step}"));
             self.apply(&step.1);
         }
         self.wait_for(Trigger::Settled)
+    }
+
+    /// Each edit replaces the configuration, so two in flight could be applied in either order.
+    fn await_previous_edit(&mut self) -> Result<(), Violation> {
+        let left_ns = (self.edited_at + EDIT_NS).saturating_sub(self.world.now());
+        if left_ns > 0 {
+            self.wait_for(Trigger::AfterMs(left_ns.div_ceil(MILLI)))?;
+            self.actions_before_step.pop();
+        }
+        Ok(())
     }
 
     fn set_up_site(&mut self) {
@@ -217,7 +234,6 @@ impl Driver {
                 Tapped::Started => self.on_daemon_start(process),
                 Tapped::Exited(status) => self.on_daemon_exit(process, status),
                 Tapped::ControllerState(state) => self.on_controller_state(process.node, state),
-                Tapped::UnresolvedInput => self.truth.note(Circumstance::UnresolvedInput, None),
                 Tapped::Panic => self.reset(process.node, "panics"),
                 Tapped::Spawn(spawn) => self.spawn(process, &spawn),
                 Tapped::Kill(child) => {

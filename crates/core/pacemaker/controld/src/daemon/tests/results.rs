@@ -112,3 +112,12 @@ pub(super) fn independent_actions_continue_after_the_last_failed_fencing() {
     assert_eq!(kit.count("log", &["Too many failures"]), 1);
     assert_eq!((kit.is_under_way(2), kit.is_under_way(4)), (false, true));
 }
+
+#[test]
+pub(super) fn another_transition_follows_the_recovery_from_a_failed_role_change() {
+    for (task, calculations) in [("promote", 2), ("demote", 2), ("start", 1)] {
+        let mut kit = executing(&first(task, ""));
+        report(&mut kit, 1, &format!("{task}_0"), ExecStatus::Done, ocf::UNKNOWN_ERROR);
+        assert_eq!(kit.count("pengine", &[]), calculations, "{task}");
+    }
+}

@@ -567,7 +567,8 @@ fn every_mutant_is_found() {
         a_node_leaves_when_its_actions_have_ended_and_are_written,
         without_its_executor_or_cib_a_controller_begins_anew,
     ];
-    let elsewhere: [fn(); 15] = [
+    let elsewhere: [fn(); 16] = [
+        super::results::another_transition_follows_the_recovery_from_a_failed_role_change,
         super::results::independent_actions_continue_after_the_last_failed_fencing,
         super::results::a_monitor_of_an_earlier_dc_can_be_cancelled,
         super::results::a_monitor_failure_counts_in_the_transition_that_started_it,
