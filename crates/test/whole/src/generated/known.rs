@@ -8,7 +8,7 @@ use pcmk_types::options::cluster;
 
 use super::case::Software;
 use super::check::{Checker, Violation};
-use super::config::{self, Member, Role, Verb};
+use super::config::{self, Member, Verb};
 use super::service::Instance;
 use super::truth::Truth;
 use crate::remotes::is_remote;

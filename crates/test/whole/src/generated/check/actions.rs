@@ -101,7 +101,6 @@ fn missing_prerequisite(
     order: &Order,
 ) -> Option<String> {
     let role = order.first.0.role();
-    // The cluster may not have noticed a failure yet.
     let first = member.config.members_of(&order.first.1).find(|first| {
         // A one-way order between interleaved clones applies only to nodes that have both.
         let is_unpaired = !order.is_symmetrical
@@ -114,7 +113,11 @@ fn missing_prerequisite(
                     && truth.instances_of(first.id()).filter(|(_, it)| it.role >= role).count()
                         >= least
             });
-        !truth.episode.lost.contains(first.id())
+        // The cluster may not have noticed a failure yet, unless it is already recovering from it.
+        let seems_met = truth.episode.lost.contains(first.id())
+            && partners(truth, *first, call, order)
+                .all(|(_, it)| it.pending != Some(order.first.0));
+        !seems_met
             && !is_unpaired
             && !has_minimum
             && partners(truth, *first, call, order).all(|(_, it)| it.role < role)
