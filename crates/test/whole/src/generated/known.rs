@@ -278,6 +278,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
                 && it.any(|member| {
                     member.has_meta("allow-migrate", "true")
                         && member.resource.id != member.id()
+                        && !member.resource.is_clone
                         && it.says(&format!("although {} ", member.id()))
                 })
         },

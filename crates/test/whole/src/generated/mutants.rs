@@ -11,7 +11,7 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("CTRL-64/remove", Random, 680),
     ("CTRL-65/remove", Random, 31240),
     ("FENCE-28/remove", Random, 1753),
-    ("LRM-6/remove", Random, 53),
+    ("LRM-6/remove", Random, 353),
     ("LRM-13/remove", Random, 1492),
     ("LRM-14/remove", Sweep, 1),
     ("LRM-15/remove", Random, 11589),
