@@ -128,10 +128,9 @@ impl Plan {
     /// record of the instance's parameters.
     fn is_last_demotion(&self, rsc: RscIdx, id: EntryId) -> bool {
         let entry = &self.histories[id];
-        entry.task.as_deref() == Some("demote")
-            && !self[rsc].is(RscFlags::FAILED)
-            && !mutant::active("SCHED-37/remove")
-            && !(mutant::active("SCHED-37/weaken") && entry.restart_digest().is_none())
+        let is_missed = mutant::active("SCHED-37/remove")
+            || mutant::active("SCHED-37/weaken") && entry.restart_digest().is_none();
+        entry.task.as_deref() == Some("demote") && !self[rsc].is(RscFlags::FAILED) && !is_missed
     }
 
     fn schedule_cancel(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) {

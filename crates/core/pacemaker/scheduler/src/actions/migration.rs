@@ -38,8 +38,9 @@ impl Plan {
         for at in self.actions.latest_first() {
             let action = &self.actions[at];
             let Some(rsc) = action.rsc.filter(|_| &*action.task == "migrate_to") else { continue };
-            if !mutant::active("SCHED-27/remove")
-                && !(mutant::active("SCHED-27/weaken") && self[rsc].parent.is_none())
+            let is_missed = mutant::active("SCHED-27/remove")
+                || mutant::active("SCHED-27/weaken") && self[rsc].parent.is_none();
+            if !is_missed
                 && self.belongs_in_graph(at)
                 && (0..self.actions[at].before.len()).any(|input| self.has_loop(at, at, input))
                 && self.cancel_migration(rsc)

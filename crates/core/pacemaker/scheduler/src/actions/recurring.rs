@@ -130,9 +130,11 @@ impl Plan {
             return;
         }
         let known = self.on(rsc, &op.key, node);
+        // A promotion cancels the recurring operations, also when it is repeated.
+        let is_cancelled = op.role == Role::Promoted && self.repeats_promotion(rsc);
         let optional = self.actions[start].is(ActionFlags::OPTIONAL)
             && !known.is_empty()
-            && !(op.role == Role::Promoted && self.repeats_promotion(rsc))
+            && !is_cancelled
             && !known.iter().any(|known| self.actions[*known].is(ActionFlags::RESCHEDULE));
         let next_role = self[rsc].next_role;
         let fits = match op.role {
