@@ -17,7 +17,9 @@ impl Plan {
             let Some(promote) = self.omitted_promotion(demote) else { continue };
             let lineage: Vec<RscIdx> =
                 std::iter::successors(self.actions[demote].rsc, |rsc| self[*rsc].parent).collect();
-            if lineage.iter().any(|rsc| self.has_active_dependent(*rsc)) {
+            let is_needed =
+                |rsc| self.has_active_dependent(rsc) || self.has_starting_dependent(rsc);
+            if lineage.iter().copied().any(is_needed) {
                 self.actions.set_flag(promote, OPTIONAL, false);
                 self.require_role_events(lineage[0]);
                 has_changed = true;

@@ -61,6 +61,25 @@ impl Plan {
         has_changed
     }
 
+    /// Whether the transition starts or promotes a resource that depends on this one's promoted role.
+    pub(super) fn has_starting_dependent(&self, rsc: RscIdx) -> bool {
+        (self.orders.iter())
+            .filter(|it| {
+                it.is_dependency && resource_and_role(&it.then) == Some((rsc, Role::Promoted))
+            })
+            .filter_map(|order| resource_and_role(&order.first))
+            .any(|(dependent, role)| self.gains_role(dependent, role))
+    }
+
+    fn gains_role(&self, rsc: RscIdx, role: Role) -> bool {
+        if self[rsc].kind() != Kind::Primitive {
+            return self[rsc].children.iter().any(|child| self.gains_role(*child, role));
+        }
+        let task = if role == Role::Promoted { "promote" } else { "start" };
+        self.latest_action(rsc, task, None)
+            .is_some_and(|at| self.actions[at].is(RUNNABLE) && !self.actions[at].is(OPTIONAL))
+    }
+
     /// The active primitives of a resource that currently have at least this role.
     fn primitives_in_role(&self, rsc: RscIdx, role: Role) -> Vec<RscIdx> {
         let resource = &self[rsc];

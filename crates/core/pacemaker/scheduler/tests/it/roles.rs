@@ -261,6 +261,22 @@ fn a_prerequisite_waits_for_a_notified_clone_in_a_chain_of_restarts() {
 }
 
 #[test]
+fn a_stopped_dependent_waits_for_the_promotion_of_a_restarting_instance() {
+    let app = primitive("app", &[], "");
+    for (dependent, id) in [(format!("<group id='g'>{app}</group>"), "g"), (app, "app")] {
+        let small = cluster(1)
+            .primitive("base", &[], "")
+            .resource(&database(("notify", "false")))
+            .resource(&dependent)
+            .constraint(&order("start", "base", "start", "dbs"))
+            .constraint(&order("promote", "dbs", "start", id))
+            .attribute(0, "master-db", "10")
+            .ran(0, "db", "promote", 0);
+        assert_sequence(&small, &["db_demote_0", "db_stop_0", "db_promote_0", "app_start_0"]);
+    }
+}
+
+#[test]
 fn nothing_waits_for_a_blocked_start() {
     let stopped = || cluster(1).primitive("a", &[("target-role", "Stopped")], "");
     for symmetrical in ["true", "false"] {
