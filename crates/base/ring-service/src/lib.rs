@@ -22,6 +22,10 @@ pub use status::Status;
 /// Most nodes that any message or answer can name.
 pub const NODES_MAX: usize = 384;
 
+/// Systole's flag for `quorum_trackstart`: each notification ends with the number of idle members
+/// and their IDs. Upstream ignores the flag.
+pub const TRACK_IDLE_NODES: u32 = 1 << 24;
+
 /// The cmap key (u8) by which a client confirms that all recovery waits for power or storage fencing.
 pub const FENCING_PERMIT_KEY: &str = "runtime.fast_failover.permit";
 

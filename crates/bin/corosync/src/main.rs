@@ -5,6 +5,7 @@
 //! and administrators depend on them.
 
 mod arguments;
+mod boot;
 mod knet_keys;
 mod logs;
 mod machine;
@@ -178,6 +179,7 @@ fn run(
             reading,
             stored_ring_id: stored(&state.join(membership::ring_id_file(node)))?,
             stored_votes: stored(&state.join(membership::VOTES_FILE))?,
+            has_run_no_resource_manager: boot::has_run_no_resource_manager(Path::new("/")),
             datagram_overhead,
             seed: u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(node.0),
         };

@@ -179,6 +179,10 @@ impl controld::Machine for ControllerMachine {
         self.0.has_sbd()
     }
 
+    fn patterns(&self) -> Option<&'static dyn controld::Patterns> {
+        Some(&posix_regex::Extended)
+    }
+
     fn remote_port(&self) -> u16 {
         Machine::remote_port(Some(self.1)).unwrap_or(self.1)
     }

@@ -40,6 +40,7 @@ fn serve(given: &Arguments) -> ExitCode {
     let Started { config: mut process, warnings } =
         pcmk_daemon::start(Role::Fenced, &environment, &given.logs);
     process.recorder = pcmk_daemon::recorder();
+    process.state_folder = Some("/var/lib/pacemaker".into());
     if pcmk_ipc::Client::connect(pcmk_proto::fencer::SERVICE).is_ok() {
         let why = format!("{DAEMON} is already active, aborting startup");
         host::say_once(&process, "main", &[(Level::Error, &why)]);

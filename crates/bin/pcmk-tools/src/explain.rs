@@ -85,12 +85,25 @@ pub(crate) fn of_cib(
     view: View,
     asked: &Asked,
 ) -> Result<Option<(Entry, Element)>, String> {
-    let cluster = Cluster::unpack_with_reasons(cib, view).map_err(|why| why.to_string())?;
+    let input = planner::predicted(cib, view);
+    let cluster = Cluster::unpack_with_reasons(&input, view).map_err(|why| why.to_string())?;
     let plan = crate::planning::plan(cluster, Telling { scores: true, utilization: false });
     let Some(explanation) = plan.explanation() else { return Ok(None) };
     let (entries, element) = explained(&plan, &explanation, asked)?;
     let is_any = !entries.is_empty();
     Ok(is_any.then(|| (Entry::list("Explanation", entries), element)))
+}
+
+/// The actions that the DC holds back, each with its reason and remedy.
+pub(crate) fn holds(cib: &Document, view: View) -> Option<Entry> {
+    let input = planner::predicted_if_held(cib, view)?;
+    let plan = crate::planning::plan(Cluster::unpack_at(&input, view).ok()?, Telling::default());
+    let lines = plan.held().map(|(rsc, hold)| {
+        let verb = if hold.held == planner::Held::Promotion { "promoted" } else { "started" };
+        format!("{} is not {verb} because {}. {}", plan[rsc].def.id, hold.reason, hold.remedy)
+    });
+    let lines: std::collections::BTreeSet<String> = lines.collect();
+    (!lines.is_empty()).then(|| Entry::list("Held Actions", lines.into_iter().map(item).collect()))
 }
 
 fn item(text: String) -> Entry {

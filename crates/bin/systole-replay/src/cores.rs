@@ -124,6 +124,10 @@ impl controld::Machine for ControllerMachine {
         self.0.has_sbd()
     }
 
+    fn patterns(&self) -> Option<&'static dyn controld::Patterns> {
+        Some(&posix_regex::Extended)
+    }
+
     fn remote_port(&self) -> u16 {
         Machine::remote_port(None).unwrap_or(controld::REMOTE_PORT)
     }

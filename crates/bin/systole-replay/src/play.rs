@@ -43,6 +43,9 @@ impl Replay {
                 report.redacted
             ));
         }
+        if report.skipped > 0 && !report.is_same() {
+            out.line(&format!("!! {} further inputs were read but not replayed", report.skipped));
+        }
         out.line(&summary(&report));
         let verdict = match (report.is_same(), report.missing.is_empty()) {
             (false, _) => Verdict::Different,

@@ -1,5 +1,5 @@
 //! What the processes of pacemaker-execd and pacemaker-remoted share: the executor's socket,
-//! systemd, the record of running agents, and the environment that agents inherit.
+//! systemd, the records of running agents and of claims, and the environment that agents inherit.
 
 mod inherited;
 
@@ -43,6 +43,10 @@ pub fn prepare(started: &mut Started) -> Result<ClusterUser, ExitCode> {
     process.recorder = pcmk_daemon::recorder();
     // The agents that a killed daemon has left running. A reboot clears the record.
     process.leftovers = Some(format!("/run/{}.children", process.daemon).into());
+    let claims = format!("/run/{}.claims", process.daemon);
+    // If this fails, the core warns about the first file that it cannot read or write.
+    let _ = std::fs::DirBuilder::new().mode(0o700).create(&claims);
+    process.runtime_folder = Some(claims.into());
     let systemd = Arc::new(Systemd::default());
     process.units = Some(Arc::new(move |call| {
         let systemd = systemd.clone();
@@ -83,6 +87,7 @@ pub fn core_config(
         seed: pcmk_daemon::seed(now),
         sbd_timeout_ms: pcmk_daemon::sbd::timeout_ms(),
         start_state: environment.option("node_start_state").map(str::to_owned),
+        stores_claims: true,
     }
 }
 

@@ -279,6 +279,8 @@ pub(crate) struct Lanes<R> {
     folder: Option<Arc<Folder>>,
     inbox: mpsc::UnboundedSender<Input<R>>,
     lanes: Vec<Option<Running>>,
+    runtime_folder: Option<Arc<Folder>>,
+    runtime_lane: Option<Running>,
 }
 
 struct Running {
@@ -292,7 +294,13 @@ impl<R: Send + 'static> Lanes<R> {
     pub(crate) fn new(folder: Option<&Path>, inbox: mpsc::UnboundedSender<Input<R>>) -> Self {
         let folder = folder.map(|path| Arc::new(Folder::locked(path).patient(PATIENCE)));
         let lanes = (0..Lane::COUNT).map(|_| None).collect();
-        Self { folder, inbox, lanes }
+        Self { folder, inbox, lanes, runtime_folder: None, runtime_lane: None }
+    }
+
+    /// The lanes of a daemon's state directory, and that of its runtime directory.
+    pub(crate) fn of(config: &crate::Config, inbox: mpsc::UnboundedSender<Input<R>>) -> Self {
+        let runtime_folder = config.runtime_folder.as_deref().map(Folder::shared).map(Arc::new);
+        Self { runtime_folder, ..Self::new(config.state_folder.as_deref(), inbox) }
     }
 
     /// Queues a program.
@@ -311,8 +319,11 @@ impl<R: Send + 'static> Lanes<R> {
         steps: Vec<FileStep>,
         len: usize,
     ) -> Result<(), Errno> {
-        let folder = self.folder.as_ref().ok_or(Errno::ENOTDIR)?;
-        let slot = self.lanes.get_mut(usize::from(lane.0)).ok_or(Errno::EINVAL)?;
+        let (folder, slot) = match lane {
+            Lane::RUNTIME => (&self.runtime_folder, Some(&mut self.runtime_lane)),
+            _ => (&self.folder, self.lanes.get_mut(usize::from(lane.0))),
+        };
+        let (folder, slot) = (folder.as_ref().ok_or(Errno::ENOTDIR)?, slot.ok_or(Errno::EINVAL)?);
         let running = match slot {
             Some(running) => running,
             None => slot.insert(start(lane, folder.clone(), self.inbox.clone())?),
@@ -330,7 +341,8 @@ impl<R: Send + 'static> Lanes<R> {
     /// Lets the threads do what was asked for, but waits no longer than `patience`.
     pub(crate) fn finish(&mut self, patience: Duration) {
         let lanes = std::mem::take(&mut self.lanes).into_iter().flatten();
-        let threads: Vec<_> = lanes.map(|running| running.thread).collect();
+        let threads: Vec<_> =
+            lanes.chain(self.runtime_lane.take()).map(|running| running.thread).collect();
         let end = Instant::now() + patience;
         while threads.iter().any(|thread| !thread.is_finished()) {
             if Instant::now() >= end {

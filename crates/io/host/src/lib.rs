@@ -117,6 +117,8 @@ pub struct Config {
     pub realtime: Realtime,
     /// Where `Persist` and `Files` write.
     pub state_folder: Option<PathBuf>,
+    /// Where the programs of `Lane::RUNTIME` work. It need not exist.
+    pub runtime_folder: Option<PathBuf>,
     /// Mode of the files there.
     pub state_mode: u32,
     /// Bounds of child processes.
@@ -220,6 +222,7 @@ impl Config {
             privileges: None,
             realtime: Realtime::default(),
             state_folder: None,
+            runtime_folder: None,
             state_mode: 0o600,
             children: ChildLimits::default(),
             leftovers: None,
@@ -461,7 +464,7 @@ impl Process {
             processes: process::Processes::new(inbox.clone(), self.baseline),
             children: Children::new(inbox.clone(), self.baseline, config.children, book),
             jobs: jobs::Jobs::new(inbox.clone()),
-            files: files::Lanes::new(folder.as_deref(), inbox.clone()),
+            files: files::Lanes::of(config, inbox.clone()),
             persister: persist::Persister::start(folder, config.state_mode, inbox)
                 .map_err(system)?,
             recorder: recorder.transpose().map_err(system)?,

@@ -214,6 +214,10 @@ impl controld::Machine for Idle {
     fn has_sbd(&self) -> bool {
         self.has_sbd
     }
+
+    fn patterns(&self) -> Option<&'static dyn sched_model::Patterns> {
+        Some(&posix_regex::Extended)
+    }
 }
 
 impl Whole {
@@ -264,6 +268,7 @@ impl Whole {
             seed: seed(boot),
             sbd_timeout_ms: None,
             start_state: None,
+            stores_claims: true,
         }
     }
 

@@ -14,6 +14,7 @@ use sim_folder::{Folder, FolderFaults};
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
+const RUNTIME_LATENCY_NS: (u64, u64) = (20_000, 500_000);
 
 /// How a node's disk behaves.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,6 +74,8 @@ pub struct Disk {
     busy_until: BTreeMap<usize, u64>,
     /// What programs of steps do, in a directory of their own.
     folders: BTreeMap<usize, Folder>,
+    /// The runtime directories. They are in memory, so only a power loss affects them.
+    runtime_folders: BTreeMap<usize, Folder>,
     programs: BTreeMap<(usize, Lane), VecDeque<Program>>,
     lane_busy_until: BTreeMap<(usize, Lane), u64>,
 }
@@ -105,7 +108,8 @@ impl Disk {
         at: (usize, Lane),
         program: Program,
     ) -> u64 {
-        let (least, most) = self.weather.latency_ns;
+        let is_runtime = at.1 == Lane::RUNTIME;
+        let (least, most) = if is_runtime { RUNTIME_LATENCY_NS } else { self.weather.latency_ns };
         let start = self.lane_busy_until.get(&at).copied().unwrap_or(0).max(now);
         let end = start + rng.range(least, most);
         self.lane_busy_until.insert(at, end);
@@ -120,6 +124,9 @@ impl Disk {
         at: (usize, Lane),
     ) -> Option<(FilesId, FilesOutcome)> {
         let (id, steps) = self.programs.get_mut(&at)?.pop_front()?;
+        if at.1 == Lane::RUNTIME {
+            return Some((id, perform(self.runtime_folders.entry(at.0).or_default(), &steps)));
+        }
         let faults = FolderFaults {
             full: self.weather.full,
             fail_sync: rng.chance(self.weather.fail),
@@ -201,15 +208,22 @@ impl Disk {
         crash
     }
 
+    /// Whether no daemon has used its runtime directory since the last power loss.
+    pub(crate) fn is_runtime_empty(&self) -> bool {
+        self.runtime_folders.is_empty()
+    }
+
     /// Of each program that was under way or waited first, some steps were done.
     fn files_killed(&mut self, rng: &mut Rng, slot: usize) {
-        for lane in (0..Lane::COUNT).map(Lane) {
+        for lane in (0..Lane::COUNT).map(Lane).chain([Lane::RUNTIME]) {
             self.lane_busy_until.remove(&(slot, lane));
             let programs = self.programs.remove(&(slot, lane)).unwrap_or_default();
             let Some((_, steps)) = programs.into_iter().next() else { continue };
             let done = usize::try_from(rng.below(steps.len() as u64 + 1)).unwrap_or(0);
             // Nobody hears whether they failed.
-            let _ = perform(self.folder(slot), &steps[..done]);
+            let folders =
+                if lane == Lane::RUNTIME { &mut self.runtime_folders } else { &mut self.folders };
+            let _ = perform(folders.entry(slot).or_default(), &steps[..done]);
         }
     }
 
@@ -230,6 +244,8 @@ impl Disk {
             let one = usize::try_from(rng.below(left.len() as u64)).unwrap_or(0);
             *folder = left.swap_remove(one);
         }
+        self.runtime_folders.clear();
+        self.programs.retain(|(_, lane), _| *lane != Lane::RUNTIME);
         for file in self.files.values_mut() {
             let Some(safe) = file.safe.take() else { continue };
             match rng.below(3) {

@@ -60,6 +60,8 @@ pub struct Boot<'a> {
     pub shadow: bool,
     /// Whether it replaces a daemon that exited while the node's cluster software was running.
     pub is_respawn: bool,
+    /// Whether no daemon has used its runtime directory since the node was powered on.
+    pub is_runtime_empty: bool,
 }
 
 /// What a program that a daemon starts is.

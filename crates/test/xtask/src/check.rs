@@ -24,6 +24,11 @@ type Step = (&'static str, fn(&Workspace) -> Outcome);
 const STEPS: &[Step] = &[
     ("rustfmt", rustfmt),
     ("clippy", clippy),
+    ("rustfmt of the model", |workspace| model(workspace, "fmt", &["--check"])),
+    ("clippy of the model", |workspace| {
+        model(workspace, "clippy", &["--locked", "--all-targets", "--", "-D", "warnings"])
+    }),
+    ("claim model", |workspace| model(workspace, "test", &["--locked", "--", "--nocapture"])),
     ("tidy", |workspace| outcome(tidy::run(workspace, &[]))),
     ("cargo-deny", deny),
     ("shellcheck", shellcheck),
@@ -49,7 +54,11 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
 /// The tier of `cargo xtask test`. A step that fails does not stop the others.
 pub(crate) fn tier(workspace: &Workspace, selection: &Selection, results: &mut Results) {
     for step in STEPS {
-        let mark = (step.0 == "rustdoc").then_some("long: runs rustdoc on every crate");
+        let mark = match step.0 {
+            "rustdoc" => Some("long: runs rustdoc on every crate"),
+            "claim model" => Some("long: explores every state of the model"),
+            _ => None,
+        };
         if selection.admits(&format!("check {}", step.0), mark, results) {
             run_step(workspace, step, results);
         }
@@ -92,6 +101,14 @@ fn clippy(workspace: &Workspace) -> Outcome {
         "-D",
         "warnings",
     ])))
+}
+
+/// Runs cargo on the claim model, which is a workspace of its own.
+fn model(workspace: &Workspace, command: &str, args: &[&str]) -> Outcome {
+    let mut cargo = workspace.cargo();
+    cargo.env("CARGO_TARGET_DIR", "target/model");
+    cargo.args([command, "--manifest-path", "tests/model/Cargo.toml"]);
+    outcome(run_program(cargo.args(args)))
 }
 
 /// Licences, sources and bans. Advisories need the network at every run and

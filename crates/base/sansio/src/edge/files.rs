@@ -18,13 +18,15 @@ use crate::Elided;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FilesId(pub u64);
 
-/// A queue of programs, one of [`Lane::COUNT`].
+/// A queue of programs: one of [`Lane::COUNT`], or [`Lane::RUNTIME`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Lane(pub u8);
 
 impl Lane {
-    /// How many lanes a daemon has; a program for another one fails.
+    /// How many lanes the state directory has.
     pub const COUNT: u8 = 2;
+    /// The lane of the runtime directory, whose files last until the next boot.
+    pub const RUNTIME: Self = Self(u8::MAX);
 }
 
 /// Whether content is what it was: its length and a hash, against accidents

@@ -42,14 +42,19 @@ fn every_record_of_each_release_is_printed() {
     }
 }
 
-/// Each core is built from its recorded setup. Its outputs may differ from the release's.
+/// Each core is built from its recorded setup. A replay ends at the first output that differs
+/// from the release's, and the remaining inputs are only read.
 #[test]
-fn every_input_of_release_549456fe_reaches_its_core() {
+fn every_input_of_release_549456fe_is_read() {
     for (daemon, _, inputs) in WITH_SETUP {
         let recording = fixture("549456fe/recordings").join(daemon);
         let (_, out, errors) = crate::run(&["run", "-q"], &recording);
         let summary = out.lines().last().unwrap_or_default();
-        assert!(summary.starts_with(&format!("{inputs} inputs,")), "{daemon}: {out}{errors}");
+        let count =
+            |line: &str| line.trim_start_matches("!! ").split(' ').next()?.parse::<usize>().ok();
+        let skipped = out.lines().find(|line| line.contains("further inputs")).and_then(count);
+        let read = count(summary).map(|played| played + skipped.unwrap_or(0));
+        assert_eq!(read, Some(inputs), "{daemon}: {out}{errors}");
         assert!(summary.ends_with(" 0 gaps"), "{daemon}: {out}");
     }
 }

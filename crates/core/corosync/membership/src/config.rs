@@ -17,6 +17,8 @@ pub struct Setup {
     pub stored_ring_id: Option<Vec<u8>>,
     /// Content of [`votequorum::FILE`], if there is one.
     pub stored_votes: Option<Vec<u8>>,
+    /// Whether Pacemaker has not run on this node since it booted.
+    pub has_run_no_resource_manager: bool,
     /// Bytes by which protection makes a datagram longer at most.
     pub datagram_overhead: u32,
     /// For random delays.
@@ -40,6 +42,10 @@ impl Setup {
         for stored in [&self.stored_ring_id, &self.stored_votes] {
             w.u8(stored.is_some().into()).blob(stored.as_deref().unwrap_or_default());
         }
+        // Earlier releases end here.
+        if self.has_run_no_resource_manager {
+            w.u8(1);
+        }
         w.finish()
     }
 
@@ -58,7 +64,15 @@ impl Setup {
             Ok(is_there.then_some(bytes))
         };
         let (stored_ring_id, stored_votes) = (stored()?, stored()?);
+        let has_run_no_resource_manager = r.u8("a flag").is_ok_and(|flag| flag != 0);
         r.end()?;
-        Ok(Self { reading, stored_ring_id, stored_votes, datagram_overhead, seed })
+        Ok(Self {
+            reading,
+            stored_ring_id,
+            stored_votes,
+            has_run_no_resource_manager,
+            datagram_overhead,
+            seed,
+        })
     }
 }

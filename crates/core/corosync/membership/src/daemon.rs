@@ -104,6 +104,7 @@ impl Membership {
             services::Config {
                 votes: translate::votes(&config),
                 tracked_votes: setup.stored_votes,
+                has_run_no_resource_manager: setup.has_run_no_resource_manager,
                 shown_addresses: translate::shown_addresses(&config),
             },
         )?;

@@ -27,6 +27,7 @@ fn reading(text: &str) -> Reading {
 
 fn setup(text: &str) -> Setup {
     Setup {
+        has_run_no_resource_manager: false,
         reading: reading(text),
         stored_ring_id: None,
         stored_votes: None,

@@ -41,6 +41,8 @@ pub use dispatch::Input;
 
 /// Whose name the log shows for what is no single service's.
 const PART: &str = "MAIN";
+/// Pacemaker's controllers count the terminating NUL as part of their group's name.
+const CONTROLLER_GROUPS: [&[u8]; 2] = [b"crmd\0", b"crmd"];
 
 /// What the services are told at their start.
 #[derive(Clone, Debug, Default)]
@@ -49,6 +51,8 @@ pub struct Config {
     pub votes: Option<votequorum::Config>,
     /// Content of [`votequorum::FILE`], if it exists.
     pub tracked_votes: Option<Vec<u8>>,
+    /// Whether Pacemaker has not run on this node since it booted.
+    pub has_run_no_resource_manager: bool,
     /// How a node's addresses are shown in `runtime.members.N.ip`.
     pub shown_addresses: BTreeMap<Node, String>,
 }
@@ -83,7 +87,11 @@ impl Services {
     /// The configuration contradicts itself.
     pub fn new(me: Node, config: Config) -> Result<Self, String> {
         let tracked = config.tracked_votes.as_deref();
-        let votes = config.votes.map(|votes| VoteQuorum::new(me, votes, tracked)).transpose()?;
+        let mut votes =
+            config.votes.map(|votes| VoteQuorum::new(me, votes, tracked)).transpose()?;
+        if let Some(votes) = votes.as_mut().filter(|_| config.has_run_no_resource_manager) {
+            votes.declare_idle();
+        }
         let mut own = vec![Service::CMAP, Service::CPG, Service::QUORUM];
         own.extend(votes.as_ref().map(|_| Service::VOTEQUORUM));
         let mut this = Self {
@@ -249,6 +257,7 @@ impl Services {
     }
 
     fn collect_services(&mut self) {
+        self.update_idle_nodes();
         while let Some(output) = self.cpg.poll_output().or_else(|| self.cfg.poll_output()) {
             self.out.push_back(output);
         }
@@ -262,6 +271,21 @@ impl Services {
             }
         }
         self.collect_quorum();
+    }
+
+    /// [VQ-17] A node stops being idle when its controller joins its process group.
+    fn update_idle_nodes(&mut self) {
+        let Some(votes) = &mut self.votes else { return };
+        if !votes.idle_nodes().is_empty() {
+            let is_controller =
+                |process: &&cpg::Process| CONTROLLER_GROUPS.contains(&process.group.bytes());
+            self.cpg
+                .processes()
+                .iter()
+                .filter(is_controller)
+                .for_each(|it| votes.mark_busy(it.node));
+        }
+        self.quorum.set_idle_nodes(votes.idle_nodes());
     }
 
     fn collect_quorum(&mut self) {

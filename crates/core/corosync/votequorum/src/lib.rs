@@ -12,6 +12,7 @@ mod config;
 mod count;
 mod device;
 mod highest;
+mod idle;
 mod message;
 mod notify;
 mod quorum;
@@ -146,6 +147,8 @@ pub struct VoteQuorum {
     previous_members: BTreeSet<Node>,
     /// The members of the last synchronized ring in which this node was quorate.
     last_quorate: BTreeSet<Node>,
+    /// The nodes that have run no resource manager since they booted.
+    idle: BTreeSet<Node>,
     ring: RingId,
     device: DeviceState,
     synchronizing: bool,
@@ -194,6 +197,7 @@ impl VoteQuorum {
             members: BTreeSet::new(),
             previous_members: BTreeSet::new(),
             last_quorate: BTreeSet::new(),
+            idle: BTreeSet::new(),
             ring: RingId { rep: Node(0), seq: 0 },
             device: DeviceState::default(),
             synchronizing: false,
@@ -345,6 +349,7 @@ impl VoteQuorum {
         let taken = match Message::decode(bytes) {
             Ok(Message::NodeInfo { ring: Some(ring), .. }) if self.is_outdated(ring) => true,
             Ok(Message::NodeInfo { node, votes, expected_votes, flags, .. }) => {
+                let flags = self.take_idle_flag(from, node, flags);
                 let told = NodeVotes { state: NodeState::Member, votes, expected_votes, flags };
                 self.node_info(from, node, told)
             }
@@ -395,6 +400,7 @@ impl VoteQuorum {
             if node.0 == 0 { Some(self.device.info()) } else { self.nodes.get(&node).copied() };
         let Some(NodeVotes { votes, expected_votes, flags, .. }) = known else { return };
         let ring = (self.heard_all && !self.synchronizing).then_some(self.ring.seq);
+        let flags = flags | self.idle_flag(node);
         self.say(&Message::NodeInfo { node, votes, expected_votes, flags, ring });
     }
 

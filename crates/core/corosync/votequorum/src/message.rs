@@ -34,6 +34,8 @@ pub mod flags {
     pub const SUPERSEDED: u32 = 1 << 24;
     /// It has not been quorate since it started. Upstream ignores the flag.
     pub const NO_HISTORY: u32 = 1 << 25;
+    /// It has run no resource manager since it booted. Upstream ignores the flag.
+    pub const IDLE: u32 = 1 << 26;
 }
 
 /// What a reconfiguration changes.

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ha_types::{Node, RingId};
-use ring_service::{Layout, Output, QuorumView, Status, SyncStart, View, event, response};
+use ring_service::{
+    Layout, Output, QuorumView, Status, SyncStart, TRACK_IDLE_NODES, View, event, response,
+};
 use sansio::edge::{Channel, Conn, Frame, Level};
 use wire::Malformed;
 
@@ -32,6 +34,7 @@ struct Client {
     /// Model 1 knows ring ids and who joined and left.
     model: u32,
     tracking: bool,
+    wants_idle_nodes: bool,
 }
 
 /// The service of one node.
@@ -46,6 +49,7 @@ pub struct Quorum {
     old_members: BTreeSet<Node>,
     left: BTreeSet<Node>,
     joined: BTreeSet<Node>,
+    idle: BTreeSet<Node>,
     clients: BTreeMap<Conn, Client>,
     out: VecDeque<Output>,
 }
@@ -63,6 +67,7 @@ impl Quorum {
             old_members: BTreeSet::new(),
             left: BTreeSet::new(),
             joined: BTreeSet::new(),
+            idle: BTreeSet::new(),
             clients: BTreeMap::new(),
             out: VecDeque::new(),
         }
@@ -76,6 +81,13 @@ impl Quorum {
     /// The next thing to do.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
+    }
+
+    /// [VQ-17] Sets the members that have run no resource manager since they booted.
+    pub fn set_idle_nodes(&mut self, idle: &BTreeSet<Node>) {
+        if self.idle != *idle {
+            self.idle.clone_from(idle);
+        }
     }
 
     /// Votequorum has decided.
@@ -126,7 +138,7 @@ impl Quorum {
 
     /// A client has connected.
     pub fn accepted(&mut self, conn: Conn) {
-        self.clients.insert(conn, Client { model: 0, tracking: false });
+        self.clients.insert(conn, Client { model: 0, tracking: false, wants_idle_nodes: false });
     }
 
     /// A client has gone.
@@ -179,6 +191,9 @@ impl Quorum {
     }
 
     fn track(&mut self, conn: Conn, wanted: u32) {
+        if let Some(client) = self.clients.get_mut(&conn) {
+            client.wants_idle_nodes = wanted & TRACK_IDLE_NODES != 0;
+        }
         if wanted & (TRACK_CURRENT | TRACK_CHANGES) != 0 {
             self.tell_nodes(conn, false);
             self.tell_view(conn);
@@ -213,7 +228,12 @@ impl Quorum {
             let layout = Layout::response(56).u32(24, quorate).ring(32, self.view.ring);
             (V1_NOTIFICATION, 56, layout.count(48, members.len()))
         };
-        let body = with_list(layout, size - 4, members.iter());
+        let mut body = with_list(layout, size - 4, members.iter());
+        if self.clients.get(&conn).is_some_and(|client| client.wants_idle_nodes) {
+            let ids = self.idle.iter().map(|node| node.0);
+            let count = u32::try_from(self.idle.len()).unwrap_or(0);
+            body.extend(std::iter::once(count).chain(ids).flat_map(u32::to_le_bytes));
+        }
         self.out.push_back(event(conn, id, Status::Ok, body));
     }
 

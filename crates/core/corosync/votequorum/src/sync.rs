@@ -32,6 +32,7 @@ impl VoteQuorum {
         }
         self.arm_last_man(now, start.members.len(), lost);
         self.previous_members = std::mem::replace(&mut self.members, start.members.clone());
+        self.idle.retain(|node| *node == self.me);
         self.ring = start.ring;
         self.check_succession(&start.came_along);
         self.await_device(now);

@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib_status::{Record, Times};
 use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::key::op_key;
+use pcmk_types::{ExecStatus, ocf};
 use sched_model::node::{Node, NodeKind};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, TooNew};
 use scheduler::Plan;
@@ -36,7 +39,8 @@ pub(crate) fn check(
             report.not_checked.push(format!("the failure of {name}: it has no known host"));
             continue;
         };
-        let mut cluster = Cluster::unpack_at(&cib, evidence.view)?;
+        let mut cluster =
+            Cluster::unpack_at(&planner::predicted(&cib, evidence.view), evidence.view)?;
         // The scheduler would plan to reconnect a failed remote node and use it again.
         cluster[node].standby |= plan.is_remote_node(node);
         let is_blocked = unfenceable.contains(&node);
@@ -185,18 +189,17 @@ fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<D
     for (name, value) in [("class", Some(class)), ("provider", provider), ("type", Some(agent))] {
         value.map(|value| cib.set_attr(history, name, value)).transpose().ok()?;
     }
-    let (now, interval) = (plan.now.to_string(), interval_ms.to_string());
-    let failure = [
-        ("id", "simulated-failure"),
-        ("operation", "monitor"),
-        ("interval", &interval),
-        ("call-id", "2000000000"),
-        ("rc-code", "7"),
-        ("op-status", "0"),
-        ("last-rc-change", &now),
-        ("transition-key", "1:1:0:00000000-0000-0000-0000-000000000000"),
-    ];
-    add(&mut cib, history, "lrm_rsc_op", &failure)?;
+    let (now, key) = (plan.now.to_string(), op_key(id, "monitor", interval_ms));
+    let transition_key = "1:1:0:00000000-0000-0000-0000-000000000000";
+    let failure = Record {
+        interval_ms,
+        call_id: 2_000_000_000,
+        rc: ocf::NOT_RUNNING,
+        status: ExecStatus::Done,
+        times: Some(Times::at(plan.now)),
+        ..Record::pending("simulated-failure", &key, "monitor", transition_key)
+    };
+    failure.write(&mut cib, history);
     // The scheduler adds up the fail counts of all operations, so this is one more failure.
     let sets = child_or_new(&mut cib, state.id(), "transient_attributes", None)?;
     let set = add(&mut cib, sets, "instance_attributes", &[("id", "simulated")])?;

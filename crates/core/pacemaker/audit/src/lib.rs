@@ -53,8 +53,8 @@ impl Evidence {
         let cib = self.cib.as_ref().map(|cib| {
             if self.is_live { cib.snapshot() } else { offline::completed(cib, self.corosync()) }
         });
-        let mut plan =
-            cib.as_ref().map(|cib| Cluster::unpack_at(cib, self.view).map(schedule)).transpose()?;
+        let read = |cib| Cluster::unpack_at(&planner::predicted(cib, self.view), self.view);
+        let mut plan = cib.as_ref().map(|cib| read(cib).map(schedule)).transpose()?;
         timeouts::check(self, plan.as_ref(), &mut report);
         if let Some((cib, plan)) = cib.zip(plan.as_mut()) {
             resources::check(self, &cib, plan, &mut report);

@@ -24,6 +24,11 @@ pub trait Machine: ProcessorTime {
     fn time_of(&self, daemon: &str) -> Option<Duration>;
     /// Whether the watchdog daemon `sbd` runs.
     fn has_sbd(&self) -> bool;
+
+    /// The matcher for `rsc-pattern`. Without one, constraints with patterns prove nothing.
+    fn patterns(&self) -> Option<&'static dyn sched_model::Patterns> {
+        None
+    }
     /// The port of remote nodes whose connection names none: `PCMK_remote_port`.
     fn remote_port(&self) -> u16 {
         REMOTE_PORT

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use cpg_client::Routed;
 use crm_ipc::{Clients, Users};
+use planner::Planner;
 use sansio::edge::{self, Conn, Input, Level, Output};
 use sansio::{Core, Mono, NoJob, Now, TimerId};
 
@@ -21,8 +22,6 @@ use crate::config::{Config, Machine};
 use crate::dc::feature_set::FeatureSetRaise;
 use crate::dc::fencing::FencingState;
 use crate::dc::join::JoinRound;
-use crate::dc::sched_input::future::FutureFailures;
-use crate::dc::sched_input::unseen::UnseenRemotes;
 use crate::dc::scheduling::{self, CrashReport};
 use crate::dc::throttle::Throttle;
 use crate::dc::transition::{Abort, Transition};
@@ -38,6 +37,7 @@ use crate::links::scheduler::SchedulerLink;
 use crate::nodes::Nodes;
 use crate::options::Options;
 use crate::probe_queue::QueuedProbes;
+use crate::reconcile;
 use crate::remote::RemoteNodes;
 use crate::runtime::{LinkId, Runtime, Timer};
 use crate::shutdown::{self, Shutdown};
@@ -68,6 +68,7 @@ pub struct Controller {
     startup: Startup,
     election: DcElection,
     join: JoinState,
+    reconciliation: reconcile::Schedule,
     watchdog: WatchdogCheck,
     shutdown: Shutdown,
 
@@ -76,8 +77,7 @@ pub struct Controller {
     fencing: FencingState,
     throttle: Throttle,
     crash_report: CrashReport,
-    future_failures: FutureFailures,
-    unseen_remotes: UnseenRemotes,
+    planner: Planner,
     feature_set_raise: FeatureSetRaise,
 
     last_timer: Option<&'static str>,
@@ -116,14 +116,14 @@ impl Controller {
             startup: Startup::AwaitingOptions,
             election: DcElection::default(),
             join: JoinState::new(config.start_state),
+            reconciliation: reconcile::Schedule::default(),
             watchdog: WatchdogCheck::new(config.sbd_timeout.as_deref()),
             shutdown: Shutdown::default(),
             round: JoinRound::default(),
             transition: Transition::new(config.uuid),
             throttle: Throttle::new(config.action_limit),
             crash_report: CrashReport::default(),
-            future_failures: FutureFailures::default(),
-            unseen_remotes: UnseenRemotes::default(),
+            planner: Planner::default(),
             feature_set_raise: FeatureSetRaise::default(),
             last_timer: None,
         };
@@ -238,6 +238,7 @@ impl Controller {
             Timer::Throttle => self.on_throttle_timer(),
             Timer::WatchdogQuery => self.watchdog.query(rt, &self.options, &mut self.fencer),
             Timer::FenceHistory => self.fencer.sync_history(rt),
+            Timer::Reconcile => self.reconciler().on_timer(),
             Timer::Exit => shutdown::on_timeout(rt),
         }
     }
@@ -267,6 +268,8 @@ impl Controller {
             if let Some(signal) = self.fsm.next_signal() {
                 self.on_signal(signal);
             } else if !self.run_transition() {
+                let Self { rt, fencer, nodes, remotes, .. } = self;
+                self.watchdog.report(rt, fencer, nodes.local_name(), remotes.watchdogs());
                 return self.executors.follow_state(&self.fsm, &self.options);
             }
         }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use alerts::Alert;
 use cib::{CallOptions, Operation};
+use claims::Ledger;
 use crm_ipc::Codec;
 use ha_xml::NodeRef;
 use local_resources::{
@@ -82,6 +83,9 @@ pub(crate) struct Executors {
     agent_environment: Vec<(String, String)>,
     alerts: Vec<Alert>,
     metadata: MetadataQueries,
+    /// The nodes, in lower case, that were fenced and have not returned since. Each has
+    /// whether a controller has started on it.
+    fenced: BTreeMap<String, bool>,
 }
 
 impl Executors {
@@ -95,6 +99,7 @@ impl Executors {
             agent_environment: Vec::new(),
             alerts: Vec::new(),
             metadata: MetadataQueries::default(),
+            fenced: BTreeMap::new(),
         }
     }
 
@@ -131,8 +136,38 @@ impl Executors {
     }
 
     /// This controller has connected to a remote node.
-    pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str) {
-        self.remote_or_new(rt, name).attach(remote_node(name));
+    pub(crate) fn attach_remote(&mut self, rt: &Runtime, name: &str, claims: Ledger) {
+        let was_fenced = self.note_return(name);
+        let resources = self.remote_or_new(rt, name);
+        resources.attach(remote_node(name), claims);
+        if was_fenced {
+            resources.release_claims();
+        }
+    }
+
+    /// [CLAIM-7] A fencing voids the claims that its target may still have when it returns.
+    pub(crate) fn note_fencing(&mut self, name: &str) {
+        self.fenced.insert(name.to_ascii_lowercase(), false);
+    }
+
+    /// Only the DC sees a node join. For the others, the fencing is over with the next controller.
+    pub(crate) fn note_controller(&mut self, name: &str, is_online: bool) {
+        let has_started = self.fenced.get_mut(&name.to_ascii_lowercase());
+        if has_started.is_some_and(|has_started| std::mem::replace(has_started, is_online)) {
+            self.note_return(name);
+        }
+    }
+
+    /// Returns whether the node was fenced since it last returned.
+    pub(crate) fn note_return(&mut self, name: &str) -> bool {
+        self.fenced.remove(&name.to_ascii_lowercase()).is_some()
+    }
+
+    /// The resources of each executor that is connected, with its key.
+    pub(crate) fn connected(&mut self) -> impl Iterator<Item = (&str, &mut LocalResources)> {
+        let local = self.local.as_mut().map(|executor| (&self.host.name, &mut executor.resources));
+        let all = local.into_iter().chain(&mut self.remote);
+        all.filter(|(_, resources)| resources.is_ready()).map(|(key, it)| (key.as_str(), it))
     }
 
     /// [REM-14] Writes the results on connected remote nodes again. A join may have replaced the
@@ -144,7 +179,7 @@ impl Executors {
         cib: &mut CibLink,
     ) {
         for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
-            let history = resources.history().0;
+            let history = resources.history(rt.now()).0;
             let Some(name) = history.root().xml_id() else { continue };
             let mut state = remote_state(rt, fsm, name, Some(messages::State::Member));
             set_root(&mut state, "node_fenced", "0");

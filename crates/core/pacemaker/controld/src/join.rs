@@ -23,6 +23,10 @@ use crate::xml::{add, element, set_root};
 pub(crate) const FEATURE_LIMIT: &str = "feature_limit";
 /// In a join request: the feature set that the node's CIB had, if the DC has offered a lower one.
 pub(crate) const FORMER_FEATURE_SET: &str = "former_feature_set";
+/// In a join result: the node was fenced since it last joined.
+pub(crate) const WAS_FENCED: &str = "was_fenced";
+/// In a join confirmation: whether the history covers all that the node has reported before.
+pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 
 #[derive(Debug, Default)]
 pub(crate) struct JoinState {
@@ -36,6 +40,10 @@ pub(crate) struct JoinState {
 }
 
 impl JoinState {
+    pub(crate) fn has_joined(&self) -> bool {
+        self.has_joined
+    }
+
     pub(crate) fn new(start_state: Option<String>) -> Self {
         Self { start_state, ..Self::default() }
     }
@@ -163,7 +171,15 @@ impl MemberJoin<'_> {
         self.fsm.settle_feature_set();
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());
         self.attrd.set(self.rt, name, "#feature-set", Some(&feature_set));
-        let Some(state) = local_state(self.fsm, self.nodes, self.executors) else {
+        let is_complete = self.state.has_joined.to_string();
+        if let Some(resources) = self
+            .executors
+            .local()
+            .filter(|_| result.attr(WAS_FENCED).is_some() && !self.state.has_joined)
+        {
+            resources.release_claims();
+        }
+        let Some(state) = local_state(self.rt, self.fsm, self.nodes, self.executors) else {
             let text = format!(
                 "Could not confirm join-{round} with {from}: the local node state is unavailable"
             );
@@ -182,7 +198,11 @@ impl MemberJoin<'_> {
         let confirm = self.message("join_confirm", Some(from)).with_data(state.root());
         let text = format!("Confirming join-{round}: sending local operation history to {from}");
         self.rt.log(Level::Debug, text);
-        self.nodes.send(self.rt, from, &confirm.with("join_id", round));
+        self.nodes.send(
+            self.rt,
+            from,
+            &confirm.with("join_id", round).with(IS_COMPLETE, &is_complete),
+        );
         self.adopt_remote_nodes(result);
         true
     }
@@ -286,9 +306,14 @@ impl MemberJoin<'_> {
 }
 
 /// The local `<node_state>`, with the history of its resources.
-pub(crate) fn local_state(fsm: &Fsm, nodes: &Nodes, executors: &mut Executors) -> Option<Document> {
+pub(crate) fn local_state(
+    rt: &Runtime,
+    fsm: &Fsm,
+    nodes: &Nodes,
+    executors: &mut Executors,
+) -> Option<Document> {
     let node = nodes.local()?.id;
-    let history = executors.local()?.history();
+    let history = executors.local()?.history(rt.now());
     let mut state = node_state(nodes, fsm, node, Fields::MEMBER | Fields::CONTROLLER)?;
     let root = state.root().id();
     let _ = state.insert_copy(root, None, history.0.root());

@@ -7,7 +7,7 @@
 //! | modules | job |
 //! |---|---|
 //! | `daemon` | owns the parts, routes inputs, events and messages, and changes the state |
-//! | `membership`, `join`, `election`, `shutdown`, `watchdog` | what every controller does |
+//! | `membership`, `join`, `reconcile`, `election`, `shutdown`, `watchdog` | what every controller does |
 //! | `dc` | join rounds, scheduling, the transition, results, fencing, throttling |
 //! | `nodes`, `executors`, `options`, `clients` | what the controller knows |
 //! | `remote` | connections to remote nodes, their states, and the IPC proxy |
@@ -37,6 +37,7 @@ mod nodes;
 mod options;
 mod probe_queue;
 mod queries;
+mod reconcile;
 mod record;
 mod remote;
 mod route;
@@ -48,9 +49,12 @@ mod xml;
 pub use config::{Config, Machine, REMOTE_PORT};
 pub use daemon::{Controller, SERVICE};
 pub use dc::scheduling::FOLDER;
+pub use sched_model::Patterns;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[
+    "CLAIM-8/remove",
+    "CLAIM-8/weaken",
     "CTRL-10/remove",
     "CTRL-10/weaken",
     "CTRL-14/remove",
@@ -89,24 +93,12 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-38/weaken",
     "CTRL-39/remove",
     "CTRL-39/weaken",
-    "CTRL-40/remove",
-    "CTRL-40/weaken",
     "CTRL-41/remove",
     "CTRL-41/weaken",
     "CTRL-42/remove",
     "CTRL-42/weaken",
-    "CTRL-43/remove",
-    "CTRL-43/weaken",
-    "CTRL-44/remove",
-    "CTRL-44/weaken",
-    "CTRL-45/remove",
-    "CTRL-45/weaken",
-    "CTRL-52/remove",
-    "CTRL-52/weaken",
     "CTRL-53/remove",
     "CTRL-53/weaken",
-    "CTRL-54/remove",
-    "CTRL-54/weaken",
     "CTRL-60/remove",
     "CTRL-60/weaken",
     "CTRL-61/remove",
@@ -135,12 +127,8 @@ pub const MUTANTS: &[&str] = &[
     "REM-6/weaken",
     "REM-7/remove",
     "REM-7/weaken",
-    "REM-8/remove",
-    "REM-8/weaken",
     "REM-9/remove",
     "REM-9/weaken",
-    "REM-16/remove",
-    "REM-16/weaken",
     "REM-17/remove",
     "REM-17/weaken",
     "REM-18/remove",

@@ -107,7 +107,7 @@ impl Membership<'_> {
         let text = format!("Node {name} is {word} a peer | DC={}", dc.unwrap_or("<none>"));
         self.rt.log(Level::Info, text);
         if let Some(node) = peer.node.filter(|_| is_online) {
-            self.nodes.roster_mut().mark_controller_started(node.0);
+            self.nodes.roster_mut().mark_controller_started(node.0, self.rt.now().mono);
         }
         if is_online && !self.fsm.is_dc() {
             // The new peer learns this node's name from the message.

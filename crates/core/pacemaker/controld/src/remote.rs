@@ -19,6 +19,7 @@ use cib::Operation;
 use crm_ipc::Codec;
 use ha_xml::{Document, NodeRef};
 use local_resources::{ConnectionRequest, ConnectionResult};
+use pcmk_proto::executor::LACKS_WATCHDOG;
 use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::Mono;
@@ -48,6 +49,8 @@ struct RemoteNode {
     stream: Option<Stream>,
     greeting: Greeting,
     sessions: Sessions,
+    /// The node is shutting down because it has failed the check of its watchdog.
+    lacks_watchdog: bool,
 }
 
 impl RemoteNode {
@@ -80,6 +83,14 @@ impl RemoteNodes {
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
         self.by_key.values().filter_map(RemoteNode::deadline).min()
+    }
+
+    /// The connected remote nodes other than guests, each with whether it has a watchdog.
+    pub(crate) fn watchdogs(&self) -> impl Iterator<Item = (&str, bool)> {
+        let all = self.by_key.values();
+        let connected =
+            all.filter(|node| node.connection.is_active() && !node.connection.is_guest());
+        connected.map(|node| (node.name.as_str(), !node.lacks_watchdog))
     }
 
     /// Handles `crm_node --remove`.
@@ -202,6 +213,7 @@ impl Remote<'_> {
     /// a monitor, the scheduler would keep sending it actions, and fence it again when they fail.
     pub(crate) fn on_fenced(&mut self, name: &str) {
         let why = "Remote node was fenced";
+        self.executors.note_fencing(name);
         self.drive(&name.to_ascii_lowercase(), |connection, now| {
             connection.on_lost(now, Loss::Fenced, why);
         });
@@ -213,6 +225,7 @@ impl Remote<'_> {
     /// Handles `remote_state`. It also completes a migration whose source cannot reach the node.
     pub(crate) fn on_announcement(&mut self, message: NodeRef<'_>) {
         if let Some(name) = status::on_announcement(self.status.rt, self.status.nodes, message) {
+            self.executors.note_return(name);
             self.drive(&name.to_ascii_lowercase(), Connection::on_announced_host);
         }
     }
@@ -261,7 +274,7 @@ impl Remote<'_> {
         let node = self.state.by_key.get_mut(key)?;
         match node.stream.as_mut()?.receive(self.status.rt, frame) {
             Ok(Received::Registered(greeting)) => {
-                node.greeting = greeting;
+                (node.greeting, node.lacks_watchdog) = (greeting, false);
                 self.drive(key, Connection::on_registered);
             }
             Ok(Received::Reply(id)) => self.executors.remote(key)?.response(now, id, &frame.body),
@@ -280,6 +293,7 @@ impl Remote<'_> {
 
     fn on_proxy(&mut self, key: &str, message: NodeRef<'_>) -> Option<Document> {
         if message.attr("lrmd_ipc_op") == Some("shutdown_req") {
+            self.state.by_key.get_mut(key)?.lacks_watchdog = message.attr(LACKS_WATCHDOG).is_some();
             self.on_shutdown_request(key);
             return None;
         }
@@ -363,15 +377,26 @@ impl Remote<'_> {
                     node.stream.take().into_iter().for_each(|stream| stream.close(status.rt));
                 }
                 Effect::Attach => {
-                    executors.attach_remote(status.rt, name);
+                    executors.attach_remote(
+                        status.rt,
+                        name,
+                        std::mem::take(&mut node.greeting.claims),
+                    );
                     check_watchdog(status, watchdog, node);
                 }
                 Effect::Detach(pending) => {
                     node.stream.iter_mut().for_each(Stream::abandon_requests);
                     executors.remote(key).into_iter().for_each(|all| all.detach(now, pending));
                 }
-                Effect::NodeUp => status.node_up(name, &node.greeting),
-                Effect::NodeMoved => status.node_moved(name, &node.greeting),
+                Effect::NodeUp => {
+                    status.node_up(name, &node.greeting);
+                    executors.remote(key).into_iter().for_each(|all| all.write_claims(now));
+                }
+                Effect::NodeMoved => {
+                    let is_erased = status.node_moved(name, &node.greeting);
+                    let resources = executors.remote(key).filter(|_| is_erased);
+                    resources.into_iter().for_each(|all| all.write_claims(now));
+                }
                 Effect::Reprobe => status.force_probes(name),
                 Effect::NodeDown => status.node_down(name),
                 Effect::Report(call, result) => {

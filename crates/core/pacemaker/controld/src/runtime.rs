@@ -66,6 +66,8 @@ sansio::timers! {
         WatchdogQuery => "watchdog",
         /// The fencers did not synchronize their history by themselves.
         FenceHistory => "history",
+        /// Compare the histories in the CIB with what this controller knows.
+        Reconcile => "reconcile",
         /// The last steps of a shutdown timed out.
         Exit => "exit",
     }

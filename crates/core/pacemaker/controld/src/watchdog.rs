@@ -6,6 +6,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use pcmk_proto::fencer::WatchdogReport;
 use pcmk_types::interval::{interval_ms, stonith_watchdog_ms};
 use sansio::edge::Level;
 use sansio::mutant;
@@ -28,17 +29,26 @@ pub(crate) struct WatchdogCheck {
     /// The nodes with watchdog fencing, as the fencer last listed them.
     nodes: Option<String>,
     has_failed: bool,
+    /// What the fencer has been told.
+    reported: Option<WatchdogReport>,
 }
 
 impl WatchdogCheck {
     pub(crate) fn new(sbd_timeout: Option<&str>) -> Self {
         let sbd_timeout_ms = sbd_timeout.and_then(interval_ms).unwrap_or(0);
-        Self { sbd_timeout_ms, call: None, attempts: 0, nodes: None, has_failed: false }
+        Self {
+            sbd_timeout_ms,
+            call: None,
+            attempts: 0,
+            nodes: None,
+            has_failed: false,
+            reported: None,
+        }
     }
 
     /// [CTRL-33] Starts the check, after the options were read or the fencer has connected.
     pub(crate) fn start(&mut self, rt: &mut Runtime, options: &Options, fencer: &mut FencerLink) {
-        (self.call, self.attempts) = (None, 0);
+        (self.call, self.attempts, self.reported) = (None, 0, None);
         self.query(rt, options, fencer);
     }
 
@@ -62,6 +72,27 @@ impl WatchdogCheck {
         // The remote node would derive a negative value from its own sbd, not from the cluster's.
         let derived = || format!("{}ms", stonith_watchdog_ms(text, self.sbd_timeout_ms));
         Some(if text.trim_start().starts_with('-') { derived() } else { text.to_owned() })
+    }
+
+    /// [FENCE-32] Tells the fencer the result of the local check, and which remote nodes are
+    /// connected. `remotes` has each one's name, and whether it has a watchdog.
+    pub(crate) fn report<'a>(
+        &mut self,
+        rt: &mut Runtime,
+        fencer: &mut FencerLink,
+        local_name: &'a str,
+        remotes: impl Iterator<Item = (&'a str, bool)>,
+    ) {
+        let Some(list) = self.nodes.as_deref().filter(|_| fencer.is_ready()) else { return };
+        let mut report = WatchdogReport::default();
+        let all = std::iter::once((local_name, !self.has_failed)).chain(remotes);
+        for (name, has_watchdog) in all.filter(|(name, _)| is_listed(list, name)) {
+            let names = if has_watchdog { &mut report.armed } else { &mut report.unarmed };
+            names.push(name.to_owned());
+        }
+        if self.reported.as_ref() != Some(&report) {
+            fencer.report_watchdogs(rt, self.reported.insert(report));
+        }
     }
 
     /// Whether a check has found that this node must leave the cluster.

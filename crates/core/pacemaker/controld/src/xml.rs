@@ -1,6 +1,7 @@
 //! Small helpers to build and parse XML.
 
-use ha_xml::{Document, NodeId, NodeRef, ParseError, ParseOptions};
+pub(crate) use cib_status::{add, set};
+use ha_xml::{Document, NodeRef, ParseError, ParseOptions};
 
 /// A message may hold a whole CIB, so it is nested a little deeper than one.
 const DEPTH_MAX: u32 = 256;
@@ -17,29 +18,6 @@ pub(crate) fn element(name: &str, attributes: &[(&str, &str)]) -> Document {
         set_root(&mut doc, name, value);
     }
     doc
-}
-
-/// Appends a child element.
-pub(crate) fn add(
-    doc: &mut Document,
-    parent: NodeId,
-    name: &str,
-    attributes: &[(&str, &str)],
-) -> NodeId {
-    let node = doc.add_element(parent, name).unwrap_or(parent);
-    for (name, value) in attributes {
-        set(doc, node, name, value);
-    }
-    node
-}
-
-/// Sets an attribute. Values may come from peers and files, so characters that XML cannot hold
-/// are dropped.
-pub(crate) fn set(doc: &mut Document, node: NodeId, name: &str, value: &str) {
-    if doc.set_attr(node, name, value).is_err() {
-        let clean: String = value.chars().filter(|c| *c >= ' ' || "\t\n\r".contains(*c)).collect();
-        let _ = doc.set_attr(node, name, &clean);
-    }
 }
 
 /// Sets an attribute of the root element.

@@ -147,7 +147,7 @@ pub(crate) mod quorum {
     const CURRENT_AND_CHANGES: u32 = 3;
 
     pub(crate) fn track_start() -> Vec<u8> {
-        Layout::request(24).u32(16, CURRENT_AND_CHANGES).finish()
+        Layout::request(24).u32(16, CURRENT_AND_CHANGES | ring_service::TRACK_IDLE_NODES).finish()
     }
 
     pub(crate) fn number(body: &[u8]) -> Result<u32, Malformed> {
@@ -158,6 +158,7 @@ pub(crate) mod quorum {
         pub(crate) quorate: bool,
         pub(crate) ring_seq: u64,
         pub(crate) members: Vec<Node>,
+        pub(crate) idle: Vec<Node>,
     }
 
     pub(crate) fn view(body: &[u8]) -> Result<Seen, Malformed> {
@@ -169,10 +170,14 @@ pub(crate) mod quorum {
         }
         // The list follows its length without padding.
         let member = |i| node(&view, 44 + 4 * i);
+        // Only Systole's Corosync sends the second list, after the structure's padding.
+        let idle_count = view.u32(48 + 4 * count, wanted).map_or(0, |it| count.min(it as usize));
+        let idle = |i| node(&view, 52 + 4 * (count + i));
         Ok(Seen {
             quorate: view.u32(24, "the quorate flag")? != 0,
             ring_seq: view.u64(32, "a ring ID")?,
             members: (0..count).map(member).collect::<Result<_, _>>()?,
+            idle: (0..idle_count).map(idle).collect::<Result<_, _>>()?,
         })
     }
 }

@@ -111,6 +111,8 @@ pub enum Event {
         ring_seq: u64,
         /// Its members.
         members: Vec<Node>,
+        /// The members that have run no resource manager since they booted, as far as is known.
+        idle: Vec<Node>,
     },
     /// More messages wait than is good: new work should wait, or no longer.
     Congested(bool),

@@ -129,7 +129,7 @@ impl Quorum {
         peers: &mut Peers,
         shared: &mut Shared,
     ) -> Result<(), Malformed> {
-        let quorum::Seen { quorate, ring_seq, members } = quorum::view(&frame.body)?;
+        let quorum::Seen { quorate, ring_seq, members, idle } = quorum::view(&frame.body)?;
         let (level, text) = match (quorate, quorate == self.quorate) {
             (true, false) => (Level::Notice, "Quorum acquired"),
             (false, false) => (Level::Warning, "Quorum lost"),
@@ -147,7 +147,7 @@ impl Quorum {
         self.state = State::Running;
         peers.view(now, &members, ring_seq);
         shared.peer_events(peers);
-        shared.event(Event::Quorum { quorate, ring_seq, members });
+        shared.event(Event::Quorum { quorate, ring_seq, members, idle });
         Ok(())
     }
 }

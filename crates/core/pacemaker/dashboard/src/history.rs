@@ -4,10 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use cib_status::Entry;
 use diagnosis::{Answer, Diagnosis, GraphAction};
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{HistoryEntry, HistoryState};
-use pcmk_types::key::{clone_strip, parse_transition_key};
+use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::agent_status_text;
 use serde::Serialize;
 
@@ -147,10 +148,10 @@ impl History {
             let Some(node) = state.attr("uname") else { continue };
             let (old, mut results) =
                 (known.as_ref().and_then(|known| known.get(node)), BTreeSet::new());
-            for entry in state.descendants().filter(|it| it.is("lrm_rsc_op")) {
-                let key = (number(entry, "call-id"), number(entry, "last-rc-change"));
-                let is_new =
-                    key.0 >= 0 && results.insert(key) && old.is_none_or(|old| !old.contains(&key));
+            for entry in Entry::all_in(state) {
+                let Some(call_id) = entry.call_id() else { continue };
+                let key = (call_id.into(), entry.changed_s().unwrap_or(0));
+                let is_new = results.insert(key) && old.is_none_or(|old| !old.contains(&key));
                 if is_new && known.is_some() {
                     self.add_result(time_ms, node, entry);
                 }
@@ -164,21 +165,16 @@ impl History {
         self.results = Some(all);
     }
 
-    fn add_result(&mut self, time_ms: i64, node: &str, entry: NodeRef<'_>) {
-        let task = match entry.attr("operation").unwrap_or_default() {
-            "monitor" if number(entry, "interval") == 0 => "probe",
-            task => task,
-        };
-        let duration_ms = u32::try_from(number(entry, "exec-time")).unwrap_or(0);
+    fn add_result(&mut self, time_ms: i64, node: &str, entry: Entry<'_>) {
+        let task = if entry.is_probe() { "probe" } else { entry.task() };
+        let duration_ms = entry.exec_ms().unwrap_or(0);
         let label = OPERATIONS.into_iter().find(|known| *known == task).unwrap_or("other");
         self.operation_durations.entry(label).or_default().observe(duration_ms.into());
-        let rc = i32::try_from(number(entry, "rc-code")).unwrap_or(1);
-        let expected =
-            entry.attr("transition-key").and_then(parse_transition_key).map_or(0, |key| key.2);
-        let failed = rc != expected && task != "probe";
+        let rc = entry.rc().unwrap_or(0);
+        let failed = rc != entry.expected_rc().unwrap_or(0) && task != "probe";
         if failed || !matches!(task, "monitor" | "probe") {
-            let subject = clone_strip(entry.parent().and_then(NodeRef::xml_id).unwrap_or_default())
-                .to_owned();
+            let subject =
+                clone_strip(entry.history().map_or("", cib_status::History::id)).to_owned();
             let text = format!("{task} of {subject} on {node}: {}", agent_status_text(rc));
             self.add(TimelineEvent {
                 start_ms: time_ms - i64::from(duration_ms),
@@ -220,8 +216,4 @@ impl History {
         self.events.push_back(event);
         self.events.drain(..self.events.len().saturating_sub(EVENTS_MAX));
     }
-}
-
-fn number(entry: NodeRef<'_>, name: &str) -> i64 {
-    entry.attr(name).and_then(pcmk_types::number::integer).unwrap_or(0)
 }

@@ -31,12 +31,13 @@ pub struct Diagnosis {
 }
 
 impl Diagnosis {
-    /// Runs the scheduler.
+    /// Runs the planner and the scheduler.
     ///
     /// # Errors
     /// The CIB's feature set is not supported.
     pub fn new(cib: &Document, view: View) -> Result<Self, TooNew> {
-        let cluster = Cluster::unpack_with_reasons(&redact::exit_reasons(cib), view)?;
+        let input = planner::predicted(&redact::exit_reasons(cib), view);
+        let cluster = Cluster::unpack_with_reasons(&input, view)?;
         let plan = Plan::make(cluster, Telling::default());
         Ok(Self { actions: actions::by_subject(&plan), plan, cites_lines: false })
     }

@@ -1,5 +1,6 @@
 //! Finds the CIB elements behind a cause.
 
+use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_types::ExecStatus;
 use pcmk_types::key::clone_strip;
@@ -247,9 +248,9 @@ impl Diagnosis {
         Source {
             kind: if is_configured { SourceKind::Configuration } else { SourceKind::Event },
             id: element.xml_id().map(str::to_owned),
-            text: if element.is("lrm_rsc_op") { result(element) } else { start_tag(element) },
+            text: Entry::of(element).map_or_else(|| start_tag(element), result),
             line: self.cites_lines.then(|| element.line()).flatten(),
-            time: element.attr("last-rc-change").and_then(|time| time.parse().ok()),
+            time: Entry::of(element).and_then(Entry::recorded_s),
         }
     }
 }
@@ -266,17 +267,17 @@ fn start_tag(element: NodeRef<'_>) -> String {
     format!("<{}{}/>", element.name(), attrs.collect::<String>())
 }
 
-fn result(entry: NodeRef<'_>) -> String {
-    let number = |name| entry.attr(name).and_then(|text| text.parse().ok()).unwrap_or(0);
-    let outcome = match ExecStatus::from_history(number("op-status")) {
-        ExecStatus::Pending => "pending",
-        ExecStatus::Timeout => "timed out",
-        _ => agent_status_text(number("rc-code")),
+fn result(entry: Entry<'_>) -> String {
+    let outcome = match entry.status() {
+        Some(ExecStatus::Pending) => "pending",
+        Some(ExecStatus::Timeout) => "timed out",
+        _ => agent_status_text(entry.rc().unwrap_or(0)),
     };
-    let task = entry.attr("operation").unwrap_or("operation");
-    let resource = entry.parent().and_then(NodeRef::xml_id).unwrap_or_default();
-    let node = entry.ancestors().find_map(|above| above.attr("uname")).unwrap_or_default();
-    match entry.attr("exit-reason").filter(|reason| !reason.is_empty()) {
+    let task = Some(entry.task()).filter(|task| !task.is_empty()).unwrap_or("operation");
+    let resource = entry.history().map_or("", cib_status::History::id);
+    let node =
+        entry.history().and_then(cib_status::History::node).map_or("", cib_status::NodeState::name);
+    match entry.reason() {
         Some(reason) => format!("{task} of {resource} on {node}: {outcome} ({reason})"),
         None => format!("{task} of {resource} on {node}: {outcome}"),
     }

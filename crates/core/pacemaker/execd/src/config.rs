@@ -19,16 +19,20 @@ pub struct Config {
     pub sbd_timeout_ms: Option<u64>,
     /// `PCMK_node_start_state`, told to clients.
     pub start_state: Option<String>,
+    /// Whether claims are also kept in the runtime directory.
+    pub stores_claims: bool,
 }
 
 impl Config {
     /// The setup for a flight recording.
     pub fn encode(&self) -> Vec<u8> {
-        let Self { places, cluster_user, buffer, seed, sbd_timeout_ms, start_state } = self;
+        let Self { places, cluster_user, buffer, seed, sbd_timeout_ms, start_state, stores_claims } =
+            self;
         let Places { ocf_path, ocf_root, secrets, environment } = places;
         setup::encode(|w| {
             w.put(ocf_path).put(ocf_root).put(secrets).put_environment(environment);
             w.put(cluster_user).put(buffer).put(seed).put(sbd_timeout_ms).put(start_state);
+            w.put(stores_claims);
         })
     }
 
@@ -50,6 +54,7 @@ impl Config {
                 seed: r.get()?,
                 sbd_timeout_ms: r.get()?,
                 start_state: r.get()?,
+                stores_claims: r.get_appended()?,
             })
         })
     }

@@ -2,6 +2,7 @@
 
 mod alerts;
 mod cancel;
+mod claims;
 mod fencer;
 mod notify;
 mod op;
@@ -20,6 +21,7 @@ use sansio::edge::{
 };
 use sansio::{Core, Mono, NoJob, Now, Outbox};
 
+use self::claims::ClaimStore;
 use crate::config::Config;
 use crate::message::Request;
 use alerts::Alerts;
@@ -104,6 +106,7 @@ pub struct Executor {
     armed: BTreeMap<Wake, Mono>,
     fencer: Fencer,
     alerts: Alerts,
+    claims: ClaimStore,
     stopping: bool,
     out: Outbox<Output<NoJob>>,
 }
@@ -140,17 +143,22 @@ impl Executor {
             armed: BTreeMap::new(),
             fencer: Fencer::new(codec),
             alerts: Alerts::default(),
+            claims: ClaimStore::default(),
             stopping: false,
             out: Outbox::with_bound(OUTBOX),
         };
-        executor.out.push(Output::Ready);
-        executor.log(
+        executor.load_claims();
+        executor
+    }
+
+    fn announce_ready(&mut self) {
+        self.out.push(Output::Ready);
+        self.log(
             Level::Notice,
             "Pacemaker local executor successfully started and accepting connections".into(),
         );
-        let path = format!("OCF resource agent search path is {}", executor.config.places.ocf_path);
-        executor.log(Level::Notice, path);
-        executor
+        let path = format!("OCF resource agent search path is {}", self.config.places.ocf_path);
+        self.log(Level::Notice, path);
     }
 
     /// Updates [`Config::sbd_timeout_ms`], for a daemon that can start before sbd.
@@ -289,6 +297,7 @@ impl Core for Executor {
             Input::Connected { conn, .. } if self.fencer.owns(conn) => self.fencer_connected(),
             Input::Child { child, event } => self.child(now, child, &event),
             Input::Unit { id, answer } => self.unit_answered(now, id, answer),
+            Input::FilesDone { id, outcome } => self.on_files_done(now, id, outcome),
             Input::Stop => self.stop(now),
             Input::Reload => self.out.push(Output::ReopenLogs),
             Input::JobDone { outcome, .. } => match outcome {},
@@ -298,7 +307,6 @@ impl Core for Executor {
             | Input::Writable(_)
             | Input::Persisted(_)
             | Input::PersistFailed { .. }
-            | Input::FilesDone { .. }
             | Input::JobFailed { .. }
             | Input::Paused { .. }
             | Input::ConfigRead(_)

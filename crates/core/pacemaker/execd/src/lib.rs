@@ -31,6 +31,8 @@ pub use daemon::Executor;
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[
+    "CLAIM-4/remove",
+    "CLAIM-4/weaken",
     "EXE-1/remove",
     "EXE-1/weaken",
     "EXE-2/remove",

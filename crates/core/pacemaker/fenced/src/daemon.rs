@@ -4,6 +4,7 @@
 mod clients;
 #[cfg(test)]
 mod tests;
+mod watchdog_file;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -49,6 +50,7 @@ pub struct Fencer {
     refused: Vec<String>,
     /// The setting that rules out fast failover, as it was last logged.
     unfenced_recovery: Option<String>,
+    watchdog_file: watchdog_file::WatchdogFile,
     leaving: bool,
     out: Outbox<Output<Reading>>,
 }
@@ -70,6 +72,7 @@ impl Fencer {
             changed: false,
             refused: Vec::new(),
             unfenced_recovery: None,
+            watchdog_file: watchdog_file::WatchdogFile::default(),
             leaving: false,
             out: Outbox::with_bound(OUTBOX),
             config,
@@ -128,7 +131,7 @@ impl Fencer {
             } else if self.changed && !self.job.is_busy() {
                 self.read_configuration(now);
             } else {
-                return;
+                return self.sync_watchdog_file();
             }
         }
     }
@@ -397,6 +400,7 @@ impl Core for Fencer {
             }
             Some(Input::JobDone { id, outcome }) => self.read(now, id, outcome),
             Some(Input::JobFailed { id, why }) => self.read(now, id, Err(why)),
+            Some(Input::FilesDone { outcome, .. }) => self.on_watchdog_file(outcome),
             Some(Input::Stop) => self.stop(now),
             Some(Input::Reload) => self.out.push(Output::ReopenLogs),
             _ => {}

@@ -57,4 +57,6 @@ pub const MUTANTS: &[&str] = &[
     "FENCE-30/weaken",
     "FENCE-31/remove",
     "FENCE-31/weaken",
+    "FENCE-32/remove",
+    "FENCE-32/weaken",
 ];

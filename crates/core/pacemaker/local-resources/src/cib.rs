@@ -17,7 +17,7 @@ use crate::resources::LocalResources;
 /// Requests under way.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Writes {
-    last: u64,
+    pub(crate) last: u64,
     open: BTreeSet<u64>,
     /// Deletions that are to be allowed first.
     pub(crate) trials: BTreeMap<u64, Deletion>,
@@ -56,18 +56,7 @@ impl LocalResources {
     /// Writes an action into the history. `lock_s`: since when the resource is kept
     /// for this node, 0: it is not.
     pub(crate) fn write_entry(&mut self, op: &Op, agent: &Agent, lock_s: i64) {
-        let mut text = Text::new("status");
-        let root = text.root();
-        let state = text.add(root, "node_state");
-        if self.node.is_remote {
-            text.set_of(state, "remote_node", "true");
-        }
-        let resource = place(&mut text, state, &self.node.id, &self.node.name, &op.rsc);
-        text.set_of(resource, "type", &agent.name);
-        text.set_of(resource, "class", &agent.class);
-        if let Some(provider) = &agent.provider {
-            text.set_of(resource, "provider", provider);
-        }
+        let (mut text, resource) = self.history_update(&op.rsc, agent);
         if lock_s != 0 {
             let lock_s = if self.keeps_lock(op) { lock_s } else { 0 };
             text.set_of(resource, "shutdown-lock", &lock_s.to_string());
@@ -76,7 +65,23 @@ impl LocalResources {
             text.set_of(resource, "container", container);
         }
         self.writer(agent, op, ORIGIN).add(&mut text, resource, op);
-        self.request(CibCall::Modify(Xml(text.into_document())), None, false);
+        self.modify(text);
+    }
+
+    /// A `<status>` for an update of one resource's history, and its `<lrm_resource>`.
+    pub(crate) fn history_update(&self, rsc: &str, agent: &Agent) -> (Text, NodeId) {
+        let mut text = Text::new("status");
+        let state = text.add(text.root(), "node_state");
+        if self.node.is_remote {
+            text.set_of(state, "remote_node", "true");
+        }
+        let resource = place(&mut text, state, &self.node.id, &self.node.name, rsc);
+        set_agent(&mut text, resource, agent);
+        (text, resource)
+    }
+
+    pub(crate) fn modify(&mut self, status: Text) {
+        self.request(CibCall::Modify(Xml(status.into_document())), None, false);
     }
 
     /// What writes entries of an action.
@@ -117,7 +122,7 @@ impl LocalResources {
 
     /// Deletes the entry of a recurring action; that of its last failure stays.
     pub(crate) fn forget_entry_of(&mut self, op: &Op) {
-        let mut text = Text::new("lrm_rsc_op");
+        let mut text = Text::new(cib_status::Entry::ELEMENT);
         text.number("call-id", op.call).set_some("transition-key", op.key.as_deref());
         text.set("id", &op.name());
         self.request(CibCall::Delete(Xml(text.into_document())), None, false);
@@ -138,6 +143,14 @@ impl LocalResources {
 
 const ORIGIN: &str = "do_update_resource";
 const ANSWER: &str = "controld_ack_event_directly";
+
+pub(crate) fn set_agent(text: &mut Text, resource: NodeId, agent: &Agent) {
+    text.set_of(resource, "type", &agent.name);
+    text.set_of(resource, "class", &agent.class);
+    if let Some(provider) = &agent.provider {
+        text.set_of(resource, "provider", provider);
+    }
+}
 
 /// The `<lrm_resource>` of a node's state.
 fn place(text: &mut Text, state: NodeId, id: &str, name: &str, rsc: &str) -> NodeId {

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use claims::Ledger;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
 use sansio::edge::Level;
@@ -142,8 +143,9 @@ impl LocalResources {
 
     /// The owner has connected to the executor of this remote node and has registered there.
     /// What was known from an earlier connection is dropped.
-    pub fn attach(&mut self, node: Node) {
+    pub fn attach(&mut self, node: Node, claims: Ledger) {
         self.node = node;
+        self.adopt_claims(claims);
         self.history.clear();
         self.metadata.clear();
         self.link.state = State::Ready;

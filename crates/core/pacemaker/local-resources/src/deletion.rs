@@ -1,5 +1,9 @@
 //! Forgetting resources: one after a cleanup or removal, all for a probe anew.
 
+use std::collections::BTreeSet;
+
+use cib_status::ClaimEntry;
+use claims::State;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::Now;
@@ -21,14 +25,17 @@ pub(crate) struct Deletion {
     pub(crate) rsc: String,
     /// Who hears of it; none: nobody has asked for this one.
     pub(crate) told: Option<(Asker, Op)>,
+    /// Whether the resource's claim is kept until a probe has verified it.
+    pub(crate) is_refresh: bool,
 }
 
 impl LocalResources {
     /// `is_registered`: the executor knows the resource.
     pub(crate) fn delete(&mut self, now: Now, held: &Held, is_registered: bool) {
         let op = Op::read(held.action.root(), &held.rsc, "delete", None);
-        let deletion = Deletion { rsc: held.rsc.clone(), told: Some((held.asker.clone(), op)) };
-        if !is_registered {
+        let (told, is_refresh) = (Some((held.asker.clone(), op)), !held.asker.is_transition());
+        let deletion = Deletion { rsc: held.rsc.clone(), told, is_refresh };
+        if !is_registered && self.claims.get(&held.rsc).is_none() {
             // What does not exist is deleted.
             self.registered.remove(&held.rsc);
             return self.deleted(now, deletion, 0);
@@ -49,11 +56,59 @@ impl LocalResources {
         self.log(Level::Info, format!("Removing resource {rsc} from executor"));
         let is_connection = self.agent(&rsc).is_some_and(|agent| self.is_own_connection(agent));
         self.registered.remove(&rsc);
+        self.override_claim(&rsc, deletion.is_refresh);
         if is_connection {
             self.drop_connection_monitors(&rsc);
             return self.unregistered(now, deletion, IN_PROGRESS);
         }
         self.link.unregister(&mut self.out, deletion);
+    }
+
+    /// Unregisters a resource whose history the caller deals with.
+    pub(crate) fn unregister_silently(&mut self, rsc: &str, is_refresh: bool) {
+        self.registered.remove(rsc);
+        self.link
+            .unregister(&mut self.out, Deletion { rsc: rsc.to_owned(), told: None, is_refresh });
+    }
+
+    /// Does to the controller's copy of a claim what an unregistration does to the executor's.
+    fn override_claim(&mut self, rsc: &str, is_refresh: bool) {
+        let is_broken_connection = self.claims.get(rsc).is_some_and(|claim| {
+            crate::claims::agent_of(claim).is_connection()
+                && (matches!(claim.state, State::Unfinished { .. }) || self.is_lost_connection(rsc))
+        });
+        if is_refresh && !is_broken_connection {
+            self.claims.refresh(rsc);
+        } else {
+            self.claims.release(rsc);
+        }
+    }
+
+    /// Deletes the history of a resource, or of all. A claim takes the place of its resource's
+    /// entries first, so that the CIB never shows that resource as stopped.
+    fn erase_history(&mut self, now: Now, rsc: Option<&str>, user: Option<String>) {
+        let claimed =
+            self.claims.iter().map(|(id, _)| id).filter(|id| rsc.is_none_or(|rsc| rsc == *id));
+        let claimed: Vec<String> = claimed.map(str::to_owned).collect();
+        let Some((node, path)) = quoted(&self.node.name).zip(self.history_path(rsc)) else {
+            return;
+        };
+        claimed.iter().for_each(|rsc| self.write_claim(now, rsc));
+        let is_claim = ClaimEntry::PREDICATE;
+        let xpath = match (claimed.is_empty(), rsc) {
+            (true, None) => format!("//node_state[@uname={node}]/lrm"),
+            (true, Some(_)) => path,
+            (false, _) => format!(
+                "{path}[not(lrm_rsc_op[{is_claim}])] | {path}[lrm_rsc_op[{is_claim}]]\
+                 /lrm_rsc_op[not({is_claim} or (@operation='migrate_to' and @call-id='0'))]"
+            ),
+        };
+        let multiple = rsc.is_none() || !claimed.is_empty();
+        self.request(CibCall::DeletePath { xpath, multiple }, user, false);
+        // If nothing was deleted, only this makes a DC without claims run the scheduler.
+        if rsc.is_none() && !claimed.is_empty() {
+            self.out.push_back(Output::Refresh);
+        }
     }
 
     /// The CIB daemon has said whether a history may be deleted.
@@ -97,11 +152,8 @@ impl LocalResources {
         self.deletions = rest;
         let done: Vec<Deletion> = done;
         // A join since the refresh has told of the action as under way, and its end is not written.
-        if done.iter().any(|deletion| deletion.told.is_none())
-            && self.agent(&op.rsc).is_none()
-            && let Some(call) = self.history_of(&op.rsc)
-        {
-            self.request(call, None, false);
+        if done.iter().any(|deletion| deletion.told.is_none()) && self.agent(&op.rsc).is_none() {
+            self.erase_history(now, Some(&op.rsc), None);
         }
         for deletion in done {
             self.deleted(now, deletion, 0);
@@ -110,7 +162,7 @@ impl LocalResources {
 
     /// The executor has forgotten a resource, or could not (`rc`, negative).
     pub(crate) fn deleted(&mut self, now: Now, deletion: Deletion, rc: i32) {
-        let Deletion { rsc, told } = deletion;
+        let Deletion { rsc, told, .. } = deletion;
         let user = told.as_ref().and_then(|(asker, _)| asker.user.clone());
         if rc == 0 {
             self.finish_late(now, |(op, _, _)| op.rsc == rsc);
@@ -119,10 +171,8 @@ impl LocalResources {
                 self.history.remove(&rsc);
                 self.active.retain(|(name, _), _| *name != rsc);
             }
-            if told.is_some()
-                && let Some(call) = self.history_of(&rsc)
-            {
-                self.request(call, user, false);
+            if told.is_some() {
+                self.erase_history(now, Some(&rsc), user);
             }
         } else {
             let why = LegacyCode(rc).text();
@@ -155,16 +205,18 @@ impl LocalResources {
         // Written later, they would outlast the history that they belong to.
         self.finish_late(now, |_| true);
         self.log(Level::Notice, "Forcing the status of all resources to be redetected".to_owned());
-        for (rsc, record) in std::mem::take(&mut self.history) {
+        let mut known: BTreeSet<String> = self.history.keys().cloned().collect();
+        known.extend(self.unverified_claims());
+        for rsc in known {
             // Without its registration a remote node would be no member any more.
-            if !record.agent.is_connection() {
-                self.unregister(now, Deletion { rsc, told: None });
+            if self.recorded_agent(&rsc).is_some_and(|agent| agent.is_connection()) {
+                self.override_claim(&rsc, true);
+            } else {
+                self.unregister(now, Deletion { rsc, told: None, is_refresh: true });
             }
         }
-        if let Some(name) = quoted(&self.node.name) {
-            let xpath = format!("//node_state[@uname={name}]/lrm");
-            self.request(CibCall::DeletePath { xpath, multiple: true }, None, false);
-        }
+        self.history.clear();
+        self.erase_history(now, None, None);
         self.acknowledge_reprobe(asker);
     }
 
@@ -180,10 +232,15 @@ impl LocalResources {
 
     /// The history of a resource on this node; none where no expression can name it.
     fn history_of(&self, rsc: &str) -> Option<CibCall> {
-        let (node, rsc) = (quoted(&self.node.name)?, quoted(rsc)?);
-        let xpath =
-            format!("//node_state[@uname={node}]/lrm/lrm_resources/lrm_resource[@id={rsc}]");
-        Some(CibCall::DeletePath { xpath, multiple: false })
+        Some(CibCall::DeletePath { xpath: self.history_path(Some(rsc))?, multiple: false })
+    }
+
+    /// The XPath of a resource's `<lrm_resource>` on this node, or of all.
+    pub(crate) fn history_path(&self, rsc: Option<&str>) -> Option<String> {
+        let node = quoted(&self.node.name)?;
+        let filter =
+            rsc.map_or(Some(String::new()), |rsc| Some(format!("[@id={}]", quoted(rsc)?)))?;
+        Some(format!("//node_state[@uname={node}]/lrm/lrm_resources/lrm_resource{filter}"))
     }
 }
 

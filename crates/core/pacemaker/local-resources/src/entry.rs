@@ -1,9 +1,10 @@
 //! An action as an entry of the history: `<lrm_rsc_op>`.
 
 use agent_metadata::{Metadata, Parameter, Uniqueness};
-use ha_xml::{Document, NodeId};
+use cib_status::{Record, Times};
+use ha_xml::NodeId;
 use pcmk_proto::xml::Text;
-use pcmk_types::key::{notify_key, op_key, transition_magic, unplanned_transition_key};
+use pcmk_types::key::{notify_key, op_key, unplanned_transition_key};
 use pcmk_types::{ExecStatus, FeatureSet, ocf};
 use sched_model::digest::{filtered, of_exactly, of_parameters};
 
@@ -31,6 +32,13 @@ impl Writer<'_> {
         self.add_as(text, parent, &op, identity(&op));
     }
 
+    /// Adds an action only as the last failure.
+    pub(crate) fn add_failure(self, text: &mut Text, parent: NodeId, op: &Op) {
+        let (task, mut ids, reason) = identity(op);
+        ids.truncate(1);
+        self.add_as(text, parent, op, (task, ids, reason));
+    }
+
     /// Adds what was done last, whatever became of it, and no failure.
     pub(crate) fn add_last(self, text: &mut Text, parent: NodeId, op: &Op) {
         let (task, mut ids, reason) = identity(op);
@@ -48,10 +56,7 @@ impl Writer<'_> {
     ) {
         let mut entry = None;
         for id in ids {
-            let known = existing(text.document(), parent, &id);
-            let at = known.unwrap_or_else(|| text.add(parent, "lrm_rsc_op"));
-            self.fill(text, at, op, &id, task, reason);
-            entry = Some(at);
+            entry = Some(self.write(text, parent, op, &id, task, reason));
         }
         // Of two entries the last one has them.
         if let Some((entry, metadata)) = entry.zip(self.metadata) {
@@ -61,51 +66,43 @@ impl Writer<'_> {
         }
     }
 
-    fn fill(
+    fn write(
         self,
         text: &mut Text,
-        entry: NodeId,
+        history: NodeId,
         op: &Op,
         id: &str,
         task: &str,
         reason: Option<&str>,
-    ) {
+    ) -> NodeId {
         let level =
             op.parameters.get("crm_feature_set").map_or(FeatureSet::DEFAULT_TEXT, String::as_str);
         let key =
             op.key.clone().unwrap_or_else(|| unplanned_transition_key(op.call, op.expected()));
-        let status = op.status.unwrap_or(ExecStatus::Pending);
-        let interval = op.interval_ms.to_string();
-        let mut set = |name: &str, value: &str| text.set_of(entry, name, value);
-        set("id", id);
-        set("operation_key", &op_key(&op.rsc, task, op.interval_ms));
-        set("operation", task);
-        set("crm-debug-origin", self.origin);
-        set("crm_feature_set", level);
-        set("transition-key", &key);
-        set("transition-magic", &transition_magic(status, op.exit, &key));
-        set("exit-reason", reason.unwrap_or_default());
-        set("on_node", self.node);
-        set("call-id", &op.call.to_string());
-        set("rc-code", &op.exit.to_string());
-        set("op-status", &status.number().to_string());
-        set("interval", &interval);
-        if op.begun_s != 0 || op.changed_s != 0 || op.exec_ms != 0 || op.queue_ms != 0 {
-            let recurs = op.interval_ms != 0 && op.changed_s != 0;
-            let changed_s = if recurs { op.changed_s } else { op.begun_s };
-            set("last-rc-change", &changed_s.to_string());
-            set("exec-time", &op.exec_ms.to_string());
-            set("queue-time", &op.queue_ms.to_string());
-        }
-        if matches!(op.action.as_str(), "migrate_to" | "migrate_from") {
-            for name in ["migrate_source", "migrate_target"] {
-                if let Some(node) = op.meta(name) {
-                    set(name, node);
-                }
-            }
-        }
+        let recurs = op.interval_ms != 0 && op.changed_s != 0;
+        let changed_s = if recurs { op.changed_s } else { op.begun_s };
+        let times = Times { changed_s, exec_ms: op.exec_ms, queue_ms: op.queue_ms };
+        let migrates = matches!(op.action.as_str(), "migrate_to" | "migrate_from");
         let all = op.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        set("op-digest", &of_parameters(all));
+        let record = Record {
+            id,
+            key: &op_key(&op.rsc, task, op.interval_ms),
+            task,
+            interval_ms: op.interval_ms,
+            transition_key: &key,
+            call_id: op.call.into(),
+            rc: op.exit,
+            status: op.status.unwrap_or(ExecStatus::Pending),
+            origin: Some(self.origin),
+            feature_set: Some(level),
+            reason: Some(reason.unwrap_or_default()),
+            on_node: Some(self.node),
+            times: (times != Times::default() || op.changed_s != 0).then_some(times),
+            migration: ["migrate_source", "migrate_target"]
+                .map(|end| op.meta(end).filter(|_| migrates)),
+            digest: Some(&of_parameters(all)),
+        };
+        record.write(text.document_mut(), history)
     }
 }
 
@@ -146,8 +143,9 @@ fn identity(op: &Op) -> (&str, Vec<String>, Option<&str>) {
     }
 }
 
-fn existing(document: &Document, parent: NodeId, id: &str) -> Option<NodeId> {
-    document.node(parent).child_with_id("lrm_rsc_op", id).map(ha_xml::NodeRef::id)
+/// The IDs of the entries that record a result. That of a failure comes first.
+pub(crate) fn entry_ids(op: &Op) -> Vec<String> {
+    identity(op).1
 }
 
 /// What the scheduler judges changed parameters by, beside the digest of all: names

@@ -9,7 +9,6 @@ use sansio::edge::Level;
 use sansio::{Now, mutant};
 
 use crate::entry::pending;
-use crate::history;
 use crate::invoke::Held;
 use crate::link::State;
 use crate::op::Parameters;
@@ -36,7 +35,7 @@ impl LocalResources {
         let wanted = held.action.root();
         let rsc = held.rsc.as_str();
         let task = self.task(held.task(), agent).to_owned();
-        let op = Op::read(wanted, rsc, &task, self.active_parameters(rsc, &task).as_ref());
+        let mut op = Op::read(wanted, rsc, &task, self.active_parameters(rsc, &task).as_ref());
         self.log(
             Level::Notice,
             format!(
@@ -61,14 +60,17 @@ impl LocalResources {
         if self.wants_answer(agent, &task) {
             self.ask_agent(agent);
         }
+        let second_probe = self.aim_probe(&mut op, agent);
+        self.announce_wait(now, &op);
         self.record_pending(now, &op, agent);
+        self.update_claim(&Op { begun_s: seconds(now), ..op.clone() }, agent);
         if op.interval_ms > 0 {
             let name = op.name();
             self.cancel_where(false, |active| active.name() == name);
         }
         let lock_s = wanted.attr("shutdown-lock").and_then(|text| text.parse().ok());
-        let active =
-            Active { op, agent: agent.clone(), lock_s: lock_s.unwrap_or(0), ..Active::default() };
+        let lock_s = lock_s.unwrap_or(0);
+        let active = Active { op, agent: agent.clone(), lock_s, second_probe, ..Active::default() };
         if is_connection {
             return self.order_connection(now, active);
         }
@@ -87,9 +89,14 @@ impl LocalResources {
         if !acts_on_instance {
             return None;
         }
-        let in_flight = self.active.values().chain(self.link.ordered()).map(|active| &active.op);
-        let starting = in_flight.filter(|op| op.rsc == rsc && history::may_activate(op)).last();
-        starting.map(Op::of_agent).or_else(|| self.history.get(rsc)?.started_with.clone())
+        let claim = self.claims.get(rsc)?;
+        // [LRM-13] The agent would reject these parameters in a stop too, and the node would be fenced.
+        let is_rejected = claim.state == claims::State::Settled
+            && self
+                .last_result(rsc)
+                .is_some_and(|last| last.action == "start" && last.has_failed());
+        let accepted = self.history.get(rsc).and_then(|record| record.started_with.as_ref());
+        Some(accepted.filter(|_| is_rejected).unwrap_or(&claim.parameters).clone())
     }
 
     /// The action by the agent's name of it: `reload` is another thing to agents
@@ -133,7 +140,8 @@ impl LocalResources {
     /// Says in the CIB that an action has begun, so that another DC knows.
     fn record_pending(&mut self, now: Now, op: &Op, agent: &Agent) {
         let wanted = op.meta("record_pending").is_none_or(is_true);
-        if op.is_recorded() && wanted {
+        // The entry of a claim is a pending probe already, and says more.
+        if op.is_recorded() && wanted && !(op.is_probe() && self.claims.get(&op.rsc).is_some()) {
             let mut op = op.clone();
             pending(&mut op, seconds(now));
             self.write_entry(&op, agent, 0);

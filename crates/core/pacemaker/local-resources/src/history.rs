@@ -1,6 +1,8 @@
 //! What this node's resources have gone through, for DCs that do not know it.
 
-use ha_xml::NodeRef;
+use std::collections::BTreeSet;
+
+use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::executor::Data;
 use pcmk_proto::xml::Text;
 use pcmk_types::key::op_key;
@@ -8,13 +10,15 @@ use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
+use crate::cib::set_agent;
+use crate::claims::agent_of;
 use crate::deletion::quoted;
 use crate::entry::{is_state, pending};
 use crate::op::{Agent, Op, Parameters};
 use crate::output::{CibCall, Output, Xml};
 use crate::resources::LocalResources;
 
-const ORIGIN: &str = "build_active_RAs";
+pub(crate) const ORIGIN: &str = "build_active_RAs";
 
 /// What a resource has gone through.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -28,10 +32,8 @@ pub(crate) struct Record {
     /// Recurring ones, the newest first.
     pub(crate) recurring: Vec<Op>,
     pub(crate) last_call: i32,
-    /// What it was started with, and has to be stopped with.
+    /// The parameters that the agent has last accepted.
     pub(crate) started_with: Option<Parameters>,
-    /// The parameters with which the agent last confirmed that the resource is stopped.
-    pub(crate) stopped_with: Option<Parameters>,
 }
 
 impl Record {
@@ -71,22 +73,8 @@ impl Record {
             self.last = Some(op.clone());
             let starts = ["start", "reload", "reload-agent", "monitor"];
             // A probe expects an inactive resource, so finding an active one counts as a failure.
-            if (starts.contains(&op.action.as_str()) && !op.has_failed())
-                || found_active(op)
-                || may_activate(op)
-            {
+            if (starts.contains(&op.action.as_str()) && !op.has_failed()) || found_active(op) {
                 self.started_with = Some(op.of_agent());
-            }
-            let has_stopped =
-                op.action == "stop" || op.action == "monitor" && op.exit == ocf::NOT_RUNNING;
-            if has_stopped && !op.has_failed() && !mutant::active("LRM-13/remove") {
-                self.stopped_with = self.started_with.take().or(self.stopped_with.take());
-            }
-            // The agent would reject these parameters in a stop too, and the node would be fenced.
-            let is_rejected =
-                matches!(op.exit, ocf::INVALID_PARAM | ocf::NOT_INSTALLED | ocf::NOT_CONFIGURED);
-            if op.action == "start" && is_rejected && self.stopped_with.is_some() {
-                self.started_with.clone_from(&self.stopped_with);
             }
         }
         if op.interval_ms > 0 {
@@ -111,50 +99,86 @@ impl LocalResources {
         self.history.entry(op.rsc.clone()).or_insert_with(fresh).take(op);
     }
 
-    /// All that is known of this node's resources, as joins want it: `<lrm>`.
-    pub fn history(&mut self) -> Xml {
+    /// The last action of a resource that does not recur and has a result.
+    pub(crate) fn last_result(&self, rsc: &str) -> Option<&Op> {
+        self.history.get(rsc)?.last.as_ref()
+    }
+
+    /// The `<lrm>` that this node sends when it joins.
+    pub fn history(&mut self, now: Now) -> Xml {
         let mut text = Text::new("lrm");
         text.set("id", &self.node.id);
-        let root = text.root();
-        let list = text.add(root, "lrm_resources");
+        let list = text.add(text.root(), "lrm_resources");
         let under_way = self.under_way();
-        let mut names: Vec<&String> = self.history.keys().collect();
-        names.extend(under_way.iter().map(|(_, op)| &op.rsc));
-        names.sort();
-        names.dedup();
-        for name in names {
-            let of_it = under_way.iter().filter(|(_, op)| op.rsc == *name);
-            let record = self.history.get(name);
-            let agent = record.map(|record| &record.agent);
-            let Some(agent) = agent.or_else(|| of_it.clone().next().map(|(agent, _)| agent)) else {
-                continue;
-            };
+        let mut names: BTreeSet<String> = self.history.keys().cloned().collect();
+        names.extend(under_way.iter().map(|(_, op)| op.rsc.clone()));
+        names.extend(self.claims.iter().map(|(rsc, _)| rsc.to_owned()));
+        self.reported_notifications.clear();
+        for rsc in &names {
+            let pending = Vec::from_iter(under_way.iter().filter(|(_, op)| op.rsc == *rsc));
+            let agent = self.recorded_agent(rsc).or_else(|| Some(pending.first()?.0.clone()));
+            let Some(agent) = agent else { continue };
             let resource = text.add(list, "lrm_resource");
-            text.set_of(resource, "id", name);
-            text.set_of(resource, "type", &agent.name);
-            text.set_of(resource, "class", &agent.class);
-            if let Some(provider) = &agent.provider {
-                text.set_of(resource, "provider", provider);
-            }
-            let last = record.and_then(|record| record.last.as_ref());
-            if let Some(container) = last.and_then(|last| last.meta("container")) {
-                text.set_of(resource, "container", container);
-            }
-            let failed = record.and_then(|record| record.failed.as_ref());
-            if let Some(op) = failed {
-                self.writer(agent, op, ORIGIN).add(&mut text, resource, op);
-            }
-            // A failure that was forgotten does not come back as one.
-            if let Some(op) = last {
-                self.writer(agent, op, ORIGIN).add_last(&mut text, resource, op);
-            }
-            let recurring = record.into_iter().flat_map(|record| &record.recurring);
-            let pending = of_it.map(|(_, op)| op).filter(|op| last.is_none() || !hides_role(op));
-            for op in recurring.chain(pending) {
-                self.writer(agent, op, ORIGIN).add(&mut text, resource, op);
-            }
+            text.set_of(resource, "id", rsc);
+            set_agent(&mut text, resource, &agent);
+            let pending = Vec::from_iter(pending.into_iter().map(|(_, op)| op));
+            self.add_entries(now, &mut text, resource, (rsc, &agent), &pending);
         }
         Xml(text.into_document())
+    }
+
+    /// Writes all entries of a resource that has no action in flight.
+    pub(crate) fn rewrite_history(&mut self, now: Now, rsc: &str) {
+        let Some(agent) = self.recorded_agent(rsc) else { return };
+        let (mut text, resource) = self.history_update(rsc, &agent);
+        self.add_entries(now, &mut text, resource, (rsc, &agent), &[]);
+        self.modify(text);
+    }
+
+    pub(crate) fn recorded_agent(&self, rsc: &str) -> Option<Agent> {
+        let recorded = self.history.get(rsc).map(|record| record.agent.clone());
+        recorded.or_else(|| self.claims.get(rsc).map(agent_of))
+    }
+
+    fn add_entries(
+        &mut self,
+        now: Now,
+        text: &mut Text,
+        resource: NodeId,
+        (rsc, agent): (&str, &Agent),
+        pending: &[&Op],
+    ) {
+        let (record, last) = (self.history.get(rsc), self.last_result(rsc));
+        if let Some(container) = last.and_then(|last| last.meta("container")) {
+            text.set_of(resource, "container", container);
+        }
+        // [LRM-2] The claim keeps the role that a pending stop or demotion would hide. A new DC
+        // probes it, and so waits for the action.
+        let is_leaving_role = pending.iter().any(|op| matches!(&*op.action, "stop" | "demote"));
+        let is_replaced = pending.iter().any(|op| matches!(&*op.action, "start" | "promote"));
+        let shows_claim = self.claims.get(rsc).is_some()
+            && !is_replaced
+            && (last.is_none() || is_leaving_role && !agent.is_connection());
+        if let Some(op) = record.and_then(|record| record.failed.as_ref()) {
+            self.writer(agent, op, ORIGIN).add_failure(text, resource, op);
+        }
+        // A failure that was cleared does not come back as one.
+        if let Some(op) = last.filter(|op| !shows_claim || op.action.starts_with("migrate_")) {
+            self.writer(agent, op, ORIGIN).add_last(text, resource, op);
+        }
+        let recurring = record.into_iter().flat_map(|record| &record.recurring);
+        let pending =
+            pending.iter().copied().filter(|op| last.is_none() && !shows_claim || !hides_role(op));
+        for op in recurring.chain(pending) {
+            self.writer(agent, op, ORIGIN).add(text, resource, op);
+        }
+        if shows_claim {
+            self.add_claim(now, text, resource, rsc);
+        }
+        if last.is_none_or(|op| op.action != "migrate_to") {
+            self.add_migration(text, resource, rsc);
+        }
+        self.add_owed_notifications(text, resource, rsc);
     }
 
     /// [LRM-2] Actions that have no entry but a pending one: a DC that does not know
@@ -226,12 +250,6 @@ impl LocalResources {
 fn found_active(op: &Op) -> bool {
     let is_active = op.exit == ocf::OK || (is_state(op.exit) && op.exit != ocf::NOT_RUNNING);
     op.action == "monitor" && op.status == Some(ExecStatus::Done) && is_active
-}
-
-/// [LRM-13] Whether the action may leave an instance with its parameters, whatever its result.
-pub(crate) fn may_activate(op: &Op) -> bool {
-    let is_arrival = op.action == "migrate_from" && !mutant::active("LRM-13/weaken");
-    (op.action == "start" || is_arrival) && !mutant::active("LRM-13/remove")
 }
 
 /// [LRM-2] Whether a pending entry would take the place of the last result and tell the scheduler

@@ -134,7 +134,7 @@ impl LocalResources {
             (Wanted::Cancel, _) => self.cancel(now, &held),
             (Wanted::Execute, Some(agent)) => self.execute(now, &held, &agent),
             (Wanted::Fail, Some(agent)) => self.fail(now, &held, &agent),
-            (Wanted::Execute | Wanted::Fail, None) => match held.agent() {
+            (Wanted::Execute | Wanted::Fail, None) => match self.agent_to_register(&held) {
                 Some(agent) if agent.is_connection() && self.node.is_remote => {
                     self.refuse_connection(now, &held);
                 }
@@ -155,6 +155,10 @@ impl LocalResources {
                 }
             },
         }
+    }
+
+    fn agent_to_register(&self, held: &Held) -> Option<Agent> {
+        self.claimed_agent(&held.rsc).filter(|_| held.task() != "start").or_else(|| held.agent())
     }
 
     pub(crate) fn ask_about(&mut self, rsc: &str) {

@@ -25,6 +25,7 @@
 //! history that Debian's 2.1.5 writes for the same actions.
 
 mod cib;
+mod claims;
 mod connection;
 mod deletion;
 mod describe;
@@ -36,6 +37,7 @@ mod leave;
 mod link;
 mod op;
 mod output;
+mod reconcile;
 mod resources;
 mod results;
 #[cfg(test)]
@@ -48,6 +50,10 @@ pub use resources::{Asker, Invocation, LocalResources, Node, Standing};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[
+    "CLAIM-5/remove",
+    "CLAIM-5/weaken",
+    "CLAIM-9/remove",
+    "CLAIM-9/weaken",
     "LRM-1/remove",
     "LRM-1/weaken",
     "LRM-2/remove",
@@ -56,8 +62,6 @@ pub const MUTANTS: &[&str] = &[
     "LRM-3/weaken",
     "LRM-6/remove",
     "LRM-6/weaken",
-    "LRM-13/remove",
-    "LRM-13/weaken",
     "LRM-14/remove",
     "LRM-14/weaken",
     "LRM-15/remove",

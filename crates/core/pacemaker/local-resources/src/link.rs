@@ -28,6 +28,7 @@ pub(crate) enum State {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Asked {
     SignOn,
+    Claims,
     /// Whether a resource is registered, and with which agent.
     Info(String),
     Register(String),
@@ -103,6 +104,10 @@ impl Link {
         out.push_back(Output::Ask { id: self.last, text: text.into_bytes() });
     }
 
+    pub(crate) fn claims(&mut self, out: &mut VecDeque<Output>, after: &str) {
+        self.ask(out, Asked::Claims, Request::Claims(after).to_xml(ORIGIN));
+    }
+
     pub(crate) fn info(&mut self, out: &mut VecDeque<Output>, rsc: &str) {
         self.ask(out, Asked::Info(rsc.to_owned()), Request::Info(rsc).to_xml(ORIGIN));
     }
@@ -114,7 +119,8 @@ impl Link {
     }
 
     pub(crate) fn unregister(&mut self, out: &mut VecDeque<Output>, deletion: Deletion) {
-        let text = Request::Unregister(&deletion.rsc).to_xml(ORIGIN);
+        let request = if deletion.is_refresh { Request::Refresh } else { Request::Unregister };
+        let text = request(&deletion.rsc).to_xml(ORIGIN);
         self.ask(out, Asked::Unregister(Box::new(deletion)), text);
     }
 

@@ -179,9 +179,13 @@ impl Op {
         op_key(&self.rsc, &self.action, self.interval_ms)
     }
 
+    pub(crate) fn is_probe(&self) -> bool {
+        self.interval_ms == 0 && self.action == "monitor"
+    }
+
     /// As people call it.
     pub(crate) fn readable(&self) -> &str {
-        if self.interval_ms == 0 && self.action == "monitor" { "probe" } else { &self.action }
+        if self.is_probe() { "probe" } else { &self.action }
     }
 
     /// A meta-attribute by the end of its name.

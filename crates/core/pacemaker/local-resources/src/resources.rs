@@ -1,13 +1,14 @@
 //! The resources of one executor: what is known, and the ways in and out.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use agent_metadata::Cache;
 use agent_metadata::standard::Places;
 use alerts::{Alert, Event, Moment};
+use claims::Ledger;
 use ha_time::{Here, Time};
 use ha_xml::{Document, NodeRef};
-use pcmk_proto::executor::Reply;
+use pcmk_proto::executor::{HAS_CLAIMS, Reply};
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
@@ -18,7 +19,7 @@ use crate::describe::Questions;
 use crate::history::Record;
 use crate::invoke::Held;
 use crate::link::{Asked, Link, State};
-use crate::op::{Agent, Op};
+use crate::op::{Agent, Op, Parameters};
 use crate::output::Output;
 use crate::results::Late;
 
@@ -114,6 +115,8 @@ pub(crate) struct Active {
     pub(crate) is_to_go: bool,
     /// It has ended once: of a recurring action there is an entry.
     pub(crate) is_known: bool,
+    /// The parameters with which a probe is repeated if it finds nothing.
+    pub(crate) second_probe: Option<Parameters>,
 }
 
 /// The resources of one executor.
@@ -134,6 +137,11 @@ pub struct LocalResources {
     /// Ends that wait for what the agent says of itself.
     pub(crate) late: Vec<Late>,
     pub(crate) history: BTreeMap<String, Record>,
+    pub(crate) claims: Ledger,
+    /// The awaited notifications that the CIB shows, by resource and task.
+    pub(crate) reported_notifications: BTreeSet<(String, String)>,
+    /// Upstream's executor keeps no claims.
+    pub(crate) executor_keeps_claims: bool,
     /// What waits for an action under way to end.
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) metadata: Cache,
@@ -175,6 +183,9 @@ impl LocalResources {
             early: Vec::new(),
             late: Vec::new(),
             history: BTreeMap::new(),
+            claims: Ledger::default(),
+            reported_notifications: BTreeSet::new(),
+            executor_keeps_claims: false,
             deletions: Vec::new(),
             metadata: Cache::default(),
             questions: Questions::default(),
@@ -268,7 +279,8 @@ impl LocalResources {
         };
         let rc = Reply(doc.root()).rc().unwrap_or(NO_MESSAGE);
         match asked {
-            Asked::SignOn => self.signed_on(rc),
+            Asked::SignOn => self.signed_on(rc, doc.root().attr(HAS_CLAIMS)),
+            Asked::Claims => self.on_claims(doc.root()),
             Asked::Info(rsc) => self.informed(now, &rsc, rc, doc.root()),
             Asked::Register(rsc) => self.was_registered(&rsc, rc),
             Asked::Execute(active) => self.ordered(now, *active, rc),
@@ -282,10 +294,12 @@ impl LocalResources {
         }
     }
 
-    fn signed_on(&mut self, rc: i32) {
-        if rc == 0 {
-            self.link.state = State::Ready;
-            return self.log(Level::Info, "Connection to the executor established".to_owned());
+    fn signed_on(&mut self, rc: i32, has_claims: Option<&str>) {
+        self.executor_keeps_claims = has_claims.is_some();
+        if rc == 0 && has_claims == Some("true") {
+            return self.link.claims(&mut self.out, "");
+        } else if rc == 0 {
+            return self.become_ready();
         }
         let why = format!("The executor rejected the connection: {}", LegacyCode(rc).text());
         self.out.push_back(Output::Failed { why });
@@ -353,6 +367,13 @@ impl LocalResources {
 
     pub(crate) fn log(&mut self, level: Level, text: String) {
         self.out.push_back(Output::Log { level, text });
+    }
+
+    /// The actions of a resource that the executor has, or has been asked for.
+    pub(crate) fn in_flight(&self, rsc: &str) -> impl Iterator<Item = &Op> {
+        let own = self.active.range((rsc.to_owned(), i32::MIN)..=(rsc.to_owned(), i32::MAX));
+        let all = own.map(|(_, active)| active).chain(self.link.ordered());
+        all.map(|active| &active.op).filter(move |op| op.rsc == rsc)
     }
 
     /// The agent that a resource is registered with.

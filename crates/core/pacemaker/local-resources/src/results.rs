@@ -29,6 +29,19 @@ impl LocalResources {
         agent: Option<Agent>,
         active: Option<Active>,
     ) {
+        let requested =
+            || Some(active.as_ref().or(self.active.get(&(op.rsc.clone(), op.call)))?.agent.clone());
+        if let Some(agent) = requested()
+            .or_else(|| self.agent(&op.rsc).cloned())
+            .or_else(|| self.claimed_agent(&op.rsc))
+        {
+            self.update_claim(&op, &agent);
+        }
+        if self.probe_again(&op) {
+            return;
+        }
+        self.excuse_probe(&mut op);
+        self.distrust_probe(&mut op);
         self.translate(&mut op);
         op.keeps_promotion = self.history.get(&op.rsc).is_some_and(|it| it.keeps_promotion(&op));
         let agent = self.agent(&op.rsc).cloned().or(agent);

@@ -18,6 +18,15 @@ pub const SERVICE: &str = "lrmd";
 /// The protocol version that Systole speaks. Executors accept clients of version 1.0 or later.
 pub const PROTOCOL: &str = "1.2";
 
+/// Systole's addition to a registration: the client reads the executor's claims.
+pub const WANTS_CLAIMS: &str = "lrmd_wants_claims";
+/// In the reply to such a registration: whether [`Request::Claims`] has something to return.
+pub const HAS_CLAIMS: &str = "lrmd_has_claims";
+/// In a remote node's shutdown request: the node has failed the check of its watchdog.
+pub const LACKS_WATCHDOG: &str = "lrmd_lacks_watchdog";
+/// Marks [`Request::Refresh`]. Upstream's executor takes that request for an unregistration.
+pub const IS_REFRESH: &str = "lrmd_is_refresh";
+
 /// The bits of `lrmd_callopt`.
 pub mod options {
     /// Only the client that made the request is notified.

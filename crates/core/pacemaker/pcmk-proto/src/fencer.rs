@@ -11,13 +11,17 @@ mod message;
 mod request;
 mod result;
 mod verdict;
+mod watchdogs;
 
 pub use incoming::{EventKind, FenceEvent, HistoryEntry, HistoryState, Incoming};
 pub use message::{Message, integer};
 pub use request::{Command, Fencing, LevelTarget, Request, Sender, registration, subscription};
 pub use result::FenceResult;
 pub use verdict::Verdict;
+pub use watchdogs::WatchdogReport;
 
+/// Systole's attribute of a fencing result: the milliseconds since the operation began.
+pub const AGE: &str = "st_age_ms";
 /// The notification that a fencing operation has completed.
 pub const NOTIFY_FENCE: &str = "st_notify_fence";
 /// The notification that the fencing history has changed.

@@ -101,6 +101,11 @@ impl Text {
         &self.doc
     }
 
+    /// For edits that this type does not offer.
+    pub fn document_mut(&mut self) -> &mut Document {
+        &mut self.doc
+    }
+
     /// As a document, to go on with.
     pub fn into_document(self) -> Document {
         self.doc

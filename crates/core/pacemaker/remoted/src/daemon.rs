@@ -52,6 +52,8 @@ pub struct Remoted {
     executor: Executor,
     phase: Phase,
     port: u16,
+    /// The order to open the port. It waits until the executor has read its claims.
+    listen: Option<Output<NoJob>>,
     /// The authenticated TLS connections.
     peers: BTreeMap<Conn, Peer>,
     /// The peers that have registered as IPC providers, oldest first.
@@ -73,6 +75,7 @@ impl Remoted {
         let mut remoted = Self {
             phase: Phase::Starting,
             port,
+            listen: Some(Output::Listen { id: LISTENER, address, port, security: Security::Psk }),
             peers: BTreeMap::new(),
             controllers: Vec::new(),
             proxy: Proxy::new(&executor),
@@ -84,10 +87,8 @@ impl Remoted {
             out: Outbox::with_bound(OUTBOX),
             executor: Executor::new(now, executor),
         };
-        // The executor announces that it is ready, which is not true of this daemon yet.
-        while remoted.executor.poll_output().is_some() {}
         remoted.log(Level::Notice, search_path);
-        remoted.out.push(Output::Listen { id: LISTENER, address, port, security: Security::Psk });
+        remoted.drain_executor();
         remoted
     }
 
@@ -138,6 +139,10 @@ impl Remoted {
                         self.send_executor_message(conn, &frame);
                     }
                 }
+                // The executor announces that it is ready, which is not true of this daemon yet.
+                Output::Ready => self.listen.take().into_iter().for_each(|it| self.out.push(it)),
+                Output::Log { level: Level::Notice, .. } if self.phase == Phase::Starting => {}
+                Output::Exit { code } => self.on_executor_exit(code),
                 other => self.out.push(other),
             }
         }
@@ -181,7 +186,9 @@ impl Core for Remoted {
             Input::Closed { conn, .. } if self.proxy.owns(conn) => self.end_session(conn),
             Input::Blocked(conn) => self.set_congested(conn, true),
             Input::Writable(conn) => self.set_congested(conn, false),
-            Input::FilesDone { id, outcome } => self.schema_files_done(id, outcome),
+            Input::FilesDone { id, outcome } if !self.executor.owns_files(id) => {
+                self.schema_files_done(id, outcome);
+            }
             Input::ConfigRead(answer) => self.sbd_located(now, answer.ok().as_deref()),
             Input::Stop => self.stop(now),
             // This is SIGQUIT, the way to exit without waiting for the cluster.

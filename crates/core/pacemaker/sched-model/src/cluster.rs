@@ -1,8 +1,9 @@
 //! The cluster: all tables, and what is asked of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use cib_status::{ClaimEntry, Verdict};
 use ha_xml::Document;
 use pcmk_types::FeatureSet;
 use pcmk_types::score::add_scores;
@@ -12,7 +13,7 @@ use crate::attributes::{AttrSets, Attrs, value};
 use crate::definition::Kind;
 use crate::digest::KnownDigests;
 use crate::flags::RscFlags;
-use crate::history::Histories;
+use crate::history::{Histories, RscHistory};
 use crate::ids::{NodeIdx, RscIdx};
 use crate::names::Names;
 use crate::node::{Node, NodeKind};
@@ -44,6 +45,14 @@ pub struct ParamCheck {
     pub entry: crate::history::EntryId,
     /// Whether it is the last failure that is checked, rather than what is active.
     pub last_failure: bool,
+}
+
+/// A resource that may be active on a node, and that a probe has yet to verify there.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Claimed {
+    pub(crate) node: NodeIdx,
+    /// The resource's ID in the history.
+    pub(crate) name: Arc<str>,
 }
 
 /// The cluster as its configuration and status describe it.
@@ -91,6 +100,12 @@ pub struct Cluster {
     pub actions: Actions,
     /// The history of all nodes.
     pub histories: Histories,
+    pub(crate) claims: BTreeSet<Claimed>,
+    pub(crate) unread_claims: Vec<(NodeIdx, RscHistory, ClaimEntry)>,
+    /// The histories of instances that are waiting for post-notifications.
+    pub owed_notifications: Vec<(NodeIdx, RscHistory)>,
+    /// What the planner has added to the input.
+    pub verdict: Verdict,
     /// Failed operations, with the node and the resource.
     pub failed: Vec<crate::history::FailedOp>,
     /// Defaults of all operations.

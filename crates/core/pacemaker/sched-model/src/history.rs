@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use cib_status::{ClaimEntry, OwedNotification};
 use pcmk_types::FeatureSet;
 use pcmk_types::key::{key_of_magic, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
@@ -95,6 +96,18 @@ impl Entry {
         self.key().or_else(|| self.id())
     }
 
+    /// The claim that this entry stands for. Only a probe that expects an active resource can.
+    pub fn claim(&self) -> Option<ClaimEntry> {
+        let is_candidate = self.call_id == -1 && self.target_rc != ocf::NOT_RUNNING;
+        is_candidate.then(|| cib_status::Entry(self.element.get()).claim())?
+    }
+
+    /// The time to show for this entry. The planner may have advanced [`Entry::last_change`].
+    pub fn recorded_change(&self) -> Option<i64> {
+        let recorded = self.element.get().attr(cib_status::RECORDED_TIME);
+        recorded.and_then(|time| time.parse().ok()).or(self.last_change)
+    }
+
     /// Digest of the parameters that need a restart.
     pub fn restart_digest(&self) -> Option<&str> {
         if self.is_outdated {
@@ -138,6 +151,7 @@ pub struct RscHistory {
     element: Element,
     /// Its entries, which lie side by side.
     entries: Range<u32>,
+    pub(crate) owes_notifications: bool,
 }
 
 impl RscHistory {
@@ -154,6 +168,11 @@ impl RscHistory {
     /// The attributes of the element.
     pub fn attrs(&self) -> impl Iterator<Item = ha_xml::Attr<'_>> {
         self.element.get().attrs()
+    }
+
+    /// The post-notifications that the instance is waiting for.
+    pub fn owed_notifications(&self) -> impl Iterator<Item = OwedNotification<'_>> {
+        cib_status::History(self.element.get()).owed_notifications()
     }
 
     /// Its entries.

@@ -24,7 +24,7 @@ mod placement;
 mod plan;
 mod report;
 
-pub use constraints::{ConfiguredColocation, ConfiguredLocation};
+pub use constraints::{ConfiguredColocation, ConfiguredLocation, Reach};
 pub use explain::{
     ActionReport, Explanation, FenceReport, NO_ACTION, NodeReport, ResourceReport, Summary,
 };
@@ -33,6 +33,10 @@ pub use report::{Change, NodeChange};
 
 /// The mutations of the specification.
 pub const MUTANTS: &[&str] = &[
+    "CLAIM-6/remove",
+    "CLAIM-6/weaken",
+    "CLAIM-10/remove",
+    "CLAIM-10/weaken",
     "SCHED-15/remove",
     "SCHED-15/weaken",
     "SCHED-16/remove",
@@ -79,4 +83,6 @@ pub const MUTANTS: &[&str] = &[
     "SCHED-36/weaken",
     "SCHED-37/remove",
     "SCHED-37/weaken",
+    "SCHED-40/remove",
+    "SCHED-40/weaken",
 ];

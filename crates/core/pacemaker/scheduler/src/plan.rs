@@ -239,6 +239,10 @@ pub struct Plan {
     pub(crate) tracked_inputs: BTreeMap<ActionIdx, TrackedInputs>,
     pub(crate) last_blocking: Option<Blocking>,
     pub(crate) unpromoted_ops: Vec<UnpromotedOp>,
+    /// The probes that verify claims.
+    pub(crate) claim_probes: Vec<ActionIdx>,
+    /// The actions that the planner holds, each with the index of its hold.
+    pub(crate) held_actions: BTreeMap<ActionIdx, usize>,
 }
 
 /// What a resource has of the tables of relations.
@@ -314,6 +318,8 @@ impl Plan {
             tracked_inputs: BTreeMap::new(),
             last_blocking: None,
             unpromoted_ops: Vec::new(),
+            claim_probes: Vec::new(),
+            held_actions: BTreeMap::new(),
         }
     }
 
@@ -331,6 +337,7 @@ impl Plan {
         }
         self.handle_config_changes();
         self.assign_all();
+        self.drop_blocked_instances();
         self.schedule_resource_actions();
         self.order_remote_connections();
         self.schedule_fencing_and_shutdowns();

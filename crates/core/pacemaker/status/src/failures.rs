@@ -44,7 +44,7 @@ fn line(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> 
     if let Some(why) = entry.exit_reason().filter(|why| !why.is_empty()) {
         text.push_str(&format!(", exitreason='{why}'"));
     }
-    if let Some(when) = entry.last_change {
+    if let Some(when) = entry.recorded_change() {
         text.push_str(&format!(", last-rc-change='{}'", local(when)));
     }
     for (name, time) in [("queued", times.queued), ("exec", times.ran)] {
@@ -92,7 +92,7 @@ fn sentence(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String)
             status.text_at(cluster.feature_set)
         ));
     }
-    text.extend(entry.last_change.map(|when| format!(" at {}", local(when))));
+    text.extend(entry.recorded_change().map(|when| format!(" at {}", local(when))));
     let ran = times(cluster, failed).ran.and_then(pcmk_types::number::integer);
     if let Some(ran_ms) = ran.and_then(|ms| u64::try_from(ms).ok()).filter(|ms| *ms > 0) {
         text.push_str(&format!(" after {}", readable_interval(ran_ms)));
@@ -126,7 +126,7 @@ fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) 
         .with("exitcode", rc.to_string())
         .given("call", entry.call_id_text())
         .with("status", entry.status.unwrap_or(ExecStatus::Done).text_at(cluster.feature_set));
-    let Some(when) = entry.last_change.filter(|when| *when > 0) else { return element };
+    let Some(when) = entry.recorded_change().filter(|when| *when > 0) else { return element };
     let times = times(cluster, failed);
     element
         .with("last-rc-change", local(when))
@@ -154,12 +154,10 @@ fn times<'a>(cluster: &'a Cluster, failed: &FailedOp) -> Times<'a> {
         let node = cluster.node_with(state.attr("id").unwrap_or_default(), state.attr("uname"));
         node.is_some_and(|node| cluster[node].name == failed.node)
     };
-    let entries = states.filter(of_node).flat_map(NodeRef::descendants);
+    let entries = states.filter(of_node).flat_map(cib_status::Entry::all_in).map(|entry| entry.0);
     let wanted = &failed.entry;
     let mut entries = entries.filter(|entry| {
-        entry.is("lrm_rsc_op")
-            && entry.attr("id") == wanted.id()
-            && entry.attr("call-id") == wanted.call_id_text()
+        entry.attr("id") == wanted.id() && entry.attr("call-id") == wanted.call_id_text()
     });
     let found = entries.next();
     let time = |name| found.and_then(|entry| entry.attr(name));

@@ -159,7 +159,7 @@ fn operations(
     (state, place): (usize, usize),
 ) -> Vec<Operation> {
     let entries = cluster.histories.states[state].resources[place].entries();
-    let elements = history.elements().filter(|entry| entry.is("lrm_rsc_op"));
+    let elements = cib_status::History(history).entries().map(|entry| entry.0);
     let told = entries.zip(elements);
     let told: Vec<_> = told
         .filter_map(|(entry, element)| Some((entry, Operation::read(cluster, element)?)))
@@ -182,7 +182,8 @@ impl Operation {
         if task == "notify" || (is_probe && rc == pcmk_types::ocf::NOT_RUNNING) {
             return None;
         }
-        let when = entry.attr("last-rc-change").and_then(pcmk_types::number::integer);
+        let when = entry.attr(cib_status::RECORDED_TIME).or(entry.attr("last-rc-change"));
+        let when = when.and_then(pcmk_types::number::integer);
         Some(Self {
             call: own("call-id"),
             task: task.to_owned(),

@@ -31,6 +31,8 @@ pub use show::{describe, show_time};
 pub struct Report {
     /// Inputs given to a core.
     pub inputs: u64,
+    /// Readable inputs that had no core, because of an earlier difference or gap.
+    pub skipped: u64,
     /// Deadlines handled by it.
     pub deadlines: u64,
     /// Outputs that it produced.
@@ -233,8 +235,11 @@ impl<D: Daemon> Player<D> {
     }
 
     fn input(&mut self, input: &format::Input, tell: &mut impl FnMut(Step<'_, D::Output>)) {
-        let Some(core) = &mut self.core else { return };
         let elided = input.elided.map(|e| Elided { len: e.len, hash: e.hash });
+        let Some(core) = &mut self.core else {
+            self.report.skipped += u64::from(D::restore(&input.kind, &input.body, elided).is_ok());
+            return;
+        };
         let restored = match D::restore(&input.kind, &input.body, elided) {
             Ok(restored) => restored,
             Err(why) => {

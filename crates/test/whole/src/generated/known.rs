@@ -8,8 +8,7 @@ use pcmk_types::options::cluster;
 
 use super::case::Software;
 use super::check::{Checker, Violation};
-use super::config::{self, Member, Verb};
-use super::service::Instance;
+use super::config::{self, Member};
 use super::truth::Truth;
 use crate::remotes::is_remote;
 use Checker::*;
@@ -18,31 +17,23 @@ use Circumstance::*;
 /// An event that a known failure needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Circumstance {
-    /// A new executor has killed an action of the primitive.
-    ActionKilled,
     /// A fenced node has started its daemons before the fencer reported the result.
     BootBeforeFencingResult,
     /// A controller has exited while the primitive was active on its node.
     ControllerExited,
-    CorosyncOnlyNodeLeft,
     /// A DC that was not idle has exited or has entered an election.
     DcLostInTransition,
     /// Each transition has had actions, although nothing changed in between.
     EveryTransitionActs,
-    FailureDuringJoin,
     Join,
-    NodeWithoutSbdLeft,
     /// A join has begun while an agent was changing the primitive's role.
     PendingDuringJoin,
-    /// The same, on a node whose join omits pending actions.
-    PendingOnUpstreamPeer,
-    Refresh,
     RepeatedRestarts,
 }
 
 /// Whether the damage can go unnoticed while the cluster settles.
 pub(super) fn is_lasting(circumstance: Circumstance) -> bool {
-    matches!(circumstance, ActionKilled | ControllerExited | NodeWithoutSbdLeft)
+    circumstance == ControllerExited
 }
 
 struct KnownFailure {
@@ -52,31 +43,11 @@ struct KnownFailure {
 }
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
-    // A missing history entry counts as "stopped".
-    KnownFailure {
-        name: "upstream-peer-omits-pending-action",
-        checkers: &[InstanceCount, PromotionCount],
-        matches: |it| it.follows(PendingOnUpstreamPeer) && it.follows(DcLostInTransition),
-    },
+    // State is lost.
     KnownFailure {
         name: "join-loses-ticket",
         checkers: &[NeedlessFencing, NeedlessStop],
         matches: |it| it.follows(Join) && it.any(|it| it.ticket().is_some()),
-    },
-    KnownFailure {
-        name: "unfinished-migration-forgotten",
-        checkers: &[InstanceCount, Monitor, Orphan, Shutdown],
-        matches: |it| it.has_instance(|it| it.is_arriving),
-    },
-    KnownFailure {
-        name: "refreshed-instance-is-overlooked",
-        checkers: &[Notification, Order],
-        matches: |it| it.follows(Refresh),
-    },
-    KnownFailure {
-        name: "join-undoes-refresh",
-        checkers: &[Monitor],
-        matches: |it| it.follows(Refresh) && it.follows(Join),
     },
     KnownFailure {
         name: "remove-after-stop-forgets-migration",
@@ -85,57 +56,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
             it.truth.config().is_on(&cluster::REMOVE_AFTER_STOP)
                 && it.any(|it| it.has_meta("allow-migrate", "true"))
         },
-    },
-    KnownFailure {
-        name: "unprobed-resource-forgotten",
-        checkers: &[
-            InstanceCount,
-            PromotionCount,
-            Availability,
-            Ban,
-            Colocation,
-            Monitor,
-            NeedlessStop,
-            Notification,
-            Order,
-            Orphan,
-            Shutdown,
-            Status,
-        ],
-        matches: |it| it.has_lost_history() && it.any(Member::limits_probes),
-    },
-    KnownFailure {
-        name: "changed-resource-forgotten",
-        checkers: &[
-            Availability,
-            Ban,
-            InstanceCount,
-            Monitor,
-            Notification,
-            Order,
-            Orphan,
-            Shutdown,
-            Status,
-        ],
-        matches: |it| {
-            (it.has_lost_history() || it.any(|member| it.truth.refreshed.contains(member.id())))
-                && it.has_outdated_instance()
-        },
-    },
-    KnownFailure {
-        name: "interrupted-action-forgotten",
-        checkers: &[InstanceCount, PromotionCount, Order],
-        matches: |it| it.follows(ActionKilled),
-    },
-    KnownFailure {
-        name: "failure-during-join-erased",
-        checkers: &[Status],
-        matches: |it| it.follows(FailureDuringJoin) && it.says("is Failed"),
-    },
-    KnownFailure {
-        name: "refresh-restarts-resources",
-        checkers: &[NeedlessStop],
-        matches: |it| it.follows_any(Refresh),
     },
     // A transition's obligations end with the transition.
     KnownFailure {
@@ -148,36 +68,13 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         },
     },
     KnownFailure {
-        name: "lost-peer-drops-notification",
-        checkers: &[Notification],
-        matches: |it| {
-            it.says("is owed")
-                && it.truth.isolated.is_some()
-                && it.any(|member| {
-                    it.truth.episode.lost.contains(member.id())
-                        || it.truth.left_behind.contains(member.id())
-                })
-        },
-    },
-    KnownFailure {
         name: "lost-result-drops-notification",
         checkers: &[Notification],
         matches: |it| {
-            it.follows(ControllerExited) && it.follows(PendingDuringJoin) && it.says("is owed")
-        },
-    },
-    KnownFailure {
-        name: "new-dc-drops-notification",
-        checkers: &[Notification],
-        matches: |it| it.follows(DcLostInTransition) && it.says("is owed"),
-    },
-    KnownFailure {
-        name: "new-dc-overtakes-pending-action",
-        checkers: &[Availability, Order],
-        matches: |it| {
-            it.follows(DcLostInTransition)
+            it.truth.has_upstream_peer
+                && it.follows(ControllerExited)
                 && it.follows(PendingDuringJoin)
-                && !it.has_instance(|it| it.pending == Some(Verb::Promote))
+                && it.says("is owed")
         },
     },
     KnownFailure {
@@ -198,30 +95,9 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         },
     },
     KnownFailure {
-        name: "corosync-only-node-is-fenced",
-        checkers: &[NeedlessFencing],
-        matches: |it| it.follows(CorosyncOnlyNodeLeft),
-    },
-    KnownFailure {
-        name: "corosync-only-node-blocks-promotion",
-        checkers: &[Availability, Prediction],
-        matches: |it| it.has_corosync_only_node() && (it.says("Promoted") || it.says("_promote_")),
-    },
-    KnownFailure {
         name: "corosync-only-node-blocks-start",
-        checkers: &[
-            Availability,
-            Ban,
-            Colocation,
-            Convergence,
-            Membership,
-            Monitor,
-            Prediction,
-            Status,
-        ],
-        matches: |it| {
-            it.has_corosync_only_node() && (it.violation.checker != Status || it.names_remote())
-        },
+        checkers: &[Availability, Monitor],
+        matches: |it| it.has_corosync_only_node(),
     },
     KnownFailure {
         name: "lost-remote-node-delays-others",
@@ -235,34 +111,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         name: "rebooted-node-stays-down",
         checkers: &[InstanceCount, Membership, Notification, PromotionCount],
-        matches: |it| it.follows(BootBeforeFencingResult),
-    },
-    KnownFailure {
-        name: "watchdog-assumed-without-evidence",
-        checkers: &[FencingResult],
-        matches: |it| {
-            (it.names_remote() || it.follows(NodeWithoutSbdLeft))
-                && it.truth.config().fencing.has_watchdog()
-        },
-    },
-    KnownFailure {
-        name: "failed-self-fencing-keeps-resources",
-        checkers: &[QuorumLoss],
-        matches: |it| {
-            let config = it.truth.config();
-            config.property(&cluster::NO_QUORUM_POLICY) == "fence"
-                && config.fencing == config::Fencing::PerNode
-        },
-    },
-    // The tools do not know the DC's holds.
-    KnownFailure {
-        name: "tools-predict-held-action",
-        checkers: &[Prediction],
-        matches: |it| {
-            it.any(|it| {
-                it.meta("failure-timeout").is_some() || it.has_meta("requires", "unfencing")
-            }) || it.names_remote()
-        },
+        matches: |it| it.truth.has_upstream_peer && it.follows(BootBeforeFencingResult),
     },
     // The plan is wrong although its input is right.
     KnownFailure {
@@ -294,11 +143,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
                     && it.has_order(|order| member.is_in(&order.then.1))
             })
         },
-    },
-    KnownFailure {
-        name: "partial-instance-misses-notification",
-        checkers: &[Notification],
-        matches: |it| it.any(|it| it.is_clone_with("notify") && it.resource.members.len() > 1),
     },
     KnownFailure {
         name: "surplus-instance-loses-its-clone",
@@ -349,10 +193,6 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    fn follows_any(&self, wanted: Circumstance) -> bool {
-        self.truth.episode.circumstances.iter().any(|(event, _)| *event == wanted)
-    }
-
     fn says(&self, text: &str) -> bool {
         self.violation.text.contains(text)
     }
@@ -366,29 +206,6 @@ impl<'a> Evidence<'a> {
         orders.iter().any(|order| holds(order) && self.any(|it| it.is_in(&order.then.1)))
     }
 
-    /// A controller keeps its history only in memory, and a reconnect erases a remote node's.
-    fn has_lost_history(&self) -> bool {
-        let is_on_remote =
-            |it: Member<'_>| self.truth.instances_of(it.id()).any(|(node, _)| is_remote(node));
-        self.follows(ControllerExited)
-            || (self.follows(Join) || self.truth.has_suspect_remote()) && self.any(is_on_remote)
-    }
-
-    /// Whether a service runs whose resource was deleted, or now has other parameters.
-    fn has_outdated_instance(&self) -> bool {
-        self.truth.instances.iter().any(|(id, instance)| {
-            let member = self.truth.config().member(&instance.rsc);
-            self.any(|it| it.id() == instance.rsc)
-                && member.is_none_or(|it| {
-                    it.primitive.service != id.service || it.primitive.tuning != instance.tuning
-                })
-        })
-    }
-
-    fn has_instance(&self, holds: impl Fn(&Instance) -> bool) -> bool {
-        self.any(|member| self.truth.instances_of(member.id()).any(|(_, it)| holds(it)))
-    }
-
     fn names_remote(&self) -> bool {
         self.truth.nodes.keys().any(|node| is_remote(*node) && self.says(&node.to_string()))
     }
@@ -400,7 +217,8 @@ impl<'a> Evidence<'a> {
     }
 
     fn has_corosync_only_node(&self) -> bool {
-        self.truth.nodes.values().any(|it| it.software == Software::Corosync && !it.ring.is_empty())
+        let mut members = self.truth.nodes.values().filter(|it| !it.ring.is_empty());
+        members.any(|it| it.software == Software::Corosync && it.has_run_pacemaker)
     }
 }
 

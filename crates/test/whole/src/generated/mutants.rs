@@ -7,13 +7,11 @@ use super::Generated::{self, Random, Sweep};
 /// continues with the following ones.
 pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("ATTR-22/remove", Random, 2958),
+    ("CLAIM-10/remove", Sweep, 21),
     ("CTRL-63/remove", Random, 706),
     ("CTRL-64/remove", Random, 680),
     ("CTRL-65/remove", Random, 31240),
-    ("FENCE-28/remove", Random, 1753),
     ("LRM-6/remove", Random, 353),
-    ("LRM-13/remove", Random, 1492),
-    ("LRM-14/remove", Sweep, 1),
     ("LRM-15/remove", Random, 11589),
     ("LRM-16/remove", Random, 21298),
     ("SCHED-15/remove", Sweep, 132),
@@ -22,12 +20,9 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("SCHED-20/remove", Random, 931),
     ("SCHED-25/remove", Random, 1160),
     ("SCHED-27/remove", Random, 31448),
-    ("SCHED-28/remove", Random, 30448),
-    ("SCHED-29/remove", Random, 30771),
     ("SCHED-31/remove", Random, 31251),
     ("SCHED-33/remove", Random, 32218),
-    ("SCHED-34/remove", Random, 34184),
     ("SCHED-35/remove", Random, 33172),
-    ("SCHED-37/remove", Random, 34684),
+    ("SCHED-40/remove", Random, 36656),
     ("TRANS-11/remove", Random, 964),
 ];

@@ -31,6 +31,8 @@ pub(super) enum Tapped {
     Kill(Child),
     /// The daemon resets its node.
     Panic,
+    /// The DC's guard has refused an action, with this log line.
+    Refusal(String),
     ControllerState(&'static str),
     /// A client asked the fencer to fence the node with this name.
     FencingRequested(String),
@@ -104,6 +106,9 @@ impl Around for Tap {
             let event = match self.inner.poll_output()? {
                 Output::Spawn(spawn) => Tapped::Spawn(Box::new(spawn)),
                 Output::Kill(child) => Tapped::Kill(child),
+                Output::Log { text, .. } if text.starts_with("Refusing to initiate") => {
+                    Tapped::Refusal(text)
+                }
                 Output::Reset(_) => Tapped::Panic,
                 Output::Exit { code } => {
                     self.exit_status = Some(code);

@@ -31,6 +31,10 @@ pub(super) struct Truth {
     /// The primitives that were active on a node when it failed or its Pacemaker exited.
     pub left_behind: BTreeSet<String>,
     pub has_revoked_ticket: bool,
+    /// A node without claims has run.
+    pub has_upstream_peer: bool,
+    /// A fault has hit a remote node or its host at some time.
+    pub has_disturbed_remote: bool,
     /// The node that the network separates from all others.
     pub isolated: Option<Node>,
     pub episode: Episode,
@@ -50,6 +54,10 @@ pub(super) struct NodeTruth {
     pub is_quorate: bool,
     pub had_quorum_since_boot: bool,
     pub is_unfenced: bool,
+    /// Since its boot.
+    pub has_run_pacemaker: bool,
+    /// The node has been part of a working cluster while it ran sbd.
+    pub has_shown_watchdog: bool,
     /// A fault has hit the node since it was last a member of a settled cluster.
     pub is_suspect: bool,
     /// A fault may have made an action fail here that its agent completed.
@@ -76,6 +84,8 @@ pub(super) struct Episode {
     /// Something has changed that concerns every resource, such as quorum or a cluster option.
     pub affects_all: bool,
     pub has_node_change: bool,
+    /// Each node with each member that it has seen leave.
+    pub departures: BTreeSet<(Node, Node)>,
     pub has_daemon_fault: bool,
     pub has_replaced_cib: bool,
     /// Events that known failures depend on, each with its primitive unless it concerns all.
@@ -153,6 +163,7 @@ impl Truth {
             let may_be_hosted = crate::remotes::is_remote(*id) && !crate::remotes::is_remote(node);
             if *id == node || may_be_hosted {
                 (state.is_suspect, state.may_have_lost_results) = (true, true);
+                self.has_disturbed_remote |= crate::remotes::is_remote(*id);
             }
         }
     }

@@ -1,13 +1,17 @@
-//! Makes a controller join as Pacemaker 2.1.5's does: it announces no extension, and its history
-//! omits pending actions. The edits keep each message's length, so its headers stay valid.
+//! Makes a controller join as Pacemaker 2.1.5's does: it announces no extension, reads no claims,
+//! and its history omits pending actions.
+//! The edits keep each message's length, so its headers stay valid.
 
 use ha_xml::{Document, Form};
 
 pub(super) fn remove_extensions(message: &mut [u8]) {
+    if let Some(at) = find(message, " lrmd_wants_claims=") {
+        message[at + 1] = b'_';
+    }
     if find(message, "crm_task=\"join_").is_none() {
         return;
     }
-    for attribute in [" feature_limit=", " probe_queue="] {
+    for attribute in [" feature_limit=", " probe_queue=", " history_is_complete="] {
         if let Some(at) = find(message, attribute) {
             message[at + 1] = b'_';
         }

@@ -62,6 +62,7 @@ impl CorosyncConf {
             reading: self.read(boot.node).expect("the steps start and reload validate the file"),
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
             stored_votes: (boot.read)(membership::VOTES_FILE),
+            has_run_no_resource_manager: boot.is_runtime_empty,
             datagram_overhead: 0,
             seed: crate::seed(boot),
         };

@@ -64,6 +64,8 @@ const HARDLY_MET: &[(&str, &str)] = &[
     ("FENCE-30/weaken", "a peer must have 500 pending operations"),
     ("FENCE-31/remove", "only some fencers must lack the metadata"),
     ("FENCE-31/weaken", "only some fencers must lack the metadata"),
+    ("FENCE-32/remove", "a controller must report a missing watchdog"),
+    ("FENCE-32/weaken", "a controller must report a remote node"),
 ];
 
 const FAULTS: &[&str] = &[

@@ -59,7 +59,12 @@ impl IdealDaemon {
     pub(super) fn new(now: Now, setup: Setup) -> Result<Self, String> {
         let config = setup.reading.config().map_err(|refused| refused.to_string())?;
         let (votes, tracked_votes) = (votes(&config), setup.stored_votes);
-        let services = services::Config { votes, tracked_votes, ..services::Config::default() };
+        let services = services::Config {
+            votes,
+            tracked_votes,
+            has_run_no_resource_manager: setup.has_run_no_resource_manager,
+            ..services::Config::default()
+        };
         let mut store = Store::new();
         config.keys.iter().for_each(|(key, value)| set(&mut store, key, value.clone()));
         let mut daemon = Self {

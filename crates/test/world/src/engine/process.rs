@@ -191,8 +191,17 @@ impl World {
         let read = |name: &str| disk.read(index, name).map(<[u8]>::to_vec);
         let layout = &self.layout;
         let (configuration, shadow) = (self.nodes[&node].configuration, self.shadow);
-        let boot =
-            Boot { node, now, epoch: life, layout, read: &read, configuration, shadow, is_respawn };
+        let boot = Boot {
+            node,
+            now,
+            epoch: life,
+            layout,
+            read: &read,
+            configuration,
+            shadow,
+            is_respawn,
+            is_runtime_empty: disk.is_runtime_empty(),
+        };
         let machine = self.stack.boot(index, &boot);
         if self.stack.daemons()[index].datagrams {
             self.node(node).keys = knet::Keyring::new(self.stack.key(configuration));

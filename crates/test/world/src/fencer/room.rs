@@ -137,9 +137,18 @@ enum Event {
     },
 }
 
+impl Node {
+    pub(super) fn end_fencer(&mut self) {
+        let known = self.engine.take().and_then(|engine| engine.known_watchdogs().cloned());
+        self.watchdogs.extend(known.into_iter().flatten());
+    }
+}
+
 /// A node.
 pub(super) struct Node {
     pub(super) engine: Option<Engine>,
+    /// What the fencer has stored about the nodes' watchdogs.
+    watchdogs: BTreeMap<String, bool>,
     /// Its fencer's.
     life: u32,
     /// Counts times without power.
@@ -222,6 +231,7 @@ impl Room {
         };
         let node = || Node {
             engine: None,
+            watchdogs: BTreeMap::new(),
             life: 0,
             boots: 0,
             powered: true,
@@ -295,6 +305,7 @@ impl Room {
             sbd_timeout_ms: None,
         };
         let mut engine = Engine::new(settings);
+        engine.restore_watchdogs(node.watchdogs.clone());
         node.begun = self.now;
         node.up = true;
         let life = node.life;
@@ -343,7 +354,7 @@ impl Room {
         if let Some(node) = self.nodes.get_mut(name) {
             node.boots += u32::from(std::mem::replace(&mut node.powered, false));
             node.life += 1;
-            node.engine = None;
+            node.end_fencer();
             node.up = false;
             node.alone_since = None;
             node.met = false;

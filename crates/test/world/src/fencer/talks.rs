@@ -473,6 +473,34 @@ fn a_watchdog_counts_from_the_loss_of_corosync() {
     assert!(ended(&mut room, &call) && took >= Duration::from_secs(10), "{took:?}");
 }
 
+/// A controller reports the nodes that have passed and failed its check.
+fn report_watchdogs(room: &mut Room, node: &str, armed: &str, unarmed: &str) {
+    let report = format!(
+        "<d st_device_id='watchdog' st_device_action='list' st_with_watchdog='{armed}' \
+         st_without_watchdog='{unarmed}'/>"
+    );
+    room.ask(node, "st_execute", 0, &report);
+    room.run(NOTICE);
+}
+
+#[test]
+fn a_watchdog_counts_only_with_evidence() {
+    let mut room = Room::new(3, 1, &[]);
+    room.configure(|_, configured| configured.watchdog_ms = 10_000);
+    let is_fenced = |room: &mut Room, target| {
+        let call = room.fence("n1", target, "reboot");
+        ended(room, &call)
+    };
+    assert!(!is_fenced(&mut room, "far"), "no node has ever seen it");
+    report_watchdogs(&mut room, "n2", "n2 far", "");
+    assert!(!is_fenced(&mut room, "far"), "it is connected");
+    report_watchdogs(&mut room, "n2", "n2", "");
+    assert!(is_fenced(&mut room, "far"));
+    report_watchdogs(&mut room, "n3", "", "n3");
+    room.cut(&[&["n1", "n2"], &["n3"]]);
+    assert!(!is_fenced(&mut room, "n3"), "it has failed its check");
+}
+
 #[test]
 fn a_running_agent_does_not_answer_a_later_request() {
     for action in ["on", "off"] {
@@ -539,7 +567,8 @@ fn unfencing_fails_while_a_required_device_may_be_unknown() {
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 12] = [
+    let rules: [fn(); 13] = [
+        a_watchdog_counts_only_with_evidence,
         a_watchdog_counts_from_the_loss_of_corosync,
         a_running_agent_does_not_answer_a_later_request,
         a_forwarded_request_is_answered_after_a_late_query,

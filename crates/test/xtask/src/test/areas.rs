@@ -30,7 +30,7 @@ const AREAS: &[(&str, &[&str])] = &[
     ),
     ("packaging", &["dist ", "full::", "guides::", "packages::", "companions::", "rustdoc"]),
     ("remote", &["remote"]),
-    ("scheduler", &["sched", "transition"]),
+    ("scheduler", &["sched", "transition", "claim model"]),
     ("supervisor", &["supervisor", "pacemakerd"]),
     ("tools", &["tools", "beside", "status ", "pcs", "console::", "days::", "live::", "monitor::"]),
     ("upgrade", &["upgrade::", "released::", "swap::"]),

@@ -121,7 +121,10 @@ impl Tree {
 
 /// Paths that are nothing of ours; in a worktree `.git` is a file.
 fn is_skipped(path: &str) -> bool {
-    matches!(path, ".git" | "target" | "tests/fuzz/target" | "tests/fuzz/artifacts")
+    matches!(
+        path,
+        ".git" | "target" | "tests/fuzz/target" | "tests/fuzz/artifacts" | "tests/model/target"
+    )
 }
 
 /// Reads the packages of the workspace out of cargo's metadata.

@@ -104,9 +104,8 @@ impl Agent {
                 Some("modify") => change.child("change-result"),
                 _ => None,
             };
-            let all = made.into_iter().flat_map(NodeRef::descendants);
-            for entry in all.filter(|element| element.is("lrm_rsc_op")) {
-                if let Some(news) = news(entry, path) {
+            for entry in made.into_iter().flat_map(cib_status::Entry::all_in) {
+                if let Some(news) = news(entry.0, path) {
                     self.tell(&news);
                 }
             }

@@ -117,7 +117,7 @@ impl Cluster {
             Some(fencer) => fencer.history().map_err(ReturnCode::exit),
             None => Err(ENOTCONN.exit()),
         });
-        Ok(Seen { cib, launcher: self.launcher, here: self.here.clone(), fencing })
+        Ok(Seen { cib, is_live: true, launcher: self.launcher, here: self.here.clone(), fencing })
     }
 
     fn query(&mut self) -> Result<Document, ReturnCode> {

@@ -117,9 +117,13 @@ fn refuse(
 fn once(settings: &Settings, place: &Place, screen: &mut Screen) -> ExitCode {
     let seen = match place {
         Place::Live => live(settings, screen),
-        Place::File(_) => {
-            in_file(place).map(|cib| Seen { cib, launcher: None, here: None, fencing: None })
-        }
+        Place::File(_) => in_file(place).map(|cib| Seen {
+            cib,
+            is_live: false,
+            launcher: None,
+            here: None,
+            fencing: None,
+        }),
     };
     match seen {
         Ok(seen) => screen.show(settings, seen),

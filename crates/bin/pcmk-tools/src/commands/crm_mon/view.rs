@@ -17,6 +17,8 @@ use crate::{explain, resources};
 /// What is known of a cluster at a moment.
 pub(super) struct Seen {
     pub(super) cib: Document,
+    /// A file is shown as upstream shows it, without the planner.
+    pub(super) is_live: bool,
     /// Nothing where a file is looked at.
     pub(super) launcher: Option<Launcher>,
     /// This node's name.
@@ -46,7 +48,8 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
     let cib = usable("crm_mon", seen.cib, None)?;
     let view =
         View { now: here.epoch_s, utc_offset_s: here.utc_offset_s, ..crate::sched_view::base() };
-    let cluster = Cluster::unpack_at(&cib, view);
+    let observed = seen.is_live.then(|| planner::observed(&cib, view));
+    let cluster = Cluster::unpack_at(observed.as_ref().unwrap_or(&cib), view);
     let mut cluster = cluster.map_err(|why| (ExitCode::CONFIG, format!("crm_mon: {why}")))?;
     if settings.format != Format::Console {
         tell(&cluster.reports, settings.verbosity);
@@ -58,6 +61,8 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
     let explanation = settings.explains.then(|| explain::of_cib(&cib, view, &explain::Asked::Idle));
     let explanation = explanation.transpose().map_err(|why| (ExitCode::CONFIG, why))?.flatten();
     let (why, why_xml) = explanation.unzip();
+    let shows_holds = seen.is_live && settings.sections.any(Sections::RESOURCES);
+    let holds = || shows_holds.then(|| explain::holds(&cib, view))?;
     let instances = cluster.count_instances();
     let mut bans = Vec::new();
     if settings.sections.any(Sections::BANS | Sections::TICKETS) {
@@ -96,13 +101,13 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
         }
         Format::Html => {
             let mut entries = report.html(&mut cluster);
-            entries.extend(why);
+            entries.extend(holds().into_iter().chain(why));
             Shown::Page(page(head, &entries, &[]))
         }
         _ => {
             let mut text = String::new();
             let mut entries = report.text(&mut cluster);
-            entries.extend(why.into_iter().flat_map(|why| [Entry::Blank, why]));
+            entries.extend(holds().into_iter().chain(why).flat_map(|list| [Entry::Blank, list]));
             entries.iter().for_each(|entry| entry.write(0, &mut text));
             Shown::Text(text)
         }

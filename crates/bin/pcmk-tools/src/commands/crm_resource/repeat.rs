@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use cib_status::{Entry, History};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::ocf;
@@ -47,7 +48,7 @@ pub(super) fn wait(asked: &Asked, output: &mut Output) -> Result<ExitCode, End> 
             refused(code)
         })?;
         let mut left = at_work(document.root());
-        let cluster = read(document)?;
+        let cluster = read(planner::predicted(&document, super::scene::view()))?;
         if !warned
             && cluster.options.raw(&DC_VERSION) != crate::common::dc_version(cluster.feature_set)
         {
@@ -86,20 +87,18 @@ fn at_work(cib: NodeRef<'_>) -> Vec<String> {
 /// Whether an agent is at work on a resource. What is written when a recurring action is asked
 /// for stays behind if it fails at once, or if the resource is stopped before it ran.
 fn is_under_way(resource: NodeRef<'_>) -> bool {
-    let entries = || resource.children().filter(|element| element.is("lrm_rsc_op"));
-    // A failure entry is a result, even if it has the status of a pending operation.
-    let is_open = |entry: &NodeRef<'_>| {
-        entry.attr("rc-code").and_then(|rc| rc.parse().ok()) == Some(ocf::UNKNOWN)
-            && !entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0"))
+    let entries = || History(resource).entries();
+    // A failure entry is a result, even if it has the status of a pending operation. A claim is
+    // no action, and the plan has its probe.
+    let is_open = |entry: &Entry<'_>| {
+        entry.rc() == Some(ocf::UNKNOWN) && !entry.is_last_failure() && entry.claim().is_none()
     };
-    let time = |entry: NodeRef<'_>| entry.attr("last-rc-change")?.parse::<i64>().ok();
-    let is_over = |asked: NodeRef<'_>| {
-        let recurs = asked.attr("interval").is_some_and(|interval| interval != "0");
+    let is_over = |asked: Entry<'_>| {
         entries().filter(|entry| !is_open(entry)).any(|end| {
-            let failed_since = end.attr("operation_key") == asked.attr("operation_key")
-                && time(asked).is_some_and(|asked| time(end) >= Some(asked));
-            end.attr("transition-key") == asked.attr("transition-key")
-                || (recurs && (failed_since || end.attr("operation") == Some("stop")))
+            let failed_since = end.key() == asked.key()
+                && asked.changed_s().is_some_and(|asked| end.changed_s() >= Some(asked));
+            end.transition_key() == asked.transition_key()
+                || (asked.is_recurring() && (failed_since || end.task() == "stop"))
         })
     };
     entries().filter(is_open).any(|asked| !is_over(asked))

@@ -164,7 +164,7 @@ pub(super) fn operations(
                 continue;
             }
             let told = cluster.histories.states[at].resources[place].entries();
-            let entries = history.elements().filter(|entry| entry.is("lrm_rsc_op"));
+            let entries = cib_status::History(history).entries().map(|entry| entry.0);
             let entries: Vec<(EntryId, NodeRef<'_>)> = told.zip(entries).collect();
             for entry in chosen(cluster, &entries, only_active) {
                 output.line(&operation_line(cluster, id, name, entry));

@@ -5,9 +5,10 @@
 
 use std::hash::{BuildHasher, RandomState};
 
+use cib_status::{History, Record, Times};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_types::codes::ExitCode;
-use pcmk_types::key::{notify_key, op_key, transition_magic, unplanned_transition_key};
+use pcmk_types::key::{notify_key, op_key, unplanned_transition_key};
 use pcmk_types::score::parse_score;
 use pcmk_types::{ExecStatus, FeatureSet};
 use transition::{Action, Resource};
@@ -434,70 +435,34 @@ impl Imagined {
         let calls = calls.filter_map(|op| op.attr("call-id")?.parse::<i64>().ok());
         let last = calls.max().filter(|_| !anew).unwrap_or(0).max(0);
         let entries = Entries::of(outcome);
+        let state = History(self.document.node(history)).node();
+        let node = state.map(|state| state.name().to_owned()).unwrap_or_default();
+        let digest = outcome.action.map(|action| {
+            let all = action.attributes.iter().chain(&action.parameters);
+            sched_model::digest::of_parameters(all.map(|(n, v)| (&**n, &**v)))
+        });
+        let migration = outcome.action.filter(|_| is_migration(outcome.task));
         for id in &entries.ids {
-            let known = self.document.node(history).elements();
-            let known = known.filter(|op| op.attr("id") == Some(&**id)).map(NodeRef::id).next();
-            let entry = match known {
-                Some(known) => known,
-                None => self.add(history, "lrm_rsc_op")?,
+            let record = Record {
+                id,
+                key: &entries.key,
+                task: entries.task,
+                interval_ms: outcome.interval_ms,
+                transition_key: &unplanned_transition_key(last + 1, outcome.expected),
+                call_id: last + 1,
+                rc: entries.rc,
+                status: ExecStatus::Done,
+                origin: Some(ORIGIN),
+                feature_set: Some(&self.feature_set.to_string()),
+                reason: Some(entries.why),
+                on_node: self.feature_set.drops_pacemaker_1_status().then_some(&node),
+                times: Some(Times::at(now)),
+                migration: ["migrate_source", "migrate_target"].map(|end| migration?.meta(end)),
+                digest: digest.as_deref(),
             };
-            self.write(entry, id, &entries, outcome, last + 1, now)?;
+            record.write(&mut self.document, history);
         }
         self.count()
-    }
-
-    fn write(
-        &mut self,
-        entry: NodeId,
-        id: &str,
-        entries: &Entries,
-        outcome: &Outcome<'_>,
-        call: i64,
-        now: i64,
-    ) -> Result<(), Failure> {
-        let rc = entries.rc;
-        let key = unplanned_transition_key(call, outcome.expected);
-        self.set(
-            entry,
-            &[
-                ("id", id),
-                ("operation_key", &entries.key),
-                ("operation", entries.task),
-                ("crm-debug-origin", ORIGIN),
-                ("crm_feature_set", &self.feature_set.to_string()),
-                ("transition-key", &key),
-                ("transition-magic", &transition_magic(ExecStatus::Done, rc, &key)),
-                ("exit-reason", entries.why),
-            ],
-        )?;
-        if self.feature_set.drops_pacemaker_1_status() {
-            let state = self.document.node(entry).ancestors().find(|it| it.is("node_state"));
-            let node = state.and_then(|state| state.attr("uname"));
-            self.set(entry, &[("on_node", &node.map(str::to_owned).unwrap_or_default())])?;
-        }
-        self.set(
-            entry,
-            &[
-                ("call-id", &call.to_string()),
-                ("rc-code", &rc.to_string()),
-                ("op-status", "0"),
-                ("interval", &outcome.interval_ms.to_string()),
-                ("last-rc-change", &now.to_string()),
-                ("exec-time", "0"),
-                ("queue-time", "0"),
-            ],
-        )?;
-        let Some(action) = outcome.action else { return Ok(()) };
-        if is_migration(outcome.task) {
-            for name in ["migrate_source", "migrate_target"] {
-                if let Some(value) = action.meta(name) {
-                    self.set(entry, &[(name, value)])?;
-                }
-            }
-        }
-        let all = action.attributes.iter().chain(&action.parameters);
-        let digest = sched_model::digest::of_parameters(all.map(|(n, v)| (&**n, &**v)));
-        self.set(entry, &[("op-digest", &digest)]).map(|_| ())
     }
 }
 

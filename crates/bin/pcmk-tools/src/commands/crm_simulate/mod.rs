@@ -289,6 +289,10 @@ fn read(
 ) -> Result<Cluster, Failure> {
     moment.said.iter().for_each(|said| screen.info(said));
     let view = View { said: screen.log.said, ..moment.view(settings) };
+    let is_live = settings.source == Source::Live
+        && crate::cib_source::Place::of_environment() == crate::cib_source::Place::Live;
+    let live = is_live.then(|| planner::predicted(document, view));
+    let document = live.as_ref().unwrap_or(document);
     let cluster = match settings.explain {
         Some(_) => Cluster::unpack_with_reasons(document, view),
         None => Cluster::unpack_at(document, view),

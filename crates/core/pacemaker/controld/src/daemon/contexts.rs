@@ -10,6 +10,7 @@ use crate::dc::transition::Abort;
 use crate::join::MemberJoin;
 use crate::membership::Membership;
 use crate::probe_queue::ProbeQueue;
+use crate::reconcile::Reconciler;
 use crate::remote::Remote;
 use crate::remote::status::RemoteStatus;
 
@@ -39,21 +40,16 @@ impl Controller {
             scheduler: link,
             transition,
             crash_report,
-            future_failures,
-            unseen_remotes,
+            planner,
+            fencing,
             ..
         } = self;
-        Scheduler {
-            rt,
-            fsm,
-            nodes,
-            cib,
-            link,
-            transition,
-            crash_report,
-            future_failures,
-            unseen_remotes,
-        }
+        Scheduler { rt, fsm, nodes, cib, link, transition, crash_report, planner, fencing }
+    }
+
+    pub(super) fn reconciler(&mut self) -> Reconciler<'_> {
+        let Self { reconciliation: schedule, rt, fsm, cib, executors, .. } = self;
+        Reconciler { schedule, rt, fsm, cib, executors }
     }
 
     pub(super) fn dispatcher(&mut self) -> Dispatcher<'_> {

@@ -28,7 +28,13 @@ impl Controller {
             ClusterEvent::Joined { node, name } => self.on_joined(LocalNode { id: node.0, name }),
             ClusterEvent::Message(message) => self.on_peer_message(&message),
             ClusterEvent::Peer(event) => self.on_peer(event),
-            ClusterEvent::Quorum { quorate, ring_seq, .. } => self.on_view(quorate, ring_seq),
+            ClusterEvent::Quorum { quorate, ring_seq, members, idle } => {
+                for node in members {
+                    let is_idle = idle.contains(&node) && !self.nodes.is_active(node.0);
+                    self.nodes.roster_mut().set_idle(node.0, is_idle);
+                }
+                self.on_view(quorate, ring_seq);
+            }
             ClusterEvent::Group { left, .. } => self.on_left_group(&left),
             ClusterEvent::NodeList { .. } | ClusterEvent::Congested(_) => {}
             ClusterEvent::Refused { why } => {
@@ -90,6 +96,7 @@ impl Controller {
                     peer.name.as_ref().filter(|_| is_online != last.has(Processes::CPG))
                 {
                     self.membership().on_controller_state(&peer, name, is_online);
+                    self.executors.note_controller(name, is_online);
                     if !is_online {
                         self.remove_voter(name);
                         self.throttle.clear_overload(name);
@@ -158,6 +165,10 @@ impl Controller {
                 self.restart_round_if(restart.as_ref());
             }
             Purpose::History(node) => self.dc_join().on_history_written(&node, reply),
+            Purpose::ShownHistory(node) => self.dc_join().on_shown_history(&node, reply),
+            Purpose::OwnHistory { node, revision } => {
+                self.reconciler().on_reply(&node, revision, reply);
+            }
             Purpose::Resources(requests) => {
                 for (node, id) in requests {
                     self.executors.on_cib_reply(rt, &node, id, reply.rc);
@@ -245,6 +256,10 @@ impl Controller {
             FencerEvent::Reply { call, result, .. } => self.fencing().on_result(call, &result),
             FencerEvent::Notification(notification) => {
                 fencing::send_alert(&self.rt, &mut self.executors, &notification);
+                let has_joined = self.join.has_joined();
+                if self.fencing().is_of_earlier_boot(&notification, has_joined) {
+                    return;
+                }
                 self.fencing().on_notification(&notification);
                 if notification.result.is_ok() && notification.action != "on" {
                     self.remote().on_fenced(&notification.target);
@@ -303,6 +318,9 @@ impl Controller {
             return;
         }
         self.startup = Startup::Complete;
+        if self.executors.local().is_some_and(|local| local.is_known_empty()) {
+            self.fencing.note_empty_node(&self.rt);
+        }
         let text = "Pacemaker controller successfully started and accepting connections";
         self.rt.log(Level::Notice, text);
         self.rt.push(Output::Ready);

@@ -1,6 +1,7 @@
 //! Routes controller messages, and dispatches the requests that are for this controller.
 
 use cib::{CallOptions, Operation};
+use cib_status::{Entry, History};
 use ha_xml::{Document, Form, NodeRef};
 use local_resources::{Answer, Asker};
 use messages::{Kind, Received};
@@ -13,7 +14,7 @@ use crate::message::{CrmMessage, Header, data, is_cib_only, system};
 use crate::nodes::Expected;
 use crate::route::{Envelope, Route, route};
 use crate::xml::{element, number, parse, set_root};
-use crate::{probe_queue, queries, shutdown};
+use crate::{probe_queue, queries, reconcile, shutdown};
 
 /// A direct reply has one result, and perhaps its copy as a failure.
 const RESULTS_MAX: usize = 16;
@@ -79,10 +80,9 @@ impl Controller {
                 self.rt.log(Level::Warning, text);
             }
             Route::Transition => {
-                let entries = root.descendants().filter(|n| n.is_element() && n.is("lrm_rsc_op"));
-                for entry in entries.take(RESULTS_MAX) {
-                    let state = entry.ancestors().find(|node| node.is("node_state"));
-                    self.results().on_entry(entry, state.and_then(NodeRef::xml_id));
+                for entry in Entry::all_in(root).take(RESULTS_MAX) {
+                    let state = entry.history().and_then(History::node);
+                    self.results().on_entry(entry.0, state.and_then(|state| state.0.xml_id()));
                 }
             }
             Route::Local if to == system::EXECUTOR => self.invoke_executor(root),
@@ -153,6 +153,7 @@ impl Controller {
             probe_queue::QUEUE_TASK => self.probe_queue().on_request(root),
             probe_queue::RECALL_TASK => self.probe_queue().return_all(),
             probe_queue::RETURN_TASK => self.results().on_returned_probes(root),
+            reconcile::TASK => self.reconciler().on_request(),
             "remote_state" => self.remote().on_announcement(root),
             "maintenance_nodes" => self.remote().on_maintenance(root),
             "clear_failcount" => {

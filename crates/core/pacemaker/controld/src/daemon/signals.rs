@@ -3,6 +3,7 @@
 use cib::Operation;
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
+use planner::Planner;
 use sansio::edge::Level;
 use transition::{ActionIx, Next};
 
@@ -124,7 +125,7 @@ impl Controller {
         self.fsm.set_is_dc(true);
         self.fencing().record_earlier_fencing();
         self.election.reset();
-        self.unseen_remotes.reset();
+        self.planner = Planner::default();
         let Self { rt, options, cib, .. } = self;
         cib.follow_history(rt, true);
         cib.update(rt, CibRequest::local(Operation::Primary), "Making the local CIB primary");
@@ -178,7 +179,11 @@ impl Controller {
             let text = format!("Ignoring a join result in state {}", state.name());
             return self.rt.log(Level::Info, text);
         }
-        if self.member_join().on_result(result) && !self.fsm.is_dc() {
+        if !self.member_join().on_result(result) {
+            return;
+        }
+        self.reconciler().on_join_confirmed();
+        if !self.fsm.is_dc() {
             self.enter(State::Member, "I_NOT_DC");
         }
     }
@@ -274,6 +279,12 @@ impl Controller {
             throttle: &self.throttle,
             queues_probes: self.nodes.roster().all_queue_probes(),
             has_fencing_failed: &|node| self.fencing.has_failed(node),
+            is_disconnected: &|node| {
+                self.nodes
+                    .cache()
+                    .remote_named(node)
+                    .is_some_and(|peer| peer.state != Some(messages::State::Member))
+            },
             lacks_controller: &|node| {
                 !self.nodes.is_remote(node) && !self.nodes.is_active_named(node)
             },
@@ -298,7 +309,15 @@ impl Controller {
         for (node, batch) in &pass.probes {
             self.dispatcher().send_probes(node, batch);
         }
-        if let Some(next) = self.transition.finish_pass(&mut self.rt, pass) {
+        if let Some(mut next) = self.transition.finish_pass(&mut self.rt, pass) {
+            if self.transition.has_unsent_notifications() {
+                self.dc_join().request_owed_notifications();
+            }
+            for holder in self.transition.take_obstacles() {
+                if self.planner.contradict(holder) && next == Next::Done {
+                    next = Next::Restart;
+                }
+            }
             self.on_transition_end(next);
         }
         true
@@ -325,6 +344,12 @@ impl Controller {
             }
             (Next::Done, State::Transition) if self.transition.take_unfinished_recovery() => {
                 self.transition.recalculate(&mut self.rt, &mut self.fsm, "Instance recovered");
+            }
+            (Next::Done, State::Transition) if self.transition.has_probed_claims() => {
+                self.transition.recalculate(&mut self.rt, &mut self.fsm, "Claims verified");
+            }
+            (Next::Done, State::Transition) if self.fencing.finish_fallback() => {
+                self.transition.recalculate(&mut self.rt, &mut self.fsm, "Retrying fencing");
             }
             (Next::Done | Next::Wait, State::Transition) => {
                 self.fsm.raise(Signal::TransitionComplete);

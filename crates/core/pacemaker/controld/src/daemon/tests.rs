@@ -1,6 +1,8 @@
 //! Tests of one controller among mock daemons and peers.
 
+mod claims;
 mod fenced;
+mod graphs;
 mod hostile;
 mod kit;
 mod level;

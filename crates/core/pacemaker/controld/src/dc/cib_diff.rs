@@ -147,7 +147,7 @@ impl<'a> Change<'a> {
             ChangeKind::TransientAttributes
         } else if !self.is_deletion() {
             self.element.map_or(ChangeKind::Irrelevant, ChangeKind::Element)
-        } else if let Some(id) = steps.id_of("lrm_rsc_op") {
+        } else if let Some(id) = steps.id_of(cib_status::Entry::ELEMENT) {
             ChangeKind::EntryDeleted(id)
         } else if steps.id_of("lrm").is_some() {
             ChangeKind::HistoryDeleted

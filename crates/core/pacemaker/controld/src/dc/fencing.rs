@@ -5,7 +5,6 @@ mod notification;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ha_xml::Document;
 use messages::State as Presence;
 use pcmk_types::ExecStatus;
 use pcmk_types::score::INFINITY;
@@ -16,9 +15,9 @@ use transition::{Action, ActionIx, Next};
 use super::transition::{Abort, ActionRef, PlannedDown, Transition, is_unfencing, target};
 use crate::fsm::{Fsm, Signal};
 use crate::links::attrd::AttrdLink;
-use crate::links::cib::{CibLink, CibRequest};
+use crate::links::cib::CibLink;
 use crate::links::fencer::{CLIENT_NAME, FenceRequest, FenceResult, FencerLink};
-use crate::nodes::status::{Fields, node_state, remote_state, unseen_state};
+use crate::nodes::status::{Fields, node_state, remote_state, unseen_state, write_down};
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::options::Options;
 use crate::runtime::Runtime;
@@ -41,6 +40,14 @@ struct PendingFence {
     deadline: Mono,
 }
 
+/// [CTRL-68] A partition that cannot fence itself stops its resources before it tries again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fallback {
+    Unneeded,
+    Due,
+    Done,
+}
+
 #[derive(Debug)]
 pub(crate) struct FencingState {
     /// The name by which the fencer's notifications refer to this controller.
@@ -55,6 +62,9 @@ pub(crate) struct FencingState {
     unrecorded: Vec<String>,
     /// Set if the last transition gave up on an unfencing that is to be retried.
     retry_delay: Option<Duration>,
+    /// When this controller started, if no resource was active on its node then.
+    empty_at: Option<Mono>,
+    fallback: Fallback,
 }
 
 impl FencingState {
@@ -66,7 +76,28 @@ impl FencingState {
             failures: BTreeMap::new(),
             unrecorded: Vec::new(),
             retry_delay: None,
+            empty_at: None,
+            fallback: Fallback::Unneeded,
         }
+    }
+
+    pub(crate) fn note_empty_node(&mut self, rt: &Runtime) {
+        self.empty_at = Some(rt.now().mono);
+    }
+
+    /// Whether the next graph must stop the resources in place of `no-quorum-policy=fence`.
+    pub(crate) fn must_stop_resources(&mut self, is_quorate: bool) -> bool {
+        if is_quorate {
+            self.fallback = Fallback::Unneeded;
+        }
+        self.fallback == Fallback::Due
+    }
+
+    /// A graph has completed. Returns whether it was that one.
+    pub(crate) fn finish_fallback(&mut self) -> bool {
+        let was_due = self.fallback == Fallback::Due;
+        self.fallback = if was_due { Fallback::Done } else { self.fallback };
+        was_due
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
@@ -298,6 +329,12 @@ impl Fencing<'_> {
             self.rt.log(Level::Warning, text);
             next = Next::Wait;
         }
+        let fences_itself = self.options.panics_without_quorum && !self.nodes.is_quorate();
+        if fences_itself && self.state.fallback != Fallback::Done {
+            let text = "Stopping all resources because this partition could not fence itself";
+            self.rt.log(Level::Warning, text);
+            (self.state.fallback, next) = (Fallback::Due, Next::Restart);
+        }
         let abort = Abort::new(next, "Stonith failed").by(target);
         self.transition.abort(
             self.rt,
@@ -332,7 +369,7 @@ impl Fencing<'_> {
         });
         let state =
             state.unwrap_or_else(|| unseen_state(self.fsm, node_id, &name, Some(Expected::Down)));
-        self.write_fenced(&name, &state);
+        write_down(self.rt, self.cib, &name, &state);
         if may_be_back {
             self.fsm.raise(Signal::FencedNodeActive(name));
         }
@@ -343,15 +380,7 @@ impl Fencing<'_> {
         self.nodes.set_remote(self.rt.now(), name, Presence::Lost, None);
         let mut state = remote_state(self.rt, self.fsm, name, Some(Presence::Lost));
         set_root(&mut state, "node_fenced", &self.rt.epoch_s().to_string());
-        self.write_fenced(name, &state);
-    }
-
-    fn write_fenced(&mut self, name: &str, state: &Document) {
-        let update = CibRequest::modify("status", state);
-        self.cib.update(self.rt, update, format!("Fencing update for {name}"));
-        let xpath = format!("//node_state[@uname='{name}']/*");
-        let description = format!("Deletion of the node state of {name}");
-        self.cib.update(self.rt, CibRequest::delete_all(&xpath), description);
+        write_down(self.rt, self.cib, name, &state);
     }
 
     /// [CTRL-17] Whether a node may have rebooted before the result of its fencing arrived. No

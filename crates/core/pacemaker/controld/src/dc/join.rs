@@ -9,11 +9,13 @@
 
 mod admission;
 mod finalize;
+mod history;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cib::CallOptions;
-use ha_xml::NodeRef;
+use ha_xml::{Document, NodeRef};
 use messages::{Peer, State as Presence};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
@@ -40,6 +42,8 @@ pub(crate) struct JoinRound {
     admission: Admission,
     /// Nodes that got an offer although they were fenced.
     fenced: Vec<u32>,
+    /// By node name: a history that waits for the CIB query with this call ID.
+    incomplete: BTreeMap<String, (i32, Document)>,
     /// Consecutive rounds in which the node with the best CIB was unreachable.
     sync_retries: u32,
     /// The membership for which the offers were made.
@@ -157,7 +161,9 @@ impl DcJoin<'_> {
         let listed: Vec<u32> = states.filter_map(|state| state.xml_id()?.parse().ok()).collect();
         for node in self.lost_without_expectation() {
             let roster = self.nodes.roster_mut();
-            let is_reliable = listed.contains(&node) && !roster.get(node).lost_with_controller;
+            let record = roster.get(node);
+            let is_reliable =
+                record.is_idle || listed.contains(&node) && !record.lost_with_controller;
             if mutant::active("CTRL-35/remove") {
                 roster.expect(node, Expected::Down);
             } else if !is_reliable && !mutant::active("CTRL-35/weaken") {

@@ -3,6 +3,9 @@
 mod lost;
 mod patch;
 
+use std::time::Duration;
+
+use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_types::key::{parse_op_key, parse_transition_key};
 use pcmk_types::ocf::agent_status_text;
@@ -92,12 +95,12 @@ pub(crate) struct Results<'a> {
 impl Results<'_> {
     /// [CTRL-21] Handles a new or changed history entry, from the CIB or directly from its node.
     pub(crate) fn on_entry(&mut self, entry: NodeRef<'_>, node_id: Option<&str>) {
-        let Some(key) = entry.attr("transition-key").filter(|_| entry.is("lrm_rsc_op")) else {
+        let Some(key) = entry.attr("transition-key").filter(|_| entry.is(Entry::ELEMENT)) else {
             return;
         };
         let result = ActionResult::read(entry, node_id);
         if result.status == ExecStatus::Pending {
-            return;
+            return self.on_pending(entry, key, result.key);
         }
         let Some((action, number, target_rc, uuid)) = parse_transition_key(key) else {
             let text = format!("Can't process action {} result: bad key '{key}'", result.key);
@@ -142,6 +145,22 @@ impl Results<'_> {
         } else {
             let text = format!("{label}: {description} | rc={} target-rc={target_rc}", result.rc);
             self.rt.log(Level::Info, text);
+        }
+    }
+
+    /// A new claim needs its probe. [CLAIM-11] An action that is queued needs more time.
+    fn on_pending(&mut self, entry: NodeRef<'_>, key: &str, operation: &str) {
+        if cib_status::Entry(entry).claim().is_some() {
+            return self.abort(Abort::restart("Unverified claim").by(operation));
+        }
+        let wait_ms = crate::xml::number::<u32>(entry, "queue-time").filter(|ms| *ms > 0);
+        let Some((wait_ms, (id, number, _, uuid))) = wait_ms.zip(parse_transition_key(key)) else {
+            return;
+        };
+        let is_current =
+            uuid == self.transition.uuid() && number == i64::from(self.transition.number());
+        if let Some(index) = self.transition.find(id).filter(|_| is_current) {
+            self.transition.await_result(self.rt, index, Duration::from_millis(wait_ms.into()));
         }
     }
 
@@ -364,10 +383,10 @@ impl Results<'_> {
 }
 
 /// [CTRL-62] Whether `on-fail=ignore` lets the graph continue after an unexpected result. The graph
-/// assumes that a probe finds nothing, and may start the resource on another node next. A
+/// assumes the role that a probe expects, and may start the resource on another node next. A
 /// failed probe is ignored, because every further transition would only repeat it.
 fn may_ignore(action: &Action, rc: i32) -> bool {
-    !(action.is_probe() && matches!(rc, ocf::OK | ocf::PROMOTED))
+    !(action.is_probe() && matches!(rc, ocf::OK | ocf::PROMOTED | ocf::NOT_RUNNING))
         || mutant::active("CTRL-62/remove")
 }
 

@@ -1,25 +1,11 @@
-//! Builds the scheduler's input: the CIB, plus what only the DC knows. It has no side effects.
+//! Builds the planner's input: the CIB, plus what only the DC knows. It has no side effects.
 
 mod absent;
-pub(crate) mod corrections;
-pub(crate) mod expiry;
-pub(crate) mod future;
-mod guests;
-pub(crate) mod holds;
-pub(crate) mod migrations;
-mod placeholders;
-mod status;
-mod takeovers;
-pub(crate) mod unprobed;
-pub(crate) mod unseen;
 
-use std::collections::BTreeSet;
-
-use ha_xml::{Document, NodeRef};
+use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::FeatureSet;
 use sansio::Now;
 
-pub(crate) use self::holds::Holds;
 use crate::fsm::Fsm;
 use crate::nodes::Nodes;
 use crate::options::Options;
@@ -40,42 +26,29 @@ pub(crate) struct SchedulerInput {
     pub(crate) absent: Vec<Document>,
     /// Likewise, of members that the CIB wrongly expects to be down.
     pub(crate) rejoined: Vec<Document>,
-    pub(crate) holds: Holds,
+    /// Likewise, of idle nodes. Their histories and attributes must be deleted too.
+    pub(crate) idle: Vec<Document>,
 }
 
-/// `unseen` comes from [`unseen::UnseenRemotes::update`].
-pub(crate) fn build(
-    view: DcView<'_>,
-    cib: NodeRef<'_>,
-    unseen: BTreeSet<String>,
-) -> SchedulerInput {
+pub(crate) fn build(view: DcView<'_>, cib: NodeRef<'_>) -> SchedulerInput {
     let options = options_in(cib, view.now);
     let absent = absent::absent_nodes(view, &options, cib);
     let rejoined = absent::rejoined_members(view, cib);
+    let idle = absent::idle_nodes(view, cib);
     let mut input = Document::from_node(cib);
     set_quorum(&mut input, view.nodes);
-    set_have_watchdog(&mut input, view.has_sbd);
+    set_option(&mut input, "have-watchdog", if view.has_sbd { "true" } else { "false" });
     for state in absent.iter().chain(&rejoined) {
         merge_node_state(&mut input, state.root());
     }
-    let mut holds = Holds::read(cib);
-    corrections::drop_unfinished_shutdowns(&mut input, &holds);
-    unprobed::present_as_unseen(&mut input, &holds);
-    if options.freezes && !view.nodes.is_quorate() {
-        corrections::discount_failed_probes(&mut input);
+    for state in &idle {
+        let Some(merged) = merge_node_state(&mut input, state.root()) else { continue };
+        for child in Vec::from_iter(input.node(merged).elements().map(NodeRef::id)) {
+            // Only the root element cannot be removed.
+            let _ = input.remove(child);
+        }
     }
-    takeovers::drop_finished(&mut input);
-    migrations::assume_started_on_target(&mut input);
-    if options.freezes && !view.nodes.is_quorate() {
-        holds.hold_fencing_of(takeovers::contested(input.root(), &holds));
-    }
-    // This includes the pending starts that the previous step adds.
-    expiry::postpone(&mut input, view.now.wall.0.div_euclid(1_000_000_000));
-    corrections::share_restart_digests(&mut input);
-    if options.has_fencing && options.fences_unseen {
-        holds.add_unseen(cib, unseen);
-    }
-    SchedulerInput { cib: input, absent, rejoined, holds }
+    SchedulerInput { cib: input, absent, rejoined, idle }
 }
 
 /// The options as the scheduler will read them. The controller's copy may be slightly older.
@@ -97,19 +70,18 @@ fn set_quorum(input: &mut Document, nodes: &Nodes) {
     }
 }
 
-fn set_have_watchdog(input: &mut Document, has_sbd: bool) {
+pub(crate) fn set_option(input: &mut Document, name: &str, value: &str) {
     let Some(config) = crm_config(input.root()) else { return };
-    let value = if has_sbd { "true" } else { "false" };
     let is_option = |node: &NodeRef<'_>| {
-        node.is_element() && node.is("nvpair") && node.attr("name") == Some("have-watchdog")
+        node.is_element() && node.is("nvpair") && node.attr("name") == Some(name)
     };
     let pairs: Vec<_> = config.descendants().filter(is_option).map(NodeRef::id).collect();
     if pairs.is_empty() {
         let (config, first) = (config.id(), config.child("cluster_property_set").map(NodeRef::id));
         let set_id = [("id", "cib-bootstrap-options")];
         let parent = first.unwrap_or_else(|| add(input, config, "cluster_property_set", &set_id));
-        let id = "cib-bootstrap-options-have-watchdog";
-        add(input, parent, "nvpair", &[("id", id), ("name", "have-watchdog"), ("value", value)]);
+        let id = &format!("cib-bootstrap-options-{name}");
+        add(input, parent, "nvpair", &[("id", id), ("name", name), ("value", value)]);
     }
     for pair in pairs {
         set(input, pair, "value", value);
@@ -117,14 +89,15 @@ fn set_have_watchdog(input: &mut Document, has_sbd: bool) {
 }
 
 /// Overwrites the attributes of a `<node_state>`, and keeps its history.
-fn merge_node_state(input: &mut Document, state: NodeRef<'_>) {
+fn merge_node_state(input: &mut Document, state: NodeRef<'_>) -> Option<NodeId> {
     let status = input.root().child("status");
     let target =
         state.xml_id().zip(status).and_then(|(id, all)| all.child_with_id("node_state", id));
-    let Some(target) = target.map(NodeRef::id) else { return };
+    let target = target?.id();
     for attribute in state.attrs().filter(|attribute| attribute.name != "id") {
         set(input, target, attribute.name, attribute.value);
     }
+    Some(target)
 }
 
 #[cfg(test)]

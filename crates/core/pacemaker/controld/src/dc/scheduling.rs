@@ -5,11 +5,11 @@ use std::time::Duration;
 use cib::Operation;
 use ha_xml::{Document, Form, NodeRef};
 use messages::ConfiguredNode;
+use planner::Planner;
 use sansio::edge::{Level, Output, PersistId};
 use sansio::{Mono, mutant};
 
-use super::sched_input::future::FutureFailures;
-use super::sched_input::unseen::UnseenRemotes;
+use super::fencing::FencingState;
 use super::sched_input::{self, DcView};
 use super::transition::Transition;
 use crate::fsm::{Fsm, Scheduling, Signal, State};
@@ -17,6 +17,7 @@ use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
 use crate::message::{CrmMessage, Header, system};
 use crate::nodes::Nodes;
+use crate::nodes::status::write_down;
 use crate::options::Options;
 use crate::remote::status::remote_nodes_in;
 use crate::runtime::{Exit, Runtime, Timer};
@@ -42,8 +43,8 @@ pub(crate) struct Scheduler<'a> {
     pub(crate) link: &'a mut SchedulerLink,
     pub(crate) transition: &'a mut Transition,
     pub(crate) crash_report: &'a mut CrashReport,
-    pub(crate) future_failures: &'a mut FutureFailures,
-    pub(crate) unseen_remotes: &'a mut UnseenRemotes,
+    pub(crate) planner: &'a mut Planner,
+    pub(crate) fencing: &'a mut FencingState,
 }
 
 impl Scheduler<'_> {
@@ -94,9 +95,18 @@ impl Scheduler<'_> {
         self.nodes.with_cache(|peers| peers.adopt_remotes(self.rt.now(), &remote_nodes_in(cib)));
         let has_sbd = self.rt.machine().has_sbd();
         let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
-        let mut input = sched_input::build(view, cib, self.unseen_remotes.update(cib));
-        self.future_failures.backdate(&mut input.cib, self.rt.epoch_s());
-        self.transition.set_holds(input.holds);
+        let mut observed = sched_input::build(view, cib);
+        if self.fencing.must_stop_resources(self.nodes.is_quorate()) {
+            sched_input::set_option(&mut observed.cib, "no-quorum-policy", "stop");
+        }
+        let view = sched_model::View {
+            now: self.rt.epoch_s(),
+            utc_offset_s: self.rt.now().utc_offset_s,
+            patterns: self.rt.machine().patterns(),
+            ..sched_model::View::default()
+        };
+        let input = self.planner.prepare(observed.cib, view);
+        self.transition.set_knowledge(input.doubts, input.guard, input.has_claims);
         let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };
         let request = CrmMessage::request(self.rt, self.fsm, header).with_data(input.cib.root());
         if let Err(error) = self.link.send(self.rt, &request) {
@@ -104,14 +114,23 @@ impl Scheduler<'_> {
         }
         let (reference, deadline) = (request.reference(), self.rt.now().mono + TIMEOUT);
         self.set_step(Scheduling::Calculating { reference, deadline, is_stale: false });
-        for state in &input.absent {
+        for state in &observed.absent {
             let name = state.root().attr("uname").unwrap_or_default();
             let text = format!("Node {name} is absent and is not known to have shut down cleanly");
             self.rt.log(Level::Notice, text);
             let description = format!("Status update for absent node {name}");
             self.cib.update(self.rt, CibRequest::modify("status", state), description);
         }
-        for state in &input.rejoined {
+        for state in &observed.idle {
+            let element = state.root();
+            let name = element.attr("uname").unwrap_or_default();
+            let text = format!("Node {name} has run no resources since it booted");
+            self.rt.log(Level::Notice, text);
+            let node = element.xml_id().and_then(|id| id.parse().ok());
+            node.into_iter().for_each(|node| self.nodes.roster_mut().mark_down(node));
+            write_down(self.rt, self.cib, name, state);
+        }
+        for state in &observed.rejoined {
             let description = "Correction of a member's expected state";
             self.cib.update(self.rt, CibRequest::modify("status", state), description);
         }

@@ -1,8 +1,10 @@
 //! The current transition: which actions are pending, which have completed, and aborts.
 
+mod abort;
 mod gate;
 mod guests;
 mod index;
+mod notifications;
 mod placeholders;
 mod reconnects;
 
@@ -12,18 +14,18 @@ use std::time::Duration;
 
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::transition_key;
-use pcmk_types::score::INFINITY;
+use planner::{Doubts, Guard, Holder};
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
 use transition::{Action, ActionIx, Graph, Jobs, Kind, Next, Pass, Progress, ReadError, Walk};
 
+pub(crate) use self::abort::Abort;
 use self::gate::Gate;
 pub(crate) use self::gate::{
     Limits, Order, ProbeBatch, is_connection, is_no_wait, is_unfencing, router, target,
 };
 use self::index::GraphIndex;
 use self::reconnects::Reconnects;
-use super::sched_input::Holds;
 use crate::fsm::Fsm;
 use crate::links::cib::{CibLink, CibRequest};
 use crate::message::data;
@@ -52,42 +54,6 @@ impl ActionRef {
     /// Meaningful only if [`Transition::is_current`].
     pub(crate) fn index(self) -> ActionIx {
         self.index
-    }
-}
-
-/// Why a transition is aborted, and what follows.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Abort<'a> {
-    next: Next,
-    reason: &'static str,
-    source: Option<&'a str>,
-    priority: i32,
-    spares_probes: bool,
-}
-
-impl<'a> Abort<'a> {
-    pub(crate) fn new(next: Next, reason: &'static str) -> Self {
-        Self { next, reason, source: None, priority: INFINITY, spares_probes: false }
-    }
-
-    /// The scheduler runs again when the pending actions have completed.
-    pub(crate) fn restart(reason: &'static str) -> Self {
-        Self::new(Next::Restart, reason)
-    }
-
-    /// Names the node, action or CIB path that caused the abort, for the log.
-    pub(crate) fn by(self, source: impl Into<Option<&'a str>>) -> Self {
-        Self { source: source.into(), ..self }
-    }
-
-    /// Lets the remaining probes continue for a while, unless another abort stops them.
-    pub(crate) fn sparing_probes(self, spares_probes: bool) -> Self {
-        Self { spares_probes, ..self }
-    }
-
-    /// Lets synapses with at least this priority continue.
-    pub(crate) fn below(self, priority: i32) -> Self {
-        Self { priority, ..self }
     }
 }
 
@@ -137,15 +103,23 @@ struct Execution {
     queued: BTreeSet<ActionIx>,
     /// How often each node has returned probes. Each time halves its batches.
     returns: BTreeMap<String, u32>,
+    guard: Guard,
+    /// The actions that the guard has refused in the last pass, with the instances in their way.
+    refusals: BTreeMap<u32, Vec<Holder>>,
 }
 
 impl Execution {
     /// The transition gets a number of at least `first_unused`.
-    fn new(reply: NodeRef<'_>, first_unused: u32, holds: &Holds) -> Result<Self, GraphError> {
+    fn new(
+        reply: NodeRef<'_>,
+        first_unused: u32,
+        doubts: &Doubts,
+        guard: Guard,
+    ) -> Result<Self, GraphError> {
         let element = data(reply).ok_or(GraphError::Missing)?;
         let mut graph = Graph::read(element).map_err(GraphError::Invalid)?;
         graph.settings.id = graph.settings.id.max(first_unused);
-        guests::order_fencing_after_probes(&mut graph, holds);
+        guests::order_fencing_after_probes(&mut graph, doubts);
         let xml = Document::from_node(element);
         let synapses = xml.root().elements().filter(|synapse| synapse.is("synapse"));
         let sets = synapses.filter_map(|synapse| synapse.child("action_set"));
@@ -157,7 +131,7 @@ impl Execution {
         }
         let walk = Walk::new(graph);
         Ok(Self {
-            reconnects: Reconnects::new(walk.graph(), holds),
+            reconnects: Reconnects::new(walk.graph(), doubts),
             index: GraphIndex::new(&walk),
             walk,
             xml,
@@ -169,6 +143,8 @@ impl Execution {
             probes_until: None,
             queued: BTreeSet::new(),
             returns: BTreeMap::new(),
+            guard,
+            refusals: BTreeMap::new(),
         })
     }
 
@@ -193,7 +169,11 @@ pub(crate) struct Transition {
     /// Counts the graphs of this incarnation. A restarted scheduler repeats its own numbers.
     serial: u64,
     next_number: u32,
-    holds: Holds,
+    doubts: Doubts,
+    /// The guard for the next graph.
+    next_guard: Guard,
+    /// The last input had a claim that no probe had verified.
+    has_claims: bool,
     /// Something has changed that may let another action be initiated.
     needs_pass: bool,
     /// The IDs of actions outside any transition whose results were seen in the current patch.
@@ -210,7 +190,9 @@ impl Transition {
             current: None,
             serial: 0,
             next_number: 0,
-            holds: Holds::default(),
+            doubts: Doubts::default(),
+            has_claims: false,
+            next_guard: Guard::default(),
             needs_pass: false,
             external_actions: BTreeSet::new(),
             has_failed_role_change: false,
@@ -233,18 +215,19 @@ impl Transition {
         !self.delay.is_zero()
     }
 
-    /// Sets the holds that were found in the input of the next graph.
-    pub(crate) fn set_holds(&mut self, holds: Holds) {
-        self.holds = holds;
+    /// Sets what the planner has found in the input of the next graph.
+    pub(crate) fn set_knowledge(&mut self, doubts: Doubts, guard: Guard, has_claims: bool) {
+        (self.doubts, self.next_guard, self.has_claims) = (doubts, guard, has_claims);
     }
 
     pub(crate) fn has_holds(&self) -> bool {
-        !self.holds.is_empty()
+        !self.doubts.holds().is_empty()
     }
 
     /// Starts the graph in the scheduler's reply.
     pub(crate) fn start(&mut self, rt: &mut Runtime, reply: NodeRef<'_>) {
-        let execution = match Execution::new(reply, self.next_number, &self.holds) {
+        let guard = std::mem::take(&mut self.next_guard);
+        let execution = match Execution::new(reply, self.next_number, &self.doubts, guard) {
             Ok(execution) => execution,
             Err(error) => {
                 let text = format!("Ignoring invalid scheduler reply (will retry): {error}");
@@ -266,7 +249,7 @@ impl Transition {
     /// Deletes the placeholders for the remote probes that the current graph has left out.
     pub(crate) fn delete_obsolete_placeholders(&self, rt: &mut Runtime, cib: &mut CibLink) {
         let graph = self.walk().filter(|walk| !walk.is_complete()).map(Walk::graph);
-        if let Some(xpath) = graph.and_then(|graph| placeholders::obsolete(graph, &self.holds)) {
+        if let Some(xpath) = graph.and_then(|graph| placeholders::obsolete(graph, &self.doubts)) {
             cib.update(rt, CibRequest::delete_all(&xpath), "Deletion of empty resource histories");
         }
     }
@@ -391,7 +374,7 @@ impl Transition {
             return None;
         }
         let execution = self.current.as_mut()?;
-        let Execution { walk, reconnects, index, jobs, .. } = execution;
+        let Execution { walk, reconnects, index, jobs, guard, .. } = execution;
         let configured = walk.graph().settings.batch_limit();
         let batch_limit = limits.throttle.batch_limit(configured, limits.active_nodes);
         walk.limit_batch(batch_limit);
@@ -402,10 +385,18 @@ impl Transition {
             && !has_stopped_probing
             && !index.is_recovering(walk);
         let limits = Limits { queues_probes, ..limits };
-        let mut gate =
-            Gate::new(limits, &self.holds, reconnects, index, jobs, &execution.returns, walk);
+        let mut gate = Gate::new(
+            limits,
+            (&self.doubts, guard),
+            reconnects,
+            index,
+            jobs,
+            &execution.returns,
+            walk,
+        );
         gate.spares_probes = execution.probes_until.is_some_and(|until| now < until);
         let (state, progress) = walk.pass(&mut gate);
+        execution.refusals = std::mem::take(&mut gate.refusals);
         let (mut orders, probes) = gate.into_orders();
         execution.queued.extend(probes.values().flat_map(|batch| &batch.probes[batch.free..]));
         if has_stopped_probing && !std::mem::take(&mut execution.queued).is_empty() {
@@ -425,13 +416,40 @@ impl Transition {
         for line in pass.report {
             rt.log(Level::Notice, line);
         }
-        if let Some(advice) = self.holds.advice().filter(|_| pass.state == Pass::Terminated) {
-            rt.log(Level::Warning, advice);
+        for hold in self.doubts.holds().iter().filter(|_| pass.state == Pass::Terminated) {
+            let (task, reason, remedy) = (hold.held.task(), &hold.reason, &hold.remedy);
+            rt.log(Level::Warning, format!("A {task} action is held because {reason}. {remedy}"));
         }
+        self.log_refusals(rt);
         let (next, reason) = self.walk()?.next();
         let (number, reason) = (self.number(), reason.unwrap_or("unspecified reason"));
         rt.log(Level::Debug, format!("Transition {number} status: {next:?} - {reason}"));
         Some(next)
+    }
+
+    fn log_refusals(&self, rt: &mut Runtime) {
+        let Some(Execution { walk, refusals, .. }) = &self.current else { return };
+        for (action, holders) in
+            refusals.iter().filter_map(|(id, all)| Some((walk.action(walk.find(*id)?), all)))
+        {
+            let nodes = Vec::from_iter(holders.iter().map(|holder| &*holder.node)).join(", ");
+            let (key, node) = (&action.header.key, target(action));
+            let text = format!(
+                "Refusing to initiate {key} on {node}: the resource may be active on {nodes}, which the transition has overlooked"
+            );
+            rt.log(Level::Error, text);
+        }
+    }
+
+    /// The instances for which the guard has refused an action of the transition that has ended.
+    pub(crate) fn take_obstacles(&mut self) -> Vec<Holder> {
+        let refusals = self.current.as_mut().map(|it| std::mem::take(&mut it.refusals));
+        refusals.into_iter().flat_map(BTreeMap::into_values).flatten().collect()
+    }
+
+    /// Whether an instance may be left waiting for a post-notification.
+    pub(crate) fn has_unsent_notifications(&self) -> bool {
+        self.walk().is_some_and(notifications::are_incomplete)
     }
 
     /// Starts the timeout of a pending action, which allows for `cluster-delay` and a `wait` on its node.
@@ -458,9 +476,12 @@ impl Transition {
 
     /// Records the completion of an action.
     pub(crate) fn confirm(&mut self, index: ActionIx, has_failed: bool) {
-        let Some(Execution { walk, jobs, deadlines, queued, .. }) = &mut self.current else {
+        let Some(Execution { walk, jobs, deadlines, queued, guard, .. }) = &mut self.current else {
             return;
         };
+        if !has_failed {
+            guard.on_success(walk.action(index));
+        }
         deadlines.remove(&index);
         queued.remove(&index);
         if walk.is_under_way(index) && walk.action(index).header.kind == Kind::Resource {
@@ -477,6 +498,14 @@ impl Transition {
     /// promotion or demotion. That leaves the instance below its role, so another must follow.
     pub(crate) fn take_unfinished_recovery(&mut self) -> bool {
         std::mem::take(&mut self.has_failed_role_change) && !mutant::active("CTRL-66/remove")
+    }
+
+    /// [CLAIM-6] Whether the completed transition may have verified a claim. Only the probe's
+    /// result shows whether the resource's parameters are current.
+    pub(crate) fn has_probed_claims(&self) -> bool {
+        let has_probed =
+            |walk: &Walk| walk.actions().any(|(at, it)| it.is_probe() && walk.is_confirmed(at));
+        self.has_claims && self.walk().is_some_and(has_probed)
     }
 
     /// Makes pending probes ready again, because their node has not started them.

@@ -6,7 +6,7 @@ use crm_ipc::{Codec, Flags};
 pub(crate) use pcmk_proto::fencer::FenceResult;
 use pcmk_proto::fencer::{
     Command, EventKind, Fencing, Incoming, NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED, Request, SERVICE,
-    Sender, options, registration, subscription,
+    Sender, WatchdogReport, options, registration, subscription,
 };
 use sansio::edge::{Channel, Frame, Level};
 
@@ -66,6 +66,8 @@ pub(crate) struct FenceNotification {
     /// The client's node.
     pub(crate) origin: String,
     pub(crate) id: String,
+    /// How long ago the operation began. Other versions do not say.
+    pub(crate) age: Option<Duration>,
     pub(crate) result: FenceResult,
 }
 
@@ -81,6 +83,7 @@ impl FenceNotification {
             client: event.client.unwrap_or("a client").to_owned(),
             origin: event.origin.unwrap_or("?").to_owned(),
             id: event.id.unwrap_or_default().to_owned(),
+            age: event.age_ms.map(Duration::from_millis),
             result: message.result(),
         })
     }
@@ -120,6 +123,12 @@ impl FencerLink {
     pub(crate) fn list_watchdog_nodes(&mut self, rt: &mut Runtime) -> i32 {
         let command = Command::Execute { device: "watchdog", action: "list" };
         self.call(rt, Request { command, options: 0, timeout_s: QUERY_TIMEOUT_S })
+    }
+
+    /// The reply is of no interest.
+    pub(crate) fn report_watchdogs(&mut self, rt: &mut Runtime, report: &WatchdogReport) {
+        let command = Command::ReportWatchdogs(report);
+        self.call(rt, Request { command, options: 0, timeout_s: QUERY_TIMEOUT_S });
     }
 
     /// Makes all fencers exchange their history.

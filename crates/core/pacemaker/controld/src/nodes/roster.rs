@@ -87,6 +87,12 @@ pub(crate) struct NodeRecord {
     pub(crate) lost_controller: bool,
     /// The node was lost while its controller was still in the group.
     pub(crate) lost_with_controller: bool,
+    /// The node compares its history with the CIB when asked, according to its join confirmation.
+    pub(crate) reconciles: bool,
+    /// The node had run no resource manager since its boot when it was last a member.
+    pub(crate) is_idle: bool,
+    /// When this controller saw the node's controller join the group.
+    pub(crate) controller_started_at: Option<Mono>,
     /// Until when the DC waits for the node's controller to be respawned.
     respawn_deadline: Option<Mono>,
     /// The node's transient attributes stay in the CIB for a respawned controller.
@@ -129,7 +135,9 @@ impl Roster {
     }
 
     pub(crate) fn set_join(&mut self, node: u32, phase: JoinPhase) {
-        self.entry(node).join = phase;
+        let record = self.entry(node);
+        record.join = phase;
+        record.is_idle &= phase == JoinPhase::None;
     }
 
     pub(crate) fn reset_joins(&mut self) {
@@ -148,6 +156,10 @@ impl Roster {
 
     pub(crate) fn set_queues_probes(&mut self, node: u32, is_supported: bool) {
         self.entry(node).queues_probes = is_supported;
+    }
+
+    pub(crate) fn set_reconciles(&mut self, node: u32, is_supported: bool) {
+        self.entry(node).reconciles = is_supported;
     }
 
     /// Whether every node that has joined or is joining has a probe queue.
@@ -176,9 +188,14 @@ impl Roster {
 
     /// What was expected of an earlier controller on the node does not apply to this one. Only
     /// the DC learns that it joins, so every node clears the value now.
-    pub(crate) fn mark_controller_started(&mut self, node: u32) {
+    pub(crate) fn mark_controller_started(&mut self, node: u32, now: Mono) {
         let record = self.entry(node);
         (record.respawn_deadline, record.expected, record.keeps_attributes) = (None, None, false);
+        (record.is_idle, record.controller_started_at) = (false, Some(now));
+    }
+
+    pub(crate) fn set_idle(&mut self, node: u32, is_idle: bool) {
+        self.entry(node).is_idle = is_idle;
     }
 
     pub(crate) fn mark_controller_lost(&mut self, node: u32) {

@@ -123,10 +123,18 @@ pub(crate) fn remote_state(
     element
 }
 
+/// Writes the state of a node that is known to run nothing, and deletes its history and attributes.
+pub(crate) fn write_down(rt: &mut Runtime, cib: &mut CibLink, name: &str, state: &Document) {
+    cib.update(rt, CibRequest::modify("status", state), format!("Fencing update for {name}"));
+    let xpath = format!("//node_state[@uname='{name}']/*");
+    let description = format!("Deletion of the node state of {name}");
+    cib.update(rt, CibRequest::delete_all(&xpath), description);
+}
+
 /// Deletes the history entries of a remote node. The empty `<lrm_resource>` elements that remain
 /// keep their shutdown locks, and show that the resources are not probed yet (REM-8).
 pub(crate) fn erase_entries(rt: &mut Runtime, cib: &mut CibLink, name: &str) {
-    let xpath = format!("//node_state[@id='{name}']//lrm_rsc_op");
+    let xpath = format!("//node_state[@id='{name}']//lrm_resource/*");
     let description = format!("Deletion of resource history of {name}");
     cib.update(rt, CibRequest::delete_all(&xpath), description);
 }

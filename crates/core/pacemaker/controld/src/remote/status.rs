@@ -58,15 +58,19 @@ impl RemoteStatus<'_> {
 
     /// [REM-20] The connection has migrated to this node. The old host may not live to report that
     /// the node has rebooted or lost its monitors meanwhile, so the new host checks too.
-    pub(super) fn node_moved(&mut self, name: &str, greeting: &Greeting) {
+    /// Returns whether the history was erased.
+    pub(super) fn node_moved(&mut self, name: &str, greeting: &Greeting) -> bool {
         let since = self.nodes.cache().remote_named(name).and_then(|peer| peer.host_since);
         let has_restarted = since
             .zip(greeting.uptime)
             .is_some_and(|(since, uptime)| since + uptime + UPTIME_RESOLUTION < self.rt.now().mono);
-        if has_restarted || self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since) {
+        let is_outdated =
+            has_restarted || self.host_lost_at(name).is_some_and(|lost| Some(lost) >= since);
+        if is_outdated {
             self.force_probes(name);
         }
         self.announce(name, Presence::Member);
+        is_outdated
     }
 
     /// [REM-6] The connection has stopped. That stops no resource, so the history stays.

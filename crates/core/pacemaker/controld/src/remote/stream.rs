@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use claims::Ledger;
 use ha_xml::{Document, Form, NodeRef, ParseError};
+use pcmk_proto::executor::{HAS_CLAIMS, WANTS_CLAIMS};
 use pcmk_types::codes::LegacyCode;
 use sansio::Mono;
 use sansio::edge::{Conn, Frame, Output};
@@ -24,6 +26,8 @@ pub(super) struct Greeting {
     pub(super) uptime: Option<Duration>,
     /// `PCMK_node_start_state` on the node.
     pub(super) start_state: Option<String>,
+    /// Empty with upstream's executor.
+    pub(super) claims: Ledger,
 }
 
 #[derive(Debug)]
@@ -67,6 +71,8 @@ pub(super) struct Stream {
     last_id: i32,
     /// The ID of the registration, until it is answered.
     registration: Option<i32>,
+    /// The ID of a request for claims, and the greeting that its reply completes.
+    claims_request: Option<(i32, Greeting)>,
     /// For each awaited reply, the number that the node's resources gave the request.
     awaited: BTreeMap<i32, i32>,
     deadline: Option<Mono>,
@@ -84,7 +90,15 @@ impl Stream {
     ) -> Self {
         let conn = rt.dial(LinkId::Remote(key.to_owned()), host, port, timeout);
         let (awaited, backlog) = (BTreeMap::new(), Backlog::default());
-        Self { conn, last_id: 0, registration: None, awaited, deadline: None, backlog }
+        Self {
+            conn,
+            last_id: 0,
+            registration: None,
+            claims_request: None,
+            awaited,
+            deadline: None,
+            backlog,
+        }
     }
 
     pub(super) fn close(self, rt: &mut Runtime) {
@@ -102,6 +116,7 @@ impl Stream {
         set_root(&mut hello, "lrmd_clientname", name);
         set_root(&mut hello, "lrmd_protocol_version", if serves_schemas { "1.2" } else { "1.1" });
         set_root(&mut hello, "lrmd_is_ipc_provider", "true");
+        set_root(&mut hello, WANTS_CLAIMS, "true");
         self.registration = Some(self.send(rt, hello, None));
     }
 
@@ -182,7 +197,13 @@ impl Stream {
     ) -> Result<Received, ProtocolError> {
         let Some(id) = number(reply, "lrmd_remote_msg_id") else { return Ok(Received::Ignored) };
         if self.registration.take_if(|registration| *registration == id).is_some() {
-            return read_greeting(reply).map(Received::Registered);
+            let first_page = reply.attr(HAS_CLAIMS).filter(|it| *it == "true").map(|_| "");
+            return Ok(self.complete_greeting(rt, read_greeting(reply)?, first_page));
+        }
+        if let Some((_, mut greeting)) = self.claims_request.take_if(|(request, _)| *request == id)
+        {
+            let next_page = claims::xml::read_page(reply, &mut greeting.claims);
+            return Ok(self.complete_greeting(rt, greeting, next_page));
         }
         self.backlog.on_reply(id);
         self.send_backlog(rt);
@@ -192,6 +213,19 @@ impl Stream {
             self.deadline = (!self.awaited.is_empty()).then(|| rt.now().mono + REPLY_TIMEOUT);
         }
         Ok(request.map_or(Received::Ignored, Received::Reply))
+    }
+
+    /// Asks for the claims that follow the resource `after`, or ends the registration.
+    fn complete_greeting(
+        &mut self,
+        rt: &mut Runtime,
+        greeting: Greeting,
+        after: Option<&str>,
+    ) -> Received {
+        let Some(after) = after else { return Received::Registered(greeting) };
+        let request = with_data(command("lrmd_get_claims"), "lrmd_rsc", &[("lrmd_rsc_id", after)]);
+        self.claims_request = Some((self.send(rt, request, None), greeting));
+        Received::Ignored
     }
 
     fn send_backlog(&mut self, rt: &mut Runtime) {
@@ -247,5 +281,6 @@ fn read_greeting(reply: NodeRef<'_>) -> Result<Greeting, ProtocolError> {
     Ok(Greeting {
         uptime: number::<u32>(reply, "uptime").map(|seconds| Duration::from_secs(seconds.into())),
         start_state: reply.attr("node_start_state").map(str::to_owned),
+        claims: Ledger::default(),
     })
 }

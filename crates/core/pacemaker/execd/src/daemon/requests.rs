@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pcmk_proto::executor::PROTOCOL;
+use pcmk_proto::executor::{HAS_CLAIMS, IS_REFRESH, PROTOCOL, WANTS_CLAIMS};
 use pcmk_proto::xml::Text;
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
@@ -103,6 +103,7 @@ impl Executor {
             "lrmd_check" => Answer::rc(self.check_watchdog(request)),
             "lrmd_alert_exec" => Answer::rc(self.alert(conn, request)),
             "lrmd_get_recurring" => Answer::reply(self.recurring(request)),
+            "lrmd_get_claims" => Answer::reply(self.claims_page(request)),
             "ipc_fwd" => Answer::rc(errno::EPROTONOSUPPORT),
             other => {
                 let text =
@@ -132,7 +133,18 @@ impl Executor {
         text.set("lrmd_protocol_version", PROTOCOL);
         text.number("uptime", seconds(now).saturating_sub(self.started_wall_s));
         text.set_some("node_start_state", self.config.start_state.as_deref());
+        let is_privileged = self.clients.get(conn).is_some_and(|client| client.privileged);
+        if is_privileged && request.attr(WANTS_CLAIMS).is_some() {
+            text.set(HAS_CLAIMS, if self.has_claims() { "true" } else { "false" });
+        }
         Answer { rc, reply: Some(text), notify: false }
+    }
+
+    fn claims_page(&self, request: &Request) -> Text {
+        let after = request.rsc().and_then(|data| data.text("lrmd_rsc_id"));
+        let mut text = reply(0, request.call);
+        claims::xml::write_page(&mut text, &self.claims.ledger, after.unwrap_or_default());
+        text
     }
 
     fn register(&mut self, now: Now, request: &Request) -> i32 {
@@ -181,6 +193,8 @@ impl Executor {
         let Some(id) = request.rsc().and_then(|data| data.owned("lrmd_rsc_id")) else {
             return errno::ENODEV;
         };
+        let is_refresh = request.rsc().is_some_and(|data| data.text(IS_REFRESH).is_some());
+        self.unregister_claim(now, &id, is_refresh);
         if !self.resources.contains_key(&id) {
             let text =
                 format!("Ignoring unregistration of resource '{id}', which is not registered");
@@ -290,7 +304,8 @@ impl Resource {
 }
 
 fn is_known(op: &str) -> bool {
-    const KNOWN: [&str; 9] = [
+    const KNOWN: [&str; 10] = [
+        "lrmd_get_claims",
         "ipc_fwd",
         "lrmd_rsc_register",
         "lrmd_rsc_info",

@@ -8,6 +8,7 @@ use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{Care, ChildEvent, Level, Output, Spawn};
 use sansio::{Now, mutant};
 
+use super::claims::Next;
 use super::op::{Op, OpId, OwnedAgent};
 use super::{Executor, OUTPUT_MAX, Runs, Wake, seconds};
 
@@ -128,11 +129,15 @@ impl Executor {
         {
             rsc.recurring.push(id);
         }
-        self.launch(now, id);
+        if self.update_claim(id, None) {
+            self.store_claim(now, &name, Next::Launch(id));
+        } else {
+            self.launch(now, id);
+        }
     }
 
     /// What the action needs, by its resource's standard.
-    fn launch(&mut self, now: Now, id: OpId) {
+    pub(super) fn launch(&mut self, now: Now, id: OpId) {
         let Some(op) = self.ops.get(&id) else { return };
         let outcome = match op.agent.get().map(|agent| agent.standard) {
             Some(Standard::Stonith) => return self.launch_fencing(now, id),
@@ -306,9 +311,17 @@ impl Executor {
         }
     }
 
-    /// An action has ended: clients are told, it comes again if it recurs, and
-    /// the next one begins.
+    /// An action has completed.
     pub(super) fn ended(&mut self, now: Now, id: OpId, outcome: Outcome) {
+        let is_changed = self.update_claim(id, Some(&outcome));
+        match self.ops.get(&id).filter(|_| is_changed).map(|op| op.rsc.clone()) {
+            Some(rsc) => self.store_claim(now, &rsc, Next::Report(id, Box::new(outcome))),
+            None => self.report(now, id, outcome),
+        }
+    }
+
+    /// Notifies the clients of a result, reschedules a recurring action, and begins the next one.
+    pub(super) fn report(&mut self, now: Now, id: OpId, outcome: Outcome) {
         let Some(mut op) = self.ops.remove(&id) else { return };
         op.outcome = outcome;
         op.running = false;

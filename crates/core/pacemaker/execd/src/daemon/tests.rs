@@ -1,6 +1,7 @@
 //! The core, asked and answered without a machine.
 
 mod alerts;
+mod claims;
 mod fencing;
 mod orders;
 mod units;
@@ -30,8 +31,13 @@ struct Bench {
 
 impl Bench {
     fn new() -> Self {
+        Self::with(|_| {}, |_| {})
+    }
+
+    /// `start` runs before the clients connect.
+    fn with(configure: fn(&mut Config), start: impl FnOnce(&mut Self)) -> Self {
         let codec = Codec::default();
-        let config = Config {
+        let mut config = Config {
             places: Places {
                 ocf_path: "/ocf:/more".into(),
                 ocf_root: "/usr/lib/ocf".into(),
@@ -47,9 +53,11 @@ impl Bench {
             wall: Wall(1_700_000_000_000_000_000),
             utc_offset_s: 0,
         };
+        configure(&mut config);
         let executor = Executor::new(now, config);
         let mut bench = Self { executor, codec, now, number: 0, outputs: Vec::new() };
         bench.drain();
+        start(&mut bench);
         for (conn, uid) in [(ROOT, 0), (LOW, 1000)] {
             let peer = Credentials { pid: 7, uid, gid: 189 };
             bench.input(Input::Accepted { conn, service: "lrmd".into(), peer });

@@ -16,6 +16,7 @@ mod checks;
 mod command;
 mod coverage;
 mod device;
+mod evidence;
 mod history;
 mod inspect;
 mod operation;
@@ -175,6 +176,7 @@ pub struct Engine {
     /// The levels of the CIB when it was last read.
     cib_levels: Vec<Level>,
     watchdog: Watchdog,
+    evidence: evidence::Evidence,
     commands: BTreeMap<CommandId, Command>,
     searches: BTreeMap<SearchId, Search>,
     /// The configuration is being read: who asks for devices waits.
@@ -210,6 +212,7 @@ impl Engine {
             topology: Topology::default(),
             cib_levels: Vec::new(),
             watchdog: Watchdog::default(),
+            evidence: evidence::Evidence::default(),
             commands: BTreeMap::new(),
             searches: BTreeMap::new(),
             reading: false,
@@ -241,8 +244,7 @@ impl Engine {
     pub fn peer(&mut self, now: Now, from: &str, mut message: Message) {
         message.set("src", from);
         match message.attr("st_op") {
-            // It only shows a name.
-            Some("poke") => {}
+            Some("poke") => self.on_poke(now, from, &message),
             _ if !message.is_sensible() => {
                 let text = format!("Dropping message from {from}: a name or ID is too long");
                 self.log(LogLevel::Warning, text);
@@ -258,8 +260,15 @@ impl Engine {
         if lost.is_empty() && self.peers == members {
             return;
         }
+        let joined: Vec<String> = members.difference(&self.peers).cloned().collect();
         self.peers = members;
+        self.presume_watchdogs();
+        if !joined.is_empty() {
+            self.broadcast_report();
+        }
+        self.operations.values_mut().for_each(|operation| operation.note_joins(&joined));
         for name in lost {
+            self.on_report(now, &name, None);
             self.watchdog.lost(now, &name);
             self.peer_lost(now, &name);
         }

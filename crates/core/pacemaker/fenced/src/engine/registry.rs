@@ -48,6 +48,7 @@ impl Engine {
             self.watchdog.nodes.clear();
             self.take_levels(&configured.levels);
             self.take_devices(now, configured.devices);
+            self.presume_watchdogs();
             self.knows_levels = true;
         }
         if self.knows_levels {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use agent_metadata::fence::{Definition, Parameters};
-use pcmk_proto::fencer::{Message, Verdict, integer, options};
+use pcmk_proto::fencer::{Message, Verdict, WatchdogReport, integer, options};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::Level as LogLevel;
 use sansio::{Now, mutant};
@@ -43,6 +43,10 @@ impl Engine {
             asker.client_name = Some(client.name.clone());
             asker.client_node = Some(self.settings.own.clone());
             asker.peer = None;
+        }
+        let report = message.with("st_device_id").and_then(WatchdogReport::read);
+        if let Some(report) = report.filter(|_| client.is_some_and(|client| client.privileged)) {
+            self.on_local_report(report);
         }
         let op = asker.op.clone().unwrap_or_default();
         let answer = match &*op {

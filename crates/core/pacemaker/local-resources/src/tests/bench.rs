@@ -58,15 +58,26 @@ impl Bench {
             questions: Vec::new(),
             written: Vec::new(),
         };
-        bench.stand(|_| {});
+        bench.connect();
+        bench
+    }
+
+    /// Replaces the controller, and keeps the executor.
+    pub(super) fn restart_controller(&mut self) {
+        self.theirs.handle(self.now, Input::Closed { conn: US, why: String::new() });
+        self.ours = LocalResources::new(self.ours.node.clone());
+        self.connect();
+    }
+
+    fn connect(&mut self) {
+        self.stand(|_| {});
         let peer = Credentials { pid: 7, uid: 0, gid: 0 };
         let service = "lrmd".to_owned();
-        bench.theirs.handle(now, Input::Accepted { conn: US, service, peer });
-        bench.ours.connected(now);
-        bench.settle();
-        assert!(bench.ours.is_ready());
-        bench.wanted.clear();
-        bench
+        self.theirs.handle(self.now, Input::Accepted { conn: US, service, peer });
+        self.ours.connected(self.now);
+        self.settle();
+        assert!(self.ours.is_ready());
+        self.wanted.clear();
     }
 
     /// The controller of a member, but for this.

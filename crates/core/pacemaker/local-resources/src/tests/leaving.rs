@@ -13,21 +13,21 @@ pub(super) fn joins_hear_of_what_is_under_way() {
     let mut bench = Bench::new();
     bench.order("start", "port='80'");
     bench.describes(AGENT);
-    let history = bench.ours.history().to_string();
+    let history = bench.ours.history(bench.now).to_string();
     assert!(
         history.starts_with("<lrm id=\"1\"><lrm_resources><lrm_resource id=\"web\" type=\"Web\"")
     );
     assert!(history.contains("transition-magic=\"-1:193;4:2:0:dc\""), "{history}");
     bench.ends(0);
-    let history = bench.ours.history().to_string();
+    let history = bench.ours.history(bench.now).to_string();
     assert!(!history.contains("-1:193"), "{history}");
     bench.order("monitor", "CRM_meta_interval='10000'");
     bench.ends(0);
     bench.order("stop", "");
     bench.order_of("other", "monitor", "probe");
-    let history = bench.ours.history().to_string();
+    let history = bench.ours.history(bench.now).to_string();
     assert_eq!(ids(&history), ["other_last_0", "web_last_0"], "{history}");
-    assert!(history.contains("operation=\"start\""), "it runs until it has stopped: {history}");
+    assert!(history.contains("origin=\"claim\""), "it runs until it has stopped: {history}");
 }
 
 #[test]
@@ -36,9 +36,9 @@ fn joins_hear_that_what_is_being_demoted_is_promoted() {
     bench.order("promote", "");
     bench.ends(0);
     bench.order("demote", "");
-    assert!(bench.ours.history().to_string().contains("operation=\"promote\""));
+    assert!(super::claims::shown_claim(&mut bench).is_some_and(|claim| claim.is_promoted));
     bench.ends(0);
-    assert!(bench.ours.history().to_string().contains("operation=\"demote\""));
+    assert!(bench.ours.history(bench.now).to_string().contains("operation=\"demote\""));
 }
 
 #[test]
@@ -49,7 +49,7 @@ pub(super) fn joins_hear_of_what_the_executor_has_not_confirmed() {
     let asker = Asker { system: "tengine".to_owned(), ..Asker::default() };
     let request = Invocation { task: "lrm_invoke", asker: &asker, action: Some(doc.root()) };
     bench.ours.invoke(bench.now, &request);
-    assert!(bench.ours.history().to_string().contains("operation=\"promote\""));
+    assert!(bench.ours.history(bench.now).to_string().contains("operation=\"promote\""));
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn joins_hear_of_a_start_whose_resource_is_being_forgotten() {
     bench.order("start", "");
     bench.describes(AGENT);
     bench.say("lrm_delete", "crm_resource", None, &action("web", "delete", 0, ""));
-    assert!(bench.ours.history().to_string().contains("operation=\"start\""));
+    assert!(bench.ours.history(bench.now).to_string().contains("operation=\"start\""));
 }
 
 /// What a failed start has left behind is there also when its failure is forgotten.
@@ -70,12 +70,12 @@ fn joins_hear_of_what_failed_last() {
     bench.order("start", "");
     bench.describes(AGENT);
     bench.ends(1);
-    let history = bench.ours.history().to_string();
+    let history = bench.ours.history(bench.now).to_string();
     assert_eq!(ids(&history), ["web_last_failure_0", "web_last_0"], "{history}");
     assert!(!history.contains("operation=\"stop\""), "{history}");
     let doc = ha_xml::Document::parse(action("web", "clear_failcount", 0, "").as_bytes());
     bench.ours.clear_failures(bench.now, doc.expect("XML").root());
-    let history = bench.ours.history().to_string();
+    let history = bench.ours.history(bench.now).to_string();
     assert_eq!(ids(&history), ["web_last_0"], "{history}");
     assert!(history.contains("operation=\"start\""), "{history}");
 }

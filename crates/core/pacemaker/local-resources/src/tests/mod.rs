@@ -3,6 +3,7 @@
 
 mod actions;
 mod bench;
+mod claims;
 mod leaving;
 mod noise;
 mod recorded;
@@ -12,7 +13,9 @@ mod removal;
 #[cfg(debug_assertions)]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 8] = [
+    let rules: [fn(); 10] = [
+        claims::a_history_that_differs_from_the_results_is_corrected,
+        claims::a_restarted_controller_reports_and_probes_the_claimed_service,
         actions::a_degraded_result_is_deleted_with_its_monitor,
         actions::a_reload_keeps_the_role_in_the_history,
         actions::an_action_on_an_instance_gets_its_parameters,

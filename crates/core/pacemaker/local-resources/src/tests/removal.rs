@@ -4,17 +4,39 @@ use super::bench::{Bench, action};
 
 const HISTORY: &str = "//node_state[@uname='n1']/lrm/lrm_resources/lrm_resource[@id='web']";
 
+/// The entry that stands for a claim.
+const CLAIM: &str = "cib web_last_0 monitor -1:193";
+
+/// A resource that has a history and no claim.
+fn stopped() -> Bench {
+    let mut bench = Bench::new().running();
+    bench.order("stop", "");
+    bench.ends(0);
+    bench.heard();
+    bench
+}
+
+#[test]
+fn a_cleanup_of_an_active_resource_leaves_its_claim() {
+    let mut bench = Bench::new().running();
+    bench.say("lrm_delete", "crm_resource", None, &delete());
+    let heard = bench.heard();
+    assert_eq!(heard[0], CLAIM);
+    assert!(heard[1].starts_with(&format!("cib-delete {HISTORY}[not(")), "{heard:?}");
+    assert!(super::claims::shown_claim(&mut bench).is_some_and(|claim| claim.is_refreshed));
+}
+
 fn delete() -> String {
     action("web", "delete", 0, "")
 }
 
 #[test]
 fn a_cleanup_forgets_the_resource_and_has_the_scheduler_look() {
-    let mut bench = Bench::new().running();
+    let mut bench = stopped();
     bench.say("lrm_delete", "crm_resource", None, &delete());
     let done = "tell crm_resource@n2 web_last_0 delete 0:0";
     assert_eq!(bench.heard(), [format!("cib-delete {HISTORY}"), done.to_owned(), "refresh".into()]);
-    assert!(!bench.ours.history().to_string().contains("web"));
+    assert!(!bench.ours.history(bench.now).to_string().contains("web"));
     // A transition knows that it goes on.
     bench.order("delete", "");
     assert_eq!(bench.heard()[1], "tell tengine@dc web_last_0 delete 0:0");
@@ -27,7 +49,8 @@ fn a_cleanup_ends_the_first_run_of_a_monitor() {
     bench.say("lrm_delete", "crm_resource", None, &delete());
     bench.ends(0);
     let heard = bench.heard();
-    assert!(heard.contains(&format!("cib-delete {HISTORY}")), "{heard:?}");
+    let deletion = format!("cib-delete {HISTORY}");
+    assert!(heard.iter().any(|line| line.starts_with(&deletion)), "{heard:?}");
 }
 
 #[test]
@@ -46,7 +69,7 @@ fn a_resource_that_is_busy_goes_when_it_is_not() {
 
 #[test]
 fn users_delete_what_they_may() {
-    let mut bench = Bench::new().running();
+    let mut bench = stopped();
     bench.say("lrm_delete", "crm_resource", Some("joe"), &delete());
     assert_eq!(bench.heard(), [format!("cib-delete as joe perhaps {HISTORY}")]);
     let id = *bench.written.last().expect("a request");
@@ -79,7 +102,7 @@ fn a_made_up_failure_looks_like_a_true_one() {
 
 #[test]
 fn all_are_looked_for_anew() {
-    let mut bench = Bench::new().running();
+    let mut bench = stopped();
     bench.say("reprobe", "crm_resource", None, "<rsc_op/>");
     assert_eq!(
         bench.heard(),
@@ -103,7 +126,7 @@ fn failures_are_forgotten_in_all_three_places() {
     let mut bench = Bench::new().running();
     bench.order("monitor", "CRM_meta_interval='10000'");
     bench.ends(7);
-    assert!(bench.ours.history().to_string().contains("last_failure"));
+    assert!(bench.ours.history(bench.now).to_string().contains("last_failure"));
     bench.heard();
     let more = "CRM_meta_clear_failure_op='monitor' CRM_meta_clear_failure_interval='10000'";
     let text = action("web", "clear_failcount", 0, more);
@@ -114,7 +137,7 @@ fn failures_are_forgotten_in_all_three_places() {
     assert!(
         heard[1].ends_with("[@id='web_last_failure_0' and @operation_key='web_monitor_10000']")
     );
-    let left = bench.ours.history().to_string();
+    let left = bench.ours.history(bench.now).to_string();
     assert!(!left.contains("operation_key=\"web_monitor_10000\" operation=\"monitor\" crm-debug-origin=\"build_active_RAs\" id=\"web_last_failure_0\""));
 }
 

@@ -10,7 +10,7 @@ use super::Data;
 pub struct Reply<'a>(pub NodeRef<'a>);
 
 /// The agent of a registered resource.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RegisteredAgent {
     /// The agent's standard, such as `ocf`.
     pub class: String,

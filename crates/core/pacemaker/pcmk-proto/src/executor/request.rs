@@ -1,7 +1,7 @@
 //! Requests to the executor.
 
 use super::options::{CHANGES_ONLY, DROP_RECURRING, ORIGINATOR_ONLY};
-use super::{PROTOCOL, SERVICE};
+use super::{IS_REFRESH, PROTOCOL, SERVICE, WANTS_CLAIMS};
 use crate::xml::Text;
 
 /// An action to run on a registered resource.
@@ -39,8 +39,12 @@ pub enum Request<'a> {
         /// The agent's name.
         agent: &'a str,
     },
-    /// Unregisters the resource with this ID.
+    /// Unregisters the resource with this ID, and releases its claim.
     Unregister(&'a str),
+    /// Unregisters the resource with this ID, but keeps its claim until the next probe.
+    Refresh(&'a str),
+    /// Asks for a page of the claims that follow the resource with this ID.
+    Claims(&'a str),
     /// Runs an action. A recurring one is reported only when its result changes.
     Execute(Action<'a>),
     /// Cancels a recurring action.
@@ -71,7 +75,8 @@ impl Request<'_> {
         let (operation, timeout_ms, options) = match self {
             Self::Info(_) => ("lrmd_rsc_info", 0, 0),
             Self::Register { .. } => ("lrmd_rsc_register", 0, DROP_RECURRING),
-            Self::Unregister(_) => ("lrmd_rsc_unregister", 0, 0),
+            Self::Unregister(_) | Self::Refresh(_) => ("lrmd_rsc_unregister", 0, 0),
+            Self::Claims(_) => ("lrmd_get_claims", 0, 0),
             Self::Execute(action) => ("lrmd_rsc_exec", action.timeout_ms, CHANGES_ONLY),
             Self::Cancel { .. } => ("lrmd_rsc_cancel", 0, 0),
             Self::Alert { timeout_ms, .. } => ("lrmd_alert_exec", timeout_ms, ORIGINATOR_ONLY),
@@ -88,7 +93,12 @@ impl Request<'_> {
         let data = text.add(wrapper, name);
         text.set_of(data, "lrmd_origin", origin);
         match self {
-            Self::Info(rsc) | Self::Unregister(rsc) => text.set_of(data, "lrmd_rsc_id", rsc),
+            Self::Info(rsc) | Self::Unregister(rsc) | Self::Claims(rsc) => {
+                text.set_of(data, "lrmd_rsc_id", rsc);
+            }
+            Self::Refresh(rsc) => {
+                text.set_all(data, &[("lrmd_rsc_id", Some(rsc)), (IS_REFRESH, Some("true"))]);
+            }
             Self::Register { rsc, class, provider, agent } => {
                 text.set_of(data, "lrmd_rsc_id", rsc);
                 text.set_all(data, &[("lrmd_class", Some(class)), ("lrmd_provider", provider)]);
@@ -122,7 +132,7 @@ impl Request<'_> {
 pub fn registration(client_name: &str) -> String {
     let mut text = command("register");
     text.set("lrmd_clientname", client_name).set("lrmd_protocol_version", PROTOCOL);
-    text.to_xml()
+    text.set(WANTS_CLAIMS, "true").to_xml()
 }
 
 fn command(operation: &str) -> Text {

@@ -78,6 +78,7 @@ impl<'a> Incoming<'a> {
             client: data.attr("st_clientname"),
             origin: data.attr("st_origin"),
             id: data.attr("st_remote_op"),
+            age_ms: data.attr(super::AGE).and_then(|text| text.parse().ok()),
         })
     }
 }
@@ -97,6 +98,8 @@ pub struct FenceEvent<'a> {
     pub origin: Option<&'a str>,
     /// The operation's ID.
     pub id: Option<&'a str>,
+    /// How long ago the operation began, if its owner has said so.
+    pub age_ms: Option<u64>,
 }
 
 /// The state of an operation in the history.

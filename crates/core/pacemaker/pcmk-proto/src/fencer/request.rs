@@ -70,6 +70,8 @@ pub enum Command<'a> {
         /// The action's name.
         action: &'a str,
     },
+    /// Tells the fencer which nodes have a watchdog. Other versions take it for a `list` action.
+    ReportWatchdogs(&'a super::WatchdogReport),
     /// Registers a device. A Linux-HA plugin is replaced with its wrapper agent.
     RegisterDevice {
         /// The device's ID.
@@ -151,6 +153,14 @@ impl Request<'_> {
                 text.set_all(data, &[origin, ("st_device_id", Some(device))]);
                 text.set_of(data, "st_device_action", action);
             }
+            Command::ReportWatchdogs(report) => {
+                let data = text.add(wrapper, DEVICE);
+                text.set_all(data, &[origin, ("st_device_id", Some("watchdog"))]);
+                text.set_of(data, "st_device_action", "list");
+                for (name, value) in report.attributes() {
+                    text.set_of(data, name, &value);
+                }
+            }
             Command::RegisterDevice { id, agent, namespace, parameters } => {
                 let data = text.add(wrapper, DEVICE);
                 text.set_all(data, &[("id", Some(id)), origin]);
@@ -181,7 +191,7 @@ impl Command<'_> {
     fn operation(self) -> &'static str {
         match self {
             Self::Fence(_) => "st_fence",
-            Self::Execute { .. } => "st_execute",
+            Self::Execute { .. } | Self::ReportWatchdogs(_) => "st_execute",
             Self::RegisterDevice { .. } => "st_device_register",
             Self::RemoveDevice(_) => "st_device_remove",
             Self::ListDevices(_) => "st_query",

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use pcmk_proto::executor::LACKS_WATCHDOG;
 use sansio::edge::{Conn, Input, Level, Output};
 use sansio::{Now, mutant};
 
@@ -30,7 +31,8 @@ impl Remoted {
         self.phase = Phase::ShutdownRequested(controller);
         self.timers.arm(Timer::ShutdownAck, now.mono + ACK_TIMEOUT);
         // The controller recognizes a proxy message by its session, so this one has a dummy.
-        self.notify(controller, "shutdown_req", "0", &[]);
+        let cause = self.watchdog.has_failed.then_some((LACKS_WATCHDOG, "true"));
+        self.notify(controller, "shutdown_req", "0", cause.as_slice());
     }
 
     /// [RMD-1] Resources may take any time to stop, so the timer ends here.

@@ -4,6 +4,7 @@
 //! when a check arrives. The executor then makes the decision.
 
 use ha_xml::NodeRef;
+use pcmk_types::codes::ExitCode;
 use pcmk_types::interval::stonith_watchdog_ms;
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
 use sansio::edge::{Conn, Output};
@@ -17,12 +18,13 @@ pub(super) struct WatchdogCheck {
     configured_ms: u32,
     /// While the driver is looking for sbd: the peer that asked last, and its timeout.
     pending: Option<(Conn, u32)>,
+    pub(super) has_failed: bool,
 }
 
 impl WatchdogCheck {
     pub(super) fn new(configured_ms: Option<u64>) -> Self {
         let configured_ms = u32::try_from(configured_ms.unwrap_or(0)).unwrap_or(u32::MAX);
-        Self { configured_ms, pending: None }
+        Self { configured_ms, pending: None, has_failed: false }
     }
 }
 
@@ -55,6 +57,19 @@ impl Remoted {
             self.submit(now, conn, 0, request.as_bytes());
             // A controller expects no reply, and would take it for that of another request.
             self.drain_executor_except(|_| true);
+        }
+        if self.watchdog.has_failed && self.executor.has_claims() {
+            self.stop(now);
+        }
+    }
+
+    /// [RMD-5] After a failed check, the daemon stays until the cluster has stopped its resources.
+    pub(super) fn on_executor_exit(&mut self, code: u8) {
+        let fatal = ExitCode::FATAL.status();
+        self.watchdog.has_failed |= code == fatal;
+        if code != fatal || !self.executor.has_claims() {
+            self.out
+                .push(Output::Exit { code: if self.watchdog.has_failed { fatal } else { code } });
         }
     }
 }

@@ -73,11 +73,16 @@ impl<'a> HistoryReader<'a> {
 
     fn resource(&mut self, rsc: NodeRef<'_>) -> RscHistory {
         let (id, agent, first) = (rsc.xml_id().map(Into::into), self.agent(rsc), self.next_entry());
-        for op in rsc.elements().filter(|n| n.is("lrm_rsc_op")) {
-            self.entries.push(self.entry(op));
+        let mut owes_notifications = false;
+        for child in rsc.elements() {
+            if child.is(cib_status::Entry::ELEMENT) {
+                self.entries.push(self.entry(child));
+            } else {
+                owes_notifications |= child.is(cib_status::OwedNotification::ELEMENT);
+            }
         }
         let element = Element::of(self.document, rsc);
-        RscHistory { id, agent, element, entries: first..self.next_entry() }
+        RscHistory { id, agent, element, entries: first..self.next_entry(), owes_notifications }
     }
 
     fn next_entry(&self) -> u32 {

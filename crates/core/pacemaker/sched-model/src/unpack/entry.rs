@@ -202,7 +202,7 @@ impl Cluster {
 
     /// When a result changed last, for people.
     pub(super) fn when(&self, look: &Look) -> String {
-        let Some(epoch_s) = self.histories[look.entry].last_change else {
+        let Some(epoch_s) = self.histories[look.entry].recorded_change() else {
             return "unknown time".into();
         };
         let here = ha_time::Here { epoch_s, utc_offset_s: self.utc_offset_s };

@@ -1,6 +1,7 @@
 //! From the document to the cluster: configuration first, then status.
 
 mod bundles;
+mod claims;
 mod complaints;
 mod entry;
 mod expiry;
@@ -14,7 +15,7 @@ mod status;
 
 pub(crate) use complaints::deprecated_default;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
@@ -172,6 +173,10 @@ impl Cluster {
             tickets: BTreeMap::new(),
             actions: Actions::default(),
             histories: history::read(&document, feature_set),
+            claims: BTreeSet::new(),
+            unread_claims: Vec::new(),
+            owed_notifications: Vec::new(),
+            verdict: cib_status::Verdict::read(root),
             failed: Vec::new(),
             op_defaults: defaults(section("op_defaults"), "meta_attributes"),
             rsc_defaults: defaults(section("rsc_defaults"), "meta_attributes"),
@@ -189,20 +194,25 @@ impl Cluster {
             document: Arc::clone(&document),
         };
         cluster.reports = reports;
-        cluster.complain_of_operation_rules();
-        if !cluster.quorate && cluster.options.no_quorum != crate::role::NoQuorum::Ignore {
-            let text = "Fencing and resource management disabled due to lack of quorum";
-            cluster.reports.warning("cluster_status", text);
-        }
-        cluster.unpack_nodes(section("nodes"));
-        let connections = cluster.unpack_remote_nodes(section("resources"));
-        cluster.unpack_resources(section("resources"), connections);
-        cluster.check_topology(section("fencing-topology"));
-        cluster.unpack_tags(section("tags"));
+        cluster.unpack_configuration(&document);
         if !without_status {
             cluster.unpack_status();
         }
         Ok(cluster)
+    }
+
+    fn unpack_configuration(&mut self, document: &Document) {
+        let section = |name: &str| first_element(document, name);
+        self.complain_of_operation_rules();
+        if !self.quorate && self.options.no_quorum != crate::role::NoQuorum::Ignore {
+            let text = "Fencing and resource management disabled due to lack of quorum";
+            self.reports.warning("cluster_status", text);
+        }
+        self.unpack_nodes(section("nodes"));
+        let connections = self.unpack_remote_nodes(section("resources"));
+        self.unpack_resources(section("resources"), connections);
+        self.check_topology(section("fencing-topology"));
+        self.unpack_tags(section("tags"));
     }
 
     /// The fencer alone uses it; what is wrong with it is told with the rest.

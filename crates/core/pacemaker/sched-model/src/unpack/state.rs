@@ -49,14 +49,18 @@ impl Cluster {
         }
         self.note_recurring(rsc, node, &sorted);
         self.settle_state(rsc, node, on_fail);
+        self.apply_target_role(rsc);
+        self[rsc].role = self[rsc].role.max(saved_role);
+        Some(rsc)
+    }
+
+    pub(super) fn apply_target_role(&mut self, rsc: RscIdx) {
         if let Some(target) = self.target_role(rsc) {
             let next = self[rsc].next_role;
             if next == Role::Unknown || target < next {
                 self[rsc].next_role = target;
             }
         }
-        self[rsc].role = self[rsc].role.max(saved_role);
-        Some(rsc)
     }
 
     fn read_shutdown_lock(&mut self, history: &RscHistory, rsc: RscIdx, node: NodeIdx) {
@@ -74,7 +78,7 @@ impl Cluster {
     }
 
     /// The resource that a history is of: an instance that is or could be on the node.
-    fn find_for_history(&mut self, node: NodeIdx, name: &str) -> Option<RscIdx> {
+    pub(super) fn find_for_history(&mut self, node: NodeIdx, name: &str) -> Option<RscIdx> {
         let mut rsc = self.find(name);
         let parent = match rsc {
             Some(found) if self[found].kind() > Kind::Primitive => return None,
@@ -153,7 +157,7 @@ impl Cluster {
     }
 
     /// A resource that only the history knows.
-    fn add_orphan(&mut self, name: &str, history: &RscHistory) -> Option<RscIdx> {
+    pub(super) fn add_orphan(&mut self, name: &str, history: &RscHistory) -> Option<RscIdx> {
         let definition = Arc::new(Definition::of_history(name, history));
         let rsc = self.unpack_resource(&definition, None, None).ok()?;
         if definition.is_remote_connection() {
@@ -266,7 +270,7 @@ impl Cluster {
     }
 
     /// What is active on a node that cannot be reached makes fencing necessary.
-    fn fence_if_lost(&mut self, rsc: RscIdx, node: NodeIdx) {
+    pub(super) fn fence_if_lost(&mut self, rsc: RscIdx, node: NodeIdx) {
         let resource = &self[rsc];
         let state = &self[node];
         if resource.role <= Role::Stopped

@@ -20,8 +20,9 @@ impl Cluster {
             self.unpack_node_state(at);
         }
         // What is active on remote nodes depends on where their connections are.
-        while self.unpack_histories(false) {}
+        while self.unpack_histories(false) || self.unpack_claims() {}
         self.unpack_histories(self.options.fencing);
+        self.unpack_claims();
         for container in std::mem::take(&mut self.stop_needed).into_iter().rev() {
             if let Some(node) = self.current_node(container) {
                 self.task_action(container, "stop", Some(node), false);
@@ -236,6 +237,12 @@ impl Cluster {
         let mut orphaned_filler = false;
         for place in 0..self.histories.states[at].resources.len() {
             let history = self.histories.states[at].resources[place].clone();
+            if history.owes_notifications {
+                self.owed_notifications.push((node, history.clone()));
+            }
+            if self.note_claim(node, &history) {
+                continue;
+            }
             let rsc = self.unpack_rsc_history(node, &history);
             orphaned_filler |= rsc.is_some_and(|rsc| self[rsc].is(RscFlags::REMOVED_FILLER));
         }

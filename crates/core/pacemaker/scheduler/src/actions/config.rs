@@ -46,6 +46,10 @@ impl Plan {
             }
             return;
         }
+        // The probe of a claim shows which agent and parameters the resource has.
+        if self.is_claimed_on(rsc, node) {
+            return;
+        }
         let active = self[rsc].running_on.contains(&node);
         if self.agent_changed(rsc, node, place, active) {
             self.schedule_cleanup(rsc, node, false);

@@ -19,6 +19,9 @@ impl Plan {
         }
         let mut integrity_lost = false;
         for node in self.node_order.clone() {
+            if self.fencing_hold(node).is_some() {
+                continue;
+            }
             if self.is_guest(node) {
                 if self[node].remote_requires_reset && have_managed && self.can_fence(node) {
                     self.fence_guest(node);
@@ -164,6 +167,9 @@ impl Plan {
     }
 
     fn order_starts_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
+        if self.is_out_of_reach(self.uber_parent(rsc), target) {
+            return;
+        }
         for at in self[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
             let how = match self.actions[at].needs {
                 Requires::Nothing => continue,

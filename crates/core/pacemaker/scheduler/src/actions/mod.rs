@@ -6,6 +6,7 @@ mod instances;
 mod internal;
 mod migration;
 pub(crate) mod notify;
+mod owed;
 mod primitive;
 mod probes;
 pub(crate) mod recurring;
@@ -30,7 +31,7 @@ impl Plan {
         for check in std::mem::take(&mut self.param_checks).into_iter().rev() {
             self.check_parameters(check);
         }
-        if self.options.probe {
+        if self.options.probe || self.has_claims() {
             self.schedule_probes();
         }
         if self.options.stop_removed {

@@ -47,6 +47,18 @@ struct Told {
     pairs: Vec<(&'static str, String)>,
 }
 
+impl Told {
+    /// The instances that execute a task.
+    fn subjects(&mut self, task: &str) -> &mut Entries {
+        match task {
+            "stop" => &mut self.stop,
+            "start" => &mut self.start,
+            "demote" => &mut self.demote,
+            _ => &mut self.promote,
+        }
+    }
+}
+
 /// The first and the last of two actions of a clone.
 type Whole = (ActionIdx, ActionIdx);
 
@@ -178,6 +190,43 @@ impl Plan {
         }
     }
 
+    /// [CLAIM-10] Sends the post-notifications that an earlier transition owes, unless this one
+    /// notifies the instances of the same task anyway.
+    pub(crate) fn send_owed_notifications(&mut self) {
+        for (clone, notes) in self.notes.clone() {
+            for notes in
+                [notes.start, notes.stop, notes.promote, notes.demote].into_iter().flatten()
+            {
+                let (owed, mut told) = (self.owed(clone, notes.task), Told::default());
+                let Some((tell, all_told)) = notes.after.filter(|_| !owed.receivers.is_empty())
+                else {
+                    continue;
+                };
+                self.collect(clone, true, &mut told);
+                if !told.subjects(notes.task).is_empty() {
+                    continue;
+                }
+                told = Told::default();
+                self.collect(clone, false, &mut told);
+                *told.subjects(notes.task) = owed.subjects;
+                self.tell_all(clone, &Notes { before: None, ..notes.clone() }, &mut told);
+                for event in [tell, all_told] {
+                    self.actions[event].flags.set(ActionFlags::RUNNABLE);
+                }
+                for probe in self.claim_probes.clone() {
+                    let is_own =
+                        self.actions[probe].rsc.is_some_and(|it| self.is_inside(it, clone));
+                    if is_own && self.belongs_in_graph(probe) {
+                        self.actions.order(probe, tell, Relation::ORDERED);
+                    }
+                }
+                for (rsc, node) in owed.receivers {
+                    self.notify_afterwards(rsc, node, &notes, &told);
+                }
+            }
+        }
+    }
+
     /// [SCHED-33] Requires the events around a stop or demotion that an order has caused. The graph
     /// omits an input that is still optional, so this cannot wait for the clone's turn.
     pub(crate) fn require_stop_notifications(&mut self) {
@@ -187,7 +236,7 @@ impl Plan {
             for notes in notes.stop.iter().chain(&notes.demote).filter(|_| !is_skipped) {
                 let mut told = Told::default();
                 self.collect(clone, true, &mut told);
-                self.require_notes(notes, &told);
+                self.require_notes(notes, &mut told);
             }
         }
     }
@@ -293,14 +342,8 @@ impl Plan {
         self.require_notes(notes, told);
     }
 
-    fn require_notes(&mut self, notes: &Notes, told: &Told) {
-        let happens = match notes.task {
-            "stop" => &told.stop,
-            "start" => &told.start,
-            "demote" => &told.demote,
-            _ => &told.promote,
-        };
-        if !happens.is_empty() {
+    fn require_notes(&mut self, notes: &Notes, told: &mut Told) {
+        if !told.subjects(notes.task).is_empty() {
             for (tell, all) in [notes.before, notes.after].into_iter().flatten() {
                 self.actions[tell].flags.clear(ActionFlags::OPTIONAL);
                 self.actions[all].flags.clear(ActionFlags::OPTIONAL);
@@ -374,7 +417,7 @@ impl Plan {
             "start" => told.start.is_empty(),
             "promote" => told.promote.is_empty(),
             "demote" => told.demote.is_empty(),
-            _ => false,
+            _ => told.stop.is_empty() && self.has_owed_stop(notes),
         };
         if nothing {
             return;
@@ -385,6 +428,15 @@ impl Plan {
         if self[rsc].next_role != Role::Stopped && matches!(notes.task, "start" | "promote") {
             self.notify_those_to_run(rsc, notes, told);
         }
+    }
+
+    /// Whether the events after a stop are required although no instance stops in this transition.
+    fn has_owed_stop(&self, notes: &Notes) -> bool {
+        notes.before.zip(notes.after).is_some_and(|((before, _), (after, _))| {
+            self.actions[before].is(ActionFlags::OPTIONAL)
+                && !self.actions[after].is(ActionFlags::OPTIONAL)
+                && !self.owed_notifications.is_empty()
+        })
     }
 
     fn notify_those_running(&mut self, rsc: RscIdx, notes: &Notes, told: &Told) {

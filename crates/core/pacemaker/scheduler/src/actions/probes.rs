@@ -11,12 +11,16 @@ impl Plan {
     pub(super) fn schedule_probes(&mut self) {
         for node in self.node_order.clone() {
             if !self[node].online {
-                if self.is_failed_remote(node) {
+                if self.options.probe && self.is_failed_remote(node) {
                     self.fence_node(node, "the connection is unrecoverable", false);
                 }
                 continue;
             }
-            if self[node].unclean || !self[node].discovery_enabled {
+            if self[node].unclean || self.verdict.idle_nodes.contains(&*self[node].name) {
+                continue;
+            }
+            self.probe_claims(node);
+            if !self.options.probe || !self[node].discovery_enabled {
                 continue;
             }
             let probed = self.own_attr(node, "probe_complete");
@@ -28,7 +32,47 @@ impl Plan {
                 continue;
             }
             for rsc in self.top.clone() {
-                self.create_probe(rsc, node);
+                if !self.is_out_of_reach(rsc, node) {
+                    self.create_probe(rsc, node);
+                }
+            }
+        }
+    }
+
+    /// [PLAN-2] Whether a resource need not wait for the connection or the fencing of a remote node.
+    pub(super) fn is_out_of_reach(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let Some(banned) = self.verdict.banned.get(&*self[node].name) else { return false };
+        let resource = &self[rsc];
+        if resource.children.is_empty() {
+            let is_here = resource.running_on.contains(&node) || resource.is_remote_node;
+            return banned.contains(&*resource.def.id) && !is_here;
+        }
+        resource.children.iter().all(|child| self.is_out_of_reach(*child, node))
+    }
+
+    /// [CLAIM-6] A claimed resource is probed even where the configuration disables probes.
+    fn probe_claims(&mut self, node: NodeIdx) {
+        if !self.has_claims()
+            || self.guest_container(node).is_some_and(|it| self.is_going_down(it, node))
+        {
+            return;
+        }
+        let mut open = self.top.clone();
+        while let Some(rsc) = open.pop() {
+            let children = &self[rsc].children;
+            if self.is_anonymous_clone(rsc) {
+                let is_here = |it: &&RscIdx| self[**it].running_on.contains(&node);
+                open.extend(children.iter().find(is_here).or(children.first()));
+                continue;
+            }
+            open.extend(children);
+            if children.is_empty()
+                && self.is_claimed_on(rsc, node)
+                && !self[rsc].is(RscFlags::REMOVED)
+            {
+                let probe = self.probe_action(rsc, node);
+                self.order_probe(rsc, probe);
+                self.claim_probes.push(probe);
             }
         }
     }
@@ -62,10 +106,13 @@ impl Plan {
         if inside || resource.is(RscFlags::REMOVED) || resource.known_on.contains(node) {
             return false;
         }
+        if self.is_claimed_on(rsc, node) {
+            return false;
+        }
         if self.probe_would_block_guest_fencing(rsc, node) {
             return false;
         }
-        let mut top = self.uber_parent(rsc);
+        let top = self.uber_parent(rsc);
         let allowed = self[rsc].allowed.get(node).copied();
         let exclusive = self[rsc].exclusive_discovery || self[top].exclusive_discovery;
         let here = |entry: Entry| entry.discovery == Discovery::Exclusive;
@@ -77,9 +124,15 @@ impl Plan {
             return false;
         }
         let probe = self.probe_action(rsc, node);
-        if self[top].kind() != sched_model::Kind::Clone {
-            top = rsc;
-        }
+        self.order_after_unfencing(rsc, node, probe, Relation::ORDERED);
+        self.order_probe(rsc, probe);
+        true
+    }
+
+    fn order_probe(&mut self, rsc: RscIdx, probe: ActionIdx) {
+        let top = Some(self.uber_parent(rsc))
+            .filter(|top| self[*top].kind() == sched_model::Kind::Clone)
+            .unwrap_or(rsc);
         let mut how = Relation::ORDERED;
         if !self.actions[probe].is(ActionFlags::RUNNABLE) && self[top].running_on.is_empty() {
             how.set(Relation::UNRUNNABLE_FIRST_BLOCKS);
@@ -87,7 +140,6 @@ impl Plan {
         self.order_action(probe, top, "start", how);
         let reload = End { rsc: Some(top), ..self.end(rsc, "reload-agent") };
         self.add_order(End::of(probe), reload, Relation::ORDERED);
-        true
     }
 
     /// Whether `rsc` holds a failed guest and `node` is a remote node that is not connected. The
@@ -114,24 +166,28 @@ impl Plan {
             }
             return true;
         }
-        let resource = &self[guest];
-        let moves = resource.role > Role::Stopped
-            && resource.assigned_node().is_some_and(|node| !resource.running_on.contains(&node));
-        let stops = self[node].remote_requires_reset
-            || self[node].unclean
-            || resource.is(RscFlags::FAILED)
-            || resource.next_role == Role::Stopped
-            || moves;
+        let stops = self.is_going_down(guest, node);
         if stops {
             self.order_tasks(guest, "stop", top, "start", Relation::ORDERED);
         }
         stops
     }
 
+    /// Whether the container of a guest node will be stopped.
+    fn is_going_down(&self, container: RscIdx, node: NodeIdx) -> bool {
+        let resource = &self[container];
+        let moves = resource.role > Role::Stopped
+            && resource.assigned_node().is_some_and(|node| !resource.running_on.contains(&node));
+        self[node].remote_requires_reset
+            || self[node].unclean
+            || resource.is(RscFlags::FAILED)
+            || resource.next_role == Role::Stopped
+            || moves
+    }
+
     fn probe_action(&mut self, rsc: RscIdx, node: NodeIdx) -> ActionIdx {
         let probe = self.task_action(rsc, "monitor", Some(node), false);
         self.actions[probe].flags.clear(ActionFlags::OPTIONAL);
-        self.order_after_unfencing(rsc, node, probe, Relation::ORDERED);
         if !self[rsc].running_on.contains(&node) {
             self.actions[probe].expected_rc = Some("7");
         } else if self[rsc].role == Role::Promoted {

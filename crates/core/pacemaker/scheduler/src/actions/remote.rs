@@ -65,6 +65,10 @@ impl Plan {
                 self.order_action(at, rsc, "start", Relation::ORDERED);
                 continue;
             }
+            if &*action.task == "migrate_to" {
+                self.order_after_target_connection(at, rsc);
+            }
+            let action = &self.actions[at];
             let Some(node) = action.node.filter(|node| self[*node].is_remote()) else { continue };
             if action.is(sched_model::ActionFlags::PSEUDO) {
                 continue;
@@ -82,6 +86,14 @@ impl Plan {
                 Some(container) => self.order_in_container(at, remote, container, node),
                 None => self.order_on_remote(at, remote, node),
             }
+        }
+    }
+
+    /// [SCHED-38] A migration to a remote node waits until that node is connected.
+    fn order_after_target_connection(&mut self, migration: ActionIdx, rsc: RscIdx) {
+        let connection = self[rsc].assigned_node().and_then(|target| self[target].connection);
+        if let Some(connection) = connection.filter(|it| self[*it].running_on.is_empty()) {
+            self.after_start(connection, migration, Relation::NONE);
         }
     }
 

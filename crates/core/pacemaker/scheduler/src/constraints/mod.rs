@@ -3,10 +3,12 @@
 mod colocation;
 mod location;
 mod order;
+mod reach;
 mod sets;
 mod ticket;
 mod view;
 
+pub use reach::Reach;
 pub use view::{ConfiguredColocation, ConfiguredLocation};
 
 use std::sync::Arc;

@@ -309,6 +309,9 @@ impl Plan {
     /// What is wrong with an action that waits for nothing that is impossible.
     fn blocked_itself(&self, at: ActionIdx) -> Cause {
         let action = &self.actions[at];
+        if let Some((cause, rsc)) = self.hold_cause(at).zip(action.rsc) {
+            return cause.of(self, rsc);
+        }
         let name = self.action_name(at);
         let why = action.reason.as_deref();
         let unusable = action.node.filter(|node| !self.is_available(*node));

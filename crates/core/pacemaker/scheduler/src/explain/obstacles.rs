@@ -177,7 +177,7 @@ impl Plan {
         if matches!(reason, Some("no quorum" | "quorum freeze")) {
             return causes::no_quorum();
         }
-        if let Some(cause) = self.unrunnable_input(rsc, at) {
+        if let Some(cause) = self.hold_cause(at).or_else(|| self.unrunnable_input(rsc, at)) {
             return cause;
         }
         if let Some(other) = reason.and_then(|reason| reason.strip_prefix("colocation with ")) {

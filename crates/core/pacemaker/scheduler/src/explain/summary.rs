@@ -194,6 +194,16 @@ impl Plan {
         if let Some(node) = unfenced.filter(|_| resource.is(RscFlags::NEEDS_FENCING)) {
             return Verdict::new("cannot be recovered", causes::unavailable(self, node));
         }
+        if let Some(hold) = resource
+            .running_on
+            .iter()
+            .find_map(|node| self.fencing_hold(*node))
+            .filter(|_| resource.running_on.iter().any(|node| self[*node].unclean))
+        {
+            let text = format!("{} will not be fenced, because {}", hold.node, hold.reason);
+            let cause = Cause::new("hold", text).with_remedy(&*hold.remedy);
+            return Verdict::new("cannot be recovered", cause);
+        }
         if let Some(stop) = self.unrunnable(rsc, "stop") {
             return Verdict::new("cannot be stopped", self.blocker(rsc, stop));
         }

@@ -2,6 +2,7 @@
 
 mod attributes;
 mod dot;
+mod unreachable;
 
 use std::sync::Arc;
 
@@ -47,6 +48,7 @@ impl Plan {
     pub(crate) fn create_graph(&mut self) {
         self.graph = Graph { settings: self.settings(), synapses: Vec::new() };
         self.require_stop_notifications();
+        self.send_owed_notifications();
         for rsc in self.top.clone() {
             self.add_actions_to_graph(rsc);
         }
@@ -57,6 +59,9 @@ impl Plan {
         }
         for action in self.actions.latest_first() {
             self.add_to_graph(action);
+        }
+        if self.verdict.is_planned {
+            self.drop_unreachable_actions();
         }
         self.name_inputs();
     }

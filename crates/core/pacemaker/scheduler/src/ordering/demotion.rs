@@ -1,7 +1,7 @@
 //! Orders around a demotion that another order has caused, or that has already happened.
 
 use sansio::mutant;
-use sched_model::{ActionFlags, ActionIdx, Kind, Relation, Role, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, Kind, Role, RscFlags, RscIdx};
 
 use crate::plan::Plan;
 
@@ -17,9 +17,7 @@ impl Plan {
             let Some(promote) = self.omitted_promotion(demote) else { continue };
             let lineage: Vec<RscIdx> =
                 std::iter::successors(self.actions[demote].rsc, |rsc| self[*rsc].parent).collect();
-            let is_needed =
-                |rsc| self.has_active_dependent(rsc) || self.has_starting_dependent(rsc);
-            if lineage.iter().copied().any(is_needed) {
+            if lineage.iter().any(|rsc| self.is_promotion_needed(*rsc)) {
                 self.actions.set_flag(promote, OPTIONAL, false);
                 self.require_role_events(lineage[0]);
                 has_changed = true;
@@ -51,15 +49,6 @@ impl Plan {
             return None;
         }
         self.latest_action(rsc, "promote", action.node).filter(|at| self.actions[*at].is(OPTIONAL))
-    }
-
-    /// Whether a resource that must stop before this one is demoted would stay active.
-    fn has_active_dependent(&self, rsc: RscIdx) -> bool {
-        let Some(demote) = self.latest_action(rsc, "demote", None) else { return false };
-        self.actions[demote].before.iter().any(|input| {
-            input.how.has(Relation::THEN_IMPLIES_FIRST)
-                && self.actions[input.action].rsc.is_some_and(|other| self.stays_active(other))
-        })
     }
 
     pub(super) fn stays_active(&self, rsc: RscIdx) -> bool {

@@ -43,8 +43,11 @@ impl Plan {
             if !interleaves && !self.loses_role(prerequisite, needed, None) {
                 continue;
             }
-            // The forward order already restarts the instances of a clone or bundle.
-            let may_restart = !self.has_instances(dependent) && self.is_fully_managed(dependent);
+            // The forward order already restarts a clone's instances, except after a promotion with a minimum.
+            let has_minimum = needed == Role::Promoted
+                && self[prerequisite].meta("clone-min").is_some_and(|it| it != "0");
+            let may_restart =
+                (has_minimum || !self.has_instances(dependent)) && self.is_fully_managed(dependent);
             for rsc in self.primitives_in_role(dependent, role) {
                 let keeps_partner =
                     interleaves && !self.loses_role(prerequisite, needed, self.current_node(rsc));
@@ -61,14 +64,16 @@ impl Plan {
         has_changed
     }
 
-    /// Whether the transition starts or promotes a resource that depends on this one's promoted role.
-    pub(super) fn has_starting_dependent(&self, rsc: RscIdx) -> bool {
+    /// Whether a resource that depends on this one's promoted role stays active or is activated.
+    pub(super) fn is_promotion_needed(&self, rsc: RscIdx) -> bool {
         (self.orders.iter())
             .filter(|it| {
                 it.is_dependency && resource_and_role(&it.then) == Some((rsc, Role::Promoted))
             })
             .filter_map(|order| resource_and_role(&order.first))
-            .any(|(dependent, role)| self.gains_role(dependent, role))
+            .any(|(dependent, role)| {
+                self.stays_active(dependent) || self.gains_role(dependent, role)
+            })
     }
 
     fn gains_role(&self, rsc: RscIdx, role: Role) -> bool {
@@ -175,6 +180,10 @@ impl Plan {
             && self.primitives_in_role(rsc, role).iter().all(is_lost)
     }
 
+    fn waits_for(&self, action: ActionIdx, other: ActionIdx) -> bool {
+        self.inputs_through(action, |it| self.belongs_in_graph(it)).contains(&other)
+    }
+
     /// Orders `then` after the runnable actions that `skipped` would have waited for.
     fn inherit_inputs(&mut self, skipped: ActionIdx, then: ActionIdx) {
         let (mut open, mut seen) = (vec![skipped], BTreeSet::from([skipped, then]));
@@ -184,6 +193,10 @@ impl Plan {
                     continue;
                 }
                 let flags = self.actions[input.action].flags;
+                // A guest's container stops after the guest's resources.
+                if flags.has(RUNNABLE) && self.waits_for(input.action, then) {
+                    continue;
+                }
                 let is_ordered = flags.has(RUNNABLE)
                     && self.actions.order(input.action, then, Relation::ORDERED);
                 // An existing order may be disabled, and the graph drops one after a migratable stop.

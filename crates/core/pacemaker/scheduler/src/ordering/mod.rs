@@ -7,15 +7,19 @@
 //! changes.
 
 mod blocked;
+mod claims;
 mod collective;
 mod demotion;
 mod dependents;
+mod holds;
 mod inputs;
 mod invalid;
 mod members;
 mod pending;
 mod probes;
 mod update;
+
+use std::collections::BTreeSet;
 
 use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
 
@@ -48,6 +52,7 @@ impl Plan {
         for order in &orders {
             self.apply_order(order);
         }
+        self.apply_holds();
         self.track_changes(true);
         for action in self.actions.latest_first() {
             self.block_colocation_dependents(action);
@@ -65,6 +70,21 @@ impl Plan {
         while self.cancel_looping_migration() {
             self.evaluate_orders();
         }
+        self.order_after_claim_probes();
+    }
+
+    /// The inputs of an action, and those of each input that `is_passed` selects.
+    fn inputs_through(
+        &self,
+        then: ActionIdx,
+        is_passed: impl Fn(ActionIdx) -> bool,
+    ) -> BTreeSet<ActionIdx> {
+        let (mut found, mut open) = (BTreeSet::new(), vec![then]);
+        while let Some(action) = open.pop() {
+            let inputs = self.actions[action].before.iter().map(|edge| edge.action);
+            open.extend(inputs.filter(|input| found.insert(*input) && is_passed(*input)));
+        }
+        found
     }
 
     fn evaluate_orders(&mut self) {

@@ -3,6 +3,7 @@
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
+use sched_model::reasons::Cause;
 use sched_model::{Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
 
 use crate::plan::{Colocation, Plan};
@@ -20,9 +21,84 @@ impl Plan {
             self.is_fully_managed(*instance)
                 && self.location(*instance, Whence::Assigned).is_some_and(|node| {
                     prerequisites.iter().any(|first| self.will_be_absent(*first, node))
+                        || self.lacks_partner(clone, "promote", node)
                 })
         });
         instances
+    }
+
+    /// Assigns the clones whose promotions decide where this one can be promoted.
+    pub(super) fn assign_promotion_prerequisites(&mut self, clone: RscIdx) {
+        for (first, role) in self.partners(clone, "promote").collect::<Vec<_>>() {
+            if role == Role::Promoted && !self[first].is(RscFlags::ASSIGNING) {
+                self.assign(first, None, true);
+            }
+        }
+    }
+
+    /// [SCHED-39] Drops each new instance that an interleaved order will block, if its start would
+    /// restart an active dependent of the clone.
+    pub(crate) fn drop_blocked_instances(&mut self) {
+        while let Some(instance) = self.blocked_new_instance() {
+            self.assign_to(instance, None, true, true);
+            self.because(|cluster| {
+                let text =
+                    "it is interleaved after a clone that lacks the required role on its node";
+                Cause::new("order", text).of(cluster, instance)
+            });
+            self.refuse(instance);
+        }
+    }
+
+    fn blocked_new_instance(&self) -> Option<RscIdx> {
+        let firsts = self.orders.iter().filter(|order| {
+            order.how.has(Relation::FIRST_IMPLIES_THEN)
+                && order.then.task.as_deref() == Some("start")
+                && order.then.rsc.is_some_and(|then| {
+                    Some(self.uber_parent(then)) != order.first.rsc
+                        && !is_true(self[then].meta("interleave"))
+                        && !self.locations(then, Whence::Current).is_empty()
+                })
+        });
+        let clones = firsts.filter_map(|order| order.first.rsc).filter(|clone| {
+            self[*clone].kind() == Kind::Clone && is_true(self[*clone].meta("interleave"))
+        });
+        clones.into_iter().find_map(|clone| {
+            self[clone].children.iter().copied().find(|instance| {
+                let node = self.location(*instance, Whence::Assigned);
+                self.locations(*instance, Whence::Current).is_empty()
+                    && node.is_some_and(|node| self.lacks_partner(clone, "start", node))
+            })
+        })
+    }
+
+    /// The clones that an interleaved clone's task needs on the same node, each with its role.
+    fn partners(&self, clone: RscIdx, task: &str) -> impl Iterator<Item = (RscIdx, Role)> {
+        let orders = if is_true(self[clone].meta("interleave")) { &self.orders[..] } else { &[] };
+        orders.iter().filter_map(move |order| {
+            let first =
+                order.first.rsc.filter(|it| *it != clone && self[*it].kind() == Kind::Clone)?;
+            let role = match order.first.task.as_deref()? {
+                "start" | "running" => Role::Started,
+                "promote" | "promoted" => Role::Promoted,
+                _ => return None,
+            };
+            let binds = order.then.rsc == Some(clone)
+                && order.then.task.as_deref() == Some(task)
+                && order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS);
+            binds.then_some((first, role))
+        })
+    }
+
+    /// Whether an assigned clone will lack the role that this one's task needs on a node.
+    fn lacks_partner(&self, clone: RscIdx, task: &str, node: NodeIdx) -> bool {
+        self.partners(clone, task).any(|(first, role)| {
+            let serves = |instance: &RscIdx| {
+                self.location(*instance, Whence::Assigned) == Some(node)
+                    && (role != Role::Promoted || self.state(*instance, false) == role)
+            };
+            !self[first].is(RscFlags::UNASSIGNED) && !self[first].children.iter().any(serves)
+        })
     }
 
     /// The clones that must run on a node, directly or indirectly, for a promotion there.

@@ -129,6 +129,7 @@ impl Plan {
             self.set_instance_priority(instance, clone);
         }
         self.sort_promotable(clone);
+        self.assign_promotion_prerequisites(clone);
         let mut promoted = 0;
         for instance in self.promotion_candidates(clone) {
             self.set_instance_role(instance, &mut promoted);

@@ -1,5 +1,6 @@
 //! What the scheduler decides about small clusters.
 
+mod claims;
 mod clones;
 mod cluster;
 mod detail_log;

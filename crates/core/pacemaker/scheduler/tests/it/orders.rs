@@ -129,6 +129,7 @@ fn every_mutant_is_found() {
         sansio::mutant::set(Some(mutant));
         let is_found = rules
             .iter()
+            .chain(&crate::claims::RULES)
             .chain(&crate::roles::RULES)
             .chain(&crate::migrations::RULES)
             .chain(&crate::recurring::RULES)

@@ -9,11 +9,12 @@ use crate::generated::service::Call;
 use crate::generated::truth::Truth;
 use crate::remotes::is_remote;
 
-/// A client on `origin` has requested the fencing of `target`.
+/// A client on `origin` has requested the fencing of `target`. A remote node has a `host`.
 pub(in crate::generated) fn fencing_cause(
     truth: &Truth,
     origin: Node,
     target: Node,
+    host: Option<Node>,
 ) -> Option<Violation> {
     let node = &truth.nodes[&target];
     let is_unreachable = match is_remote(target) {
@@ -21,14 +22,16 @@ pub(in crate::generated) fn fencing_cause(
         // A node that has stopped cleanly is unknown again after the others have restarted, or
         // after the administrator has restored an older status.
         false => {
-            (!truth.nodes[&origin].ring.contains(&target) || node.controller_state.is_empty())
+            (!truth.nodes[&origin].ring.contains(&target)
+                || truth.episode.departures.contains(&(origin, target))
+                || node.controller_state.is_empty())
                 && (truth.nodes[&origin].is_suspect
                     || truth.episode.affects_all
                     || truth.episode.has_replaced_cib)
         }
     };
     // A remote node shares the fate of its host if no other node may take the connection.
-    let is_concerned = |node| node == target || is_remote(target) && !is_remote(node);
+    let is_concerned = |node| node == target || host == Some(node);
     let has_failed_stop =
         truth.failures.iter().any(|it| is_concerned(it.node) && it.verb == Verb::Stop);
     let text = format!("{origin} requests the fencing of {target}, which has had no fault");
@@ -63,6 +66,10 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
         || related.iter().any(is_affected)
         || truth.failures.iter().any(|it| it.node == call.id.node && it.verb == Verb::Stop)
         || member.resource.is_container() && episode.has_node_change
+        // A new node changes the device's host list, so every node is unfenced again.
+        || episode.has_node_change
+            && episode.configs.len() > 1
+            && related.iter().any(|it| it.has_meta("requires", "unfencing"))
         || (!is_pinned || member.resource.is_container()) && has_anything_changed;
     (!has_cause).then(|| "the service is healthy, and nothing that concerns it has changed".into())
 }

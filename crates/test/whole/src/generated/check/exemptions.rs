@@ -8,9 +8,9 @@ use pcmk_types::options::cluster::{
 };
 
 use super::Checker::{
-    Availability, Ban, Colocation, Convergence, InstanceCount, Monitor, NeedlessFencing,
-    NeedlessStop, Notification, Order, Orphan, Prediction, PromotionCount, QuorumLoss, Shutdown,
-    Status, Ticket,
+    Availability, Ban, Colocation, Convergence, InstanceCount, Membership, Monitor,
+    NeedlessFencing, NeedlessStop, Notification, Order, Orphan, Prediction, PromotionCount,
+    QuorumLoss, Shutdown, Status, Ticket,
 };
 use super::{Checker, Violation};
 use crate::generated::case::Software;
@@ -71,7 +71,7 @@ const EXEMPTIONS: &[Exemption] = &[
     },
     // A one-way order makes a stop wait for a lost node, which only a quorate partition can fence.
     Exemption {
-        gives_up: &[Ban, Colocation, QuorumLoss, Shutdown],
+        gives_up: &[Ban, Colocation, Monitor, QuorumLoss, Shutdown],
         scope: Scope::Related,
         applies: |truth, it| {
             truth.has_inquorate_dc()
@@ -114,6 +114,13 @@ const EXEMPTIONS: &[Exemption] = &[
         gives_up: &[Convergence, Status],
         scope: Scope::Cluster,
         applies: abandons_remote_node,
+    },
+    // A watchdog cannot fence a node that is not known to have one.
+    Exemption { gives_up: CONTROL, scope: Scope::Cluster, applies: relies_on_unknown_watchdog },
+    Exemption {
+        gives_up: &[Convergence, Membership, Status],
+        scope: Scope::Cluster,
+        applies: relies_on_unknown_watchdog,
     },
     // no-quorum-policy=fence retries until the partition has fenced itself.
     Exemption {
@@ -197,7 +204,7 @@ const EXEMPTIONS: &[Exemption] = &[
             })
         },
     },
-    // Without probes, a refresh tells the cluster that the resource is stopped.
+    // Without probes and claims, a refresh tells the cluster that the resource is stopped.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_refreshed_blindly },
     Exemption {
         gives_up: &[InstanceCount, PromotionCount, NeedlessStop, Status],
@@ -224,8 +231,12 @@ const EXEMPTIONS: &[Exemption] = &[
     Exemption {
         gives_up: &[Availability, Ban, Monitor, Prediction],
         scope: Scope::Cluster,
-        applies: |_, it| {
-            it.has_meta("requires", "unfencing") && it.config.fencing == Fencing::Watchdog
+        applies: |truth, it| {
+            let is_alone =
+                it.config.cluster_nodes().filter(|it| truth.nodes[it].is_up()).count() < 2;
+            let fencing = it.config.fencing;
+            it.has_meta("requires", "unfencing")
+                && (fencing == Fencing::Watchdog || fencing == Fencing::PerNode && is_alone)
         },
     },
     // container-attribute-target=host makes a guest count as its host.
@@ -334,6 +345,11 @@ fn asks_for_fencing(truth: &Truth, member: Member<'_>) -> bool {
         || fences_pending_node(truth, member)
 }
 
+fn relies_on_unknown_watchdog(truth: &Truth, member: Member<'_>) -> bool {
+    member.config.fencing == Fencing::Watchdog
+        && truth.nodes.values().any(|node| node.is_suspect && !node.has_shown_watchdog)
+}
+
 fn fences_without_quorum(member: Member<'_>) -> bool {
     ["fence", "suicide"].contains(&member.config.property(&NO_QUORUM_POLICY))
 }
@@ -351,7 +367,7 @@ fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
             || config.members().any(|it| {
                 it.resource.is_container() && (is_unmanaged(truth, it) || is_blocked(truth, it))
             });
-    let has_lost_remote = truth.has_suspect_remote()
+    let has_lost_remote = truth.has_disturbed_remote
         || truth.nodes.iter().any(|(id, it)| is_remote(*id) && !it.is_up());
     truth.has_suspect_remote() && !config.is_on(&STONITH_ENABLED)
         || skips_recovery && has_lost_remote
@@ -373,5 +389,5 @@ fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {
 }
 
 fn is_refreshed_blindly(truth: &Truth, member: Member<'_>) -> bool {
-    member.limits_probes() && truth.refreshed.contains(member.id())
+    truth.has_upstream_peer && member.limits_probes() && truth.refreshed.contains(member.id())
 }

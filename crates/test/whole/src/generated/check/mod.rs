@@ -29,6 +29,7 @@ pub(super) use status::Status;
 /// docs/SIMULATOR.md states the property of each checker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Checker {
+    Guard,
     InstanceCount,
     PromotionCount,
     FencingResult,

@@ -15,7 +15,8 @@ pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violatio
         patterns: Some(&posix_regex::Extended),
         ..View::default()
     };
-    let cluster = Cluster::unpack_at(partition.status.root().document(), view);
+    let input = planner::predicted(partition.status.root().document(), view);
+    let cluster = Cluster::unpack_at(&input, view);
     let plan = Plan::make(cluster.expect("the DC supports its feature set"), Telling::default());
     let ready = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
     let (action, resource) =

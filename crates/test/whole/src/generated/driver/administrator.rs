@@ -10,7 +10,6 @@ use pcmk_proto::fencer;
 use super::Driver;
 use crate::generated::check::Status;
 use crate::generated::client;
-use crate::generated::known::Circumstance;
 use crate::remotes::is_remote;
 use crate::shape::TICKET;
 use crate::tools::{hello, request};
@@ -115,7 +114,6 @@ impl Driver {
         for member in self.truth.versions.clone().iter().flat_map(|config| config.members()) {
             if rsc.is_none_or(|rsc| rsc.split(':').next() == Some(member.id())) {
                 self.truth.refreshed.insert(member.id().to_owned());
-                self.truth.note(Circumstance::Refresh, Some(member.id()));
             }
         }
         Some(())

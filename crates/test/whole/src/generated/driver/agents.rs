@@ -166,12 +166,6 @@ impl Driver {
         }
         self.world.counters.count("agent: action failed");
         self.truth.record_failure(Failure { rsc: call.rsc.clone(), node, verb, code });
-        let is_joining = |state| {
-            ["S_ELECTION", "S_INTEGRATION", "S_FINALIZE_JOIN", "S_PENDING"].contains(&state)
-        };
-        if self.truth.nodes.values().any(|node| is_joining(node.controller_state)) {
-            self.truth.note(Circumstance::FailureDuringJoin, Some(&call.rsc));
-        }
         true
     }
 
@@ -195,9 +189,6 @@ impl Driver {
             _ => instance.health = Health::Failed(ocf::UNKNOWN_ERROR),
         }
         self.truth.episode.lost.insert(call.rsc.clone());
-        if is_signalled {
-            self.truth.note(Circumstance::ActionKilled, Some(&call.rsc));
-        }
         code
     }
 
@@ -223,10 +214,15 @@ impl Driver {
             Verb::MigrateTo => return self.migrate(call),
         }
         if call.is_notified() {
+            // A node whose link has just returned is not a member of the same cluster yet.
+            let ring = &self.truth.nodes[&call.id.node].ring;
+            let is_peer =
+                |node| ring.is_empty() || crate::remotes::is_remote(node) || ring.contains(&node);
             let peers = self.truth.instances.iter_mut().filter(|(id, it)| {
                 it.rsc == call.rsc
                     && it.serves(Role::Started)
                     && self.world.reaches(call.id.node, id.node)
+                    && is_peer(id.node)
             });
             peers.for_each(|(_, it)| _ = it.owed.insert(call.verb));
         }

@@ -21,7 +21,7 @@ pub(super) struct Devices {
     /// For each target, when the latest series of overlapping requests began.
     requested_at: BTreeMap<Node, u64>,
     pub latest_request: BTreeMap<Node, u64>,
-    reported: BTreeSet<String>,
+    reported: BTreeSet<(String, bool)>,
 }
 
 pub(super) struct Command {
@@ -131,13 +131,14 @@ impl Driver {
         let since = *self.devices.unanswered.entry(target).or_insert(self.truth.now);
         self.devices.latest_request.insert(target, self.truth.now);
         self.devices.requested_at.insert(target, since);
-        self.report(check::fencing_cause(&self.truth, origin, target));
+        let host = crate::remotes::is_remote(target).then(|| self.host_of(target)).flatten();
+        self.report(check::fencing_cause(&self.truth, origin, target, host));
         self.truth.disturb(target);
     }
 
     pub(super) fn on_fencing_result(&mut self, name: &str, operation: String, is_ok: bool) {
         let Some(target) = self.truth.node_named(name) else { return };
-        if !self.devices.reported.insert(operation) {
+        if !self.devices.reported.insert((operation, is_ok)) {
             return;
         }
         let result = if is_ok { "succeeded" } else { "failed" };

@@ -19,7 +19,7 @@ use sansio::edge::{Child, ChildEvent, Input, Said, Spawn};
 use world::{Keep, World};
 
 use super::case::{Action, Case, Site, Software, Trait, Trigger};
-use super::check::{self, Violation};
+use super::check::{self, Checker, Violation};
 use super::config::{Config, MILLI, Verb};
 use super::service::{Call, InstanceId};
 use super::stack::{GeneratedStack, Shared};
@@ -234,6 +234,7 @@ impl Driver {
                 Tapped::Started => self.on_daemon_start(process),
                 Tapped::Exited(status) => self.on_daemon_exit(process, status),
                 Tapped::ControllerState(state) => self.on_controller_state(process.node, state),
+                Tapped::Refusal(text) => self.report([Violation::new(Checker::Guard, text)]),
                 Tapped::Panic => self.reset(process.node, "panics"),
                 Tapped::Spawn(spawn) => self.spawn(process, &spawn),
                 Tapped::Kill(child) => {

@@ -28,9 +28,6 @@ impl Driver {
     pub(super) fn set_software(&mut self, node: Node, software: Software) {
         let is_partial = software == Software::Corosync;
         let software = if is_partial && is_remote(node) { Software::Nothing } else { software };
-        if self.truth.node(node).software == Software::Corosync && software == Software::Nothing {
-            self.truth.note(Circumstance::CorosyncOnlyNodeLeft, None);
-        }
         if std::mem::replace(&mut self.truth.node(node).software, software) != software {
             self.truth.change_node(node);
         }
@@ -52,7 +49,11 @@ impl Driver {
 
     pub(super) fn on_observation(&mut self, seen: Observation) {
         match seen.event {
-            Event::View { members, .. } => self.truth.node(seen.node).ring = members,
+            Event::View { members, .. } => {
+                let left = &self.truth.node(seen.node).ring - &members;
+                self.truth.episode.departures.extend(left.into_iter().map(|it| (seen.node, it)));
+                self.truth.node(seen.node).ring = members;
+            }
             Event::Quorum { quorate, .. } => {
                 let node = self.truth.node(seen.node);
                 let has_lost_quorum = node.is_quorate && !quorate && !node.is_suspect;
@@ -90,7 +91,8 @@ impl Driver {
         let lost = self.truth.instances.extract_if(.., |id, _| id.node == node);
         self.truth.episode.lost.extend(lost.map(|(_, it)| it.rsc));
         let state = self.truth.node(node);
-        (state.booted_at, state.had_quorum_since_boot) = (None, false);
+        (state.booted_at, state.had_quorum_since_boot, state.has_run_pacemaker) =
+            (None, false, false);
         self.starving.remove(&node);
         let kind = self.truth.config().nodes.get(&node).map(|it| it.kind.clone());
         if let Some(NodeKind::Guest { container }) = kind {
@@ -102,6 +104,8 @@ impl Driver {
     pub(super) fn on_daemon_start(&mut self, process: Process) {
         let Process { node, daemon, .. } = process;
         self.truth.node(node).daemons.insert(daemon);
+        self.truth.node(node).has_run_pacemaker |= daemon == EXECUTOR;
+        self.truth.has_upstream_peer |= self.site.has(Trait::UpstreamPeer(node));
         let requested_at = self.devices.unanswered.get(&node).copied();
         if requested_at.is_some() && self.truth.node(node).booted_at > requested_at {
             self.truth.note(Circumstance::BootBeforeFencingResult, None);
@@ -138,9 +142,7 @@ impl Driver {
         }
         match status {
             Some(FATAL) => {
-                if self.site.has(Trait::NoSbd(node)) {
-                    self.truth.note(Circumstance::NodeWithoutSbdLeft, None);
-                } else {
+                if !self.site.has(Trait::NoSbd(node)) {
                     self.report(check::fatal_exit(&self.truth, node, daemon));
                 }
                 self.set_software(node, Software::Nothing);
@@ -172,10 +174,7 @@ impl Driver {
         if state == "S_INTEGRATION" {
             self.narrate(node, format_args!("the DC {node} begins a join"));
             let pending = self.pending_calls().filter(|call| call.verb.changes_role());
-            for (rsc, at) in pending.map(|it| (it.rsc.clone(), it.id.node)).collect::<Vec<_>>() {
-                if self.site.has(Trait::UpstreamPeer(at)) {
-                    self.truth.note(Circumstance::PendingOnUpstreamPeer, Some(&rsc));
-                }
+            for rsc in pending.map(|it| it.rsc.clone()).collect::<Vec<_>>() {
                 self.truth.note(Circumstance::PendingDuringJoin, Some(&rsc));
             }
             self.truth.note(Circumstance::Join, None);
@@ -225,6 +224,13 @@ impl Driver {
         for id in self.world.all_nodes() {
             if !has_sbd(self.truth.config(), &self.site, id) {
                 continue;
+            }
+            let node = &self.truth.nodes[&id];
+            if !node.has_shown_watchdog {
+                let has_joined =
+                    node.is_quorate && ["S_IDLE", "S_NOT_DC"].contains(&node.controller_state);
+                self.truth.node(id).has_shown_watchdog =
+                    has_joined || is_remote(id) && self.is_connected(id);
             }
             let node = &self.truth.nodes[&id];
             let mut instances = self.truth.instances.iter();

@@ -54,7 +54,7 @@ impl Room {
     /// Stops a node's fencer until the node reboots. Corosync keeps running.
     pub(in crate::fencer) fn stop_fencer(&mut self, name: &str) {
         if let Some(node) = self.nodes.get_mut(name) {
-            node.engine = None;
+            node.end_fencer();
             node.life += 1;
         }
         self.members();

@@ -14,6 +14,7 @@ use pcmk_types::FeatureSet;
 use sansio::edge::{ChildEvent, Conn, Credentials, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Wall};
 
+pub(super) use super::graphs::{action, fence, of_clone, plan, start};
 use crate::dc::transition::Abort;
 use crate::fsm::{Signal, State};
 use crate::links::cib::CibReply;
@@ -64,6 +65,8 @@ const NODES: &str = "<nodes><node id='1' uname='n1'><instance_attributes id='own
      <node id=\"2\" uname=\"n2\"/>\
      <node id=\"3\" uname=\"n3\"/><node id=\"far\" type=\"remote\" uname=\"far\"/></nodes>";
 
+type Confirmation = Box<dyn Fn(&str) -> String>;
+
 /// Node 1 with its controller, and nodes 2 and 3.
 pub(super) struct Kit {
     pub(super) core: Controller,
@@ -95,6 +98,10 @@ pub(super) struct Kit {
     pub(super) states: String,
     /// The options and resources in the scheduler's input.
     pub(super) configuration: &'static str,
+    /// The `<lrm_resource>` that a query of a node's active resources finds.
+    pub(super) shown_history: String,
+    /// Builds the peers' join confirmations from the round's number.
+    pub(super) confirmation: Option<Confirmation>,
     plans: u32,
     calls: i32,
 }
@@ -159,6 +166,8 @@ impl Kit {
             exit: None,
             states: String::new(),
             configuration: "<crm_config/><resources/>",
+            shown_history: String::new(),
+            confirmation: None,
             plans: 0,
             calls: 0,
         };
@@ -477,6 +486,7 @@ impl Kit {
             Some("cib_query") if text.contains("crm_config") => "<crm_config/>",
             Some("cib_query") if text.contains("cib_section=\"nodes\"") => NODES,
             Some("cib_query") if text.contains("@in_ccm") => &*self.states,
+            Some("cib_query") if text.contains("/lrm_resource[") => &*self.shown_history,
             Some("cib_query") => &whole,
             _ => "",
         };
@@ -508,7 +518,10 @@ impl Kit {
                 let request = join_request(&join, "0\" epoch=\"1\" num_updates=\"1");
                 self.deliver(to, &request);
             }
-            Some("join_ack_nack") => self.deliver(to, &join_confirm(to, &join)),
+            Some("join_ack_nack") => {
+                let custom = self.confirmation.as_ref().map(|build| build(&join));
+                self.deliver(to, &custom.unwrap_or_else(|| join_confirm(to, &join)));
+            }
             _ => {}
         }
     }
@@ -541,48 +554,4 @@ pub(super) fn join_confirm(node: u32, join: &str) -> String {
     );
     let head = format!("crm_sys_to=\"dc\" crm_sys_from=\"crmd\" join_id=\"{join}\"");
     message("join_confirm", &head, &state)
-}
-
-/// A graph of these synapses.
-pub(super) fn plan(number: u32, synapses: &str) -> String {
-    format!(
-        "<transition_graph cluster-delay=\"60s\" stonith-timeout=\"60s\" \
-         failed-stop-offset=\"INFINITY\" failed-start-offset=\"INFINITY\" \
-         transition_id=\"{number}\">{synapses}</transition_graph>"
-    )
-}
-
-/// Fences node 3, as action 1.
-pub(super) fn fence(after: &str) -> String {
-    let action = "<crm_event id=\"1\" operation=\"stonith\" operation_key=\"stonith-n3-reboot\" \
-         on_node=\"n3\" on_node_uuid=\"3\"><attributes CRM_meta_on_node=\"n3\" \
-         CRM_meta_on_node_uuid=\"3\" CRM_meta_stonith_action=\"reboot\"/><downed><node id=\"3\"/>\
-         </downed></crm_event>";
-    synapse(1, action, after)
-}
-
-/// Starts a resource on a node, as the action of this number.
-pub(super) fn start(id: u32, node: u32, after: &str) -> String {
-    action(id, "start", &format!("id=\"web{id}\""), node, after)
-}
-
-/// Does something once to a resource, named by the attributes of its element.
-pub(super) fn action(id: u32, task: &str, resource: &str, node: u32, after: &str) -> String {
-    let action = format!(
-        "<rsc_op id=\"{id}\" operation=\"{task}\" operation_key=\"web{id}_{task}_0\" \
-         on_node=\"n{node}\" on_node_uuid=\"{node}\"><primitive {resource} class=\"ocf\" \
-         provider=\"heartbeat\" type=\"Dummy\"/><attributes CRM_meta_timeout=\"20000\" \
-         crm_feature_set=\"3.19.6\"/></rsc_op>"
-    );
-    synapse(id, &action, after)
-}
-
-fn synapse(id: u32, action: &str, after: &str) -> String {
-    let inputs: String = after
-        .split_whitespace()
-        .map(|input| format!("<trigger><rsc_op id=\"{input}\" operation_key=\"x\"/></trigger>"))
-        .collect();
-    format!(
-        "<synapse id=\"{id}\"><action_set>{action}</action_set><inputs>{inputs}</inputs></synapse>"
-    )
 }

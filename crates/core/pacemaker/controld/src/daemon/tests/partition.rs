@@ -2,7 +2,7 @@
 
 use ha_xml::Document;
 
-use super::kit::{Kit, action, plan};
+use super::kit::{Kit, action, of_clone, plan};
 use crate::dc::sched_input::{self, DcView};
 
 /// The nodes that the DC marks for fencing, if node 3 has left and is expected as given.
@@ -23,7 +23,7 @@ fn marked(kit: &Kit, options: &[(&str, &str)], n3_expected: &str) -> Vec<String>
     );
     let cib = Document::parse(cib.as_bytes()).expect("XML");
     let view = DcView { now: kit.now, fsm: &kit.core.fsm, nodes: &kit.core.nodes, has_sbd: false };
-    let states = sched_input::build(view, cib.root(), [].into()).absent;
+    let states = sched_input::build(view, cib.root()).absent;
     let fenced = states.iter().map(Document::root).filter(|s| s.attr("expected") == Some("member"));
     fenced.filter_map(|state| Some(state.attr("uname")?.to_owned())).collect()
 }
@@ -64,7 +64,7 @@ pub(super) fn a_failed_probe_starts_nothing_while_a_member_is_unknown() {
     ] {
         let mut kit = Kit::decides();
         kit.states = states;
-        kit.plan(&plan(50, &action(1, task, "id=\"web\"", 3, "")));
+        kit.plan(&plan(50, &of_clone(&action(1, task, "id=\"web\"", 3, ""))));
         assert_eq!(kit.is_under_way(1), begins, "{task}: {}", kit.states);
     }
 }

@@ -12,9 +12,7 @@ use super::rules::notice;
 
 /// The tests that find the mutants.
 #[cfg(debug_assertions)]
-pub(super) const RULES: [fn(); 14] = [
-    crate::dc::sched_input::unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,
-    crate::dc::sched_input::holds::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
+pub(super) const RULES: [fn(); 12] = [
     an_action_for_an_unconnected_node_fails_and_does_not_run_here,
     an_unexpected_client_ends_the_connection,
     after_a_takeover_nothing_runs_on_the_node_from_here,
@@ -30,7 +28,7 @@ pub(super) const RULES: [fn(); 14] = [
 ];
 
 const HISTORY: &str = "//node_state[@id='far']/lrm";
-const ENTRIES: &str = "//node_state[@id='far']//lrm_rsc_op";
+const ENTRIES: &str = "//node_state[@id='far']//lrm_resource/*";
 const ATTRIBUTES: &str = "//node_state[@id='far']/transient_attributes";
 const MONITOR_FAILED: [&str; 2] = ["id=\"far_last_failure_0\"", "far_monitor_10000"];
 
@@ -105,7 +103,10 @@ fn complete(kit: &mut Kit, task: &str, interval_ms: u32) {
 
 fn results(kit: &Kit, key: &str, rc: i32, status: i32) -> usize {
     let result = format!("transition-magic=\"{status}:{rc};");
-    kit.count("cib_shm", &[&format!("operation_key=\"{key}\""), &result])
+    let key = format!("operation_key=\"{key}\"");
+    // The mock CIB keeps no history, so the node corrects it (CLAIM-9).
+    let corrections = kit.count("cib_shm", &[&key, &result, "build_active_RAs"]);
+    kit.count("cib_shm", &[&key, &result]) - corrections
 }
 
 #[test]

@@ -567,7 +567,8 @@ fn every_mutant_is_found() {
         a_node_leaves_when_its_actions_have_ended_and_are_written,
         without_its_executor_or_cib_a_controller_begins_anew,
     ];
-    let elsewhere: [fn(); 16] = [
+    let elsewhere: [fn(); 12] = [
+        super::claims::a_join_keeps_what_an_incomplete_history_omits,
         super::results::another_transition_follows_the_recovery_from_a_failed_role_change,
         super::results::independent_actions_continue_after_the_last_failed_fencing,
         super::results::a_monitor_of_an_earlier_dc_can_be_cancelled,
@@ -579,11 +580,6 @@ fn every_mutant_is_found() {
         super::partition::a_failed_probe_starts_nothing_while_a_member_is_unknown,
         super::partition::a_dc_that_ignores_quorum_fences_a_down_node_that_it_never_saw,
         crate::watchdog::tests::the_timeout_must_cover_the_watchdog,
-        crate::dc::sched_input::migrations::tests::a_migrating_resource_is_not_started_elsewhere,
-        crate::dc::sched_input::migrations::tests::a_resource_may_run_on_its_lost_target,
-        crate::dc::sched_input::corrections::tests::a_failed_probe_counts_as_not_running,
-        crate::dc::sched_input::expiry::tests::a_failure_does_not_expire_before_its_recovery,
-        crate::dc::sched_input::expiry::tests::a_pending_action_does_not_expire,
     ];
     let survivors = crate::MUTANTS.iter().filter(|mutant| {
         sansio::mutant::set(Some(mutant));

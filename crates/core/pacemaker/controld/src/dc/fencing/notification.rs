@@ -2,20 +2,54 @@
 
 use messages::State as Presence;
 use sansio::edge::Level;
-use sansio::mutant;
+use sansio::{Mono, mutant};
 
 use super::Fencing;
 use crate::dc::transition::Abort;
 use crate::executors::Executors;
 use crate::links::fencer::FenceNotification;
+use crate::nodes::JoinPhase;
 use crate::runtime::{Exit, Runtime};
 
 impl Fencing<'_> {
+    /// [CTRL-67] Whether a success concerns a node that has started again since the operation began.
+    pub(crate) fn is_of_earlier_boot(
+        &mut self,
+        event: &FenceNotification,
+        has_joined: bool,
+    ) -> bool {
+        if !event.result.is_ok() || event.action == "on" {
+            return false;
+        }
+        let now = self.rt.now().mono;
+        let is_since_request = |at: Mono| event.age.map(|age| at + age > now);
+        let is_earlier = if self.nodes.is_local(&event.target) {
+            self.state.empty_at.is_some_and(|at| is_since_request(at).unwrap_or(!has_joined))
+        } else {
+            // If that node had resources after all, its controller exits and it is fenced again.
+            let node = self.nodes.id_of(&event.target).filter(|node| self.nodes.is_active(*node));
+            node.map(|node| self.nodes.roster().get(node)).is_some_and(|record| {
+                record.controller_started_at.and_then(is_since_request) == Some(true)
+                    && (!self.fsm.is_dc() || record.join == JoinPhase::Confirmed)
+            })
+        };
+        if is_earlier {
+            let FenceNotification { target, executioner, id, .. } = event;
+            let text = format!(
+                "Node {target} was fenced by {executioner} and has already restarted | event={id}"
+            );
+            self.rt.log(Level::Notice, text);
+            self.state.clear_failures(target);
+        }
+        is_earlier
+    }
+
     /// [CTRL-26] A node that learns of its own fencing stops. [CTRL-29] Only a success marks
     /// another node as down.
     pub(crate) fn on_notification(&mut self, notification: &FenceNotification) {
-        let FenceNotification { target, action, executioner: by, client, origin, id, result } =
-            notification;
+        let FenceNotification {
+            target, action, executioner: by, client, origin, id, result, ..
+        } = notification;
         if action == "on" {
             let request = format!("at the request of {client}@{origin}");
             let (level, text) = if result.is_ok() {
@@ -96,7 +130,7 @@ pub(crate) fn send_alert(
     executors: &mut Executors,
     notification: &FenceNotification,
 ) {
-    let FenceNotification { target, action, executioner, client, origin, id, result } =
+    let FenceNotification { target, action, executioner, client, origin, id, result, .. } =
         notification;
     let description = format!(
         "Operation {action} of {target} by {executioner} for {client}@{origin}: {result} (ref={id})"

@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use cib::Operation;
 use ha_xml::{Document, NodeRef};
+use pcmk_types::boolean::is_true;
 use sansio::edge::Level;
 use sansio::mutant;
 
 use super::DcJoin;
 use crate::dc::transition::Abort;
 use crate::fsm::{Finalizing, Signal, State};
-use crate::join::local_state;
-use crate::links::cib::{CibReply, CibRequest, Purpose, transaction};
+use crate::join::{IS_COMPLETE, WAS_FENCED, local_state};
+use crate::links::cib::{CibReply, CibRequest, Purpose};
 use crate::message::data;
 use crate::nodes::status::{Fields, write_nodes, write_quorum};
 use crate::nodes::{Expected, JoinPhase};
@@ -118,24 +119,19 @@ impl DcJoin<'_> {
         }
         self.set_phase(node, JoinPhase::Confirmed);
         // The DC's own history may have changed while its confirmation went around the ring.
-        let local =
-            self.nodes.is_local(name).then(|| local_state(self.fsm, self.nodes, self.executors));
+        let local = self
+            .nodes
+            .is_local(name)
+            .then(|| local_state(self.rt, self.fsm, self.nodes, self.executors));
         let state = local.flatten().or_else(|| data(message).map(Document::from_node));
         let Some(state) = state.filter(|state| state.root().is("node_state")) else {
             let text = format!("The join-{round} confirmation from {name} has no node history");
             self.rt.log(Level::Error, text);
             return self.set_phase(node, JoinPhase::Nack);
         };
-        self.replace_history(name, &state);
-    }
-
-    pub(crate) fn on_history_written(&mut self, node: &str, reply: &CibReply) {
-        if reply.is_ok() {
-            return self.check();
-        }
-        let (round, error) = (self.round.id, reply.error());
-        let text = format!("join-{round} node history update for node {node} failed: {error}");
-        self.rt.fail(Level::Critical, text);
+        let is_complete = message.attr(IS_COMPLETE).map(is_true);
+        self.nodes.roster_mut().set_reconciles(node, is_complete.is_some());
+        self.record_history(name, state, is_complete == Some(true));
     }
 
     pub(crate) fn on_finalization_timeout(&mut self) -> Option<RestartRound> {
@@ -195,34 +191,12 @@ impl DcJoin<'_> {
         if let Some(remotes) = join_list(self.nodes).filter(|_| is_accepted) {
             result = result.with_child(remotes.root());
         }
+        let was_fenced = is_accepted && self.executors.note_return(&name);
+        let result = result.with_optional(WAS_FENCED, was_fenced.then_some("true"));
         self.nodes.send(self.rt, &name, &result.with("join_ack_nack", &is_accepted.to_string()));
         if is_accepted {
             self.set_phase(node, JoinPhase::Finalized);
             self.nodes.roster_mut().expect(node, Expected::Member);
-        }
-    }
-
-    fn replace_history(&mut self, name: &str, state: &Document) {
-        let node = format!("//node_state[@uname='{name}']");
-        // A locked resource keeps its element. The scheduler decides when the lock has expired.
-        let xpath = if self.options.shutdown_lock {
-            format!(
-                "{node}//lrm_rsc_op|{node}//lrm_resource[not(@shutdown-lock) or @shutdown-lock=0]"
-            )
-        } else {
-            format!("{node}/lrm")
-        };
-        let (deletion, update) =
-            (CibRequest::delete_all(&xpath), CibRequest::modify("status", state));
-        let purpose = Purpose::History(name.to_owned());
-        if self.fsm.feature_set().has_transactions() {
-            // In a transaction, no client ever sees the node without its resources.
-            let both = transaction(&[deletion, update]);
-            let commit = CibRequest::local(Operation::CommitTransaction);
-            self.cib.send(self.rt, CibRequest { data: Some(both.root()), ..commit }, purpose);
-        } else {
-            self.cib.update(self.rt, deletion, format!("Deletion of resource history of {name}"));
-            self.cib.send(self.rt, update, purpose);
         }
     }
 

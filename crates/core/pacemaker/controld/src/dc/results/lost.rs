@@ -1,9 +1,10 @@
 //! The history entry for an action whose result did not arrive.
 
+use cib_status::{Record, Times};
 use ha_xml::Document;
 use pcmk_types::ExecStatus;
 use pcmk_types::FeatureSet;
-use pcmk_types::key::{op_key, transition_magic};
+use pcmk_types::key::op_key;
 use pcmk_types::ocf;
 use transition::Action;
 
@@ -23,7 +24,7 @@ pub(super) fn timeout_entry(
     if unrecorded.contains(&&*header.operation) {
         return None;
     }
-    let (time, feature_set) = (time_s.to_string(), feature_set.to_string());
+    let feature_set = feature_set.to_string();
     let interval = action.interval_ms();
     let operation = op_key(&rsc.id, &header.operation, interval);
     let failure = format!("{}_last_failure_0", rsc.id);
@@ -32,10 +33,6 @@ pub(super) fn timeout_entry(
         _ if interval > 0 => vec![failure],
         _ => vec![format!("{}_last_0", rsc.id), failure],
     };
-    // Without both ends of a migration the scheduler would stop the resource at one only.
-    let ends = ["migrate_source", "migrate_target"].map(|end| Some((end, action.meta(end)?)));
-    let (status, rc) = (ExecStatus::Timeout.number().to_string(), "1");
-    let magic = transition_magic(ExecStatus::Timeout, ocf::UNKNOWN_ERROR, key);
     let router = header.router.as_deref().unwrap_or(&place.name);
     let reason = format!("Controller on {router} did not return result in time");
     let mut state = element("node_state", &[("id", &place.uuid), ("uname", &place.name)]);
@@ -49,28 +46,21 @@ pub(super) fn timeout_entry(
             set(&mut state, resource, name, value);
         }
     }
-    let attributes = [
-        ("operation_key", operation.as_str()),
-        ("operation", &header.operation),
-        ("crm-debug-origin", "controller"),
-        ("crm_feature_set", &feature_set),
-        ("transition-key", key),
-        ("transition-magic", &magic),
-        ("exit-reason", &reason),
-        ("on_node", &place.name),
-        ("call-id", "-1"),
-        ("rc-code", rc),
-        ("op-status", &status),
-        ("interval", &interval.to_string()),
-        ("last-rc-change", &time),
-        ("exec-time", "0"),
-        ("queue-time", "0"),
-    ];
     for id in ids {
-        let entry = add(&mut state, resource, "lrm_rsc_op", &[("id", &id)]);
-        for (name, value) in attributes.into_iter().chain(ends.into_iter().flatten()) {
-            set(&mut state, entry, name, value);
-        }
+        let record = Record {
+            interval_ms: interval,
+            rc: ocf::UNKNOWN_ERROR,
+            status: ExecStatus::Timeout,
+            origin: Some("controller"),
+            feature_set: Some(&feature_set),
+            reason: Some(&reason),
+            on_node: Some(&place.name),
+            times: Some(Times::at(time_s)),
+            // Without both ends of a migration the scheduler would stop the resource at one only.
+            migration: ["migrate_source", "migrate_target"].map(|end| action.meta(end)),
+            ..Record::pending(&id, &operation, &header.operation, key)
+        };
+        record.write(&mut state, resource);
     }
     Some((operation, state))
 }

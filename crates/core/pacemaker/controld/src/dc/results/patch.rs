@@ -1,5 +1,6 @@
 //! Applies the changes of a CIB patch to the transition: each is a result or a reason to abort.
 
+use cib_status::OwedNotification;
 use ha_xml::NodeRef;
 
 use super::Results;
@@ -63,7 +64,8 @@ impl Results<'_> {
             }
             "lrm_resources" => self.on_resources(element, node_id),
             "lrm_resource" => self.on_resource(element, node_id),
-            "lrm_rsc_op" => self.on_entry(element, node_id),
+            cib_status::Entry::ELEMENT => self.on_entry(element, node_id),
+            OwedNotification::ELEMENT => self.abort(Abort::restart("Notification owed").by(path)),
             _ => {}
         }
     }

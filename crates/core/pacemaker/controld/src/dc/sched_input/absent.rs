@@ -1,25 +1,28 @@
 //! Node states in the CIB that contradict what the DC has observed.
 
+use cib_status::{NodeState, cluster_nodes};
 use ha_xml::{Document, NodeRef};
+use planner::{is_lost, may_be_active};
 use sansio::mutant;
 
 use super::DcView;
-use super::status::{cluster_node_states, is_lost, is_member, states};
 use crate::nodes::status::{Fields, node_state, unseen_state};
 use crate::nodes::{Expected, JoinPhase, Nodes};
 use crate::options::Options;
+use crate::xml::set_root;
 
 /// Corrected states for absent nodes that the CIB shows as present, or as safely down.
 pub(super) fn absent_nodes(view: DcView<'_>, options: &Options, cib: NodeRef<'_>) -> Vec<Document> {
-    let absent = cluster_node_states(cib).filter(|state| {
-        is_unseen(view.nodes, *state) || (options.fences_unseen && is_unknown(*state))
+    let absent = cluster_nodes(cib).filter(|state| {
+        let is_unknown = is_unknown(*state) && !is_idle(view.nodes, *state);
+        is_unseen(view.nodes, *state) || (options.fences_unseen && is_unknown)
     });
     let corrected = absent.filter_map(|state| {
         // A member without an expected state may have been about to join.
-        let is_trusted = !options.fences_unseen && state.attr("expected").is_some();
+        let is_trusted = !options.fences_unseen && state.expected().is_some();
         let must_fence = !is_trusted && !mutant::active("CTRL-41/weaken");
         let expected = must_fence.then_some(Expected::Member);
-        Some(unseen_state(view.fsm, state.xml_id()?, state.attr("uname")?, expected))
+        Some(unseen_state(view.fsm, state.id(), state.0.attr("uname")?, expected))
     });
     corrected.chain(unconfirmed_down(view, options, cib)).collect()
 }
@@ -27,9 +30,8 @@ pub(super) fn absent_nodes(view: DcView<'_>, options: &Options, cib: NodeRef<'_>
 /// Corrected states for joined members that the CIB expects down, because a late update of the
 /// previous DC says so. The scheduler would neither use such a node nor fence it.
 pub(super) fn rejoined_members(view: DcView<'_>, cib: NodeRef<'_>) -> Vec<Document> {
-    let expected_down = states(cib).filter(|state| {
-        state.attr("join") == Some("member") && state.attr("expected") == Some("down")
-    });
+    let expected_down = cluster_nodes(cib)
+        .filter(|state| state.join() == Some("member") && state.expected() == Some("down"));
     let joined = expected_down.filter_map(node_id).filter(|node| {
         let record = view.nodes.roster().get(*node);
         record.join == JoinPhase::Confirmed && record.expected == Some(Expected::Member)
@@ -37,18 +39,37 @@ pub(super) fn rejoined_members(view: DcView<'_>, cib: NodeRef<'_>) -> Vec<Docume
     joined.filter_map(|node| node_state(view.nodes, view.fsm, node, Fields::ALL)).collect()
 }
 
+/// [PLAN-3] The states of nodes that have run no resource manager since they booted, and that the
+/// CIB does not show as down and empty. Such a node counts as fenced.
+pub(super) fn idle_nodes(view: DcView<'_>, cib: NodeRef<'_>) -> Vec<Document> {
+    let idle = cluster_nodes(cib).filter(|state| is_idle(view.nodes, *state)).filter_map(node_id);
+    let states = idle.filter_map(|node| node_state(view.nodes, view.fsm, node, Fields::ALL));
+    let expect_down = |mut state: Document| {
+        set_root(&mut state, "join", "down");
+        set_root(&mut state, "expected", Expected::Down.name());
+        state
+    };
+    states.map(expect_down).collect()
+}
+
+fn is_idle(nodes: &Nodes, state: NodeState<'_>) -> bool {
+    let is_reported = node_id(state)
+        .is_some_and(|node| nodes.roster().get(node).is_idle && !nodes.is_active(node));
+    is_reported && (state.expected() != Some("down") || state.histories().any(may_be_active))
+}
+
 /// [CTRL-41] A node that became DC alone may have a CIB that lists members it has never seen.
-fn is_unseen(nodes: &Nodes, state: NodeRef<'_>) -> bool {
+fn is_unseen(nodes: &Nodes, state: NodeState<'_>) -> bool {
     let is_unseen = node_id(state).is_some_and(|node| !nodes.has_seen(node));
-    is_member(state) && is_unseen && !mutant::active("CTRL-41/remove")
+    state.is_member() && is_unseen && !mutant::active("CTRL-41/remove")
 }
 
 /// [CTRL-42] Whether a node was lost before any DC had its history. That is as unsafe as a node
 /// that was never seen, which `startup-fencing` covers.
-fn is_unknown(state: NodeRef<'_>) -> bool {
-    let is_known = state.attr("expected").is_some() || state.child("lrm").is_some();
-    let is_trusted = mutant::active("CTRL-42/weaken") && state.attr("join") == Some("down");
-    let has_left = state.attr("in_ccm").is_some() && !is_member(state);
+fn is_unknown(state: NodeState<'_>) -> bool {
+    let is_known = state.expected().is_some() || state.has_history();
+    let is_trusted = mutant::active("CTRL-42/weaken") && state.join() == Some("down");
+    let has_left = state.has_left();
     has_left && !is_known && !is_trusted && !mutant::active("CTRL-42/remove")
 }
 
@@ -59,18 +80,18 @@ fn is_unknown(state: NodeRef<'_>) -> bool {
 fn unconfirmed_down(view: DcView<'_>, options: &Options, cib: NodeRef<'_>) -> Vec<Document> {
     let acts_without_quorum = options.ignores_quorum && !view.nodes.is_quorate();
     // Nodes that all left cleanly are no sign of a split.
-    let is_split = cluster_node_states(cib).any(is_lost);
+    let is_split = cluster_nodes(cib).any(is_lost);
     if !(acts_without_quorum && is_split && options.fences_unseen)
         || mutant::active("CTRL-53/remove")
     {
         return Vec::new();
     }
-    let down = cluster_node_states(cib).filter(|state| {
-        let is_trusted = mutant::active("CTRL-53/weaken") && state.attr("join") == Some("down");
-        !is_member(*state) && state.attr("expected") == Some("down") && !is_trusted
+    let down = cluster_nodes(cib).filter(|state| {
+        let is_trusted = mutant::active("CTRL-53/weaken") && state.join() == Some("down");
+        !state.is_member() && state.expected() == Some("down") && !is_trusted
     });
     let unconfirmed = down.filter_map(|state| {
-        let (id, name) = (state.xml_id()?, state.attr("uname")?);
+        let (id, name) = (state.id(), state.0.attr("uname")?);
         let is_confirmed = has_observed(view.nodes, node_id(state)?);
         (!is_confirmed).then(|| unseen_state(view.fsm, id, name, Some(Expected::Member)))
     });
@@ -82,6 +103,6 @@ fn has_observed(nodes: &Nodes, node: u32) -> bool {
     nodes.has_seen(node) || nodes.roster().get(node).expected == Some(Expected::Down)
 }
 
-fn node_id(state: NodeRef<'_>) -> Option<u32> {
-    state.xml_id()?.parse().ok()
+fn node_id(state: NodeState<'_>) -> Option<u32> {
+    state.id().parse().ok()
 }

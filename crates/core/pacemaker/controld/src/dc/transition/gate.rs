@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::boolean::is_true;
+use pcmk_types::key::clone_strip;
+use planner::{Doubts, Guard, Held, Holder};
 use sansio::mutant;
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Jobs, Kind, Resource, Walk};
 
 use super::index::GraphIndex;
 use super::reconnects::Reconnects;
-use crate::dc::sched_input::holds::{Holds, clone_of};
 use crate::dc::throttle::Throttle;
 use crate::probe_queue::WINDOW;
 
@@ -51,11 +52,16 @@ pub(crate) struct Limits<'a> {
     pub(crate) has_fencing_failed: &'a dyn Fn(&str) -> bool,
     /// Whether a node is a cluster node without a running controller.
     pub(crate) lacks_controller: &'a dyn Fn(&str) -> bool,
+    /// Whether a node is a remote node that is not connected.
+    pub(crate) is_disconnected: &'a dyn Fn(&str) -> bool,
 }
 
 pub(super) struct Gate<'a> {
     limits: Limits<'a>,
-    holds: &'a Holds,
+    doubts: &'a Doubts,
+    guard: &'a mut Guard,
+    /// The actions that the guard has refused, by ID, with the instances that were in the way.
+    pub(super) refusals: BTreeMap<u32, Vec<Holder>>,
     reconnects: &'a Reconnects,
     index: &'a GraphIndex,
     jobs: &'a mut Jobs,
@@ -76,7 +82,7 @@ pub(super) struct Gate<'a> {
 impl<'a> Gate<'a> {
     pub(super) fn new(
         limits: Limits<'a>,
-        holds: &'a Holds,
+        (doubts, guard): (&'a Doubts, &'a mut Guard),
         reconnects: &'a Reconnects,
         index: &'a GraphIndex,
         jobs: &'a mut Jobs,
@@ -88,7 +94,9 @@ impl<'a> Gate<'a> {
             reconnects.outstanding(walk).filter(|node| !(limits.has_fencing_failed)(node));
         let mut gate = Self {
             limits,
-            holds,
+            doubts,
+            guard,
+            refusals: BTreeMap::new(),
             reconnects,
             jobs,
             returns,
@@ -142,8 +150,7 @@ impl<'a> Gate<'a> {
         resource.is_none_or(|resource| {
             let clone = clone_name(resource);
             let mut probes = self.index.probes_of.get(&clone).filter(|at| walk.is_outstanding(*at));
-            !self.holds.holds_promotion_of(&clone)
-                && probes.all(|at| walk.is_waiting(at) && !self.awaits(action, walk.action(at)))
+            probes.all(|at| walk.is_waiting(at) && !self.awaits(action, walk.action(at)))
         })
     }
 
@@ -158,10 +165,21 @@ impl<'a> Gate<'a> {
             && !self.reconnects.precedes_remote_probe(promotion)
     }
 
-    /// [CTRL-54] The graph holds back only the starts of resources that seem stopped.
-    fn may_start(&self, action: &Action) -> bool {
-        let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "start");
-        resource.is_none_or(|resource| !self.holds.holds_start_of(&resource.id))
+    /// Whether the planner holds an action. Upstream's scheduler does not know about holds.
+    fn is_held(&self, action: &Action) -> bool {
+        let task = &*action.header.operation;
+        self.doubts.holds().iter().any(|hold| match &action.resource {
+            Some(resource) => {
+                hold.covers(task, &resource.id) && !self.reconnects.is_prerequisite(action)
+            }
+            None => hold.held == Held::Fencing && task == "stonith" && hold.node == target(action),
+        })
+    }
+
+    /// [PLAN-4] Asks the guard, when nothing else keeps an action from being initiated.
+    fn is_refused(&mut self, action: &Action) -> bool {
+        let objection = self.guard.objection(action);
+        objection.map(|holders| self.refusals.insert(action.header.id, holders)).is_some()
     }
 
     fn note_pending(&mut self, action: &Action) {
@@ -183,11 +201,9 @@ impl<'a> Gate<'a> {
         let operation = &*action.header.operation;
         let activates = matches!(operation, "start" | "promote");
         action.resource.as_ref().filter(|_| activates).is_some_and(|resource| {
-            let name = clone_name(resource);
             let may_be_on =
-                |node: &String| self.holds.may_be_on(node, &resource.id, operation == "promote");
-            let is_doubtful =
-                self.holds.awaits_remote_probe(&name) || self.awaited_remotes.iter().any(may_be_on);
+                |node: &String| self.doubts.may_be_on(node, &resource.id, operation == "promote");
+            let is_doubtful = self.awaited_remotes.iter().any(may_be_on);
             self.probes_connection || (is_doubtful && !self.reconnects.is_prerequisite(action))
         })
     }
@@ -196,13 +212,17 @@ impl<'a> Gate<'a> {
     /// is probed. A probe that finds the connection aborts the transition.
     fn may_fence(&self, action: &Action) -> bool {
         let is_fencing = &*action.header.operation == "stonith";
-        let awaits_probe = self.probes_connection && self.holds.has_no_host(target(action));
-        !(is_fencing && (awaits_probe || self.holds.is_contested(target(action))))
+        let awaits_probe = self.probes_connection && self.doubts.has_no_host(target(action));
+        !(is_fencing && awaits_probe)
     }
 
     /// [CTRL-55] Agents such as fence_scsi unfence on the target itself, so they need its fencer.
     fn may_unfence(&self, action: &Action) -> bool {
-        !(is_unfencing(action) && (self.limits.lacks_controller)(target(action)))
+        let node = target(action);
+        // The scheduler does not see the unfencing of a remote node that has never been connected.
+        let stays_away =
+            || (self.limits.is_disconnected)(node) && !self.index.connecting.contains(node);
+        !is_unfencing(action) || !(self.limits.lacks_controller)(node) && !stays_away()
     }
 
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
@@ -221,7 +241,9 @@ impl<'a> Gate<'a> {
 
 impl Executor for Gate<'_> {
     fn allows(&mut self, walk: &Walk, action: &Action) -> bool {
-        if action.header.kind == Kind::Pseudo {
+        if self.is_held(action) {
+            return false;
+        } else if action.header.kind == Kind::Pseudo {
             return self.may_fence(action);
         }
         let limit = |node: &str| self.job_limit(node, self.may_queue(action));
@@ -229,12 +251,12 @@ impl Executor for Gate<'_> {
         let may_shut_down = self.may_shut_down(walk, action) || mutant::active("CTRL-39/remove");
         may_promote
             && may_shut_down
-            && self.may_start(action)
             && self.may_fence(action)
             && self.may_unfence(action)
             && !self.awaits_remote_node(action)
             && !self.spans_takeover(action)
             && self.jobs.allow(action, limit, walk.graph().settings.migration_limit())
+            && !self.is_refused(action)
     }
 
     fn is_full(&self, node: &str) -> bool {
@@ -258,11 +280,13 @@ impl Executor for Gate<'_> {
                 if operation == "maintenance_nodes" {
                     self.orders.push(Order::Maintenance(at));
                 } else if operation == "stonith" && !action.downed.is_empty() {
+                    self.guard.on_success(action);
                     self.orders.push(Order::GuestFenced(at));
                 }
                 Initiated::Done
             }
             Kind::Resource => {
+                self.guard.on_initiated(action);
                 self.orders.push(Order::Resource(at));
                 if waits == Initiated::Sent {
                     if self.may_queue(action) {
@@ -299,7 +323,7 @@ pub(super) fn clone_name(resource: &Resource) -> String {
     if mutant::active("CTRL-37/weaken") {
         return resource.long_id.as_ref().unwrap_or(&resource.id).to_string();
     }
-    clone_of(&resource.id)
+    clone_strip(&resource.id).to_owned()
 }
 
 /// The node that an action concerns, or an empty string.

@@ -1,22 +1,22 @@
 //! Makes the fencing of a guest node wait for the probes of its container.
 
+use planner::Doubts;
 use sansio::mutant;
 use transition::{Action, Graph, Input, Kind};
 
 use super::gate::target;
 use super::reconnects::prerequisites;
-use crate::dc::sched_input::Holds;
 
 /// [REM-18] A container seems stopped while its probes are outstanding, as after a restart of its
 /// host's controller. The graph then takes the guest for fenced at once, although it may be running.
-pub(super) fn order_fencing_after_probes(graph: &mut Graph, holds: &Holds) {
+pub(super) fn order_fencing_after_probes(graph: &mut Graph, doubts: &Doubts) {
     let is_guest_fencing = |action: &&Action| {
         action.header.kind == Kind::Pseudo && &*action.header.operation == "stonith"
     };
     for index in 0..graph.synapses.len() {
         let fencing = graph.synapses[index].actions.iter().find(is_guest_fencing);
         let Some(fencing) = fencing.filter(|_| !mutant::active("REM-18/remove")) else { continue };
-        let Some(container) = holds.container_of(target(fencing)) else { continue };
+        let Some(container) = doubts.container_of(target(fencing)) else { continue };
         let mut probes = probes_of(graph, container);
         // A bundle's container is also probed on remote nodes, which may wait for this fencing.
         probes.retain(|probe| !prerequisites(graph, vec![*probe]).contains(&fencing.header.id));

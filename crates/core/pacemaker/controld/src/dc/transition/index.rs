@@ -33,6 +33,8 @@ pub(super) struct GraphIndex {
     pub(super) connection_probes: Vec<ActionIx>,
     /// The `migrate_from` actions of connections, by remote node.
     pub(super) takeovers: ActionTable,
+    /// The remote nodes whose connections the graph starts.
+    pub(super) connecting: BTreeSet<String>,
     /// By the ID of the node that they fence or shut down.
     pub(super) downing: ActionTable,
     /// By operation key.
@@ -55,6 +57,8 @@ impl GraphIndex {
                 }
             } else if let Some(node) = taken_over(action) {
                 tables.takeovers.add(node.to_owned(), index);
+            } else if is_connection(action) && &*action.header.operation == "start" {
+                tables.connecting.extend(action.resource.iter().map(|it| it.id.to_string()));
             } else if action.header.operation.eq_ignore_ascii_case("cancel") {
                 tables.cancellations.add(action.header.key.to_string(), index);
             }

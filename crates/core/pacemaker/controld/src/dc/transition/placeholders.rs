@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use pcmk_types::key::clone_strip;
+use planner::Doubts;
 use transition::{Action, Graph};
 
 use super::gate::{is_connection, target};
-use crate::dc::sched_input::holds::{Holds, clone_of};
 
 /// Keeps the expression far below the limits of XPath parsers. A deletion aborts the transition,
 /// so the next one deletes more.
@@ -14,20 +15,20 @@ const PATHS_MAX: usize = 200;
 /// [REM-8] An XPath expression for the empty `lrm_resource` elements of resources that the graph
 /// does not probe on their connected remote node. If they stayed, they would hold those resources
 /// back whenever the node is disconnected.
-pub(super) fn obsolete(graph: &Graph, holds: &Holds) -> Option<String> {
-    if holds.placeholders().is_empty() {
+pub(super) fn obsolete(graph: &Graph, doubts: &Doubts) -> Option<String> {
+    if doubts.placeholders().is_empty() {
         return None;
     }
     let actions = || graph.synapses.iter().flat_map(|synapse| &synapse.actions);
     let disturbed: BTreeSet<&str> = actions().filter_map(disturbed_node).collect();
-    let probed: BTreeSet<(&str, String)> = actions()
+    let probed: BTreeSet<(&str, &str)> = actions()
         .filter(|action| action.is_probe())
-        .filter_map(|probe| Some((target(probe), clone_of(&probe.resource.as_ref()?.id))))
+        .filter_map(|probe| Some((target(probe), clone_strip(&probe.resource.as_ref()?.id))))
         .collect();
     let mut paths = Vec::new();
-    for (node, ids) in holds.placeholders() {
+    for (node, ids) in doubts.placeholders() {
         let is_obsolete = |id: &&String| {
-            !disturbed.contains(node.as_str()) && !probed.contains(&(node, clone_of(id)))
+            !disturbed.contains(node.as_str()) && !probed.contains(&(node, clone_strip(id)))
         };
         paths.extend(ids.iter().filter(is_obsolete).map(|id| {
             format!("/cib/status/node_state[@id='{node}']//lrm_resource[@id='{id}'][not(*)]")

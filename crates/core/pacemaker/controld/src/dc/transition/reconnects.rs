@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use planner::Doubts;
 use sansio::mutant;
 use transition::{Action, Graph, Input, Synapse, Walk};
 
 use super::gate::{is_connection, target};
-use crate::dc::sched_input::Holds;
 
 /// What one graph does to reconnect, fence and probe remote nodes.
 #[derive(Debug, Default)]
@@ -22,7 +22,7 @@ pub(super) struct Reconnects {
 }
 
 impl Reconnects {
-    pub(super) fn new(graph: &Graph, holds: &Holds) -> Self {
+    pub(super) fn new(graph: &Graph, doubts: &Doubts) -> Self {
         let mut recoveries: BTreeMap<String, Vec<u32>> = BTreeMap::new();
         let (mut probes, mut booting) = (Vec::new(), BTreeSet::new());
         for action in graph.synapses.iter().flat_map(|synapse| &synapse.actions) {
@@ -31,7 +31,7 @@ impl Reconnects {
             }
             let guest = recovered_node(action).filter(|_| action.meta("container").is_some());
             booting.extend(guest.map(str::to_owned));
-            let node = recovered_node(action).filter(|node| holds.has_no_host(node));
+            let node = recovered_node(action).filter(|node| doubts.has_no_host(node));
             if let Some(node) = node.filter(|_| !connects_to_new_guest(graph, action)) {
                 recoveries.entry(node.to_owned()).or_default().push(action.header.id);
             }

@@ -32,8 +32,10 @@ pub(crate) struct HistoryUpdate(Document);
 impl HistoryUpdate {
     /// `None` if the update records another action.
     pub(crate) fn of(status: &Document) -> Option<Self> {
-        let operation = entry(status)?.attr("operation")?;
-        matches!(operation, "monitor" | "start").then(|| Self(status.snapshot()))
+        let first = cib_status::Entry(entry(status)?);
+        // A claim or a correction has other parts, and must not be replaced while it waits.
+        let is_result = first.0.attr("crm-debug-origin") == Some("do_update_resource");
+        (is_result && matches!(first.task(), "monitor" | "start")).then(|| Self(status.snapshot()))
     }
 
     pub(super) fn status(&self) -> &Document {
@@ -174,7 +176,8 @@ mod tests {
     fn update(node: &str, resource: &str, operation: &str, status: i32) -> Option<HistoryUpdate> {
         let text = format!(
             "<status><node_state id='{node}'><lrm><lrm_resources><lrm_resource id='{resource}'>\
-             <lrm_rsc_op id='last' interval='0' operation='{operation}' op-status='{status}'/>\
+             <lrm_rsc_op id='last' interval='0' operation='{operation}' op-status='{status}' \
+             crm-debug-origin='do_update_resource'/>\
              </lrm_resource></lrm_resources></lrm></node_state></status>"
         );
         HistoryUpdate::of(&Document::parse(text.as_bytes()).unwrap())

@@ -24,6 +24,13 @@ pub(crate) enum Purpose {
     Sync(String),
     /// Write the resource history of this node, which has joined.
     History(String),
+    /// Query what the CIB shows of a node that has joined with an incomplete history.
+    ShownHistory(String),
+    /// Query the history of the local node or a remote node, which has this revision.
+    OwnHistory {
+        node: String,
+        revision: u64,
+    },
     /// History updates or a deletion that executors have requested.
     Resources(Vec<super::RequestId>),
     /// Query the nodes, to find entries whose name belongs to another node ID.
@@ -44,6 +51,7 @@ impl Purpose {
             | Self::Options
             | Self::Generation(_)
             | Self::Standby
+            | Self::OwnHistory { .. }
             | Self::SchedulerInput
             | Self::CrashInput
             | Self::NodesForRaise
@@ -54,6 +62,7 @@ impl Purpose {
             | Self::Sync(_)
             | Self::RaiseFeatureSet
             | Self::History(_)
+            | Self::ShownHistory(_)
             | Self::Resources(_)
             | Self::Essential(_)
             | Self::Update(_) => true,
@@ -75,6 +84,9 @@ impl fmt::Display for Purpose {
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
             Self::Sync(from) => write!(f, "Sync of the CIB from {from}"),
             Self::History(node) => write!(f, "Update of the resource history of {node}"),
+            Self::ShownHistory(node) | Self::OwnHistory { node, .. } => {
+                write!(f, "Query of the resource history of {node}")
+            }
             Self::Resources(_) => f.write_str("Update of the resource history"),
             Self::NameConflicts => f.write_str("Query for conflicting node names"),
             Self::SchemaSupport => f.write_str("Query of the schemas for remote nodes"),

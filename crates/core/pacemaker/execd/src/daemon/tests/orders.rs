@@ -128,7 +128,8 @@ fn every_mutant_is_found() {
     let is_here = |mutant: &&&str| !elsewhere.iter().any(|other| mutant.starts_with(other));
     for mutant in crate::MUTANTS.iter().filter(is_here) {
         sansio::mutant::set(Some(mutant));
-        let found = [privileges as fn(), one_at_a_time, the_end_is_waited_for]
+        let stores = super::claims::a_claim_is_stored_before_the_agent_starts_and_until_it_stops;
+        let found = [privileges as fn(), one_at_a_time, the_end_is_waited_for, stores]
             .into_iter()
             .any(|test| std::panic::catch_unwind(test).is_err());
         sansio::mutant::set(None);

@@ -73,6 +73,7 @@ impl Engine {
             other.id != new.id
                 && matches!(other.state, State::Querying | State::Executing)
                 && same_target
+                && !other.has_target_returned
                 && other.action == new.action
                 && other.asker.client_name != new.asker.client_name
                 && !other.target().eq_ignore_ascii_case(&other.origin)

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pcmk_proto::fencer::{Message, Verdict};
+use pcmk_proto::fencer::{AGE, Message, Verdict};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::Level;
 use sansio::{Now, mutant};
@@ -276,6 +276,7 @@ impl Engine {
         (operation.state, operation.verdict) = (state, verdict);
         operation.completed = (seconds(now), now.wall.0.rem_euclid(1_000_000_000));
         operation.work = super::Work::default();
+        operation.age_ms = Some((now.mono.0.saturating_sub(operation.created.0)) / 1_000_000);
         self.broadcast(id);
     }
 
@@ -350,6 +351,7 @@ impl Engine {
         }
         operation.state = if verdict.is_ok() { State::Done } else { State::Failed };
         operation.verdict = verdict;
+        operation.age_ms = message.with(AGE).and_then(|node| node.attr(AGE)?.parse().ok());
         operation.completed = (seconds(now), now.wall.0.rem_euclid(1_000_000_000));
         operation.work = super::Work::default();
         let is_error = !operation.verdict.is_ok() && operation.origin.eq_ignore_ascii_case(&own);
@@ -377,6 +379,7 @@ impl Engine {
         operation.state = first.state;
         operation.verdict = first.verdict;
         operation.delegate = first.delegate;
+        operation.age_ms = first.age_ms;
         operation.completed = (seconds(now), now.wall.0.rem_euclid(1_000_000_000));
         if let (Some(_), Some(peer)) = (&operation.relay, &operation.asker.peer) {
             // It does not know with what its operation was merged here.
@@ -494,7 +497,8 @@ impl Engine {
     pub(in crate::engine) fn watchdog_had_time(&mut self, now: Now, id: &Arc<str>) {
         let Some(operation) = self.operations.get(id) else { return };
         let (target, by) = (operation.target().to_owned(), operation.asker.label().to_owned());
-        let is_member = self.is_there(&target) || self.is_in_ring(&target);
+        let is_member =
+            self.is_there(&target) || self.is_in_ring(&target) || self.is_hosted(&target);
         let is_there = is_member && !mutant::active("FENCE-5/remove");
         let until = self.watchdog.still_until(now, &target).filter(|_| !is_there);
         if let Some(until) = until.filter(|_| !mutant::active("FENCE-5/weaken")) {
@@ -503,6 +507,11 @@ impl Engine {
         let shorter = self.settings.sbd_timeout_ms.is_none_or(|sbd| sbd < self.watchdog.timeout_ms);
         let why_not = if is_there {
             Some("The target is still a cluster member, so its watchdog has not reset it")
+        } else if !self.is_known_to_have_watchdog(&target) {
+            Some(
+                "The target is not known to have a watchdog. If it is off, confirm that with \
+                 stonith_admin --confirm",
+            )
         } else if self.watchdog.majority_since().is_none() {
             Some("This node has no quorum, so the target may be quorate and still running")
         } else if !shorter {
@@ -562,6 +571,7 @@ impl Operation {
     /// What is told of it beside its result.
     fn describe(&self, message: &mut Message, node: ha_xml::NodeId) {
         let state = (self.state as i32).to_string();
+        let age_ms = self.age_ms.map(|age| age.to_string());
         for (name, value) in [
             ("state", Some(&*state)),
             ("st_target", self.target.as_deref()),
@@ -571,6 +581,7 @@ impl Operation {
             ("st_origin", Some(&*self.origin)),
             ("st_clientid", Some(&*self.asker.client)),
             ("st_clientname", self.asker.client_name.as_deref()),
+            (AGE, age_ms.as_deref()),
         ] {
             if let Some(value) = value {
                 message.set_of(node, name, value);

@@ -24,7 +24,7 @@ use std::sync::Arc;
 use agent_metadata::fence::can;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Verdict, integer};
-use sansio::Now;
+use sansio::{Mono, Now};
 
 use super::answers::Asker;
 use super::seconds;
@@ -153,6 +153,11 @@ pub(super) struct Operation {
     pub(super) state: State,
     /// When it became known here; seconds.
     pub(super) created_s: i64,
+    created: Mono,
+    /// How long it took, according to its owner.
+    age_ms: Option<u64>,
+    /// The target's fencer has joined since it began, so its success may concern an earlier boot.
+    has_target_returned: bool,
     /// When it ended; seconds, and nanoseconds of the last.
     pub(super) completed: (i64, i64),
     /// The node whose fencer owns it.
@@ -192,6 +197,9 @@ impl Operation {
             action: attr("st_device_action").unwrap_or_default(),
             state: State::Querying,
             created_s: seconds(now),
+            created: now.mono,
+            age_ms: None,
+            has_target_returned: false,
             completed: (0, 0),
             origin: own.to_owned(),
             delegate: attr("st_delegate"),
@@ -224,6 +232,12 @@ impl Operation {
         (operation.state, operation.told) = (state, state.is_over());
         operation.verdict = Verdict::read_of_history(node);
         Some(operation)
+    }
+
+    /// [FENCE-21] A later request for one of these nodes is not merged with this operation.
+    pub(super) fn note_joins(&mut self, joined: &[String]) {
+        let is_target = |name: &String| name.eq_ignore_ascii_case(self.target());
+        self.has_target_returned |= self.action != "on" && joined.iter().any(is_target);
     }
 
     /// Whether this node sees to it, and has not done so yet.

@@ -1,6 +1,6 @@
 //! [REM-9] What waits for a remote node that has lost its host.
 
-use super::super::kit::{Kit, action, fence, plan, start};
+use super::super::kit::{Kit, action, fence, of_clone, plan, start};
 
 const CONNECT: u32 = 1;
 
@@ -49,7 +49,7 @@ const WITH_FAR: &str = "<crm_config/><resources><primitive id='far' class='ocf' 
 /// A new DC whose CIB configures the remote node, and has this state for it.
 fn restarted_dc(configuration: &'static str, far: &str) -> Kit {
     let mut kit = Kit::decides();
-    kit.core.unseen_remotes.reset();
+    kit.core.planner = planner::Planner::default();
     (kit.configuration, kit.states) = (configuration, far.to_owned());
     kit
 }
@@ -85,8 +85,9 @@ fn nothing_waits_for_a_new_remote_node_or_without_startup_fencing() {
 
 #[test]
 fn a_promotion_waits_while_a_pending_member_blocks_the_reconnect() {
-    let pending = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' expected='down'/>";
-    for (member, waits) in [(pending, true), ("", false)] {
+    let pending = "<node_state id='3' uname='n3' in_ccm='true' crmd='offline' expected='pending'/>";
+    let fenced = &*pending.replace("pending", "down");
+    for (member, waits) in [(pending, true), (fenced, false), ("", false)] {
         let mut kit = dc_with(&[("db", "start", 0)], &[("db", "start", 0)]);
         kit.states += member;
         kit.plan(&plan(50, &action(2, "promote", "id=\"db\"", 2, "")));
@@ -101,7 +102,7 @@ fn a_resource_that_cannot_be_on_the_node_does_not_wait() {
     let runs_elsewhere = dc_with(&[("web2", "start", 0)], &[("web2", "monitor", 7)]);
     let has_a_host = dc_with(&[("far", "start", 0)], &[("web2", "monitor", 7)]);
     for mut kit in [not_installed, never_probed, runs_elsewhere, has_a_host] {
-        kit.plan(&plan(50, &(connect("") + &start(2, 3, ""))));
+        kit.plan(&plan(50, &(connect("") + &of_clone(&start(2, 3, "")))));
         assert!(kit.is_under_way(2), "{}", kit.states);
     }
 }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use cib_status::{NodeState, nodes};
 use ha_xml::NodeRef;
 use sansio::mutant;
 
-use super::status::{connections, states};
+use crate::status::connections;
 
 /// Tells remote nodes that an earlier run of the cluster may have used from those that the
 /// administrator has just added.
@@ -18,11 +19,6 @@ pub(crate) struct UnseenRemotes {
 }
 
 impl UnseenRemotes {
-    /// A new DC cannot know what the previous one did with any connection.
-    pub(crate) fn reset(&mut self) {
-        *self = Self::default();
-    }
-
     /// [REM-27] The remote nodes that were neither connected nor fenced since the status section
     /// was lost. Their executors outlive the cluster, so they may still run any resource.
     pub(crate) fn update(&mut self, cib: NodeRef<'_>) -> BTreeSet<String> {
@@ -31,7 +27,7 @@ impl UnseenRemotes {
             self.added.extend(configured.difference(earlier).cloned());
         }
         let seen: BTreeSet<&str> =
-            states(cib).filter(|state| is_seen(*state)).filter_map(NodeRef::xml_id).collect();
+            nodes(cib).filter(|node| is_seen(*node)).map(NodeState::id).collect();
         let mut unseen = configured.clone();
         unseen.retain(|node| !seen.contains(node.as_str()) && !mutant::active("REM-27/remove"));
         self.added.retain(|node| unseen.contains(node));
@@ -42,7 +38,7 @@ impl UnseenRemotes {
 
 /// Only a successful start of the connection and a fencing write `node_fenced`. The stop after a
 /// failed start writes `in_ccm`, although it shows nothing about the node.
-fn is_seen(state: NodeRef<'_>) -> bool {
-    let is_tried = mutant::active("REM-27/weaken") && state.attr("in_ccm").is_some();
-    state.attr("node_fenced").is_some() || is_tried
+fn is_seen(node: NodeState<'_>) -> bool {
+    let is_tried = mutant::active("REM-27/weaken") && node.has_left();
+    node.is_fenced().is_some() || is_tried
 }

@@ -1,24 +1,24 @@
 //! Remote nodes that lost their host before their probes were recorded.
 
-use ha_xml::{Document, NodeRef};
-use pcmk_types::boolean::is_true;
+use cib_status::{History, NodeState, nodes};
+use ha_xml::Document;
+use pcmk_types::ocf;
 use sansio::mutant;
 
-use super::Holds;
-use super::status::{is_member, is_remote, is_unprobed, resources_of, states};
+use crate::Doubts;
+use crate::status::is_unprobed;
 
 /// [REM-16] Removes the states of such nodes. The scheduler takes a node without active resources
 /// for empty, but it fences one that it has never seen, unless it can start the connection.
-pub(super) fn present_as_unseen(input: &mut Document, holds: &Holds) {
-    let hostless = states(input.root()).filter(|state| {
-        let is_unmanaged = state.attr("node_in_maintenance").is_some_and(is_true);
-        is_remote(*state)
-            && is_member(*state)
-            && !is_unmanaged
-            && state.xml_id().is_some_and(|id| holds.has_no_host(id))
+pub(crate) fn present_as_unseen(input: &mut Document, doubts: &Doubts) {
+    let hostless = nodes(input.root()).filter(|node| {
+        node.is_remote()
+            && node.is_member()
+            && !node.is_in_maintenance()
+            && doubts.has_no_host(node.id())
     });
-    let unknown = hostless.filter(|state| is_incomplete(*state) && is_idle(*state));
-    for state in unknown.map(NodeRef::id).collect::<Vec<_>>() {
+    let unknown = hostless.filter(|node| is_incomplete(*node) && is_idle(*node));
+    for state in unknown.map(|node| node.0.id()).collect::<Vec<_>>() {
         if !mutant::active("REM-16/remove") {
             // Only the root element cannot be removed.
             let _ = input.remove(state);
@@ -27,21 +27,18 @@ pub(super) fn present_as_unseen(input: &mut Document, holds: &Holds) {
 }
 
 /// Whether the node has no history at all, or a resource that waits for its probe.
-fn is_incomplete(state: NodeRef<'_>) -> bool {
-    let has_no_history = resources_of(state).next().is_none() && !mutant::active("REM-16/weaken");
-    has_no_history || resources_of(state).any(is_unprobed)
+fn is_incomplete(node: NodeState<'_>) -> bool {
+    let has_no_history = node.histories().next().is_none() && !mutant::active("REM-16/weaken");
+    has_no_history || node.histories().any(is_unprobed)
 }
 
 /// Whether all probed resources are stopped. Any other gets the node fenced as it is.
-fn is_idle(state: NodeRef<'_>) -> bool {
-    resources_of(state).filter(|resource| !is_unprobed(*resource)).flat_map(NodeRef::elements).all(
-        |entry| {
-            matches!(
-                (entry.attr("operation"), entry.attr("rc-code")),
-                (Some("stop"), Some("0")) | (Some("monitor"), Some("5" | "7"))
-            )
-        },
-    )
+fn is_idle(node: NodeState<'_>) -> bool {
+    let probed = node.histories().filter(|history| !is_unprobed(*history));
+    probed.flat_map(History::entries).all(|entry| {
+        let found_nothing = matches!(entry.rc(), Some(ocf::NOT_INSTALLED | ocf::NOT_RUNNING));
+        entry.is_success_of("stop") || entry.task() == "monitor" && found_nothing
+    })
 }
 
 #[cfg(test)]
@@ -68,9 +65,9 @@ pub(crate) mod tests {
                  {history}</lrm_resources></lrm></node_state></status></cib>"
             );
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-            let holds = Holds::read(cib.root());
-            present_as_unseen(&mut cib, &holds);
-            assert_eq!(states(cib.root()).next().is_none(), is_unseen, "{state} {history}");
+            let doubts = Doubts::of(&cib);
+            present_as_unseen(&mut cib, &doubts);
+            assert_eq!(nodes(cib.root()).next().is_none(), is_unseen, "{state} {history}");
         }
     }
 }

@@ -1,26 +1,24 @@
 //! Keeps the scheduler from starting a migrating resource elsewhere when one end of the migration
 //! cannot report.
 
-use ha_xml::{Document, NodeId, NodeRef};
+use cib_status::{Entry, History, NodeState, Record, histories, nodes, set};
+use ha_xml::{Document, NodeId};
 use pcmk_types::key::op_key;
 use sansio::mutant;
 
-use super::status::{is_lost, node_of, resources, resources_of, runs_on_a_member, states};
-use crate::xml::{add, set};
+use crate::expiry::advance;
+use crate::status::{is_lost, is_running, runs_on_a_member};
 
 /// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
 /// lost the `migrate_to`, or [CTRL-44] the target is lost.
-pub(super) fn assume_started_on_target(input: &mut Document) {
-    let pending = histories(input).filter(|(_, entry)| {
-        entry.attr("operation") == Some("migrate_from") && entry.attr("op-status") == Some("-1")
+pub(crate) fn assume_started_on_target(input: &mut Document) {
+    let pending = entries(input, "migrate_from").filter(|(_, entry)| entry.is_pending());
+    let arriving = pending.filter(|(history, entry)| {
+        lacks_source_entry(input, *history, *entry) || lost_target(input, *entry).is_some()
     });
-    let arriving = pending.filter(|(resource, entry)| {
-        lacks_source_entry(input, *resource, *entry) || has_lost_target(input, *entry)
-    });
-    let arriving: Vec<_> = arriving
-        .filter_map(|(resource, entry)| Some((entry.id(), op_key(resource.xml_id()?, "start", 0))))
-        .collect();
-    for (entry, key) in arriving {
+    let arriving =
+        arriving.map(|(history, entry)| (entry.0.id(), op_key(history.id(), "start", 0)));
+    for (entry, key) in arriving.collect::<Vec<_>>() {
         set(input, entry, "operation", "start");
         set(input, entry, "operation_key", &key);
     }
@@ -29,21 +27,49 @@ pub(super) fn assume_started_on_target(input: &mut Document) {
     }
 }
 
-fn lacks_source_entry(input: &Document, resource: NodeRef<'_>, arrival: NodeRef<'_>) -> bool {
-    let source = arrival.attr("migrate_source");
-    let mut all = histories(input).filter(|(other, _)| other.xml_id() == resource.xml_id());
-    let is_known = all.any(|(_, entry)| {
-        let leaves = entry.attr("operation") == Some("migrate_to");
-        (leaves || mutant::active("CTRL-43/weaken"))
-            && node_of(entry) == source
-            && entry.id() != arrival.id()
+/// [PLAN-6] Corrects a `migrate_to` whose target has no `migrate_from`. The scheduler takes it for
+/// open after a refresh of the target, and for past if the target's clock is ahead.
+pub(crate) fn settle_unanswered(input: &mut Document) {
+    let departures = entries(input, "migrate_to").filter(|(_, it)| it.is_success_of("migrate_to"));
+    let (mut finished, mut open) = (Vec::new(), Vec::new());
+    for (source, departure) in departures {
+        let target = nodes(input.root()).find(|it| Some(it.name()) == departure.migration_target());
+        let Some(there) = target.and_then(|target| target.history(source.id())) else { continue };
+        if there.entries().any(|entry| entry.task() == "migrate_from") {
+            continue;
+        }
+        let has_left = source.last_action().is_some_and(|last| last.is_success_of("stop"));
+        let is_earlier = |entry: Entry<'_>| {
+            let both = entry.transition().zip(departure.transition());
+            both.is_some_and(|((number, dc), (own, own_dc))| dc == own_dc && number <= own)
+        };
+        if has_left && is_running(there) {
+            finished.push(departure.0.id());
+        } else if there.last_action().is_some_and(is_earlier) {
+            let latest = there.entries().filter_map(Entry::changed_s).max();
+            let latest = latest.filter(|time| Some(*time) >= departure.changed_s());
+            open.extend(latest.map(|time| (departure.0.id(), time.saturating_add(1))));
+        }
+    }
+    for entry in finished {
+        // Only the root element cannot be removed.
+        let _ = input.remove(entry);
+    }
+    open.into_iter().for_each(|(entry, time_s)| advance(input, entry, time_s));
+}
+
+fn lacks_source_entry(input: &Document, history: History<'_>, arrival: Entry<'_>) -> bool {
+    let all = nodes(input.root()).filter_map(|node| node.history(history.id()));
+    let is_known = all.flat_map(History::entries).any(|entry| {
+        (entry.task() == "migrate_to" || mutant::active("CTRL-43/weaken"))
+            && entry.node_name() == arrival.migration_source()
     });
     !is_known && !mutant::active("CTRL-43/remove")
 }
 
-fn has_lost_target(input: &Document, arrival: NodeRef<'_>) -> bool {
-    let target = arrival.attr("migrate_target").and_then(|name| state(input, name));
-    target.is_some_and(is_lost)
+fn lost_target<'a>(input: &'a Document, migration: Entry<'_>) -> Option<NodeState<'a>> {
+    let name = migration.migration_target()?;
+    nodes(input.root()).find(|node| node.name() == name).filter(|node| is_lost(*node))
 }
 
 /// A migration whose target was lost before it recorded a `migrate_from`.
@@ -57,26 +83,21 @@ struct UnrecordedArrival {
 
 fn unrecorded_arrivals(input: &Document) -> Vec<UnrecordedArrival> {
     // Even a failed `migrate_to` may have moved the resource.
-    let departures = histories(input).filter(|(_, entry)| {
-        let is_over = entry.attr("op-status") != Some("-1") && !mutant::active("CTRL-44/weaken");
-        entry.attr("operation") == Some("migrate_to") && is_over
-    });
-    let unrecorded = departures.filter_map(|(resource, departure)| {
-        let name = resource.xml_id()?;
-        let target = departure.attr("migrate_target")?;
-        let there = state(input, target).filter(|state| is_lost(*state))?;
-        let mut known = resources_of(there);
-        let there = known.find(|known| known.xml_id() == Some(name))?;
-        let is_recorded = |entry: NodeRef<'_>| {
-            entry.attr("migrate_source").is_some_and(|source| node_of(departure) == Some(source))
+    let departures = entries(input, "migrate_to")
+        .filter(|(_, entry)| !entry.is_pending() && !mutant::active("CTRL-44/weaken"));
+    let unrecorded = departures.filter_map(|(history, departure)| {
+        let (name, target) = (history.id(), lost_target(input, departure)?);
+        let there = target.history(name)?;
+        let is_recorded = |entry: Entry<'_>| {
+            entry.migration_source().is_some_and(|source| departure.node_name() == Some(source))
         };
         // A `migrate_to` stays in the history long after the resource has been recovered.
-        (!there.elements().any(is_recorded) && !runs_on_a_member(input.root(), name)).then(|| {
+        (!there.entries().any(is_recorded) && !runs_on_a_member(input.root(), name)).then(|| {
             UnrecordedArrival {
-                resource: there.id(),
+                resource: there.0.id(),
                 name: name.to_owned(),
-                target: target.to_owned(),
-                key: departure.attr("transition-key").unwrap_or_default().to_owned(),
+                target: target.name().to_owned(),
+                key: departure.transition_key().unwrap_or_default().to_owned(),
             }
         })
     });
@@ -88,30 +109,18 @@ impl UnrecordedArrival {
     fn write(&self, input: &mut Document) {
         let id = op_key(&self.name, "migrate_from", 0);
         let key = op_key(&self.name, "start", 0);
-        let magic = format!("-1:193;{}", self.key);
-        let entry = [
-            ("id", id.as_str()),
-            ("operation_key", &key),
-            ("operation", "start"),
-            ("interval", "0"),
-            ("on_node", &self.target),
-            ("call-id", "-1"),
-            ("rc-code", "193"),
-            ("op-status", "-1"),
-            ("transition-key", &self.key),
-            ("transition-magic", &magic),
-        ];
-        add(input, self.resource, "lrm_rsc_op", &entry);
+        let start = Record::pending(&id, &key, "start", &self.key);
+        Record { on_node: Some(&self.target), ..start }.write(input, self.resource);
     }
 }
 
-fn state<'doc>(input: &'doc Document, name: &str) -> Option<NodeRef<'doc>> {
-    states(input.root()).find(|state| state.attr("uname") == Some(name))
-}
-
-/// Every history entry, with its `<lrm_resource>`.
-fn histories(input: &Document) -> impl Iterator<Item = (NodeRef<'_>, NodeRef<'_>)> {
-    resources(input).flat_map(|resource| resource.elements().map(move |entry| (resource, entry)))
+/// Every entry of a task, with its history.
+fn entries<'a>(
+    input: &'a Document,
+    task: &'a str,
+) -> impl Iterator<Item = (History<'a>, Entry<'a>)> {
+    let all = histories(input.root()).flat_map(|it| it.entries().map(move |entry| (it, entry)));
+    all.filter(move |(_, entry)| entry.task() == task)
 }
 
 #[cfg(test)]

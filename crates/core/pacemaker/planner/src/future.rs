@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use cib_status::{History, histories, set};
 use ha_xml::{Document, NodeRef};
-
-use super::status::{entry, is_connection, last_action, resources};
-use crate::xml::{number, set};
 
 /// [REM-19] `reconnect_interval` counts from the time that the connection's host has recorded. If
 /// its clock was an hour ahead, the node would stay disconnected for that hour.
@@ -20,10 +18,11 @@ impl FutureFailures {
     pub(crate) fn backdate(&mut self, input: &mut Document, now_s: i64) {
         let earlier = std::mem::take(&mut self.first_seen_s);
         let mut changes = Vec::new();
-        for connection in resources(input).filter(|resource| is_stopped_connection(*resource)) {
+        for connection in histories(input.root()).filter(|it| is_stopped_connection(*it)) {
             for (element, attribute) in failure_times(connection) {
-                let Some(recorded_s) = number::<i64>(element, attribute) else { continue };
-                let key = (connection.xml_id().unwrap_or_default().to_owned(), recorded_s);
+                let recorded_s = element.attr(attribute).and_then(|time| time.trim().parse().ok());
+                let Some(recorded_s) = recorded_s else { continue };
+                let key = (connection.id().to_owned(), recorded_s);
                 let seen_s = earlier.get(&key).map_or(now_s, |seen_s| now_s.min(*seen_s));
                 if seen_s < recorded_s {
                     self.first_seen_s.insert(key, seen_s);
@@ -37,23 +36,18 @@ impl FutureFailures {
     }
 }
 
-fn is_stopped_connection(resource: NodeRef<'_>) -> bool {
-    is_connection(resource)
-        && last_action(resource).is_some_and(|last| {
-            last.attr("operation") == Some("stop") && last.attr("rc-code") == Some("0")
-        })
+fn is_stopped_connection(history: History<'_>) -> bool {
+    history.is_connection() && history.last_action().is_some_and(|last| last.is_success_of("stop"))
 }
 
 /// The history entry and the node attributes that hold the time of a connection's last failure.
-fn failure_times(connection: NodeRef<'_>) -> Vec<(NodeRef<'_>, &'static str)> {
-    let Some(failure) = entry(connection, "_last_failure_0") else { return Vec::new() };
-    let prefix = format!("last-failure-{}#", connection.xml_id().unwrap_or_default());
-    let state = connection.ancestors().find(|node| node.is("node_state"));
-    let attributes = state.and_then(|state| state.child("transient_attributes"));
-    let pairs = attributes.into_iter().flat_map(NodeRef::descendants);
-    let pairs =
-        pairs.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with(&prefix)));
-    pairs.map(|pair| (pair, "value")).chain([(failure, "last-rc-change")]).collect()
+fn failure_times(connection: History<'_>) -> Vec<(NodeRef<'_>, &'static str)> {
+    let Some((failure, host)) = connection.last_failure().zip(connection.node()) else {
+        return Vec::new();
+    };
+    let prefix = format!("last-failure-{}#", connection.id());
+    let pairs = host.attributes(|name| name.starts_with(&prefix));
+    pairs.map(|pair| (pair, "value")).chain([(failure.0, "last-rc-change")]).collect()
 }
 
 #[cfg(test)]

@@ -2,27 +2,25 @@
 
 use std::collections::BTreeSet;
 
+use cib_status::{History, NodeState, cluster_nodes, nodes};
 use ha_xml::{Document, NodeRef};
 use sansio::mutant;
 
-use super::Holds;
-use super::status::{
-    cluster_node_states, is_connection, is_lost, is_member, is_remote, is_unprobed, last_action,
-    resources_of, states,
-};
+use crate::Doubts;
+use crate::status::{is_lost, may_be_active};
 
 /// Removes each `migrate_to` of a connection that has been stopped on that node since, and perhaps
 /// returned there. It has no effect on its target, but the scheduler would take the connection for
 /// active there if the target's clock is behind.
-pub(super) fn drop_finished(input: &mut Document) {
-    let known = cluster_node_states(input.root()).flat_map(resources_of);
-    let finished = known.filter(|known| is_connection(*known)).flat_map(|connection| {
-        let is_stopped = last_action(connection).is_some_and(|last| {
-            ["stop", "start", "migrate_from"].iter().any(|operation| is_success(last, operation))
+pub(crate) fn drop_finished(input: &mut Document) {
+    let known = cluster_nodes(input.root()).flat_map(NodeState::histories);
+    let finished = known.filter(|history| history.is_connection()).flat_map(|connection| {
+        let is_stopped = connection.last_action().is_some_and(|last| {
+            ["stop", "start", "migrate_from"].iter().any(|task| last.is_success_of(task))
         });
-        connection.elements().filter(move |entry| is_stopped && is_success(*entry, "migrate_to"))
+        connection.entries().filter(move |entry| is_stopped && entry.is_success_of("migrate_to"))
     });
-    for entry in finished.map(NodeRef::id).collect::<Vec<_>>() {
+    for entry in finished.map(|entry| entry.0.id()).collect::<Vec<_>>() {
         // Only the root element cannot be removed.
         let _ = input.remove(entry);
     }
@@ -31,45 +29,32 @@ pub(super) fn drop_finished(input: &mut Document) {
 /// [REM-17] The remote and guest nodes that do not belong to this partition alone: their connection
 /// or container may be active on a lost node, or is active on no member. The input already shows a
 /// migration towards a lost node as a start there (CTRL-44).
-pub(super) fn contested(input: NodeRef<'_>, holds: &Holds) -> BTreeSet<String> {
-    let nodes = || cluster_node_states(input);
+pub(crate) fn contested(input: NodeRef<'_>, doubts: &Doubts) -> BTreeSet<String> {
+    let hosts = || cluster_nodes(input);
     let mut here: BTreeSet<&str> =
-        nodes().filter(|node| is_member(*node)).flat_map(active).collect();
+        hosts().filter(|node| node.is_member()).flat_map(active).collect();
     let mut elsewhere: BTreeSet<&str> =
-        nodes().filter(|node| is_lost(*node)).flat_map(active).collect();
+        hosts().filter(|node| is_lost(*node)).flat_map(active).collect();
     // Remote nodes come first, because the containers of bundles can run on them.
-    let mut remotes: Vec<_> = states(input).filter(|state| is_remote(*state)).collect();
-    remotes.sort_by_key(|state| state.xml_id().and_then(|node| holds.container_of(node)).is_some());
+    let mut remotes: Vec<_> = nodes(input).filter(|node| node.is_remote()).collect();
+    remotes.sort_by_key(|node| doubts.container_of(node.id()).is_some());
     let mut found = BTreeSet::new();
-    for (state, node) in remotes.into_iter().filter_map(|state| Some((state, state.xml_id()?))) {
-        let anchor = holds.container_of(node).unwrap_or(node);
+    for node in remotes {
+        let anchor = doubts.container_of(node.id()).unwrap_or(node.id());
         let is_hosted = here.contains(anchor) || mutant::active("REM-17/weaken");
         if (is_hosted && !elsewhere.contains(anchor)) || mutant::active("REM-17/remove") {
-            here.extend(active(state));
+            here.extend(active(node));
         } else {
-            elsewhere.extend(active(state));
-            found.insert(node.to_owned());
+            elsewhere.extend(active(node));
+            found.insert(node.id().to_owned());
         }
     }
     found
 }
 
 /// The resources that may be active on a node.
-fn active(state: NodeRef<'_>) -> impl Iterator<Item = &str> {
-    resources_of(state).filter(|resource| may_be_active(*resource)).filter_map(NodeRef::xml_id)
-}
-
-fn may_be_active(resource: NodeRef<'_>) -> bool {
-    !is_unprobed(resource)
-        && last_action(resource).is_some_and(|last| {
-            !is_success(last, "stop")
-                && !is_success(last, "migrate_to")
-                && !matches!(last.attr("rc-code"), Some("5" | "7"))
-        })
-}
-
-fn is_success(entry: NodeRef<'_>, operation: &str) -> bool {
-    entry.attr("operation") == Some(operation) && entry.attr("rc-code") == Some("0")
+fn active(node: NodeState<'_>) -> impl Iterator<Item = &str> {
+    node.histories().filter(|history| may_be_active(*history)).map(History::id)
 }
 
 #[cfg(test)]
@@ -101,7 +86,7 @@ mod tests {
         ] {
             let mut cib = cib("in_ccm='5'", agent, &[("migrate_to", 5, 0), other]);
             drop_finished(&mut cib);
-            let is_there = cib.root().descendants().any(|entry| is_success(entry, "migrate_to"));
+            let is_there = cib.to_text(ha_xml::Form::default()).contains("migrate_to");
             assert_eq!(is_there, stays, "{agent} {other:?}");
         }
     }
@@ -118,7 +103,7 @@ mod tests {
             ("in_ccm='5'", ("start", 5, 0), false),
         ] {
             let cib = cib(state, "remote", &[last]);
-            let found = contested(cib.root(), &Holds::default());
+            let found = contested(cib.root(), &Doubts::default());
             assert_eq!(found.contains("far"), is_contested, "{state} {last:?}");
         }
     }
@@ -138,7 +123,7 @@ mod tests {
                  operation='start'/></lrm_resource></lrm_resources></lrm></node_state></status>",
             );
             let cib = Document::parse(text.as_bytes()).expect("XML");
-            let found = contested(cib.root(), &Holds::read(cib.root()));
+            let found = contested(cib.root(), &Doubts::of(&cib));
             assert_eq!(Vec::from_iter(found), expected);
         }
     }

@@ -1,31 +1,38 @@
 //! Corrections of the status section that keep the scheduler from a wrong conclusion.
 
+use cib_status::{History, NodeState, Record, histories, nodes, set};
 use ha_xml::{Document, NodeRef};
-use pcmk_types::ocf;
+use pcmk_types::key::{op_key, unplanned_transition_key};
+use pcmk_types::{ExecStatus, ocf};
 
-use super::Holds;
-use super::status::{
-    entry, has_controller, is_failed_probe, is_member, is_remote, resources, resources_of,
-    runs_on_a_member, states,
-};
-use crate::xml::set;
+use crate::status::{is_failed_probe, may_be_active, runs_on_a_member};
+use crate::{Doubts, Holder};
+
+/// [PLAN-3] The scheduler ignores the history of a node that is down, but not that of a member. A
+/// failure there could never be cleared, because no controller runs.
+pub(crate) fn drop_idle_histories(input: &mut Document, doubts: &Doubts) {
+    let idle = nodes(input.root()).filter(|it| doubts.verdict().idle_nodes.contains(it.name()));
+    let stopped = idle.flat_map(NodeState::histories).filter(|history| !may_be_active(*history));
+    for entry in Vec::from_iter(stopped.flat_map(History::entries).map(|entry| entry.0.id())) {
+        // Only the root element cannot be removed.
+        let _ = input.remove(entry);
+    }
+}
 
 /// [CTRL-34] The scheduler does not fence a node that has the attribute `shutdown`. The attribute is
 /// deleted when the controller is lost, but that can miss it: a late write brings it back, and a
 /// CIB that has not been synchronized yet has it in a `node_state` without a name.
-pub(super) fn drop_unfinished_shutdowns(input: &mut Document, holds: &Holds) {
-    let lost = states(input.root()).filter(|state| {
+pub(crate) fn drop_unfinished_shutdowns(input: &mut Document, doubts: &Doubts) {
+    let lost = nodes(input.root()).filter(|node| {
         // [REM-25] On a remote node that is down or has lost its host, nothing else would clear
         // the attribute, and it would prevent every reconnect.
-        let has_no_host = state.xml_id().is_some_and(|node| holds.has_no_host(node));
-        let is_remote_down = is_remote(*state) && (!is_member(*state) || has_no_host);
-        let is_running = is_member(*state) && has_controller(*state);
-        is_remote_down || (state.attr("expected") == Some("member") && !is_running)
+        let is_remote_down =
+            node.is_remote() && (!node.is_member() || doubts.has_no_host(node.id()));
+        let is_running = node.is_member() && node.has_controller();
+        is_remote_down || (node.expected() == Some("member") && !is_running)
     });
-    let attributes = lost.filter_map(|state| state.child("transient_attributes"));
-    let pairs = attributes.flat_map(NodeRef::descendants);
-    let requests = pairs.filter(|pair| pair.attr("name") == Some("shutdown")).map(NodeRef::id);
-    for request in requests.collect::<Vec<_>>() {
+    let requests = lost.flat_map(|node| node.attributes(|name| name == "shutdown"));
+    for request in requests.map(NodeRef::id).collect::<Vec<_>>() {
         set(input, request, "value", "0");
     }
 }
@@ -33,19 +40,19 @@ pub(super) fn drop_unfinished_shutdowns(input: &mut Document, holds: &Holds) {
 /// [CTRL-51] A probe that finds a resource active has two entries, and only `_last_0` says which
 /// parameters need a restart. The scheduler would restart the resource because of the other one.
 /// The CIB is left alone: a later failure would be merged into that entry and keep the old digest.
-pub(super) fn share_restart_digests(input: &mut Document) {
+pub(crate) fn share_restart_digests(input: &mut Document) {
     let mut copies = Vec::new();
-    for resource in resources(input) {
+    for history in histories(input.root()) {
         let Some((last, failure)) =
-            entry(resource, "_last_0").zip(entry(resource, "_last_failure_0"))
+            history.last_failure().and_then(|it| Some((history.last()?, it)))
         else {
             continue;
         };
-        let found_active = last.attr("operation") == Some("monitor")
-            && matches!(last.attr("rc-code"), Some("0" | "8" | "190" | "191"));
-        if found_active && last.attr("transition-magic") == failure.attr("transition-magic") {
+        let found_active = last.is_probe() && matches!(last.rc(), Some(0 | 8 | 190 | 191));
+        if found_active && last.transition_key() == failure.transition_key() {
             for name in ["op-force-restart", "op-restart-digest"] {
-                copies.extend(last.attr(name).map(|value| (failure.id(), name, value.to_owned())));
+                let value = last.0.attr(name);
+                copies.extend(value.map(|value| (failure.0.id(), name, value.to_owned())));
             }
         }
     }
@@ -58,16 +65,16 @@ pub(super) fn share_restart_digests(input: &mut Document) {
 /// failed probe does not show that the resource ran here, and it may run on a lost node, so the
 /// probe counts as "not running". A node that shuts down must still stop the resource: there it
 /// counts as "not configured", after which the resource starts nowhere.
-pub(super) fn discount_failed_probes(input: &mut Document) {
+pub(crate) fn discount_failed_probes(input: &mut Document) {
     let mut results = Vec::new();
-    for state in states(input.root()) {
-        let is_leaving = is_shutting_down(state);
-        for resource in resources_of(state) {
-            for probe in resource.elements().filter(|entry| is_failed_probe(*entry)) {
+    for node in nodes(input.root()) {
+        let is_leaving = is_shutting_down(node);
+        for history in node.histories() {
+            for probe in history.entries().filter(|entry| is_failed_probe(*entry)) {
                 if !is_leaving {
-                    results.push((probe.id(), ocf::NOT_RUNNING));
-                } else if !runs_on_a_member(input.root(), resource.xml_id().unwrap_or_default()) {
-                    results.push((probe.id(), ocf::NOT_CONFIGURED));
+                    results.push((probe.0.id(), ocf::NOT_RUNNING));
+                } else if !runs_on_a_member(input.root(), history.id()) {
+                    results.push((probe.0.id(), ocf::NOT_CONFIGURED));
                 }
             }
         }
@@ -78,11 +85,30 @@ pub(super) fn discount_failed_probes(input: &mut Document) {
     }
 }
 
-fn is_shutting_down(state: NodeRef<'_>) -> bool {
-    let mut pairs = state.child("transient_attributes").into_iter().flat_map(NodeRef::descendants);
-    pairs.any(|pair| {
-        pair.attr("name") == Some("shutdown") && pair.attr("value").is_some_and(|at| at != "0")
-    })
+fn is_shutting_down(node: NodeState<'_>) -> bool {
+    let mut requests = node.attributes(|name| name == "shutdown");
+    requests.any(|request| request.attr("value").is_some_and(|time| time != "0"))
+}
+
+/// [PLAN-5] Ends the history of each of these instances with a failed probe, which any scheduler
+/// answers with a stop or a fencing.
+pub(crate) fn present_as_failed(input: &mut Document, holders: &[Holder]) {
+    for Holder { rsc, node, is_promoted } in holders {
+        let state = nodes(input.root()).find(|state| state.name() == node);
+        let Some(history) = state.and_then(|state| state.history(rsc)) else { continue };
+        let history = history.0.id();
+        let rc = if *is_promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
+        let key = unplanned_transition_key(0, ocf::NOT_RUNNING);
+        let (id, operation) = (format!("{rsc}_guard_last_failure_0"), op_key(rsc, "monitor", 0));
+        let record = Record {
+            call_id: i32::MAX.into(),
+            rc,
+            status: ExecStatus::Done,
+            reason: Some("An earlier transition overlooked this instance"),
+            ..Record::pending(&id, &operation, "monitor", &key)
+        };
+        record.write(input, history);
+    }
 }
 
 #[cfg(test)]
@@ -154,8 +180,8 @@ pub(crate) mod tests {
                  </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
             );
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-            let holds = Holds::read(cib.root());
-            drop_unfinished_shutdowns(&mut cib, &holds);
+            let doubts = Doubts::of(&cib);
+            drop_unfinished_shutdowns(&mut cib, &doubts);
             let found = cib.root().descendants().find_map(|pair| pair.attr("value"));
             assert_eq!(found, Some(value), "{state}");
         }

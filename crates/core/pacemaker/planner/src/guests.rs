@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use cib_status::{NodeState, nodes};
 use ha_xml::NodeRef;
 
-use super::status::{is_remote, states};
-
 /// For each guest node, the ID of its virtual machine or container.
-pub(super) fn containers(cib: NodeRef<'_>) -> BTreeMap<String, String> {
-    let remotes = states(cib).filter(|state| is_remote(*state));
-    let mut remotes = remotes.filter_map(NodeRef::xml_id).peekable();
+pub(crate) fn containers(cib: NodeRef<'_>) -> BTreeMap<String, String> {
+    let mut remotes = nodes(cib).filter(|node| node.is_remote()).map(NodeState::id).peekable();
     let resources = cib.child("configuration").and_then(|all| all.child("resources"));
     let Some(resources) = resources.filter(|_| remotes.peek().is_some()) else {
         return BTreeMap::new();

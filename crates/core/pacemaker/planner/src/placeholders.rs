@@ -2,23 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib_status::NodeState;
 use ha_xml::NodeRef;
-
-use super::status::{is_member, resources_of};
 
 /// The resources without entries on each of these nodes, if the configuration limits probes.
 /// Otherwise the scheduler probes them all sooner or later.
-pub(super) fn find(
+pub(crate) fn find(
     cib: NodeRef<'_>,
-    remotes: &[NodeRef<'_>],
+    remotes: &[NodeState<'_>],
 ) -> BTreeMap<String, BTreeSet<String>> {
-    let of_node = |state: &NodeRef<'_>| {
-        let empty = resources_of(*state).filter(|resource| resource.elements().next().is_none());
-        let ids: BTreeSet<String> = empty.filter_map(NodeRef::xml_id).map(str::to_owned).collect();
-        Some((state.xml_id()?.to_owned(), ids)).filter(|(_, ids)| !ids.is_empty())
+    let of_node = |node: &NodeState<'_>| {
+        let empty = node.histories().filter(|history| history.entries().next().is_none());
+        let ids: BTreeSet<String> = empty.map(|history| history.id().to_owned()).collect();
+        Some((node.id().to_owned(), ids)).filter(|(_, ids)| !ids.is_empty())
     };
     let found: BTreeMap<_, _> =
-        remotes.iter().filter(|state| is_member(**state)).filter_map(of_node).collect();
+        remotes.iter().filter(|node| node.is_member()).filter_map(of_node).collect();
     if !found.is_empty() && limits_probes(cib) { found } else { BTreeMap::new() }
 }
 

@@ -4,125 +4,132 @@
 //! have its expected result. If that entry is the only sign that the resource may be active on a
 //! node, the scheduler starts it on another node as well.
 
+use cib_status::{Entry, History, RECORDED_TIME, histories, set};
 use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_types::key::{key_of_magic, parse_transition_key};
+use pcmk_types::ocf;
 use sansio::mutant;
 
-use super::status::{self, is_connection, resources};
-use crate::xml::{number, set};
-
-/// Gives the current time to the entries of the scheduler's input that must not expire yet.
-pub(super) fn postpone(input: &mut Document, now_s: i64) {
-    let entries = resources(input).flat_map(|resource| {
-        let pending = resource.elements().filter(|entry| is_pending_action(*entry));
-        pending.map(NodeRef::id).chain(open_failures(resource))
-    });
-    for entry in entries.collect::<Vec<_>>() {
-        set(input, entry, "last-rc-change", &now_s.to_string());
-    }
-    let losses = resources(input).filter_map(|resource| connection_loss(resource, now_s));
+/// Gives the current time to everything in the scheduler's input that must not expire yet.
+pub(crate) fn postpone(input: &mut Document, now_s: i64) {
+    keep_open_entries(input, now_s);
+    let losses = histories(input.root()).filter_map(|history| connection_loss(history, now_s));
     for (failure, pairs, time_s) in losses.collect::<Vec<_>>() {
-        set(input, failure, "last-rc-change", &time_s.to_string());
+        advance(input, failure, time_s);
         for pair in pairs {
             set(input, pair, "value", &time_s.to_string());
         }
     }
 }
 
+/// Gives the current time to pending actions, and to failures that have not been recovered.
+pub(crate) fn keep_open_entries(input: &mut Document, now_s: i64) {
+    date_merged_monitors(input);
+    let entries = histories(input.root()).flat_map(|history| {
+        let pending = history.entries().filter(|entry| is_pending_action(*entry));
+        pending.map(|entry| entry.0.id()).chain(open_failures(history))
+    });
+    for entry in entries.collect::<Vec<_>>() {
+        advance(input, entry, now_s);
+    }
+}
+
+/// [PLAN-7] A monitor that has taken over a running one reports no time. Only the times order a
+/// failure after the success of the same call.
+fn date_merged_monitors(input: &mut Document) {
+    let undated = histories(input.root()).filter_map(|history| {
+        let failure = history.last_failure().filter(|failure| failure.is_recurring())?;
+        let success =
+            history.entry(failure.key()).filter(|it| it.call_id() == failure.call_id())?;
+        let failed_s =
+            failure.changed_s().filter(|_| success.changed_s().is_none_or(|it| it == 0))?;
+        Some((success.0.id(), failed_s.saturating_sub(1)))
+    });
+    for (entry, time_s) in undated.collect::<Vec<_>>() {
+        advance(input, entry, time_s);
+    }
+}
+
+/// Logs and tools still show the time that the node recorded.
+pub(crate) fn advance(input: &mut Document, entry: NodeId, time_s: i64) {
+    let element = input.node(entry);
+    if let Some(recorded_s) =
+        Entry(element).changed_s().filter(|_| element.attr(RECORDED_TIME).is_none())
+    {
+        set(input, entry, RECORDED_TIME, &recorded_s.to_string());
+    }
+    set(input, entry, "last-rc-change", &time_s.to_string());
+}
+
 /// [REM-3] The failed monitor of a connection that is not stopped yet, its `last-failure`
 /// attributes, and the time to give them. The monitor fails only once. If the entry or the fail
 /// count expired, the lost node would count as online for ever.
-fn connection_loss(resource: NodeRef<'_>, now_s: i64) -> Option<(NodeId, Vec<NodeId>, i64)> {
-    if !is_connection(resource) {
+fn connection_loss(history: History<'_>, now_s: i64) -> Option<(NodeId, Vec<NodeId>, i64)> {
+    if !history.is_connection() {
         return None;
     }
-    let failure = status::entry(resource, "_last_failure_0")?;
-    let others = || resource.elements().filter(|entry| entry.id() != failure.id());
-    let is_followed = others().any(|entry| is_later(entry, failure));
-    if failure.attr("interval") == Some("0") || is_followed {
+    let failure = history.last_failure().filter(|failure| failure.is_recurring())?;
+    let others = || history.entries().filter(|entry| !entry.is_last_failure());
+    if others().any(|entry| is_later(entry, failure)) {
         return None;
     }
     // The monitor's success has the same call ID, so only a later time makes the failure count.
-    let latest = others().filter_map(|entry| number::<i64>(entry, "last-rc-change")).max();
+    let latest = others().filter_map(Entry::changed_s).max();
     let time_s = latest.map_or(now_s, |latest| now_s.max(latest.saturating_add(1)));
-    let prefix = format!("last-failure-{}#monitor_", resource.xml_id()?);
-    let state = resource.ancestors().find(|node| node.is("node_state"))?;
-    let pairs = state.child("transient_attributes").into_iter().flat_map(NodeRef::descendants);
-    let times =
-        pairs.filter(|pair| pair.attr("name").is_some_and(|name| name.starts_with(&prefix)));
-    Some((failure.id(), times.map(NodeRef::id).collect(), time_s))
+    let prefix = format!("last-failure-{}#monitor_", history.id());
+    let times = history.node()?.attributes(|name| name.starts_with(&prefix));
+    Some((failure.0.id(), times.map(NodeRef::id).collect(), time_s))
 }
 
 /// [CTRL-52] A pending action has not failed, but the scheduler expires it like a failure. It is
 /// old if it is slow, if its node is lost, or if that node's clock is behind.
-fn is_pending_action(entry: NodeRef<'_>) -> bool {
-    let counts = match entry.attr("operation") {
-        Some("monitor") => false,
-        Some("start") => true,
+fn is_pending_action(entry: Entry<'_>) -> bool {
+    let counts = match entry.task() {
+        "monitor" => false,
+        "start" => true,
         _ => !mutant::active("CTRL-52/weaken"),
     };
-    counts && entry.attr("op-status") == Some("-1") && !mutant::active("CTRL-52/remove")
+    counts && entry.is_pending() && !mutant::active("CTRL-52/remove")
 }
 
 /// [CTRL-40] The entries of failed actions that no other action has followed on this node.
-fn open_failures(resource: NodeRef<'_>) -> Vec<NodeId> {
-    let is_open = |failure: &NodeRef<'_>| {
+fn open_failures(history: History<'_>) -> Vec<NodeId> {
+    let is_open = |failure: &Entry<'_>| {
         is_failed_action(*failure)
-            && !resource.elements().any(|entry| is_later(entry, *failure))
+            && !history.entries().any(|entry| is_later(entry, *failure))
             && !mutant::active("CTRL-40/remove")
     };
     // A failure is recorded twice, as `_last_failure_0` and as `_last_0`.
-    let copies =
-        |failure| resource.elements().filter(move |entry| call_id(*entry) == call_id(failure));
-    resource.elements().filter(is_open).flat_map(copies).map(NodeRef::id).collect()
+    let calls = history.entries().filter(is_open).map(Entry::call_id);
+    let copies = calls.flat_map(|call| history.entries().filter(move |it| it.call_id() == call));
+    copies.map(|entry| entry.0.id()).collect()
 }
 
-fn is_failed_action(entry: NodeRef<'_>) -> bool {
-    match entry.attr("operation") {
+fn is_failed_action(entry: Entry<'_>) -> bool {
+    match entry.task() {
         // A migration has one entry, whatever its result.
-        Some("migrate_to" | "migrate_from") => {
-            entry.attr("rc-code") != Some("0") && entry.attr("op-status") != Some("-1")
-        }
-        Some("start" | "stop") if mutant::active("CTRL-40/weaken") => false,
-        _ => {
-            entry.xml_id().is_some_and(|id| id.ends_with("_last_failure_0")) && leaves_doubt(entry)
-        }
+        "migrate_to" | "migrate_from" => entry.rc() != Some(ocf::OK) && !entry.is_pending(),
+        "start" | "stop" if mutant::active("CTRL-40/weaken") => false,
+        _ => entry.is_last_failure() && leaves_doubt(entry),
     }
 }
 
 /// Whether the failure may have left the resource active. A recurring monitor changes nothing, and
 /// some results of a probe mean that the agent cannot run on the node.
-fn leaves_doubt(entry: NodeRef<'_>) -> bool {
-    let is = |name: &str, value: &str| entry.attr(name) == Some(value);
-    let cannot_run = entry.attr("rc-code").is_some_and(|rc| matches!(rc.parse(), Ok(2..=7)));
-    match entry.attr("operation") {
-        Some("monitor") => is("interval", "0") && !cannot_run,
-        _ => true,
-    }
+fn leaves_doubt(entry: Entry<'_>) -> bool {
+    entry.task() != "monitor" || entry.is_probe() && !matches!(entry.rc(), Some(2..=7))
 }
 
 /// Whether `entry` is the result of an action that ran after `failure`.
-fn is_later(entry: NodeRef<'_>, failure: NodeRef<'_>) -> bool {
-    let Some(call) = call_id(entry) else { return false };
-    if let Some(failed_call) = call_id(failure) {
+fn is_later(entry: Entry<'_>, failure: Entry<'_>) -> bool {
+    let Some(call) = entry.call_id() else { return false };
+    if let Some(failed_call) = failure.call_id() {
         return call > failed_call;
     }
     // The DC recorded this failure when no result came, so only its transition orders it. A new
     // DC replaces the history of every node that joins, and the failure with it.
-    let transitions = transition(entry).zip(transition(failure));
+    let transitions = entry.transition().zip(failure.transition());
     transitions
         .is_some_and(|((number, dc), (failed, failed_dc))| dc == failed_dc && number > failed)
-}
-
-/// The executor's number of an action. Pending actions and lost results have none.
-fn call_id(entry: NodeRef<'_>) -> Option<u32> {
-    entry.attr("call-id")?.parse().ok()
-}
-
-/// The number of the transition that requested an action, and the UUID of its DC.
-fn transition(entry: NodeRef<'_>) -> Option<(i64, &str)> {
-    let key = key_of_magic(entry.attr("transition-magic")?)?;
-    parse_transition_key(key).map(|(_, number, _, dc)| (number, dc))
 }
 
 #[cfg(test)]
@@ -190,7 +197,8 @@ pub(crate) mod tests {
             );
             let state = Document::parse(text.as_bytes()).expect("XML");
             let resource = state.root().child("lrm_resource").expect("a resource");
-            connection_loss(resource, now_s).map(|(_, pairs, time_s)| (pairs.len(), time_s))
+            connection_loss(History(resource), now_s)
+                .map(|(_, pairs, time_s)| (pairs.len(), time_s))
         };
         let start = || entry("last_0", "start", 4, 0, 1);
         assert_eq!(loss("remote", start(), 99), Some((1, 99)));
@@ -213,5 +221,17 @@ pub(crate) mod tests {
             assert_eq!(postponed(&[entry("last_0", task, -1, 193, 1)]), ["last_0"], "{task}");
         }
         assert_eq!(postponed(&[entry("last_0", "monitor", -1, 193, 1)]), [""; 0]);
+    }
+
+    #[test]
+    fn a_failure_follows_the_undated_success_of_its_call() {
+        let cib = "<cib><status><node_state><lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op \
+            id='db_monitor_5' interval='5' call-id='3'/><lrm_rsc_op id='db_last_failure_0' \
+            operation='monitor' operation_key='db_monitor_5' interval='5' call-id='3' \
+            last-rc-change='70'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>";
+        let mut input = Document::parse(cib.as_bytes()).unwrap();
+        keep_open_entries(&mut input, 100);
+        let times = Vec::from_iter(Entry::all_in(input.root()).map(Entry::changed_s));
+        assert_eq!(times, [Some(69), Some(70)]);
     }
 }

@@ -1,0 +1,90 @@
+//! `<lrm_resource>`
+
+use ha_xml::{Document, NodeId, NodeRef};
+
+use crate::{Entry, NodeState, add};
+
+/// The history of one resource on one node.
+#[derive(Clone, Copy, Debug)]
+pub struct History<'a>(pub NodeRef<'a>);
+
+/// A clone action that was announced to an instance, which has not had the post-notification.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OwedNotification<'a> {
+    /// The action's name.
+    pub task: &'a str,
+    /// The names of the nodes on which it was to run, separated by spaces.
+    pub nodes: &'a str,
+}
+
+impl<'a> History<'a> {
+    /// The histories in an `<lrm>`.
+    pub fn all_in(lrm: NodeRef<'a>) -> impl Iterator<Item = Self> {
+        lrm.child("lrm_resources").into_iter().flat_map(NodeRef::elements).map(Self)
+    }
+
+    /// The resource's ID. Only the instances of a unique clone have a number.
+    pub fn id(self) -> &'a str {
+        self.0.xml_id().unwrap_or_default()
+    }
+
+    /// The state that contains this history.
+    pub fn node(self) -> Option<NodeState<'a>> {
+        self.0.ancestors().find(|element| element.is("node_state")).map(NodeState)
+    }
+
+    /// Whether the resource is the connection to a remote node.
+    pub fn is_connection(self) -> bool {
+        self.0.attr("type") == Some("remote") && self.0.attr("provider") == Some("pacemaker")
+    }
+
+    /// Whether the resource is a fence device.
+    pub fn is_fence_device(self) -> bool {
+        self.0.attr("class") == Some("stonith")
+    }
+
+    /// The entries, in no particular order.
+    pub fn entries(self) -> impl Iterator<Item = Entry<'a>> {
+        self.0.elements().filter_map(Entry::of)
+    }
+
+    /// The entry with this ID.
+    pub fn entry(self, id: &str) -> Option<Entry<'a>> {
+        self.0.child_with_id(Entry::ELEMENT, id).map(Entry)
+    }
+
+    /// The entry that each action replaces, unless it recurs or is a migration.
+    pub fn last(self) -> Option<Entry<'a>> {
+        self.entries().find(|entry| entry.id().ends_with("_last_0"))
+    }
+
+    /// The entry of the last unexpected result.
+    pub fn last_failure(self) -> Option<Entry<'a>> {
+        self.entries().find(|entry| entry.is_last_failure())
+    }
+
+    /// The latest entry that is not recurring. One without a call ID is pending or lost, and
+    /// counts as the latest.
+    pub fn last_action(self) -> Option<Entry<'a>> {
+        let actions = self.entries().filter(|entry| !entry.is_recurring());
+        actions.max_by_key(|entry| entry.call_id().unwrap_or(u32::MAX))
+    }
+
+    /// The post-notifications that the instance is waiting for.
+    pub fn owed_notifications(self) -> impl Iterator<Item = OwedNotification<'a>> {
+        let owed = self.0.elements().filter(|element| element.is(OwedNotification::ELEMENT));
+        owed.filter_map(|it| {
+            Some(OwedNotification { task: it.xml_id()?, nodes: it.attr("nodes")? })
+        })
+    }
+}
+
+impl OwedNotification<'_> {
+    /// The name of the element. Its ID is the task.
+    pub const ELEMENT: &'static str = "owed_notification";
+
+    /// Appends the element to an `<lrm_resource>`.
+    pub fn write(self, doc: &mut Document, history: NodeId) {
+        add(doc, history, Self::ELEMENT, &[("id", self.task), ("nodes", self.nodes)]);
+    }
+}

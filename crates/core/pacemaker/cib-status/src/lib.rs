@@ -1,0 +1,19 @@
+//! Typed access to the status section of the CIB.
+//!
+//! [`NodeState`], [`History`] and [`Entry`] are views of `<node_state>`, `<lrm_resource>` and
+//! `<lrm_rsc_op>`. They accept any content, because peers and administrators write it too.
+//! [`Record`] writes an entry.
+
+mod edit;
+mod entry;
+mod history;
+mod node;
+mod record;
+mod verdict;
+
+pub use edit::{add, set};
+pub use entry::{ClaimEntry, Entry, RECORDED_TIME};
+pub use history::{History, OwedNotification};
+pub use node::{NodeState, cluster_nodes, histories, nodes};
+pub use record::{Record, Times};
+pub use verdict::{Held, Hold, Selection, Verdict};

@@ -1,0 +1,185 @@
+//! `<planner>`: what the planner tells the scheduler. It exists only in scheduler inputs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ha_xml::{Document, NodeRef};
+use pcmk_types::key::clone_strip;
+
+use crate::add;
+
+/// The planner's conclusions about nodes whose state the history does not show.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Verdict {
+    /// Whether the planner has prepared the input, so that the graph need not be upstream's.
+    pub is_planned: bool,
+    /// The actions that must not be scheduled.
+    pub holds: Vec<Hold>,
+    /// The members without a controller on which nothing can have started since their history was
+    /// written. No action waits for their probes.
+    pub idle_nodes: BTreeSet<String>,
+    /// For each remote node in doubt, the primitives that cannot have been started there.
+    pub banned: BTreeMap<String, BTreeSet<String>>,
+}
+
+/// A reason to wait with some actions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hold {
+    /// The kind of action.
+    pub held: Held,
+    /// The resources whose starts or promotions are held.
+    pub resources: Selection,
+    /// The node whose state is in doubt.
+    pub node: String,
+    /// A clause in which "it" is the resource, or the node that is not fenced.
+    pub reason: String,
+    /// What the administrator can do, as a full sentence.
+    pub remedy: String,
+}
+
+/// What a [`Hold`] prevents.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Held {
+    /// Starts.
+    Start,
+    /// Promotions.
+    Promotion,
+    /// The fencing of the hold's node.
+    Fencing,
+}
+
+/// Primitives, by their IDs without instance numbers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Selection {
+    /// These primitives.
+    Only(BTreeSet<String>),
+    /// All other primitives.
+    AllExcept(BTreeSet<String>),
+}
+
+impl Selection {
+    /// Whether a primitive, or an instance of one, is selected.
+    pub fn contains(&self, id: &str) -> bool {
+        match self {
+            Self::Only(ids) => ids.contains(clone_strip(id)),
+            Self::AllExcept(ids) => !ids.contains(clone_strip(id)),
+        }
+    }
+}
+
+impl Held {
+    /// The name of the action in a transition graph.
+    pub fn task(self) -> &'static str {
+        match self {
+            Self::Start => "start",
+            Self::Promotion => "promote",
+            Self::Fencing => "stonith",
+        }
+    }
+}
+
+impl Hold {
+    /// Whether the hold applies to this task of a resource.
+    pub fn covers(&self, task: &str, rsc: &str) -> bool {
+        self.held.task() == task && self.resources.contains(rsc)
+    }
+
+    fn read(element: NodeRef<'_>) -> Option<Self> {
+        let mut kinds = [Held::Start, Held::Promotion, Held::Fencing].into_iter();
+        let text = |name| element.attr(name).map(str::to_owned);
+        let only = element.attr("resources").map(words).map(Selection::Only);
+        Some(Self {
+            held: kinds.find(|held| Some(held.task()) == element.attr("operation"))?,
+            resources: only
+                .or_else(|| element.attr("except").map(words).map(Selection::AllExcept))?,
+            node: text("node")?,
+            reason: text("reason")?,
+            remedy: text("remedy")?,
+        })
+    }
+}
+
+impl Verdict {
+    /// The verdict in a scheduler input. It is empty for any other CIB.
+    pub fn read(cib: NodeRef<'_>) -> Self {
+        let element = cib.child("status").and_then(|status| status.child("planner"));
+        let holds = element.into_iter().flat_map(NodeRef::elements).filter_map(Hold::read);
+        let idle_nodes = element.and_then(|element| element.attr("idle-nodes")).map(words);
+        let bans = element.into_iter().flat_map(NodeRef::elements).filter(|it| it.is("banned"));
+        let ban =
+            |it: NodeRef<'_>| Some((it.attr("node")?.to_owned(), words(it.attr("resources")?)));
+        Self {
+            banned: bans.filter_map(ban).collect(),
+            is_planned: element.is_some(),
+            holds: holds.collect(),
+            idle_nodes: idle_nodes.unwrap_or_default(),
+        }
+    }
+
+    /// Puts the verdict into a scheduler input, in place of any other.
+    pub fn write(&self, input: &mut Document) {
+        let Some(status) = input.root().child("status") else { return };
+        let others = status.elements().filter(|child| child.is("planner")).map(NodeRef::id);
+        let (others, status): (Vec<_>, _) = (others.collect(), status.id());
+        for other in others {
+            // Only the root element cannot be removed.
+            let _ = input.remove(other);
+        }
+        let element = add(input, status, "planner", &[("idle-nodes", &joined(&self.idle_nodes))]);
+        for (node, ids) in self.banned.iter().filter(|(_, ids)| !ids.is_empty()) {
+            add(input, element, "banned", &[("node", node), ("resources", &joined(ids))]);
+        }
+        for hold in &self.holds {
+            let (selector, ids) = match &hold.resources {
+                Selection::Only(ids) => ("resources", joined(ids)),
+                Selection::AllExcept(ids) => ("except", joined(ids)),
+            };
+            let attributes = [
+                ("operation", hold.held.task()),
+                (selector, &ids),
+                ("node", &hold.node),
+                ("reason", &hold.reason),
+                ("remedy", &hold.remedy),
+            ];
+            add(input, element, "hold", &attributes);
+        }
+    }
+}
+
+fn words(text: &str) -> BTreeSet<String> {
+    text.split_whitespace().map(str::to_owned).collect()
+}
+
+fn joined(words: &BTreeSet<String>) -> String {
+    Vec::from_iter(words.iter().map(String::as_str)).join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_verdict_is_read_as_it_was_written() {
+        let hold = |held, resources| Hold {
+            held,
+            resources,
+            node: "n2".into(),
+            reason: "it may be running on n2".into(),
+            remedy: "Fence n2.".into(),
+        };
+        let holds = vec![
+            hold(Held::Start, Selection::Only(words("a b"))),
+            hold(Held::Promotion, Selection::AllExcept(words(""))),
+        ];
+        let verdict = Verdict {
+            is_planned: true,
+            holds,
+            idle_nodes: words("n3"),
+            banned: [("far".into(), words("a"))].into(),
+        };
+        let mut input =
+            Document::parse(b"<cib><status><planner idle-nodes='n2'/></status></cib>").unwrap();
+        verdict.write(&mut input);
+        assert_eq!(Verdict::read(input.root()), verdict);
+        assert!(verdict.holds[0].covers("start", "b:1") && !verdict.holds[0].covers("start", "c"));
+    }
+}

@@ -1,0 +1,71 @@
+//! What is recorded about one resource.
+
+use std::collections::BTreeMap;
+
+pub use pcmk_proto::executor::RegisteredAgent as Agent;
+
+/// An agent's parameters, without the meta-attributes of an action.
+pub type Parameters = BTreeMap<String, String>;
+
+/// The highest role that a resource may have on the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Role {
+    /// Started, or unpromoted.
+    Started,
+    /// Promoted.
+    Promoted,
+}
+
+/// Decides whether a probe is evidence that the resource has stopped.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum State {
+    /// The last action succeeded, so the agent's monitor can be trusted.
+    Settled,
+    /// An action has begun and has not succeeded. It may have left something that a monitor does
+    /// not see, such as a mounted file system.
+    Unfinished {
+        /// The action's name.
+        action: String,
+        /// The action's timeout while it is running, and 0 once it has ended.
+        timeout_ms: u32,
+    },
+    /// An administrator has cleaned up or refreshed the resource, and so vouches for its probe.
+    Refreshed,
+}
+
+/// A live migration that has left this node, and that no stop has followed.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Migration {
+    /// The name of this node.
+    pub source: String,
+    /// The name of the node on which the resource may be running.
+    pub target: String,
+    /// When `migrate_to` began, in seconds since 1970.
+    pub began_s: i64,
+}
+
+/// A resource that may be running on the node.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Claim {
+    /// The agent that started or found the resource.
+    pub agent: Agent,
+    /// The parameters with which it did, or with which it last reloaded the resource.
+    pub parameters: Parameters,
+    /// The highest role that the resource may have.
+    pub role: Role,
+    /// How the last action ended.
+    pub state: State,
+    /// Set from `migrate_to` until the next stop or start.
+    pub migration: Option<Migration>,
+    /// The clone actions that were announced to the instance, and whose post-notifications it has
+    /// not received. Each has the names of its nodes, separated by spaces.
+    pub awaited_notifications: BTreeMap<String, String>,
+}
+
+/// Whether two sets of parameters name the same service. The scheduler adds some that do not.
+pub fn same_parameters(one: &Parameters, other: &Parameters) -> bool {
+    let counts = |(name, _): &(&String, &String)| {
+        !["crm_feature_set", "OCF_CHECK_LEVEL"].contains(&&***name)
+    };
+    one.iter().filter(counts).eq(other.iter().filter(counts))
+}

@@ -1,0 +1,260 @@
+//! The rules by which actions create, change and release claims.
+
+use std::collections::BTreeMap;
+
+use pcmk_types::boolean::is_true;
+use pcmk_types::{ExecStatus, ocf};
+use sansio::mutant;
+
+use crate::{Agent, Claim, Migration, Parameters, Role, State, same_parameters};
+
+const META: &str = "CRM_meta_";
+/// Marks a probe that follows one which has found nothing with other parameters.
+pub const SECOND_PROBE: &str = "CRM_meta_is_second_probe";
+
+/// An action that does not recur.
+#[derive(Clone, Copy, Debug)]
+pub struct Call<'a> {
+    /// The resource's ID.
+    pub rsc: &'a str,
+    /// The resource's agent.
+    pub agent: &'a Agent,
+    /// The action's name. `monitor` is a probe.
+    pub action: &'a str,
+    /// The agent's parameters and the action's meta-attributes.
+    pub parameters: &'a [(String, String)],
+    /// The action's timeout.
+    pub timeout_ms: u32,
+    /// When the action began, in seconds since 1970.
+    pub began_s: i64,
+}
+
+/// How a [`Call`] ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Outcome {
+    /// Whether the agent ran to its end.
+    pub status: ExecStatus,
+    /// The OCF exit status.
+    pub exit: i32,
+}
+
+/// The claims of one node, by resource ID.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Ledger(BTreeMap<String, Claim>);
+
+impl Ledger {
+    /// The claim on a resource.
+    pub fn get(&self, rsc: &str) -> Option<&Claim> {
+        self.0.get(rsc)
+    }
+
+    /// All claims, in the order of their resources' IDs.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &Claim)> {
+        self.0.iter().map(|(rsc, claim)| (rsc.as_str(), claim))
+    }
+
+    /// Adds a claim that was stored or received.
+    pub fn restore(&mut self, rsc: String, claim: Claim) {
+        self.0.insert(rsc, claim);
+    }
+
+    /// [CLAIM-1] Records what an action may do, before it runs.
+    pub fn begin(&mut self, call: &Call<'_>) {
+        let activates = match call.action {
+            "start" | "promote" => true,
+            "migrate_from" => !mutant::active("CLAIM-1/weaken"),
+            "stop" | "demote" | "migrate_to" => false,
+            _ => return,
+        };
+        if activates && !mutant::active("CLAIM-1/remove") {
+            self.claim(call);
+        }
+        let Some(claim) = self.0.get_mut(call.rsc) else { return };
+        claim.state =
+            State::Unfinished { action: call.action.to_owned(), timeout_ms: call.timeout_ms };
+        claim.migration = call.migration();
+        if call.action == "promote" {
+            claim.role = Role::Promoted;
+        } else if call.action == "start" && call.meta("notify").is_some_and(is_true) {
+            // A starting instance gets no pre-notification.
+            claim.awaited_notifications.extend(call.announcement("start"));
+        }
+    }
+
+    /// [CLAIM-2] Applies the result of an action. Only evidence releases a claim.
+    pub fn complete(&mut self, call: &Call<'_>, outcome: Outcome) {
+        match call.action {
+            _ if outcome.status == ExecStatus::Cancelled => {}
+            "monitor" => self.on_probe(call, outcome),
+            "notify" => self.on_notification(call),
+            "stop" if call.has_stopped(outcome) => self.release(call.rsc),
+            "start" | "promote" | "migrate_from" => self.on_activation(call, outcome),
+            "stop" | "demote" | "migrate_to" => {
+                let Some(claim) = self.0.get_mut(call.rsc) else { return };
+                claim.state = if outcome.is_success() { State::Settled } else { call.unfinished() };
+                if call.action == "demote" && outcome.is_success() {
+                    claim.role = Role::Started;
+                }
+            }
+            "reload" | "reload-agent" if outcome.is_success() => {
+                if let Some(claim) = self.0.get_mut(call.rsc) {
+                    claim.parameters = call.agent_parameters();
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// An administrator has cleaned up or refreshed the resource.
+    pub fn refresh(&mut self, rsc: &str) {
+        if let Some(claim) = self.0.get_mut(rsc) {
+            claim.state = State::Refreshed;
+        }
+    }
+
+    /// The node was fenced, or the resource has left the cluster's care.
+    pub fn release(&mut self, rsc: &str) {
+        self.0.remove(rsc);
+    }
+
+    /// Creates or renews the claim that a call needs. Fence devices change nothing on a node.
+    fn claim(&mut self, call: &Call<'_>) -> Option<&mut Claim> {
+        if call.agent.class.eq_ignore_ascii_case("stonith") {
+            return None;
+        }
+        let claim = self.0.entry(call.rsc.to_owned()).or_insert_with(|| Claim {
+            agent: call.agent.clone(),
+            parameters: call.agent_parameters(),
+            role: Role::Started,
+            state: State::Settled,
+            migration: None,
+            awaited_notifications: BTreeMap::new(),
+        });
+        if call.action != "promote" {
+            (claim.agent, claim.parameters) = (call.agent.clone(), call.agent_parameters());
+        }
+        Some(claim)
+    }
+
+    fn on_activation(&mut self, call: &Call<'_>, outcome: Outcome) {
+        let Some(claim) = self.claim(call) else { return };
+        // An agent validates its parameters before it changes anything.
+        let is_rejected = call.action == "start"
+            && matches!(
+                outcome.exit,
+                ocf::INVALID_PARAM | ocf::NOT_INSTALLED | ocf::NOT_CONFIGURED
+            );
+        let is_settled = outcome.is_success() || is_rejected;
+        claim.state = if is_settled { State::Settled } else { call.unfinished() };
+        if call.action == "promote" {
+            claim.role = Role::Promoted;
+        }
+    }
+
+    /// [CLAIM-3] A probe shows that the claimed service has stopped only if it has the claim's
+    /// parameters, and if no action was left unfinished.
+    fn on_probe(&mut self, probe: &Call<'_>, outcome: Outcome) {
+        if let Some(role) = outcome.found_role() {
+            if let Some(claim) = self.claim(probe) {
+                (claim.role, claim.state) = (role, State::Settled);
+            }
+            return;
+        }
+        let Some(claim) = self.0.get(probe.rsc) else { return };
+        // The former parameters may be the very mistake that the administrator has corrected.
+        let is_corrected = claim.state == State::Refreshed
+            && probe.parameters.iter().any(|(name, _)| name == SECOND_PROBE);
+        if !outcome.found_nothing() && !is_corrected {
+            return;
+        }
+        let is_same_agent = claim.agent == *probe.agent;
+        let is_same_service = is_same_agent
+            && (same_parameters(&claim.parameters, &probe.agent_parameters())
+                || mutant::active("CLAIM-3/weaken"));
+        let is_evidence = match claim.state {
+            State::Settled => is_same_service,
+            State::Unfinished { .. } => mutant::active("CLAIM-3/remove"),
+            // A refresh is the way to replace a resource's agent without a restart.
+            State::Refreshed => is_same_service || !is_same_agent,
+        };
+        // A resource that has left this node may still be running on its migration target.
+        if is_evidence && claim.migration.is_none() {
+            self.release(probe.rsc);
+        }
+    }
+
+    fn on_notification(&mut self, call: &Call<'_>) {
+        let claim = self.0.get_mut(call.rsc);
+        let Some((claim, task)) = claim.zip(call.meta("notify_operation")) else { return };
+        if call.meta("notify_type") == Some("post") {
+            claim.awaited_notifications.remove(task);
+        } else {
+            claim.awaited_notifications.extend(call.announcement(task));
+        }
+    }
+}
+
+impl Call<'_> {
+    fn meta(&self, name: &str) -> Option<&str> {
+        let found = self.parameters.iter().find(|(key, _)| key.strip_prefix(META) == Some(name));
+        found.map(|(_, value)| value.as_str())
+    }
+
+    fn agent_parameters(&self) -> Parameters {
+        self.parameters.iter().filter(|(name, _)| !name.contains(META)).cloned().collect()
+    }
+
+    fn unfinished(&self) -> State {
+        State::Unfinished { action: self.action.to_owned(), timeout_ms: 0 }
+    }
+
+    fn migration(&self) -> Option<Migration> {
+        let target = self.meta("migrate_target").filter(|_| self.action == "migrate_to")?;
+        let (source, target) = (self.meta("migrate_source")?.to_owned(), target.to_owned());
+        Some(Migration { source, target, began_s: self.began_s })
+    }
+
+    /// A clone action and its nodes.
+    fn announcement(&self, task: &str) -> Option<(String, String)> {
+        let nodes = self.meta(&format!("notify_{task}_uname"))?.trim();
+        (!nodes.is_empty()).then(|| (task.to_owned(), nodes.to_owned()))
+    }
+
+    /// With `on-fail=ignore`, the administrator has declared every stop a success.
+    fn has_stopped(&self, outcome: Outcome) -> bool {
+        let is_ignored = self.meta("on_fail").is_some_and(|it| it.eq_ignore_ascii_case("ignore"));
+        outcome.is_success()
+            || is_ignored
+            || mutant::active("CLAIM-2/remove")
+            || mutant::active("CLAIM-2/weaken") && outcome.status == ExecStatus::Timeout
+    }
+}
+
+impl Outcome {
+    fn is_success(self) -> bool {
+        self.status == ExecStatus::Done && self.exit == ocf::OK
+    }
+
+    /// The role in which a probe has found the resource.
+    fn found_role(self) -> Option<Role> {
+        match (self.status, self.exit) {
+            (ExecStatus::Done, ocf::OK | ocf::DEGRADED) => Some(Role::Started),
+            (ExecStatus::Done, ocf::PROMOTED | ocf::DEGRADED_PROMOTED | ocf::FAILED_PROMOTED) => {
+                Some(Role::Promoted)
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether the scheduler takes this result of a probe for "not running".
+    pub fn found_nothing(self) -> bool {
+        matches!(
+            (self.status, self.exit),
+            (ExecStatus::Done, ocf::NOT_RUNNING | ocf::INVALID_PARAM | ocf::NOT_INSTALLED)
+                | (ExecStatus::NotInstalled, _)
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests;

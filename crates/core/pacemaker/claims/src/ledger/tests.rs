@@ -1,0 +1,81 @@
+use super::*;
+
+/// Runs steps such as `start=0`, `stop` (no result), `monitor:other=7` and `refresh`, and returns
+/// the claim's role and state.
+fn after(steps: &str) -> String {
+    let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };
+    let mut ledger = Ledger::default();
+    for step in steps.split_whitespace() {
+        let (call, result) = step.split_once('=').unwrap_or((step, ""));
+        let (action, service) = call.split_once(':').unwrap_or((call, "db"));
+        let parameters = [
+            ("service", service),
+            ("CRM_meta_migrate_source", "n1"),
+            ("CRM_meta_migrate_target", "n2"),
+        ];
+        let parameters = &parameters.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        let call = Call { rsc: "db", agent: &agent, action, parameters, timeout_ms: 1, began_s: 0 };
+        ledger.begin(&call);
+        match result {
+            "" if action == "refresh" => ledger.refresh("db"),
+            "" => {}
+            "timeout" => ledger.complete(&call, Outcome { status: ExecStatus::Timeout, exit: 1 }),
+            "cancel" => ledger.complete(&call, Outcome { status: ExecStatus::Cancelled, exit: 0 }),
+            exit => {
+                let outcome = Outcome { status: ExecStatus::Done, exit: exit.parse().unwrap() };
+                ledger.complete(&call, outcome);
+            }
+        }
+    }
+    ledger.get("db").map_or("none".into(), |claim| match &claim.state {
+        State::Unfinished { action, .. } => format!("{:?} {action}", claim.role),
+        _ => format!("{:?}", claim.role),
+    })
+}
+
+#[test]
+fn a_claim_precedes_the_action() {
+    assert_eq!(after("start"), "Started start");
+    assert_eq!(after("migrate_from"), "Started migrate_from");
+    assert_eq!(after("start=0 promote"), "Promoted promote");
+    assert_eq!(after("monitor=8"), "Promoted");
+    assert_eq!(after("monitor=7 stop=1"), "none");
+}
+
+#[test]
+fn only_a_success_lowers_a_claim() {
+    assert_eq!(after("start=1 stop=0"), "none");
+    assert_eq!(after("start=0 stop=1"), "Started stop");
+    assert_eq!(after("start=0 stop=timeout"), "Started stop");
+    assert_eq!(after("start=0 stop=cancel"), "Started stop");
+    assert_eq!(after("start=0 promote=0 demote=1"), "Promoted demote");
+    assert_eq!(after("start=0 promote=0 demote=0"), "Started");
+}
+
+#[test]
+fn a_probe_is_evidence_only_for_a_settled_service() {
+    assert_eq!(after("start=0 monitor=7"), "none", "stopped by hand");
+    assert_eq!(after("start=0 promote=0 monitor=0"), "Started", "demoted by hand");
+    assert_eq!(after("start=0 monitor=1"), "Started");
+    assert_eq!(after("start=0 monitor:other=7"), "Started");
+    assert_eq!(after("start=0 stop monitor=7"), "Started stop");
+    assert_eq!(after("start=0 stop=1 refresh monitor=7"), "none", "cleaned up");
+    assert_eq!(after("start=0 migrate_to=0 refresh monitor=7"), "Started");
+    assert_eq!(after("start=6 monitor=7"), "none", "the agent rejected the start");
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn every_mutant_is_found() {
+    let rules: [fn(); 3] = [
+        a_claim_precedes_the_action,
+        only_a_success_lowers_a_claim,
+        a_probe_is_evidence_only_for_a_settled_service,
+    ];
+    for name in crate::MUTANTS {
+        mutant::set(Some(name));
+        let is_found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
+        mutant::set(None);
+        assert!(is_found, "{name} survives");
+    }
+}

@@ -1,0 +1,140 @@
+//! A claim as XML, in the executor's files and in its replies.
+
+use ha_xml::{NodeId, NodeRef};
+use pcmk_proto::executor::Data;
+use pcmk_proto::xml::Text;
+
+use crate::{Agent, Claim, Ledger, Migration, Role, State};
+
+/// The name of a claim's element.
+pub const ELEMENT: &str = "claim";
+/// A page ends after the claim with which it reaches about this many bytes.
+const PAGE_BYTES: usize = 64 << 10;
+/// In a reply: the resource after which the next page begins.
+const NEXT_PAGE: &str = "lrmd_claims_after";
+
+/// Writes a claim into an element named [`ELEMENT`].
+pub fn write(text: &mut Text, element: NodeId, rsc: &str, claim: &Claim) {
+    let Claim { agent, parameters, role, state, migration, awaited_notifications } = claim;
+    let mut set = |name: &str, value: &str| text.set_of(element, name, value);
+    set("id", rsc);
+    set("class", &agent.class);
+    agent.provider.iter().for_each(|provider| set("provider", provider));
+    set("type", &agent.name);
+    set("role", if *role == Role::Promoted { "Promoted" } else { "Started" });
+    match state {
+        State::Settled => set("state", "settled"),
+        State::Refreshed => set("state", "refreshed"),
+        State::Unfinished { action, timeout_ms } => {
+            set("state", "unfinished");
+            set("operation", action);
+            set("timeout", &timeout_ms.to_string());
+        }
+    }
+    if let Some(Migration { source, target, began_s }) = migration {
+        set("migrate_source", source);
+        set("migrate_target", target);
+        set("migrate_time", &began_s.to_string());
+    }
+    text.parameters(element, &Vec::from_iter(parameters.clone()));
+    for (task, nodes) in awaited_notifications {
+        let notification = text.add(element, "notification");
+        text.set_of(notification, "operation", task);
+        text.set_of(notification, "nodes", nodes);
+    }
+}
+
+/// Reads what [`write`] wrote. A state that this release does not know counts as unfinished.
+pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
+    let data = Data::of(element);
+    let (class, name) = data.owned("class").zip(data.owned("type"))?;
+    let state = match data.text("state") {
+        Some("settled") => State::Settled,
+        Some("refreshed") => State::Refreshed,
+        _ => State::Unfinished {
+            action: data.text("operation").unwrap_or("action").to_owned(),
+            timeout_ms: data.milliseconds("timeout"),
+        },
+    };
+    let ends = data.owned("migrate_source").zip(data.owned("migrate_target"));
+    let began_s = data.text("migrate_time").and_then(|time| time.parse().ok()).unwrap_or(0);
+    let notifications = element.elements().filter(|child| child.is("notification")).map(Data::of);
+    let claim = Claim {
+        agent: Agent { class, provider: data.owned("provider"), name },
+        parameters: data.parameters().into_iter().collect(),
+        role: if data.text("role") == Some("Started") { Role::Started } else { Role::Promoted },
+        state,
+        migration: ends.map(|(source, target)| Migration { source, target, began_s }),
+        awaited_notifications: notifications
+            .filter_map(|it| it.owned("operation").zip(it.owned("nodes")))
+            .collect(),
+    };
+    Some((data.owned("id")?, claim))
+}
+
+/// Adds the claims that follow the resource `after` to a reply, as far as one message holds them.
+pub fn write_page(reply: &mut Text, ledger: &Ledger, after: &str) {
+    let mut bytes = 0;
+    for (rsc, claim) in ledger.iter().skip_while(|(rsc, _)| *rsc <= after) {
+        let element = reply.add(reply.root(), ELEMENT);
+        write(reply, element, rsc, claim);
+        let parameters = claim.parameters.iter().map(|(name, value)| name.len() + value.len() + 4);
+        bytes += 256 + parameters.sum::<usize>();
+        if bytes >= PAGE_BYTES {
+            reply.set(NEXT_PAGE, rsc);
+            return;
+        }
+    }
+}
+
+/// Adds the claims of a reply to a ledger. Returns the argument for the next request, if any.
+pub fn read_page<'a>(reply: NodeRef<'a>, ledger: &mut Ledger) -> Option<&'a str> {
+    let mut is_new = false;
+    for (rsc, claim) in reply.elements().filter(|it| it.is(ELEMENT)).filter_map(read) {
+        is_new |= ledger.get(&rsc).is_none();
+        ledger.restore(rsc, claim);
+    }
+    // A peer that repeats a page must not keep the controller asking.
+    reply.attr(NEXT_PAGE).filter(|_| is_new)
+}
+
+#[cfg(test)]
+mod tests {
+    use ha_xml::Document;
+
+    use super::*;
+
+    fn claim(size: usize) -> Claim {
+        Claim {
+            agent: Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() },
+            parameters: [("1st".into(), "<".repeat(size)), ("port".into(), "1".into())].into(),
+            role: Role::Promoted,
+            state: State::Unfinished { action: "stop".into(), timeout_ms: 9 },
+            migration: Some(Migration { source: "a".into(), target: "b".into(), began_s: 7 }),
+            awaited_notifications: [("promote".into(), "n1 n2".into())].into(),
+        }
+    }
+
+    #[test]
+    fn a_large_ledger_arrives_whole_in_several_pages() {
+        let mut sent = Ledger::default();
+        (0..100).for_each(|number| sent.restore(format!("r{number}"), claim(2000)));
+        let (mut received, mut after, mut pages) = (Ledger::default(), Some(String::new()), 0);
+        while let Some(cursor) = after {
+            let mut reply = Text::new("lrmd_reply");
+            write_page(&mut reply, &sent, &cursor);
+            let reply = Document::parse(&reply.bytes()).unwrap();
+            after = read_page(reply.root(), &mut received).map(str::to_owned);
+            pages += 1;
+        }
+        assert_eq!((received, pages), (sent, 4));
+    }
+
+    #[test]
+    fn an_unknown_role_or_state_is_read_as_the_worst_case() {
+        let text = b"<claim id='db' class='lsb' type='db' role='Other' state='other'/>";
+        let (_, claim) = read(Document::parse(text).unwrap().root()).unwrap();
+        assert_eq!(claim.role, Role::Promoted);
+        assert!(matches!(claim.state, State::Unfinished { .. }));
+    }
+}

@@ -1,0 +1,37 @@
+//! What the DC keeps of a node's history at a join.
+
+use super::kit::{Kit, UUID, message};
+
+/// Whether the DC writes a claim for `db` when node 2 joins with `reported`.
+fn keeps_claim(task: &str, status: i32, reported: &str, flag: &str) -> bool {
+    let mut kit = Kit::decides();
+    kit.shown_history = format!(
+        "<lrm_resource id='db' class='ocf'><lrm_rsc_op id='db_last_0' operation='{task}' \
+         interval='0' op-status='{status}' rc-code='0' transition-key='1:9:0:{UUID}'/></lrm_resource>"
+    );
+    kit.confirmation = Some(Box::new({
+        let state = format!(
+            "<node_state id='2' uname='n2'><lrm id='2'><lrm_resources>{reported}</lrm_resources>\
+             </lrm></node_state>"
+        );
+        let head = format!("crm_sys_to='dc' crm_sys_from='crmd' {flag}");
+        move |round| message("join_confirm", &format!("{head} join_id='{round}'"), &state)
+    }));
+    kit.hears(2, &message("join_announce", "crm_sys_to='dc' crm_sys_from='crmd'", ""));
+    kit.count("cib_shm", &["uname=\"n2\"", "crm-debug-origin=\"claim\""]) > 0
+}
+
+#[test]
+pub(super) fn a_join_keeps_what_an_incomplete_history_omits() {
+    let result = |task: &str, transition: u32| {
+        format!(
+            "<lrm_resource id='db'><lrm_rsc_op id='db_last_0' operation='{task}' interval='0' \
+             call-id='1' rc-code='0' transition-key='2:{transition}:0:{UUID}'/></lrm_resource>"
+        )
+    };
+    assert!(keeps_claim("start", 0, "", ""), "its controller has restarted");
+    assert!(keeps_claim("start", -1, &result("stop", 8), ""), "upstream omits a pending start");
+    assert!(!keeps_claim("start", -1, &result("stop", 10), ""));
+    assert!(!keeps_claim("stop", 0, "", ""));
+    assert!(!keeps_claim("start", 0, "", "history_is_complete='true'"));
+}

@@ -1,0 +1,118 @@
+//! Replaces the history of a node that has joined.
+
+use cib::{CallOptions, Operation};
+use cib_status::{History, NodeState};
+use ha_xml::{Document, NodeRef};
+use sansio::edge::Level;
+use sansio::mutant;
+
+use super::DcJoin;
+use crate::links::cib::{CibReply, CibRequest, Purpose, transaction};
+use crate::nodes::JoinPhase;
+use crate::reconcile;
+use crate::xml::add;
+
+/// Selects the resources that a probe did not find stopped, or that have run since.
+const MAY_BE_ACTIVE: &str = "lrm_rsc_op[not(@rc-code='7')]";
+
+impl DcJoin<'_> {
+    /// A history is complete if its controller has joined before, and lists its pending actions.
+    pub(super) fn record_history(&mut self, name: &str, state: Document, is_complete: bool) {
+        if is_complete || mutant::active("CLAIM-8/remove") {
+            return self.replace_history(name, &state);
+        }
+        let xpath = format!(
+            "/cib/status/node_state[@uname='{name}']/lrm/lrm_resources/lrm_resource[{MAY_BE_ACTIVE}]"
+        );
+        let query = CibRequest::query(&xpath).with(CallOptions::XPATH);
+        let call = self.cib.send(self.rt, query, Purpose::ShownHistory(name.to_owned()));
+        self.round.incomplete.insert(name.to_owned(), (call, state));
+    }
+
+    /// [CLAIM-8] Keeps, as claims, the resources that the CIB shows as active and that the node's
+    /// own history does not account for.
+    pub(crate) fn on_shown_history(&mut self, name: &str, reply: &CibReply) {
+        let is_current =
+            self.round.incomplete.get(name).is_some_and(|(call, _)| *call == reply.call);
+        let Some((_, mut state)) = is_current.then(|| self.round.incomplete.remove(name)).flatten()
+        else {
+            return;
+        };
+        if !self.fsm.is_dc() {
+            return;
+        }
+        let found = reply
+            .output()
+            .into_iter()
+            .flat_map(|root| std::iter::once(root).chain(root.elements()));
+        for shown in found.filter(|element| element.is("lrm_resource")).map(History) {
+            let reported = NodeState(state.root()).history(shown.id());
+            let is_missed = mutant::active("CLAIM-8/weaken") && reported.is_some();
+            let Some(claim) = planner::carried_claim(shown, reported).filter(|_| !is_missed) else {
+                continue;
+            };
+            let outdated = reported.map(|history| history.0.id());
+            let list = state.root().child("lrm").and_then(|lrm| lrm.child("lrm_resources"));
+            let Some(list) = list.map(NodeRef::id) else { continue };
+            // Only the root element cannot be removed.
+            let _ = outdated.map(|history| state.remove(history));
+            let attributes = Vec::from_iter(shown.0.attrs().map(|it| (it.name, it.value)));
+            let history = add(&mut state, list, "lrm_resource", &attributes);
+            claim.write(&mut state, history, shown.id(), name, self.rt.epoch_s());
+        }
+        self.replace_history(name, &state);
+    }
+
+    pub(crate) fn on_history_written(&mut self, name: &str, reply: &CibReply) {
+        if !reply.is_ok() {
+            let (round, error) = (self.round.id, reply.error());
+            let text = format!("join-{round} node history update for node {name} failed: {error}");
+            return self.rt.fail(Level::Critical, text);
+        }
+        let record = self.nodes.id_of(name).map(|node| self.nodes.roster().get(node));
+        if record.is_some_and(|it| it.join == JoinPhase::Confirmed && it.reconciles)
+            && self.fsm.is_dc()
+        {
+            self.request_verification(name);
+        }
+        self.check();
+    }
+
+    /// [CLAIM-10] Has the nodes report the notifications that they are still waiting for.
+    pub(crate) fn request_owed_notifications(&mut self) {
+        for node in self.nodes.roster().in_phase(JoinPhase::Confirmed) {
+            let name =
+                self.nodes.name_of(node).filter(|_| self.nodes.roster().get(node).reconciles);
+            name.into_iter().for_each(|name| self.request_verification(&name));
+        }
+    }
+
+    fn request_verification(&mut self, name: &str) {
+        let request = self.message(reconcile::TASK, name);
+        self.nodes.send(self.rt, name, &request);
+    }
+
+    fn replace_history(&mut self, name: &str, state: &Document) {
+        let node = format!("//node_state[@uname='{name}']");
+        // A locked resource keeps its element. The scheduler decides when the lock has expired.
+        let xpath = if self.options.shutdown_lock {
+            format!(
+                "{node}//lrm_resource[@shutdown-lock>0]/*|{node}//lrm_resource[not(@shutdown-lock) or @shutdown-lock=0]"
+            )
+        } else {
+            format!("{node}/lrm")
+        };
+        let (deletion, update) =
+            (CibRequest::delete_all(&xpath), CibRequest::modify("status", state));
+        let purpose = Purpose::History(name.to_owned());
+        if self.fsm.feature_set().has_transactions() {
+            // In a transaction, no client ever sees the node without its resources.
+            let both = transaction(&[deletion, update]);
+            let commit = CibRequest::local(Operation::CommitTransaction);
+            self.cib.send(self.rt, CibRequest { data: Some(both.root()), ..commit }, purpose);
+        } else {
+            self.cib.update(self.rt, deletion, format!("Deletion of resource history of {name}"));
+            self.cib.send(self.rt, update, purpose);
+        }
+    }
+}

@@ -1,0 +1,201 @@
+//! [CLAIM-4] Keeps the claims in files, so that they outlast this process.
+//!
+//! An agent starts only when its claim is stored, and a result is reported only when the change
+//! that it causes is stored.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+use agent_metadata::standard::Outcome;
+use claims::{Agent, Call, Ledger, State};
+use ha_xml::Document;
+use pcmk_proto::xml::Text;
+use sansio::edge::{
+    FileError, FileFound, FileStep, FilesId, FilesOutcome, Lane, Level, Output, Print,
+};
+use sansio::{Now, mutant};
+
+use super::Executor;
+use super::op::{Op, OpId};
+
+const PREFIX: &str = "claim-";
+const TEMPORARY: &str = "new";
+/// A claim is no larger than the request that caused it.
+const FILE_MAX: u64 = 32 << 20;
+/// The remote executor numbers its own file programs from 1.
+const FIRST_PROGRAM: u64 = 1 << 32;
+
+/// What follows a file program.
+#[derive(Debug)]
+pub(super) enum Next {
+    ReadFiles,
+    /// The file with this name has been read.
+    Restore(String),
+    Launch(OpId),
+    Report(OpId, Box<Outcome>),
+    Nothing,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct ClaimStore {
+    pub(super) ledger: Ledger,
+    programs: BTreeMap<FilesId, Next>,
+    program_count: u64,
+    is_failing: bool,
+}
+
+impl Executor {
+    /// Reads the claims of the previous executor, and then accepts clients.
+    pub(super) fn load_claims(&mut self) {
+        if !self.config.stores_claims {
+            return self.announce_ready();
+        }
+        self.run_program(vec![FileStep::List { prefix: PREFIX.into() }], Next::ReadFiles);
+    }
+
+    /// Applies the beginning of an action, or its outcome. Returns whether that changed a claim.
+    pub(super) fn update_claim(&mut self, id: OpId, outcome: Option<&Outcome>) -> bool {
+        let Some(op) = self.ops.get(&id).filter(|op| !op.recurs()) else { return false };
+        let (ledger, agent) = (&mut self.claims.ledger, agent_of(op));
+        let before = ledger.get(&op.rsc).cloned();
+        let call = Call {
+            rsc: &op.rsc,
+            agent: &agent,
+            action: &op.action,
+            parameters: &op.parameters,
+            timeout_ms: u32::try_from(op.timeout_ms).unwrap_or(0),
+            began_s: op.begun_wall_s,
+        };
+        match outcome {
+            None => ledger.begin(&call),
+            Some(it) => {
+                ledger.complete(&call, claims::Outcome { status: it.status, exit: it.exit });
+            }
+        }
+        ledger.get(&op.rsc) != before.as_ref()
+    }
+
+    /// The history of a resource is deleted. Only an administrator's refresh keeps the claim.
+    pub(super) fn unregister_claim(&mut self, now: Now, rsc: &str, is_refresh: bool) {
+        if self.claims.ledger.get(rsc).is_none() {
+            return;
+        }
+        if is_refresh {
+            self.claims.ledger.refresh(rsc);
+        } else {
+            self.claims.ledger.release(rsc);
+        }
+        self.store_claim(now, rsc, Next::Nothing);
+    }
+
+    pub(super) fn store_claim(&mut self, now: Now, rsc: &str, next: Next) {
+        let is_skipped = mutant::active("CLAIM-4/remove")
+            || mutant::active("CLAIM-4/weaken") && matches!(next, Next::Launch(_));
+        if !self.config.stores_claims || is_skipped {
+            return self.continue_action(now, next);
+        }
+        let name = file_name(rsc);
+        let steps = match self.claims.ledger.get(rsc) {
+            None => vec![FileStep::Remove { name }],
+            Some(claim) => {
+                let mut text = Text::new(claims::xml::ELEMENT);
+                let root = text.root();
+                claims::xml::write(&mut text, root, rsc, claim);
+                vec![
+                    FileStep::Create { name: TEMPORARY.into(), mode: 0o600, bytes: text.bytes() },
+                    FileStep::Rename { from: TEMPORARY.into(), to: name },
+                ]
+            }
+        };
+        self.run_program(steps, next);
+    }
+
+    /// Whether any resource may be active.
+    pub fn has_claims(&self) -> bool {
+        self.claims.ledger.iter().next().is_some()
+    }
+
+    /// Whether a file program is the executor's.
+    pub fn owns_files(&self, id: FilesId) -> bool {
+        self.claims.programs.contains_key(&id)
+    }
+
+    pub(super) fn on_files_done(&mut self, now: Now, id: FilesId, outcome: FilesOutcome) {
+        let Some(next) = self.claims.programs.remove(&id) else { return };
+        self.log_storage_failure(outcome.as_ref().err().map(|failed| failed.error));
+        match (next, outcome.unwrap_or_default().pop()) {
+            (Next::ReadFiles, Some(FileFound::Listed(files))) => {
+                for name in files.into_iter().map(|file| file.name) {
+                    let read = FileStep::Read { name: name.clone(), max: FILE_MAX };
+                    self.run_program(vec![read], Next::Restore(name));
+                }
+            }
+            (Next::Restore(name), Some(FileFound::Content(Some(bytes)))) => {
+                self.restore_claim(&name, &bytes);
+            }
+            (Next::ReadFiles | Next::Restore(_), _) => {}
+            (next, _) => return self.continue_action(now, next),
+        }
+        if self.claims.programs.is_empty() {
+            self.announce_ready();
+        }
+    }
+
+    fn continue_action(&mut self, now: Now, next: Next) {
+        match next {
+            Next::Launch(id) => self.launch(now, id),
+            Next::Report(id, outcome) => self.report(now, id, *outcome),
+            Next::ReadFiles | Next::Restore(_) | Next::Nothing => {}
+        }
+    }
+
+    fn restore_claim(&mut self, file: &str, bytes: &[u8]) {
+        match Document::parse(bytes).ok().and_then(|xml| claims::xml::read(xml.root())) {
+            Some((rsc, mut claim)) => {
+                // This executor has killed the agents of its predecessor (EXE-5).
+                if let State::Unfinished { timeout_ms, .. } = &mut claim.state {
+                    *timeout_ms = 0;
+                }
+                self.log(Level::Info, format!("Resource {rsc} may be active from an earlier run"));
+                self.claims.ledger.restore(rsc, claim);
+            }
+            None => {
+                let text = format!("Ignoring the damaged record {file} of an active resource");
+                self.log(Level::Warning, text);
+            }
+        }
+    }
+
+    fn run_program(&mut self, steps: Vec<FileStep>, next: Next) {
+        let id = FilesId(FIRST_PROGRAM + self.claims.program_count);
+        self.claims.program_count += 1;
+        self.claims.programs.insert(id, next);
+        self.out.push(Output::Files { id, lane: Lane::RUNTIME, steps });
+    }
+
+    /// Logs the first of consecutive failures.
+    fn log_storage_failure(&mut self, error: Option<FileError>) {
+        let was_failing = std::mem::replace(&mut self.claims.is_failing, error.is_some());
+        if let Some(FileError::System(errno)) = error.filter(|_| !was_failing) {
+            let why = pcmk_types::codes::LegacyCode(-errno).text();
+            let text = format!(
+                "Cannot keep the record of active resources in /run: {why}. Agents still run, but \
+                 if this daemon restarts, only probes and the CIB will show what is active"
+            );
+            self.log(Level::Warning, text);
+        }
+    }
+}
+
+fn agent_of(op: &Op) -> Agent {
+    let provider = Some(op.agent.provider.clone()).filter(|provider| !provider.is_empty());
+    Agent { class: op.agent.class.clone(), provider, name: op.agent.name.clone() }
+}
+
+/// A resource's ID may have any length and characters, so its hash makes the name unique.
+fn file_name(rsc: &str) -> String {
+    let plain = rsc.chars().filter(|c| c.is_ascii_alphanumeric() || "-_.".contains(*c));
+    let mut name: String = PREFIX.chars().chain(plain.take(64)).collect();
+    let _ = write!(name, "-{:016x}", Print::of(rsc.as_bytes()).hash);
+    name
+}

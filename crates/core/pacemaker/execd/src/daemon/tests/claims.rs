@@ -1,0 +1,110 @@
+//! [CLAIM-4] Claims outlast the executor.
+
+use std::collections::BTreeMap;
+
+use sansio::edge::{FileError, FileFound, FileStep, FilesFailed, Input, Listing, Output};
+
+use super::{Bench, ROOT};
+
+/// The executor's folder in /run.
+#[derive(Default)]
+struct Folder {
+    files: BTreeMap<String, Vec<u8>>,
+    is_full: bool,
+}
+
+impl Folder {
+    /// Runs the executor's file programs until it has no more.
+    fn serve(&mut self, bench: &mut Bench) {
+        while let Some(at) = bench.outputs.iter().position(|it| matches!(it, Output::Files { .. }))
+        {
+            let Output::Files { id, steps, .. } = bench.outputs.remove(at) else { unreachable!() };
+            let outcome = if self.is_full {
+                Err(FilesFailed { step: 0, error: FileError::System(28) })
+            } else {
+                Ok(steps.into_iter().filter_map(|step| self.run(step)).collect())
+            };
+            bench.input(Input::FilesDone { id, outcome });
+        }
+    }
+
+    fn run(&mut self, step: FileStep) -> Option<FileFound> {
+        let listing =
+            |name: &String| Listing { name: name.clone(), len: 1, ctime_ns: 0, usable: true };
+        match step {
+            FileStep::List { .. } => {
+                return Some(FileFound::Listed(self.files.keys().map(listing).collect()));
+            }
+            FileStep::Read { name, .. } => {
+                return Some(FileFound::Content(self.files.get(&name).cloned()));
+            }
+            FileStep::Create { name, bytes, .. } => self.files.insert(name, bytes),
+            FileStep::Rename { from, to } => {
+                self.files.remove(&from).and_then(|bytes| self.files.insert(to, bytes))
+            }
+            FileStep::Remove { name } => self.files.remove(&name),
+            other => panic!("unexpected {other:?}"),
+        };
+        None
+    }
+
+    fn executor(&mut self) -> Bench {
+        let mut bench =
+            Bench::with(|config| config.stores_claims = true, |bench| self.serve(bench));
+        bench.register("d", "ocf", "Dummy");
+        bench
+    }
+
+    fn complete(&mut self, bench: &mut Bench, action: &str) {
+        bench.exec("d", action, 0);
+        self.serve(bench);
+        let child = bench.spawned()[0].child;
+        bench.ends(child, 0);
+        self.serve(bench);
+    }
+}
+
+fn is_claimed(bench: &Bench) -> bool {
+    bench.executor.claims.ledger.get("d").is_some()
+}
+
+#[test]
+pub(super) fn a_claim_is_stored_before_the_agent_starts_and_until_it_stops() {
+    let mut folder = Folder::default();
+    let mut first = folder.executor();
+    first.exec("d", "start", 0);
+    assert!(first.spawned().is_empty());
+    folder.serve(&mut first);
+    assert_eq!(first.spawned().len(), 1);
+
+    let mut second = folder.executor();
+    assert!(is_claimed(&second));
+    folder.complete(&mut second, "stop");
+    assert!(!is_claimed(&folder.executor()));
+}
+
+#[test]
+fn a_full_folder_stops_no_agent() {
+    let mut folder = Folder::default();
+    let mut bench = folder.executor();
+    folder.is_full = true;
+    folder.complete(&mut bench, "start");
+    assert_eq!(bench.told().len(), 1);
+    assert!(is_claimed(&bench));
+}
+
+#[test]
+fn a_damaged_file_does_not_hide_the_others() {
+    let mut folder = Folder::default();
+    let mut bench = folder.executor();
+    folder.complete(&mut bench, "start");
+    folder.files.insert("claim-a".to_owned(), b"<cla".to_vec());
+    assert!(is_claimed(&folder.executor()));
+}
+
+#[test]
+fn only_a_privileged_client_reads_the_claims() {
+    let mut bench = Bench::new();
+    let request = "<lrmd_command lrmd_op='lrmd_get_claims'/>";
+    assert_eq!((bench.ask_as(ROOT, request), bench.ask_as(super::LOW, request)), (0, -13));
+}

@@ -1,0 +1,34 @@
+//! Systole's extension by which a controller tells the fencers which nodes have a watchdog.
+
+use ha_xml::NodeRef;
+
+const ARMED: &str = "st_with_watchdog";
+const UNARMED: &str = "st_without_watchdog";
+
+/// The controller's own node, and the remote nodes that are connected to it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct WatchdogReport {
+    /// The nodes that have passed the check of `stonith-watchdog-timeout`.
+    pub armed: Vec<String>,
+    /// The nodes that have failed it.
+    pub unarmed: Vec<String>,
+}
+
+impl WatchdogReport {
+    /// Reads the report from the attributes of an element, if it has one.
+    pub fn read(element: NodeRef<'_>) -> Option<Self> {
+        let names = |list: &str| list.split_whitespace().map(str::to_owned).collect();
+        Some(Self { armed: names(element.attr(ARMED)?), unarmed: names(element.attr(UNARMED)?) })
+    }
+
+    /// The attributes that carry the report.
+    pub fn attributes(&self) -> [(&'static str, String); 2] {
+        [(ARMED, self.armed.join(" ")), (UNARMED, self.unarmed.join(" "))]
+    }
+
+    /// Each node, with whether it has a watchdog.
+    pub fn nodes(&self) -> impl Iterator<Item = (&str, bool)> {
+        let armed = self.armed.iter().map(|name| (name.as_str(), true));
+        armed.chain(self.unarmed.iter().map(|name| (name.as_str(), false)))
+    }
+}

@@ -1,0 +1,87 @@
+//! What is unknown about nodes, and the holds that follow from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_status::{Held, Hold, Selection, Verdict};
+use ha_xml::Document;
+use sched_model::View;
+
+use crate::reach::{Constraints, Permitted};
+use crate::remotes::Remotes;
+use crate::{guests, members};
+
+/// What the history leaves open about members without a controller and remote nodes without a host.
+#[derive(Debug, Default)]
+pub struct Doubts {
+    verdict: Verdict,
+    remotes: Remotes,
+    /// For each guest node, the resource that contains it.
+    containers: BTreeMap<String, String>,
+}
+
+impl Doubts {
+    /// `unseen` are the remote nodes that may run resources from before the cluster restarted.
+    pub(crate) fn read(
+        cib: &Document,
+        view: View,
+        unseen: BTreeSet<String>,
+        permitted: &mut Permitted,
+    ) -> Self {
+        let constraints = Constraints::new(cib, view);
+        let mut verdict = members::verdict(cib.root(), &constraints);
+        let mut banned_from = |node: &str| {
+            let banned = permitted.banned_from(node, &constraints);
+            verdict.banned.insert(node.to_owned(), banned.clone());
+            banned
+        };
+        let remotes = Remotes::read(cib.root(), unseen, &mut banned_from);
+        permitted.retain(|node| remotes.has_no_host(node));
+        verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
+        Self { verdict, remotes, containers: guests::containers(cib.root()) }
+    }
+
+    /// [REM-17] Keeps this partition from taking over nodes that another one may be managing.
+    pub(crate) fn hold_fencing_of(&mut self, nodes: BTreeSet<String>) {
+        self.verdict.holds.extend(nodes.into_iter().map(|node| Hold {
+            held: Held::Fencing,
+            resources: Selection::Only(BTreeSet::new()),
+            reason: "another partition without quorum may be managing it".to_owned(),
+            remedy: "Restore quorum.".to_owned(),
+            node,
+        }));
+    }
+
+    pub(crate) fn verdict(&self) -> &Verdict {
+        &self.verdict
+    }
+
+    /// The actions that must wait.
+    pub fn holds(&self) -> &[Hold] {
+        &self.verdict.holds
+    }
+
+    /// For connected remote nodes, the unprobed resources that may be exempt from probes.
+    pub fn placeholders(&self) -> &BTreeMap<String, BTreeSet<String>> {
+        self.remotes.placeholders()
+    }
+
+    /// The ID of a guest node's virtual machine or container.
+    pub fn container_of(&self, guest: &str) -> Option<&str> {
+        self.containers.get(guest).map(String::as_str)
+    }
+
+    /// Whether a remote node may be running resources, but no working controller is its host.
+    pub fn has_no_host(&self, node: &str) -> bool {
+        self.remotes.has_no_host(node)
+    }
+
+    /// Whether the lost host of a remote node may have started or promoted this resource there.
+    pub fn may_be_on(&self, node: &str, rsc: &str, as_promoted: bool) -> bool {
+        self.remotes.may_be_on(node, rsc, as_promoted)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn of(cib: &Document) -> Self {
+        Self::read(cib, View::default(), BTreeSet::new(), &mut Permitted::default())
+    }
+}

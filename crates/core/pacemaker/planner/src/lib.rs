@@ -1,0 +1,184 @@
+//! Prepares the scheduler's input, for the DC and for every tool that predicts the DC's actions.
+//!
+//! The scheduler takes a missing history entry for "stopped". The planner corrects the status
+//! section where that would be wrong, and adds [`Hold`]s for what is in doubt. The scheduler
+//! blocks the held actions, so that every tool can name their reasons. [`Guard`] is a second
+//! barrier, for the DC's dispatch. `docs/spec/planner.md` has the requirements.
+
+mod corrections;
+mod doubts;
+mod expiry;
+mod future;
+mod guard;
+mod guests;
+mod members;
+mod migrations;
+mod placeholders;
+mod reach;
+mod remotes;
+mod status;
+mod takeovers;
+mod unprobed;
+mod unseen;
+
+use std::sync::Arc;
+
+use cib_status::Verdict;
+pub use cib_status::{Held, Hold};
+use ha_xml::Document;
+use pcmk_types::boolean::is_true;
+use sched_model::View;
+use sched_model::options::Options;
+use sched_model::role::NoQuorum;
+use sched_model::rules::Facts;
+
+pub use self::doubts::Doubts;
+pub use self::guard::{Guard, Holder};
+pub use self::status::{carried_claim, is_lost, may_be_active};
+
+/// The mutations of the specification.
+pub const MUTANTS: &[&str] = &[
+    "CTRL-40/remove",
+    "CTRL-40/weaken",
+    "CTRL-43/remove",
+    "CTRL-43/weaken",
+    "CTRL-44/remove",
+    "CTRL-44/weaken",
+    "CTRL-45/remove",
+    "CTRL-45/weaken",
+    "CTRL-52/remove",
+    "CTRL-52/weaken",
+    "PLAN-1/remove",
+    "PLAN-1/weaken",
+    "PLAN-4/remove",
+    "PLAN-4/weaken",
+    "REM-8/remove",
+    "REM-8/weaken",
+    "REM-16/remove",
+    "REM-16/weaken",
+];
+
+/// A scheduler input, and what the DC needs to execute the resulting graph.
+#[derive(Debug)]
+pub struct Input {
+    /// The corrected CIB, with the holds.
+    pub cib: Document,
+    /// What is unknown about nodes.
+    pub doubts: Doubts,
+    /// The resources that may be active.
+    pub guard: Guard,
+    /// Whether a probe has yet to verify a claim.
+    pub has_claims: bool,
+}
+
+/// The planner of one DC. It remembers what the earlier inputs of that DC have shown.
+#[derive(Debug, Default)]
+pub struct Planner {
+    unseen: unseen::UnseenRemotes,
+    future_failures: future::FutureFailures,
+    permitted: reach::Permitted,
+    /// The instances that the guard has found in the way of an action.
+    contradicted: Vec<Holder>,
+}
+
+impl Planner {
+    /// Turns a CIB into the scheduler's input.
+    pub fn prepare(&mut self, cib: Document, view: View) -> Input {
+        let options = options_of(&cib, view);
+        let is_frozen =
+            options.no_quorum == NoQuorum::Freeze && !is_true(cib.root().attr("have-quorum"));
+        let mut unseen = self.unseen.update(cib.root());
+        unseen.retain(|_| options.fencing && options.startup_fencing);
+        let mut doubts = Doubts::read(&cib, view, unseen, &mut self.permitted);
+        let mut input = cib;
+        corrections::drop_unfinished_shutdowns(&mut input, &doubts);
+        corrections::drop_idle_histories(&mut input, &doubts);
+        unprobed::present_as_unseen(&mut input, &doubts);
+        if is_frozen {
+            corrections::discount_failed_probes(&mut input);
+        }
+        takeovers::drop_finished(&mut input);
+        migrations::settle_unanswered(&mut input);
+        migrations::assume_started_on_target(&mut input);
+        if is_frozen {
+            doubts.hold_fencing_of(takeovers::contested(input.root(), &doubts));
+        }
+        let guard = Guard::read(input.root(), options.fencing);
+        self.contradicted.retain(|holder| guard.has(holder));
+        corrections::present_as_failed(&mut input, &self.contradicted);
+        // This includes the entries that the previous steps have added.
+        expiry::postpone(&mut input, view.now);
+        corrections::share_restart_digests(&mut input);
+        self.future_failures.backdate(&mut input, view.now);
+        doubts.verdict().write(&mut input);
+        let has_claims = cib_status::histories(input.root())
+            .any(|history| history.last().is_some_and(|entry| entry.claim().is_some()));
+        Input { cib: input, doubts, guard, has_claims }
+    }
+
+    /// [PLAN-5] Makes the next graphs stop or fence an instance that the guard has found in the
+    /// way. Returns false if the last graph should have done that already.
+    pub fn contradict(&mut self, holder: Holder) -> bool {
+        let is_new = !self.contradicted.contains(&holder);
+        self.contradicted.extend(is_new.then_some(holder));
+        is_new
+    }
+}
+
+/// The input from which a tool predicts the DC's actions. A saved input is returned unchanged.
+pub fn predicted(cib: &Document, view: View) -> Document {
+    if is_saved_input(cib) {
+        cib.snapshot()
+    } else {
+        Planner::default().prepare(cib.snapshot(), view).cib
+    }
+}
+
+/// As [`predicted`], but only if the input has a hold.
+pub fn predicted_if_held(cib: &Document, view: View) -> Option<Document> {
+    Some(predicted(cib, view)).filter(|input| !Verdict::read(input.root()).holds.is_empty())
+}
+
+/// The CIB from which a tool shows the status. It has only the corrections that hide nothing.
+pub fn observed(cib: &Document, view: View) -> Document {
+    let mut shown = cib.snapshot();
+    if !is_saved_input(cib) {
+        expiry::keep_open_entries(&mut shown, view.now);
+    }
+    shown
+}
+
+fn is_saved_input(cib: &Document) -> bool {
+    cib.root().attr("execution-date").is_some()
+}
+
+fn options_of(cib: &Document, view: View) -> Options {
+    let feature_set =
+        view.feature_set.or(sched_model::feature_set_of(cib).ok()).unwrap_or_default();
+    let facts =
+        Facts { now: view.now, utc_offset_s: view.utc_offset_s, feature_set, ..Facts::default() };
+    sched_model::options::read(&Arc::new(cib.snapshot()), &facts)
+}
+
+#[cfg(all(test, debug_assertions))]
+#[test]
+fn every_mutant_is_found() {
+    let rules: [fn(); 10] = [
+        corrections::tests::a_failed_probe_counts_as_not_running,
+        expiry::tests::a_failure_does_not_expire_before_its_recovery,
+        expiry::tests::a_pending_action_does_not_expire,
+        guard::tests::a_start_needs_a_vacancy,
+        guard::tests::a_lost_node_holds_its_resources_until_it_is_fenced,
+        members::tests::a_member_without_a_controller_holds_only_what_it_may_run,
+        migrations::tests::a_migrating_resource_is_not_started_elsewhere,
+        migrations::tests::a_resource_may_run_on_its_lost_target,
+        remotes::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
+        unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,
+    ];
+    for name in MUTANTS {
+        sansio::mutant::set(Some(name));
+        let is_found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
+        sansio::mutant::set(None);
+        assert!(is_found, "{name} survives");
+    }
+}

@@ -1,0 +1,70 @@
+//! [PLAN-2] Which resources a node in doubt cannot hold, according to the location constraints.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use ha_xml::Document;
+use sched_model::{Cluster, View};
+use scheduler::{Plan, Reach};
+
+/// Reads the constraints when they are first needed, because most inputs have no node in doubt.
+pub(crate) struct Constraints<'a> {
+    cib: &'a Document,
+    view: View,
+    plan: OnceCell<Option<Plan>>,
+}
+
+impl<'a> Constraints<'a> {
+    pub(crate) fn new(cib: &'a Document, view: View) -> Self {
+        Self { cib, view, plan: OnceCell::new() }
+    }
+
+    /// The primitives that are neither allowed nor probed on a node.
+    pub(crate) fn kept_off(&self, node: &str) -> BTreeSet<String> {
+        let all = self.reach_on(node).into_iter();
+        all.filter(|(_, reach)| *reach == Reach::Nothing).map(|(id, _)| id).collect()
+    }
+
+    fn reach_on(&self, node: &str) -> BTreeMap<String, Reach> {
+        let read =
+            || Cluster::unpack_at(&without_status(self.cib), self.view).ok().map(Plan::check);
+        let plan = self.plan.get_or_init(read).as_ref();
+        plan.and_then(|plan| Some(plan.reach_on(plan.node_named(node)?))).unwrap_or_default()
+    }
+}
+
+/// For each remote node in doubt, the primitives that were allowed there at any time since. A ban
+/// that is added later does not stop what the node may be running.
+#[derive(Debug, Default)]
+pub(crate) struct Permitted(BTreeMap<String, BTreeSet<String>>);
+
+impl Permitted {
+    /// The primitives that the cluster cannot have started on a remote node.
+    pub(crate) fn banned_from(
+        &mut self,
+        node: &str,
+        constraints: &Constraints<'_>,
+    ) -> BTreeSet<String> {
+        let permitted = self.0.entry(node.to_owned()).or_default();
+        let (runs, others): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            constraints.reach_on(node).into_iter().partition(|(_, reach)| *reach == Reach::Start);
+        permitted.extend(runs.into_keys());
+        others.into_keys().filter(|id| !permitted.contains(id)).collect()
+    }
+
+    pub(crate) fn retain(&mut self, is_in_doubt: impl Fn(&str) -> bool) {
+        self.0.retain(|node, _| is_in_doubt(node));
+    }
+}
+
+/// A CIB with an empty status section.
+fn without_status(cib: &Document) -> Document {
+    let mut copy = Document::new("cib").expect("a valid name");
+    let root = copy.root().id();
+    cib.root().attrs().for_each(|it| cib_status::set(&mut copy, root, it.name, it.value));
+    if let Some(configuration) = cib.root().child("configuration") {
+        // The element fits, because it has the same depth as before.
+        let _ = copy.insert_copy(root, None, configuration);
+    }
+    copy
+}

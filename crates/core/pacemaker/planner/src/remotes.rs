@@ -1,0 +1,215 @@
+//! Remote nodes that may be running resources while no controller is connected to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
+use ha_xml::NodeRef;
+use pcmk_types::ocf;
+use sansio::mutant;
+
+use crate::members::ids;
+use crate::placeholders;
+use crate::status::{connections, is_unprobed, running_on};
+
+#[derive(Debug, Default)]
+pub(crate) struct Remotes {
+    hostless: BTreeMap<String, Hostless>,
+    /// The IDs of the resources that run on nodes with a working controller, if any is hostless.
+    supervised: BTreeSet<String>,
+    placeholders: BTreeMap<String, BTreeSet<String>>,
+}
+
+#[derive(Debug)]
+struct Hostless {
+    /// The resources that the lost host may have started or promoted.
+    suspects: Selection,
+    /// Those whose entries were erased for probes that have not run.
+    unprobed: BTreeSet<String>,
+}
+
+impl Remotes {
+    /// [REM-8] The scheduler takes a remote node without a host and without history entries for
+    /// offline and empty, and neither probes nor fences it. [REM-27] The same goes for `unseen`.
+    pub(crate) fn read(
+        cib: NodeRef<'_>,
+        unseen: BTreeSet<String>,
+        banned_from: &mut dyn FnMut(&str) -> BTreeSet<String>,
+    ) -> Self {
+        let may_run = |node: &NodeState<'_>| {
+            node.is_member() || was_stopped_unprobed(*node) || has_failed_reconnect(cib, *node)
+        };
+        let remotes: Vec<_> = nodes(cib).filter(|node| node.is_remote()).filter(may_run).collect();
+        if remotes.is_empty() && unseen.is_empty() {
+            return Self::default();
+        }
+        let is_host = |node: &NodeState<'_>| {
+            node.is_member() && (node.has_controller() || mutant::active("REM-8/weaken"))
+        };
+        let mut running: BTreeSet<&str> = running_on(cluster_nodes(cib).filter(is_host)).collect();
+        let (hosted, lost): (Vec<_>, Vec<_>) =
+            remotes.into_iter().partition(|node| running.contains(node.id()));
+        let mut found = Self { placeholders: placeholders::find(cib, &hosted), ..Self::default() };
+        for node in lost {
+            let has_connection = connections(cib).any(|id| id == node.id());
+            let hostless = Hostless::new(node, has_connection, banned_from(node.id()));
+            found.hostless.insert(node.id().to_owned(), hostless);
+        }
+        for node in unseen.into_iter().filter(|node| !running.contains(node.as_str())) {
+            let suspects = Selection::AllExcept(banned_from(&node));
+            found.hostless.entry(node).or_insert(Hostless { suspects, unprobed: BTreeSet::new() });
+        }
+        if !found.hostless.is_empty() {
+            running.extend(running_on(hosted.into_iter()));
+            found.supervised = running.into_iter().map(str::to_owned).collect();
+        }
+        found
+    }
+
+    /// While `unprobed_member` is set, the scheduler starts no connection. [REM-9] The graph then
+    /// has no reconnect that promotions could wait for.
+    pub(crate) fn holds(&self, unprobed_member: Option<&str>) -> Vec<Hold> {
+        let mut holds = Vec::new();
+        for (node, Hostless { suspects, unprobed }) in &self.hostless {
+            let kinds = [Held::Start, Held::Promotion].into_iter().filter(|_| !unprobed.is_empty());
+            holds.extend(kinds.map(|held| Hold {
+                held,
+                resources: Selection::Only(unprobed.clone()),
+                node: node.clone(),
+                reason: format!("it may be running on the remote node {node}, which was disconnected before its probe"),
+                remedy: format!("Start the connection to {node}, or fence that node."),
+            }));
+            holds.extend(unprobed_member.map(|member| Hold {
+                held: Held::Promotion,
+                resources: suspects.clone(),
+                node: node.clone(),
+                reason: format!(
+                    "it may be promoted on the remote node {node}, which cannot be connected \
+                     before {member} has joined"
+                ),
+                remedy: format!("Start Pacemaker on {member}, or stop Corosync there."),
+            }));
+        }
+        holds
+    }
+
+    pub(crate) fn placeholders(&self) -> &BTreeMap<String, BTreeSet<String>> {
+        &self.placeholders
+    }
+
+    pub(crate) fn has_no_host(&self, node: &str) -> bool {
+        self.hostless.contains_key(node)
+    }
+
+    /// The lost host cannot have started a resource that still runs elsewhere.
+    pub(crate) fn may_be_on(&self, node: &str, rsc: &str, as_promoted: bool) -> bool {
+        self.hostless.get(node).is_some_and(|hostless| hostless.suspects.contains(rsc))
+            && (as_promoted || !self.supervised.contains(rsc))
+    }
+}
+
+impl Hostless {
+    fn new(node: NodeState<'_>, has_connection: bool, banned: BTreeSet<String>) -> Self {
+        // A guest ends with its container, so REM-9's wait for the reconnect is enough.
+        let awaits_probes = has_connection
+            && (node.is_member() || was_stopped_unprobed(node))
+            && !mutant::active("REM-8/remove");
+        let unprobed = node.histories().filter(|history| awaits_probes && is_unprobed(*history));
+        let unprobed = &ids(unprobed) - &banned;
+        let suspects = match node.histories().next() {
+            Some(_) => Selection::Only(&ids(node.histories().filter(is_installed)) - &banned),
+            None => Selection::AllExcept(banned),
+        };
+        Self { suspects, unprobed }
+    }
+}
+
+/// Whether a remote node is down only because a failed start of its connection was followed by a
+/// stop. The scheduler fences it when the start has failed on every cluster node.
+fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeState<'_>) -> bool {
+    let mut failures =
+        cluster_nodes(cib).filter_map(|host| host.history(remote.id())?.last_failure());
+    remote.is_fenced() == Some(false) && failures.any(|failure| failure.task() == "start")
+}
+
+/// Whether a connection was stopped between its start and the probes, as when quorum is lost.
+fn was_stopped_unprobed(remote: NodeState<'_>) -> bool {
+    remote.histories().any(is_unprobed)
+}
+
+/// Whether no probe has shown that the resource's agent is missing on the node.
+fn is_installed(history: &History<'_>) -> bool {
+    history.last().is_none_or(|entry| entry.rc() != Some(ocf::NOT_INSTALLED))
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use crate::Doubts;
+
+    #[test]
+    pub(crate) fn an_unprobed_resource_waits_while_its_remote_node_has_no_host() {
+        let entry = "<lrm_rsc_op operation='start' interval='0' rc-code='0' call-id='3'/>";
+        let history = |id: &str, entries: &str| {
+            format!(
+                "<lrm><lrm_resources><lrm_resource id='{id}'>{entries}</lrm_resource></lrm_resources></lrm>"
+            )
+        };
+        for (host, remote, entries, waits) in [
+            ("in_ccm='5' crmd='5'", "5", "", false),
+            ("in_ccm='0' crmd='0'", "5", "", true),
+            ("in_ccm='5' crmd='0'", "5", "", true),
+            ("in_ccm='0' crmd='0'", "5", entry, false),
+            ("in_ccm='0' crmd='0'", "0", "", true),
+            ("in_ccm='0' crmd='0'", "0", entry, false),
+        ] {
+            let cib = format!(
+                "<cib><configuration><resources><primitive id='far' provider='pacemaker' \
+                 type='remote'/></resources></configuration><status><node_state id='2' {host}>{}\
+                 </node_state><node_state id='far' remote_node='true' in_ccm='{remote}'>{}\
+                 </node_state></status></cib>",
+                history("far", entry),
+                history("db:1", entries),
+            );
+            let awaits = |cib: &str| {
+                let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
+                Doubts::of(&cib).holds().iter().any(|hold| hold.covers("start", "db"))
+            };
+            assert_eq!(awaits(&cib), waits, "{host} {remote}");
+            assert!(!awaits(&cib.replace("type='remote'", "type='VirtualDomain'")), "a guest");
+        }
+    }
+
+    #[test]
+    fn a_resource_that_was_always_banned_does_not_wait_for_a_remote_node() {
+        let waits = |planner: &mut crate::Planner, constraint: &str| {
+            let cib = format!(
+                "<cib><configuration><resources><primitive id='far' class='ocf' \
+                 provider='pacemaker' type='remote'/><primitive id='db' class='lsb' type='db'/>\
+                 </resources><constraints>{constraint}</constraints></configuration><status/></cib>"
+            );
+            let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
+            planner.prepare(cib, sched_model::View::default()).doubts.may_be_on("far", "db", false)
+        };
+        let ban = |id| format!("<rsc_location id='{id}' rsc='db' node='far' score='-INFINITY'/>");
+        let rule = |name| {
+            format!(
+                "<rsc_location id='l' rsc='db'><rule id='r' score='-INFINITY'><expression id='e' \
+                 attribute='{name}' operation='ne' value='cluster'/></rule></rsc_location>"
+            )
+        };
+        for (constraint, expected) in [
+            (ban("l"), false),
+            (rule("#kind"), false),
+            (ban("cli-ban-db-on-far"), true),
+            (rule("transient"), true),
+        ] {
+            assert_eq!(
+                waits(&mut crate::Planner::default(), &constraint),
+                expected,
+                "{constraint}"
+            );
+        }
+        let mut planner = crate::Planner::default();
+        assert!(waits(&mut planner, ""));
+        assert!(waits(&mut planner, &ban("l")), "the ban was added after the node was lost");
+    }
+}

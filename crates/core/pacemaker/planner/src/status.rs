@@ -1,0 +1,100 @@
+//! What a history or a node's state implies.
+
+use cib_status::{ClaimEntry, Entry, History, NodeState, nodes};
+use ha_xml::NodeRef;
+use pcmk_types::ocf;
+use sansio::mutant;
+
+/// The IDs of the configured `ocf:pacemaker:remote` resources.
+pub(crate) fn connections(cib: NodeRef<'_>) -> impl Iterator<Item = &str> {
+    let resources = cib.child("configuration").and_then(|all| all.child("resources"));
+    // A primitive names its agent with the same attributes as a history.
+    let all = resources.into_iter().flat_map(NodeRef::descendants).map(History);
+    all.filter(|primitive| primitive.is_connection()).map(History::id)
+}
+
+/// Whether a node has left the membership without a clean shutdown, and is not fenced yet.
+/// A remote node's state does not tell, but its host records the actions that fail with it.
+pub fn is_lost(node: NodeState<'_>) -> bool {
+    let is_unclean = node.has_left() && node.expected() != Some("down");
+    is_unclean && !node.is_remote() && !mutant::active("CTRL-44/remove")
+}
+
+/// Whether a resource's entries were erased for a probe that has no result yet, and nothing shows
+/// that it is active.
+pub(crate) fn is_unprobed(history: History<'_>) -> bool {
+    history.entries().all(|entry| entry.is_probe() && entry.is_pending() && entry.claim().is_none())
+}
+
+pub(crate) fn is_failed_probe(entry: Entry<'_>) -> bool {
+    // The scheduler takes 2 and 5 for "not running", and starts nothing after 6.
+    let is_failure = !matches!(entry.rc(), Some(0 | 2 | 5..=9 | 190 | 191 | 193));
+    let is_missed = mutant::active("CTRL-45/weaken") && entry.rc() != Some(ocf::UNKNOWN_ERROR);
+    entry.is_probe() && is_failure && !is_missed && !mutant::active("CTRL-45/remove")
+}
+
+/// Whether a resource's latest action on some member has left it running.
+pub(crate) fn runs_on_a_member(cib: NodeRef<'_>, rsc: &str) -> bool {
+    let members = nodes(cib).filter(|node| node.is_member());
+    members.filter_map(|node| node.history(rsc)).any(is_running)
+}
+
+/// The resources whose latest action on one of these nodes has left them running.
+pub(crate) fn running_on<'a>(
+    nodes: impl Iterator<Item = NodeState<'a>>,
+) -> impl Iterator<Item = &'a str> {
+    nodes.flat_map(NodeState::histories).filter(|history| is_running(*history)).map(History::id)
+}
+
+pub(crate) fn is_running(history: History<'_>) -> bool {
+    history.last_action().is_some_and(|entry| {
+        let is_active = matches!(entry.rc(), Some(ocf::OK | ocf::PROMOTED));
+        is_active && !matches!(entry.task(), "stop" | "migrate_to") || entry.claim().is_some()
+    })
+}
+
+/// Whether a resource's latest action may have left it active.
+pub fn may_be_active(history: History<'_>) -> bool {
+    !is_unprobed(history)
+        && history.last_action().is_some_and(|last| {
+            let has_left = last.is_success_of("stop") || last.is_success_of("migrate_to");
+            let is_absent = matches!(last.rc(), Some(ocf::NOT_INSTALLED | ocf::NOT_RUNNING))
+                || last.is_probe() && last.rc() == Some(ocf::INVALID_PARAM);
+            !has_left && !is_absent
+        })
+}
+
+/// Whether a resource's latest action may have left it promoted.
+pub(crate) fn may_be_promoted(history: History<'_>) -> bool {
+    history.last().is_some_and(|entry| match (entry.task(), entry.rc()) {
+        ("promote", _) | (_, Some(ocf::PROMOTED | ocf::FAILED_PROMOTED)) => true,
+        ("demote", rc) => rc != Some(ocf::OK),
+        _ => entry.claim().is_some_and(|claim| claim.is_promoted),
+    })
+}
+
+/// [CLAIM-8] The claim that keeps what the CIB has shown about a resource, if the history that
+/// its node reports at a join does not account for that.
+pub fn carried_claim(shown: History<'_>, reported: Option<History<'_>>) -> Option<ClaimEntry> {
+    let last = shown.last_action().filter(|_| may_be_active(shown) && !shown.is_fence_device())?;
+    let mut entries = reported.into_iter().flat_map(History::entries).peekable();
+    let is_missing = entries.peek().is_none();
+    let is_outdated = last.is_pending()
+        && matches!(last.task(), "start" | "promote" | "migrate_from")
+        && entries.all(|entry| precedes(entry, last));
+    let is_refreshed = last.claim().is_some_and(|claim| claim.is_refreshed);
+    let claim = ClaimEntry { is_promoted: may_be_promoted(shown), is_refreshed };
+    // A connection ends with its controller.
+    (is_missing && !shown.is_connection() || is_outdated && !is_missing).then_some(claim)
+}
+
+/// Whether an entry is older than a pending one of the same node.
+fn precedes(entry: Entry<'_>, pending: Entry<'_>) -> bool {
+    let is_later = match entry.transition().zip(pending.transition()) {
+        Some(((number, dc), (pending_number, pending_dc))) if dc == pending_dc => {
+            number > pending_number
+        }
+        _ => entry.changed_s() > pending.changed_s() && !entry.is_recurring(),
+    };
+    !is_later && entry.transition_key() != pending.transition_key()
+}

@@ -1,0 +1,99 @@
+//! [CLAIM-6] Claims that a probe has yet to verify.
+
+use std::sync::Arc;
+
+use cib_status::ClaimEntry;
+use sansio::mutant;
+
+use crate::cluster::{Claimed, Cluster};
+use crate::flags::RscFlags;
+use crate::history::RscHistory;
+use crate::ids::{NodeIdx, RscIdx};
+use crate::role::Role;
+
+impl Cluster {
+    /// Notes the claim in a history. Returns whether the history has nothing else. Such a claim is
+    /// read after the results of all nodes.
+    pub(super) fn note_claim(&mut self, node: NodeIdx, history: &RscHistory) -> bool {
+        let claim = history.entries().find_map(|entry| self.histories[entry].claim());
+        let Some((claim, name)) = claim.zip(history.id.as_ref()) else { return false };
+        if mutant::active("CLAIM-6/remove") {
+            return false;
+        }
+        self.claims.insert(Claimed { node, name: Arc::clone(name) });
+        let is_alone = history.entries().len() == 1;
+        self.unread_claims.extend(is_alone.then(|| (node, history.clone(), claim)));
+        is_alone
+    }
+
+    /// Presumes the claimed resources to be active. Returns whether there were any.
+    pub(super) fn unpack_claims(&mut self) -> bool {
+        let claims = std::mem::take(&mut self.unread_claims);
+        for (node, history, claim) in &claims {
+            self.unpack_claim(*node, history, *claim);
+        }
+        !claims.is_empty()
+    }
+
+    /// Whether any claim is waiting for its probe.
+    pub fn has_claims(&self) -> bool {
+        !self.claims.is_empty()
+    }
+
+    /// Whether a resource must be probed on a node to verify a claim.
+    pub fn is_claimed_on(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        if self.claims.is_empty() {
+            return false;
+        }
+        let resource = &self[rsc];
+        let name = if resource.is(RscFlags::UNIQUE) { &resource.id } else { &resource.def.id };
+        self.claims.contains(&Claimed { node, name: Arc::clone(name) })
+    }
+
+    fn unpack_claim(&mut self, node: NodeIdx, history: &RscHistory, claim: ClaimEntry) {
+        let Some(name) = history.id.as_deref() else { return };
+        let found = self.find_for_history(node, name);
+        let Some(rsc) = found.or_else(|| self.add_orphan(name, history)) else { return };
+        if !self.may_presume(rsc, node, claim) {
+            return;
+        }
+        let role = match self.top_is_promotable(rsc) {
+            true if claim.is_promoted && self.has_vacant_promotion(rsc) => Role::Promoted,
+            true => Role::Unpromoted,
+            false => Role::Started,
+        };
+        self[rsc].role = self[rsc].role.max(role);
+        self.fence_if_lost(rsc, node);
+        self.add_running(rsc, node, false);
+        self.apply_target_role(rsc);
+    }
+
+    /// A claim may be outdated, so it must not make a healthy instance seem one too many. That is
+    /// left to its probe, unless none is possible.
+    fn may_presume(&self, rsc: RscIdx, node: NodeIdx, claim: ClaimEntry) -> bool {
+        let resource = &self[rsc];
+        let is_vacant = resource.running_on.is_empty() || mutant::active("CLAIM-6/weaken");
+        match (resource.is(RscFlags::REMOVED), resource.parent) {
+            // A refresh is the way to drop a deleted resource without stopping it.
+            (true, None) => !claim.is_refreshed,
+            _ if !self[node].online || self[node].unclean => true,
+            (true, Some(_)) => resource.is(RscFlags::UNIQUE),
+            (false, _) => is_vacant,
+        }
+    }
+
+    fn has_vacant_promotion(&self, rsc: RscIdx) -> bool {
+        let clone = &self[self.uber_parent(rsc)];
+        let others = clone.children.iter().filter(|it| **it != rsc && !self.is_inside(rsc, **it));
+        let promoted = others.filter(|it| self.has_promoted_part(**it)).count();
+        clone
+            .as_clone()
+            .is_some_and(|it| usize::try_from(it.promoted_max).is_ok_and(|max| promoted < max))
+    }
+
+    fn has_promoted_part(&self, rsc: RscIdx) -> bool {
+        let resource = &self[rsc];
+        resource.role == Role::Promoted
+            || resource.children.iter().any(|child| self.has_promoted_part(*child))
+    }
+}

@@ -1,0 +1,97 @@
+//! [CLAIM-10] Post-notifications that an interrupted transition did not send.
+
+use std::collections::BTreeSet;
+
+use cib_status::OwedNotification;
+use sansio::mutant;
+use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::plan::Plan;
+
+/// The post-notification that instances of one clone are owed for one task.
+#[derive(Debug, Default)]
+pub(super) struct Owed {
+    /// The instances that are waiting, with their nodes.
+    pub(super) receivers: Vec<(RscIdx, NodeIdx)>,
+    /// The instances on which the task has taken effect, with their nodes.
+    pub(super) subjects: Vec<(RscIdx, Option<NodeIdx>)>,
+}
+
+impl Plan {
+    pub(super) fn owed(&self, clone: RscIdx, task: &str) -> Owed {
+        let mut owed = Owed::default();
+        let is_missed = mutant::active("CLAIM-10/remove")
+            || mutant::active("CLAIM-10/weaken") && task != "promote";
+        if self.owed_notifications.is_empty() || is_missed {
+            return owed;
+        }
+        let mut instances = Vec::new();
+        self.collect_primitives(clone, &mut instances);
+        let mut announced = BTreeSet::new();
+        for (node, history) in &self.owed_notifications {
+            let is_receiver = |rsc: &&RscIdx| {
+                let resource = &self[**rsc];
+                [&resource.id, &resource.def.id].map(Some).contains(&history.id.as_ref())
+                    && self.can_be_notified(**rsc, *node)
+            };
+            let notification = history.owed_notifications().find(|it| it.task == task);
+            let found = notification.zip(instances.iter().find(is_receiver));
+            if let Some((OwedNotification { nodes, .. }, rsc)) = found {
+                owed.receivers.push((*rsc, *node));
+                announced.extend(nodes.split_whitespace().filter_map(|name| self.node_named(name)));
+            }
+        }
+        for node in announced {
+            owed.subjects
+                .extend(self.subject_on(&instances, node, task).map(|it| (it, Some(node))));
+        }
+        if owed.subjects.is_empty() {
+            return Owed::default();
+        }
+        // The others may have been notified while the action had only lost its controller.
+        let is_late = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);
+        if owed.subjects.iter().any(is_late) {
+            let active =
+                instances.iter().flat_map(|rsc| self[*rsc].running_on.iter().map(|it| (*rsc, *it)));
+            owed.receivers =
+                active.filter(|(rsc, node)| self.can_be_notified(*rsc, *node)).collect();
+        }
+        owed
+    }
+
+    fn can_be_notified(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let resource = &self[rsc];
+        resource.running_on.contains(&node)
+            && resource.is(RscFlags::MANAGED)
+            && !resource.is(RscFlags::FAILED)
+            && !self[node].unclean
+    }
+
+    /// The instance that an announced task has changed on a node. None if the task never ran, or
+    /// is still pending.
+    fn subject_on(&self, instances: &[RscIdx], node: NodeIdx, task: &str) -> Option<RscIdx> {
+        let mut instances = instances.iter().copied();
+        let Some(active) = instances.clone().find(|rsc| self[*rsc].running_on.contains(&node))
+        else {
+            // A stopped instance has no number of its own.
+            let inactive = instances.clone().find(|rsc| self[*rsc].running_on.is_empty());
+            return inactive
+                .or(instances.next_back())
+                .filter(|_| matches!(task, "stop" | "demote"));
+        };
+        let is_promoted = self[active].role == Role::Promoted;
+        let has_effect = match task {
+            "start" => true,
+            "promote" => is_promoted,
+            "demote" => !is_promoted,
+            _ => false,
+        };
+        let is_settled = self[active].pending_task.as_deref() != Some(task);
+        (has_effect && is_settled).then_some(active)
+    }
+
+    fn collect_primitives(&self, rsc: RscIdx, into: &mut Vec<RscIdx>) {
+        into.extend(self[rsc].children.is_empty().then_some(rsc));
+        self[rsc].children.iter().for_each(|child| self.collect_primitives(*child, into));
+    }
+}

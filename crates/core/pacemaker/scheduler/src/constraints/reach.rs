@@ -1,0 +1,113 @@
+//! What the location constraints let the cluster do on a node, whatever the status is.
+
+use std::collections::BTreeMap;
+
+use ha_xml::NodeRef;
+use pcmk_types::score::INFINITY;
+use sched_model::role::Discovery;
+use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::plan::{Location, Plan};
+
+/// The most that the cluster does with a primitive on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reach {
+    /// It neither starts nor probes the primitive.
+    Nothing,
+    /// It only probes the primitive.
+    Probe,
+    /// It may start the primitive.
+    Start,
+}
+
+/// What the constraints of a resource and its parents say about one node.
+#[derive(Clone, Copy, Default)]
+struct Limits {
+    is_banned: bool,
+    is_unprobed: bool,
+}
+
+/// The node attributes that the cluster itself sets from the configuration.
+const CONSTANT_ATTRIBUTES: [&str; 5] = ["#uname", "#id", "#kind", "#site-name", "#cluster-name"];
+
+impl Plan {
+    /// The reach of each primitive, by its configured ID. The plan comes from [`Plan::check`].
+    pub fn reach_on(&self, node: NodeIdx) -> BTreeMap<String, Reach> {
+        let mut found = BTreeMap::new();
+        for top in self.top.iter().copied().filter(|top| self[*top].kind() != Kind::Bundle) {
+            let mut all = Vec::new();
+            self.collect_locations(top, &mut all);
+            let may_apply = |it: &&&Location| {
+                !self.is_permanent(it) || it.nodes.iter().any(|(at, _)| *at == node)
+            };
+            let is_exclusive = |it: &&Location| it.discovery == Discovery::Exclusive;
+            let is_left_out =
+                all.iter().any(is_exclusive) && !all.iter().filter(may_apply).any(is_exclusive);
+            let is_opted_out = !self.options.symmetric && !all.iter().any(|it| may_apply(&it));
+            let limits =
+                Limits { is_banned: is_left_out || is_opted_out, is_unprobed: is_left_out };
+            self.collect_reach(top, node, limits, &mut found);
+        }
+        found
+    }
+
+    fn own_locations(&self, rsc: RscIdx) -> impl Iterator<Item = &Location> {
+        let all = self.of[rsc.at()].locations.iter().map(|at| &self.locations[*at]);
+        all.filter(|location| location.source.is_some())
+    }
+
+    fn collect_locations<'a>(&'a self, rsc: RscIdx, into: &mut Vec<&'a Location>) {
+        into.extend(self.own_locations(rsc));
+        self[rsc].children.iter().for_each(|child| self.collect_locations(*child, into));
+    }
+
+    fn collect_reach(
+        &self,
+        rsc: RscIdx,
+        node: NodeIdx,
+        mut limits: Limits,
+        into: &mut BTreeMap<String, Reach>,
+    ) {
+        let for_all_roles = self.own_locations(rsc).filter(|it| it.role == Role::Unknown);
+        for location in for_all_roles.filter(|it| self.is_permanent(it)) {
+            for (_, score) in location.nodes.iter().filter(|(at, _)| *at == node) {
+                limits.is_banned |= *score <= -INFINITY;
+                limits.is_unprobed |= location.discovery == Discovery::Never;
+            }
+        }
+        let resource = &self[rsc];
+        resource.children.iter().for_each(|child| self.collect_reach(*child, node, limits, into));
+        let needs_cluster_node = resource.is(RscFlags::FENCE_DEVICE) || resource.is_remote_node;
+        let reach = match limits {
+            _ if resource.kind() != Kind::Primitive => return,
+            _ if needs_cluster_node && self[node].is_remote() => Reach::Nothing,
+            Limits { is_banned: false, .. } => Reach::Start,
+            Limits { is_unprobed: false, .. } => Reach::Probe,
+            Limits { .. } => Reach::Nothing,
+        };
+        let known = into.entry(resource.def.id.to_string()).or_insert(reach);
+        *known = reach.max(*known);
+    }
+
+    /// Whether a location is meant to last, and depends on neither the time nor the status.
+    fn is_permanent(&self, location: &Location) -> bool {
+        let Some(source) = location.source.map(|source| self.document.node(source)) else {
+            return false;
+        };
+        let is_constant = |element: NodeRef<'_>| {
+            let is_configured = |name: &str| {
+                CONSTANT_ATTRIBUTES.contains(&name)
+                    || self.nodes.iter().any(|node| node.attrs.contains_key(name))
+            };
+            !element.is("date_expression")
+                && element.attr("id-ref").is_none()
+                && ["attribute", "score-attribute"]
+                    .iter()
+                    .filter_map(|it| element.attr(it))
+                    .all(is_configured)
+        };
+        // `crm_resource --move` and `--ban` create these.
+        let is_temporary = source.xml_id().is_some_and(|id| id.starts_with("cli-"));
+        !is_temporary && is_constant(source) && source.descendants().all(is_constant)
+    }
+}

@@ -1,0 +1,65 @@
+//! Blocks the actions that the planner holds.
+
+use cib_status::Hold;
+use sched_model::reasons::Cause;
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, RscFlags, RscIdx};
+
+use crate::plan::Plan;
+
+impl Plan {
+    /// The resources with a held action, each with the hold.
+    pub fn held(&self) -> impl Iterator<Item = (RscIdx, &Hold)> {
+        let held = self
+            .held_actions
+            .iter()
+            .filter(|(at, _)| !self.actions[**at].is(ActionFlags::RUNNABLE));
+        held.filter_map(|(at, hold)| Some((self.actions[*at].rsc?, &self.verdict.holds[*hold])))
+    }
+
+    /// The hold that keeps this partition from fencing a node.
+    pub fn fencing_hold(&self, node: NodeIdx) -> Option<&Hold> {
+        let mut holds = self.verdict.holds.iter();
+        holds.find(|hold| hold.held.task() == "stonith" && *hold.node == *self[node].name)
+    }
+
+    pub(crate) fn hold_cause(&self, at: ActionIdx) -> Option<Cause> {
+        let hold = &self.verdict.holds[*self.held_actions.get(&at)?];
+        let cause = Cause::new("hold", &*hold.reason).with_remedy(&*hold.remedy);
+        Some(match self.node_named(&hold.node) {
+            Some(node) => cause.at(self, node),
+            None => cause,
+        })
+    }
+
+    pub(super) fn apply_holds(&mut self) {
+        for (index, hold) in self.verdict.holds.clone().iter().enumerate() {
+            let needed = self.needed_to_connect(&hold.node);
+            for at in self.actions.latest_first().filter(|at| !needed.contains(at)) {
+                let action = &self.actions[at];
+                let is_due = action.is(ActionFlags::RUNNABLE)
+                    && !action.flags.any(ActionFlags::OPTIONAL | ActionFlags::PSEUDO);
+                let rsc = action.rsc.filter(|rsc| is_due && self[*rsc].is(RscFlags::MANAGED));
+                let Some(rsc) = rsc.filter(|rsc| hold.covers(&action.task, &self[*rsc].id)) else {
+                    continue;
+                };
+                let Hold { reason, remedy, .. } = hold;
+                let text = format!(
+                    "Holding {} of {} because {reason}. {remedy}",
+                    action.task, self[rsc].id
+                );
+                self.reports.remark("apply_holds", text);
+                self.actions[at].flags.clear(ActionFlags::RUNNABLE);
+                self.actions[at].because(Some(&format!("unknown state of {}", hold.node)), true);
+                self.held_actions.insert(at, index);
+            }
+        }
+    }
+
+    /// The actions that precede the connection to a remote node. Holding one would be a deadlock.
+    fn needed_to_connect(&self, node: &str) -> std::collections::BTreeSet<ActionIdx> {
+        let connection = self.node_named(node).and_then(|node| self[node].connection);
+        let start = connection.and_then(|rsc| self.latest_action(rsc, "start", None));
+        let inputs = start.map(|start| self.inputs_through(start, |_| true));
+        inputs.into_iter().flatten().chain(start).collect()
+    }
+}

@@ -1,0 +1,105 @@
+//! Claims, owed notifications and holds in the scheduler's input.
+
+use cib_status::{ClaimEntry, OwedNotification};
+use ha_xml::{Document, Form};
+
+use crate::cluster::{LOST, Small, entry, primitive};
+use crate::orders::assert_sequence;
+
+#[cfg(debug_assertions)]
+pub(crate) const RULES: [fn(); 4] = [
+    an_action_that_would_wait_forever_is_left_out,
+    a_claimed_resource_is_probed_and_not_started_elsewhere,
+    a_claim_does_not_disturb_a_running_instance,
+    an_owed_notification_is_sent,
+];
+
+fn claim(rsc: &str) -> String {
+    let text = format!("<lrm_resource id='{rsc}' class='ocf' provider='systole' type='Nothing'/>");
+    let mut history = Document::parse(text.as_bytes()).unwrap();
+    let root = history.root().id();
+    ClaimEntry { is_promoted: false, is_refreshed: false }.write(&mut history, root, rsc, "two", 1);
+    history.to_text(Form::UNFORMATTED)
+}
+
+#[test]
+fn a_claimed_resource_is_probed_and_not_started_elsewhere() {
+    let small = Small::of(2)
+        .option("enable-startup-probes", "false")
+        .primitive("db", &[("resource-stickiness", "1")], "")
+        .history(1, claim("db"));
+    assert_eq!(small.actions(), ["db_monitor_0 two"]);
+    let moved = small.constraint("<rsc_location id='l' rsc='db' node='one' score='100'/>");
+    assert_sequence(&moved, &["db_monitor_0", "db_stop_0", "db_start_0"]);
+}
+
+#[test]
+fn a_claim_does_not_disturb_a_running_instance() {
+    let small = Small::of(2).primitive("db", &[], "").ran(0, "db", "start", 0);
+    assert_eq!(small.history(1, claim("db")).actions(), ["db_monitor_0 two"]);
+}
+
+#[test]
+fn an_owed_notification_is_sent() {
+    let clone = format!(
+        "<clone id='dbs'><meta_attributes id='m'><nvpair id='n' name='notify' value='true'/>
+        </meta_attributes>{}</clone>",
+        primitive("db", &[], "")
+    );
+    let mut history = Document::parse(entry("db", "start", 0).as_bytes()).unwrap();
+    let root = history.root().id();
+    OwedNotification { task: "start", nodes: "two" }.write(&mut history, root);
+    let small = Small::of(2).resource(&clone).ran(1, "db", "start", 0);
+    let actions = small.history(0, history.to_text(Form::UNFORMATTED)).actions();
+    let real = Vec::from_iter(actions.iter().filter(|action| action.contains(' ')));
+    assert_eq!(real, ["db_post_notify_start_0 one"]);
+}
+
+#[test]
+fn a_banned_resource_does_not_wait_for_a_remote_node() {
+    let small = |planner: &str| {
+        Small::of(1)
+            .resource("<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>")
+            .primitive("db", &[], "")
+            .constraint("<rsc_location id='l' rsc='db' node='far' score='-INFINITY'/>")
+            .status(planner)
+    };
+    let probe = "db_monitor_0 far".to_owned();
+    assert!(small("").actions().contains(&probe));
+    let actions = small("<planner><banned node='far' resources='db'/></planner>").actions();
+    assert!(!actions.contains(&probe) && actions.contains(&"db_start_0 one".to_owned()));
+}
+
+#[test]
+fn an_action_that_would_wait_forever_is_left_out() {
+    let has_dead_input = |planner: &str| {
+        // With this option, the resources of a lost node stay blocked if fencing is disabled.
+        let small = Small::of(2).option("shutdown-lock", "true").state(1, LOST);
+        let small = ["a", "b", "c", "d"].iter().fold(small, |it, id| it.primitive(id, &[], ""));
+        let small = small.constraint(
+            "<rsc_order id='x' first='a' then='b'/><rsc_order id='y' first='b' then='c'/>\
+             <rsc_order id='z' first='b' first-action='stop' then='d' then-action='start' \
+             symmetrical='false'/>",
+        );
+        let small = small.ran(1, "a", "start", 0).ran(0, "b", "start", 0).ran(1, "c", "start", 0);
+        let plan = small.status(planner).plan();
+        let mut inputs = plan.graph().synapses.iter().flat_map(|synapse| &synapse.inputs);
+        inputs.any(|input| matches!(input, transition::Input::Other(_)))
+    };
+    assert_eq!([has_dead_input(""), has_dead_input("<planner/>")], [true, false]);
+}
+
+#[test]
+fn a_hold_blocks_an_action_and_its_dependents() {
+    let hold = "<planner><hold operation='start' resources='db' node='far' reason='r' remedy='m'/>\
+        </planner>";
+    let small = Small::of(1)
+        .option("enable-startup-probes", "false")
+        .primitive("db", &[], "")
+        .primitive("app", &[], "")
+        .primitive("other", &[], "")
+        .constraint("<rsc_order id='order' first='db' then='app'/>")
+        .status(hold);
+    assert_eq!(small.actions(), ["other_start_0 one"]);
+    assert_eq!(small.plan().held().map(|(_, hold)| &*hold.remedy).collect::<Vec<_>>(), ["m"]);
+}
