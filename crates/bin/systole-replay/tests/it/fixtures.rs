@@ -42,10 +42,15 @@ fn every_record_of_each_release_is_printed() {
     }
 }
 
+/// The first record that a core answers differently from release 549456fe. The controller asks its
+/// executor for claims, and the fencer asks Corosync for the idle nodes.
+const FIRST_DIFFERENCES: [(&str, usize); 2] =
+    [("pacemaker-controld", 23), ("pacemaker-fenced", 14)];
+
 /// Each core is built from its recorded setup. A replay ends at the first output that differs
 /// from the release's, and the remaining inputs are only read.
 #[test]
-fn every_input_of_release_549456fe_is_read() {
+fn release_549456fe_replays_up_to_its_known_differences() {
     for (daemon, _, inputs) in WITH_SETUP {
         let recording = fixture("549456fe/recordings").join(daemon);
         let (_, out, errors) = crate::run(&["run", "-q"], &recording);
@@ -55,6 +60,10 @@ fn every_input_of_release_549456fe_is_read() {
         let skipped = out.lines().find(|line| line.contains("further inputs")).and_then(count);
         let read = count(summary).map(|played| played + skipped.unwrap_or(0));
         assert_eq!(read, Some(inputs), "{daemon}: {out}{errors}");
+        let difference =
+            out.lines().find_map(|line| count(&line.strip_prefix("!! record ")?.replace(':', "")));
+        let known = FIRST_DIFFERENCES.iter().find(|(name, _)| *name == daemon);
+        assert_eq!(difference, known.map(|(_, record)| *record), "{daemon}: {out}");
         assert!(summary.ends_with(" 0 gaps"), "{daemon}: {out}");
     }
 }

@@ -1,5 +1,6 @@
 //! A node's side of a join round. `dc::join` has the DC's side.
 
+use cib::CallOptions;
 use ha_xml::{Document, NodeRef};
 use messages::State as Presence;
 use pcmk_types::FeatureSet;
@@ -27,6 +28,10 @@ pub(crate) const FORMER_FEATURE_SET: &str = "former_feature_set";
 pub(crate) const WAS_FENCED: &str = "was_fenced";
 /// In a join confirmation: whether the history covers all that the node has reported before.
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
+/// In a join request: whether the node has had quorum ever since its last join.
+pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
+/// The element that a join request includes, if the node's CIB has it.
+pub(crate) const TICKETS: &str = "/cib/status/tickets";
 
 #[derive(Debug, Default)]
 pub(crate) struct JoinState {
@@ -37,6 +42,8 @@ pub(crate) struct JoinState {
     generation_call: Option<i32>,
     /// The IDs of the set and the `nvpair` that hold this node's `standby` attribute.
     standby_ids: Option<(String, String)>,
+    /// The ticket states for the next join request.
+    tickets: Option<Document>,
 }
 
 impl JoinState {
@@ -46,6 +53,10 @@ impl JoinState {
 
     pub(crate) fn new(start_state: Option<String>) -> Self {
         Self { start_state, ..Self::default() }
+    }
+
+    pub(crate) fn on_tickets_query(&mut self, reply: &CibReply) {
+        self.tickets = reply.output().filter(|it| it.is("tickets")).map(Document::from_node);
     }
 
     /// Notes where `standby` is set already. A second pair after it would have no effect.
@@ -114,6 +125,10 @@ impl MemberJoin<'_> {
             if self.state.start_state.is_some() && !self.state.has_joined {
                 self.cib.send(self.rt, CibRequest::query("nodes"), Purpose::Standby);
             }
+            if self.state.has_joined {
+                let query = CibRequest::query(TICKETS).with(CallOptions::XPATH);
+                self.cib.send(self.rt, query, Purpose::Tickets);
+            }
             let purpose = Purpose::Generation(offer.attr("join_id").unwrap_or_default().to_owned());
             let call = self.cib.send(self.rt, CibRequest::query_root(), purpose);
             self.state.generation_call = Some(call);
@@ -144,7 +159,11 @@ impl MemberJoin<'_> {
             .with("join_id", round)
             .with("crm_feature_set", &self.fsm.feature_set().to_string())
             .with(crate::probe_queue::SUPPORTED, "true")
-            .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string());
+            .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
+            .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
+        if let Some(tickets) = self.state.tickets.take() {
+            request = request.with_child(tickets.root());
+        }
         let former = self.fsm.settled_feature_set();
         if former.has_schema_4_0() && former > self.fsm.feature_set() {
             request = request.with(FORMER_FEATURE_SET, &former.to_string());
@@ -169,6 +188,7 @@ impl MemberJoin<'_> {
             return false;
         }
         self.fsm.settle_feature_set();
+        self.nodes.note_join();
         let (name, feature_set) = (self.nodes.local_name(), self.fsm.feature_set().to_string());
         self.attrd.set(self.rt, name, "#feature-set", Some(&feature_set));
         let is_complete = self.state.has_joined.to_string();

@@ -113,6 +113,8 @@ pub const MUTANTS: &[&str] = &[
     "CTRL-65/weaken",
     "CTRL-66/remove",
     "CTRL-66/weaken",
+    "CTRL-69/remove",
+    "CTRL-69/weaken",
     "REM-1/remove",
     "REM-1/weaken",
     "REM-2/remove",

@@ -30,6 +30,7 @@ pub(crate) struct Nodes {
     membership_id: u64,
     is_quorate: bool,
     has_been_quorate: bool,
+    has_kept_quorum: bool,
     /// Unit tests have no Corosync, and read the messages to peers from here.
     #[cfg(test)]
     pub(crate) sent: Vec<(Destination, String)>,
@@ -44,6 +45,7 @@ impl Nodes {
             membership_id: 0,
             is_quorate: false,
             has_been_quorate: false,
+            has_kept_quorum: false,
             #[cfg(test)]
             sent: Vec::new(),
         }
@@ -119,6 +121,16 @@ impl Nodes {
     pub(crate) fn set_quorate(&mut self, is_quorate: bool) {
         self.is_quorate = is_quorate;
         self.has_been_quorate |= is_quorate;
+        self.has_kept_quorum &= is_quorate;
+    }
+
+    /// Whether this node has had quorum ever since its last join.
+    pub(crate) fn has_kept_quorum(&self) -> bool {
+        self.has_kept_quorum
+    }
+
+    pub(crate) fn note_join(&mut self) {
+        self.has_kept_quorum = self.is_quorate;
     }
 
     pub(crate) fn roster(&self) -> &Roster {

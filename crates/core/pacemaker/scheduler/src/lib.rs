@@ -23,6 +23,7 @@ mod ordering;
 mod placement;
 mod plan;
 mod report;
+mod revision;
 
 pub use constraints::{ConfiguredColocation, ConfiguredLocation, Reach};
 pub use explain::{
@@ -83,6 +84,14 @@ pub const MUTANTS: &[&str] = &[
     "SCHED-36/weaken",
     "SCHED-37/remove",
     "SCHED-37/weaken",
+    "SCHED-39/remove",
+    "SCHED-39/weaken",
     "SCHED-40/remove",
     "SCHED-40/weaken",
+    "SCHED-41/remove",
+    "SCHED-41/weaken",
+    "SCHED-42/remove",
+    "SCHED-42/weaken",
+    "SCHED-43/remove",
+    "SCHED-43/weaken",
 ];

@@ -21,6 +21,7 @@ use crate::graph::{Draft, Words};
 use crate::ordering::{Blocking, MemberTallies, TrackedInputs};
 use crate::placement::group_tail::GroupTail;
 use crate::placement::walks::Walks;
+use crate::revision::{self, Exclusions};
 
 /// Where a resource should run, or should not.
 #[derive(Debug, Clone)]
@@ -243,6 +244,8 @@ pub struct Plan {
     pub(crate) claim_probes: Vec<ActionIdx>,
     /// The actions that the planner holds, each with the index of its hold.
     pub(crate) held_actions: BTreeMap<ActionIdx, usize>,
+    /// The instances that an interleaved order has taken off their nodes, with the other clone.
+    pub(crate) unpaired: Vec<(RscIdx, NodeIdx, RscIdx)>,
 }
 
 /// What a resource has of the tables of relations.
@@ -274,8 +277,16 @@ impl DerefMut for Plan {
 impl Plan {
     /// Plans what a cluster does next.
     pub fn make(cluster: Cluster, telling: Telling) -> Self {
+        if revision::is_possible(&cluster) {
+            revision::plan(&cluster, telling)
+        } else {
+            Self::make_with(cluster, telling, &Exclusions::new())
+        }
+    }
+
+    pub(crate) fn make_with(cluster: Cluster, telling: Telling, exclusions: &Exclusions) -> Self {
         let mut plan = Self::new(cluster, telling);
-        plan.run();
+        plan.run(exclusions);
         plan
     }
 
@@ -320,11 +331,12 @@ impl Plan {
             unpromoted_ops: Vec::new(),
             claim_probes: Vec::new(),
             held_actions: BTreeMap::new(),
+            unpaired: Vec::new(),
         }
     }
 
     /// The phases; each uses what those before it have decided.
-    fn run(&mut self) {
+    fn run(&mut self, exclusions: &Exclusions) {
         self.because(|_| Cause::new("default", "the default score"));
         for rsc in self.top.clone() {
             self.settle_tree(rsc);
@@ -336,8 +348,8 @@ impl Plan {
             self.internal_constraints(rsc);
         }
         self.handle_config_changes();
+        self.apply_exclusions(exclusions);
         self.assign_all();
-        self.drop_blocked_instances();
         self.schedule_resource_actions();
         self.order_remote_connections();
         self.schedule_fencing_and_shutdowns();

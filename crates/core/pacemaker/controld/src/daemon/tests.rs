@@ -14,5 +14,6 @@ mod results;
 mod returns;
 mod rules;
 mod throttle;
+mod tickets;
 mod users;
 mod watchdog;

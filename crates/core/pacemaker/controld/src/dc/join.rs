@@ -10,6 +10,7 @@
 mod admission;
 mod finalize;
 mod history;
+mod tickets;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,6 +24,7 @@ use sansio::mutant;
 
 use self::admission::Admission;
 pub(crate) use self::finalize::RestartRound;
+use self::tickets::TicketReports;
 use super::transition::{Abort, Transition};
 use crate::executors::Executors;
 use crate::fsm::{Finalizing, Fsm, Signal, State};
@@ -40,6 +42,7 @@ const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct JoinRound {
     id: i32,
     admission: Admission,
+    tickets: TicketReports,
     /// Nodes that got an offer although they were fenced.
     fenced: Vec<u32>,
     /// By node name: a history that waits for the CIB query with this call ID.
@@ -111,6 +114,7 @@ impl DcJoin<'_> {
         self.rt.log(Level::Debug, format!("Starting new join round join-{}", self.round.id));
         self.nodes.roster_mut().reset_joins();
         self.round.admission.start_round();
+        self.round.tickets = TicketReports::default();
         self.fsm.unset_dc(self.rt);
         for peer in self.nodes.peers() {
             self.offer(&peer, false);
@@ -209,7 +213,10 @@ impl DcJoin<'_> {
         self.nodes.roster_mut().set_queues_probes(node, queues_probes);
         let verdict = self.round.admission.admit(self.nodes, self.fsm.feature_set(), name, request);
         let (phase, expected) = match verdict {
-            Ok(()) => (JoinPhase::Integrated, Expected::Member),
+            Ok(()) => {
+                self.round.tickets.record(name, request);
+                (JoinPhase::Integrated, Expected::Member)
+            }
             Err(why) => {
                 let text = format!("Rejecting join-{round} request from node {name} because {why}");
                 self.rt.log(Level::Error, text);

@@ -299,3 +299,30 @@ fn the_requested_delay_applies_to_the_first_level_that_is_executed() {
     bench.assert_logged(&["Delaying 'off' action targeting n3 using a for 15s"]);
     assert_eq!(bench.log.iter().filter(|line| line.starts_with("Delaying")).count(), 1);
 }
+
+#[test]
+fn a_peers_operation_does_not_end_with_another() {
+    let mut bench = Bench::new();
+    bench.register("power", "fence_dummy", "");
+    bench.engine.members(bench.now, ["n1", "n2"].map(String::from).into());
+    // Each operation is pending on its owner, which did not know of the other one.
+    for (id, client) in [("first", "admin"), ("second", "controller")] {
+        let query = format!(
+            "<stonith_command t='{SERVICE}' st_op='st_query' st_remote_op='{id}' st_target='n3' \
+             st_device_action='off' st_origin='n2' st_clientid='{id}' st_clientname='{client}' \
+             st_timeout='60'/>"
+        );
+        bench.engine.peer(bench.now, "n2", Message::parse(query.as_bytes()).expect("XML"));
+    }
+    let merges = |engine: &mut Engine| {
+        let is_merge =
+            |deed: &Deed| matches!(deed, Deed::Log { text, .. } if text.starts_with("Merging"));
+        std::iter::from_fn(|| engine.poll()).filter(is_merge).count()
+    };
+    assert_eq!(merges(&mut bench.engine), 0);
+    let request = "<stonith_command st_op='st_fence' st_callid='2'><st_calldata><fence \
+                   st_target='n3' st_device_action='off'/></st_calldata></stonith_command>";
+    let client = Client { id: "third".into(), name: "local".into(), privileged: true };
+    bench.engine.client(bench.now, &client, &Message::parse(request.as_bytes()).expect("XML"));
+    assert_eq!(merges(&mut bench.engine), 1);
+}

@@ -52,7 +52,7 @@ impl Plan {
     }
 
     /// Returns whether the resource was to migrate. The orders then make its start and stop real.
-    fn cancel_migration(&mut self, rsc: RscIdx) -> bool {
+    pub(crate) fn cancel_migration(&mut self, rsc: RscIdx) -> bool {
         let start = self.latest_action(rsc, "start", self[rsc].assigned_node());
         let start = start.filter(|at| self.actions[*at].is(ActionFlags::MIGRATABLE));
         start.inspect(|at| self.actions.set_flag(*at, ActionFlags::MIGRATABLE, false)).is_some()

@@ -479,7 +479,8 @@ impl Plan {
         told: &Told,
     ) -> Option<ActionIdx> {
         let (tell, all_told) = notes?;
-        if !self[node].online || !self.actions[tell].is(ActionFlags::RUNNABLE) {
+        let is_reachable = self[node].online && !self.stays_disconnected(node);
+        if !is_reachable || !self.actions[tell].is(ActionFlags::RUNNABLE) {
             return None;
         }
         let event = &self.actions[tell];

@@ -205,6 +205,7 @@ impl Plan {
         let migrating =
             self[connection].container.is_none() && self[connection].partial_target.is_some();
         let task = match &*action.task {
+            "notify" if self.is_known_to_be_down(connection) => return Some(ended),
             "notify" => action.meta("notify_operation").unwrap_or_default(),
             task => task,
         };

@@ -2,6 +2,8 @@
 
 mod attributes;
 mod dot;
+mod loops;
+mod remote_notifications;
 mod unreachable;
 
 use std::sync::Arc;
@@ -62,7 +64,9 @@ impl Plan {
         }
         if self.verdict.is_planned {
             self.drop_unreachable_actions();
+            self.order_remote_notifications();
         }
+        self.break_loops();
         self.name_inputs();
     }
 

@@ -3,7 +3,9 @@
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::parse_op_key;
 use sched_model::reasons::Cause;
-use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::{
+    ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
+};
 
 use super::Changed;
 use crate::actions::atomic_task;
@@ -194,7 +196,9 @@ impl Plan {
             let paired = self.compatible_instance(then_instance, first_rsc, Role::Unknown, current);
             let Some(first_instance) = paired else {
                 let binds = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::FIRST_IMPLIES_THEN;
+                let assigned = self.location(then_instance, Whence::Assigned);
                 if !current && how.any(binds) && self.assign_to(then_instance, None, true, true) {
+                    self.unpaired.extend(assigned.map(|node| (then_instance, node, first_rsc)));
                     self.because(|cluster| {
                         let (first, then) = (&cluster[first_rsc].id, &cluster[then_rsc].id);
                         let text = format!(

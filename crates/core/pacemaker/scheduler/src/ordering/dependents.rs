@@ -59,6 +59,8 @@ impl Plan {
                 } else if may_restart && self.stays_active(rsc) {
                     has_changed |= self.require(rsc, "start");
                 }
+                // [SCHED-44] The orders of a group or clone do not keep its members from migrating.
+                has_changed |= self.verdict.is_planned && self.cancel_migration(rsc);
             }
         }
         has_changed

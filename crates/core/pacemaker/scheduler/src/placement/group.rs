@@ -103,7 +103,14 @@ impl Plan {
         self.apply_location_nodes(rsc, location, nodes);
         // Later members follow the first: what counts for them is only that there is one.
         let colocated = self.is_colocated_group(rsc);
-        let neutral: Vec<_> = nodes.iter().map(|(node, _)| (*node, 0)).collect();
+        // [SCHED-45] A member that counts a guest as its host would take the next one there.
+        let follows_host =
+            |member: &RscIdx| self[*member].meta("container-attribute-target") == Some("host");
+        let keeps_bans = self.verdict.is_planned
+            && self.have_remote_nodes
+            && self[rsc].children.iter().any(follows_host);
+        let later_score = |score| if keeps_bans && score == -INFINITY { score } else { 0 };
+        let neutral: Vec<_> = nodes.iter().map(|(node, it)| (*node, later_score(*it))).collect();
         for (at, member) in self[rsc].children.clone().into_iter().enumerate() {
             let nodes = if colocated && at > 0 { &neutral } else { nodes };
             self.apply_location_nodes(member, location, nodes);

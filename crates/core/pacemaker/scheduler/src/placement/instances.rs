@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use pcmk_types::score::INFINITY;
+use sansio::mutant;
 use sched_model::node_table::{Entry, NodeTable};
 use sched_model::{Kind, NodeIdx, Role, RscFlags, RscIdx, Whence};
 
@@ -156,7 +157,11 @@ impl Plan {
         available: i32,
     ) -> bool {
         let entry = self[instance].allowed.get(current);
-        if !entry.is_some_and(|entry| self.is_usable(current, entry)) {
+        // [SCHED-43] Colocations may outweigh a negative score, as they would for a new instance.
+        let may_recover = |entry: &Entry| {
+            self.verdict.is_planned && entry.score > -INFINITY && !mutant::active("SCHED-43/remove")
+        };
+        if !entry.is_some_and(|entry| self.is_usable(current, entry) || may_recover(entry)) {
             return false;
         }
         let mut saved = Vec::new();

@@ -3,7 +3,6 @@
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
-use sched_model::reasons::Cause;
 use sched_model::{Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
 
 use crate::plan::{Colocation, Plan};
@@ -34,42 +33,6 @@ impl Plan {
                 self.assign(first, None, true);
             }
         }
-    }
-
-    /// [SCHED-39] Drops each new instance that an interleaved order will block, if its start would
-    /// restart an active dependent of the clone.
-    pub(crate) fn drop_blocked_instances(&mut self) {
-        while let Some(instance) = self.blocked_new_instance() {
-            self.assign_to(instance, None, true, true);
-            self.because(|cluster| {
-                let text =
-                    "it is interleaved after a clone that lacks the required role on its node";
-                Cause::new("order", text).of(cluster, instance)
-            });
-            self.refuse(instance);
-        }
-    }
-
-    fn blocked_new_instance(&self) -> Option<RscIdx> {
-        let firsts = self.orders.iter().filter(|order| {
-            order.how.has(Relation::FIRST_IMPLIES_THEN)
-                && order.then.task.as_deref() == Some("start")
-                && order.then.rsc.is_some_and(|then| {
-                    Some(self.uber_parent(then)) != order.first.rsc
-                        && !is_true(self[then].meta("interleave"))
-                        && !self.locations(then, Whence::Current).is_empty()
-                })
-        });
-        let clones = firsts.filter_map(|order| order.first.rsc).filter(|clone| {
-            self[*clone].kind() == Kind::Clone && is_true(self[*clone].meta("interleave"))
-        });
-        clones.into_iter().find_map(|clone| {
-            self[clone].children.iter().copied().find(|instance| {
-                let node = self.location(*instance, Whence::Assigned);
-                self.locations(*instance, Whence::Current).is_empty()
-                    && node.is_some_and(|node| self.lacks_partner(clone, "start", node))
-            })
-        })
     }
 
     /// The clones that an interleaved clone's task needs on the same node, each with its role.

@@ -71,6 +71,9 @@ impl Plan {
             {
                 self.apply_this_with(index, rsc);
             }
+            if !with_this.is_empty() {
+                self.ban_full_nodes(rsc);
+            }
             for index in
                 with_this.iter().filter(|index| fits(self, index)).copied().collect::<Vec<_>>()
             {

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use pcmk_types::score::INFINITY;
+use sansio::mutant;
 use sched_model::node::Capacity;
 use sched_model::options::Placement;
 use sched_model::{Kind, NodeIdx, RscFlags, RscIdx};
@@ -55,6 +56,23 @@ impl Plan {
 
     fn has_room(&self, node: NodeIdx, needed: &Capacity) -> bool {
         needed.iter().all(|(name, value)| *value <= amount(&self[node].capacity, name))
+    }
+
+    /// [SCHED-43] Bans the nodes without room for the resource alone. Its dependents can then not
+    /// rule out all the others.
+    pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) {
+        let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
+        let applies = self.options.placement != Placement::Default && self.verdict.is_planned;
+        if !applies || !self[rsc].is(RscFlags::MANAGED) || is_skipped {
+            return;
+        }
+        let needed = self[rsc].utilization.clone();
+        let usable = self[rsc].allowed.iter().filter(|(_, entry)| entry.score > -INFINITY);
+        let full = usable.map(|(node, _)| node).filter(|node| !self.has_room(*node, &needed));
+        for node in full.collect::<Vec<_>>() {
+            self.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
+            self.add_score(rsc, node, -INFINITY);
+        }
     }
 
     /// Keeps a resource from nodes without room; hands back the node with the most room

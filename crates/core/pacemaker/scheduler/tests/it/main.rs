@@ -12,6 +12,7 @@ mod names;
 mod nodes;
 mod orders;
 mod paths;
+mod planned;
 mod recurring;
 mod relations;
 mod roles;

@@ -27,7 +27,11 @@ fn inputs<'a>(graph: &'a Graph, synapse: &'a Synapse) -> impl Iterator<Item = &'
 }
 
 fn waits_for(graph: &Graph, then: &Synapse, first: &Synapse) -> bool {
-    inputs(graph, then).any(|input| input.id == first.id || waits_for(graph, input, first))
+    let (mut seen, mut open) = (std::collections::BTreeSet::new(), vec![then]);
+    while let Some(synapse) = open.pop() {
+        open.extend(inputs(graph, synapse).filter(|input| seen.insert(input.id)));
+    }
+    seen.contains(&first.id)
 }
 
 /// Asserts that the graph has these actions, and that each waits for the one before it.
@@ -39,8 +43,8 @@ pub(crate) fn assert_sequence(small: &Small, keys: &[&str]) {
         found.unwrap_or_else(|| panic!("no {key} in {:?}", small.actions()))
     };
     for key in keys {
-        // An input that is not in the graph would keep the action from ever running.
-        inputs(graph, find(key)).for_each(drop);
+        // Neither a missing input nor a loop may keep the action from ever running.
+        assert!(!waits_for(graph, find(key), find(key)), "{key} is in a loop");
     }
     for pair in keys.windows(2) {
         assert!(waits_for(graph, find(pair[1]), find(pair[0])), "{pair:?}");
@@ -130,6 +134,7 @@ fn every_mutant_is_found() {
         let is_found = rules
             .iter()
             .chain(&crate::claims::RULES)
+            .chain(&crate::planned::RULES)
             .chain(&crate::roles::RULES)
             .chain(&crate::migrations::RULES)
             .chain(&crate::recurring::RULES)

@@ -66,10 +66,12 @@ pub(super) fn needless_stop(truth: &Truth, member: Member<'_>, call: &Call) -> O
         || related.iter().any(is_affected)
         || truth.failures.iter().any(|it| it.node == call.id.node && it.verb == Verb::Stop)
         || member.resource.is_container() && episode.has_node_change
-        // A new node changes the device's host list, so every node is unfenced again.
+        // A new node changes the device's host list, so every node is unfenced again. One resource
+        // that requires unfencing makes that the default for all.
         || episode.has_node_change
             && episode.configs.len() > 1
-            && related.iter().any(|it| it.has_meta("requires", "unfencing"))
+            && member.config.members().any(|it| it.has_meta("requires", "unfencing"))
+            && member.meta("requires").is_none_or(|it| it == "unfencing")
         || (!is_pinned || member.resource.is_container()) && has_anything_changed;
     (!has_cause).then(|| "the service is healthy, and nothing that concerns it has changed".into())
 }

@@ -567,7 +567,8 @@ fn every_mutant_is_found() {
         a_node_leaves_when_its_actions_have_ended_and_are_written,
         without_its_executor_or_cib_a_controller_begins_anew,
     ];
-    let elsewhere: [fn(); 12] = [
+    let elsewhere: [fn(); 13] = [
+        super::tickets::the_quorate_partition_keeps_its_tickets,
         super::claims::a_join_keeps_what_an_incomplete_history_omits,
         super::results::another_transition_follows_the_recovery_from_a_failed_role_change,
         super::results::independent_actions_continue_after_the_last_failed_fencing,

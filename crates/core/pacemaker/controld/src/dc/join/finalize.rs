@@ -77,6 +77,7 @@ impl DcJoin<'_> {
         }
         self.round.sync_retries = 0;
         self.restore_feature_set();
+        self.restore_tickets(from);
         self.set_step(Finalizing::Confirming);
         for node in CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat() {
             self.send_result(node);

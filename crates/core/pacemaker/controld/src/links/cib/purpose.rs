@@ -15,6 +15,8 @@ pub(crate) enum Purpose {
     Generation(String),
     /// Query the nodes, to find the local node's `standby` attribute.
     Standby,
+    /// Query the ticket states for a join request.
+    Tickets,
     SchedulerInput,
     /// Query the CIB that the scheduler may have crashed on.
     CrashInput,
@@ -51,6 +53,7 @@ impl Purpose {
             | Self::Options
             | Self::Generation(_)
             | Self::Standby
+            | Self::Tickets
             | Self::OwnHistory { .. }
             | Self::SchedulerInput
             | Self::CrashInput
@@ -79,6 +82,7 @@ impl fmt::Display for Purpose {
             Self::RaiseFeatureSet => f.write_str("Update of the feature set"),
             Self::Generation(join) => write!(f, "Query of the CIB version for join-{join}"),
             Self::Standby => f.write_str("Query of the local node's standby attribute"),
+            Self::Tickets => f.write_str("Query of the ticket states"),
             Self::SchedulerInput => f.write_str("Query of the scheduler input"),
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),

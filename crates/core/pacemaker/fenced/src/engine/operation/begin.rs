@@ -41,7 +41,8 @@ impl Engine {
         }
         operation.work.expected.clone_from(&self.peers);
         self.operations.insert(Arc::clone(&id), operation);
-        if !self.merged(now, &id) {
+        // [FENCE-21] A peer that sends a query executes its operation, whatever this node knows.
+        if of_peer || !self.merged(now, &id) {
             self.notify_history();
         }
         self.trim_history();

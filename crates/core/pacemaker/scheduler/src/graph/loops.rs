@@ -1,0 +1,109 @@
+//! [SCHED-41] Breaks the loops of a graph. No action in a loop would ever run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sansio::mutant;
+use sched_model::{ActionIdx, Relation};
+
+use crate::plan::Plan;
+
+/// The inputs that neither safety nor the configuration requires, the least important first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Precaution {
+    /// A notification on a remote node does not overlap with a change of its connection.
+    SteadyConnection,
+    /// A resource keeps running until the probes that might make its stop unnecessary are done.
+    ProbeBeforeStop,
+    /// A resource keeps running until its next node is connected.
+    TargetBeforeStop,
+    /// A node's stops free its capacity before its starts take it.
+    FreeCapacity,
+}
+
+type Inputs = BTreeMap<ActionIdx, Vec<ActionIdx>>;
+
+impl Plan {
+    pub(super) fn break_loops(&mut self) {
+        let mut stuck = self.stuck_actions();
+        let mut candidates = Vec::new();
+        for (then, inputs) in &stuck {
+            let weighed =
+                |first: &ActionIdx| Some((self.precaution(*first, *then)?, *first, *then));
+            candidates.extend(inputs.iter().filter_map(weighed));
+        }
+        candidates.retain(|(precaution, ..)| {
+            !mutant::active("SCHED-41/remove")
+                && (*precaution == Precaution::ProbeBeforeStop
+                    || !mutant::active("SCHED-41/weaken"))
+        });
+        candidates.sort_unstable();
+        for (_, first, then) in candidates {
+            if waits_for(&stuck, first, then) {
+                stuck.entry(then).or_default().retain(|input| *input != first);
+                self.remove_input(first, then);
+            }
+        }
+    }
+
+    /// The actions that are in a loop or wait for one, with their inputs.
+    fn stuck_actions(&self) -> Inputs {
+        let mut open_inputs = vec![0; self.actions.len()];
+        let mut dependents = vec![Vec::new(); self.actions.len()];
+        for draft in &self.drafts {
+            open_inputs[draft.action.at()] = draft.inputs.len();
+            draft.inputs.iter().for_each(|(input, _)| dependents[input.at()].push(draft.action));
+        }
+        let mut ready = Vec::from_iter((0..open_inputs.len()).filter(|at| open_inputs[*at] == 0));
+        while let Some(at) = ready.pop() {
+            for then in &dependents[at] {
+                open_inputs[then.at()] -= 1;
+                ready.extend((open_inputs[then.at()] == 0).then_some(then.at()));
+            }
+        }
+        let stuck = self.drafts.iter().filter(|draft| open_inputs[draft.action.at()] > 0);
+        stuck.map(|draft| (draft.action, draft.inputs.iter().map(|it| it.0).collect())).collect()
+    }
+
+    fn precaution(&self, first: ActionIdx, then: ActionIdx) -> Option<Precaution> {
+        let (one, two) = (&self.actions[first], &self.actions[then]);
+        let [is_first_connection, is_then_connection] =
+            [one, two].map(|action| action.rsc.is_some_and(|rsc| self[rsc].is_remote_node));
+        let is_stop = matches!(&*two.task, "stop" | "stopped" | "demote" | "demoted");
+        let only_orders =
+            || two.before.iter().all(|it| it.action != first || it.how == Relation::ORDERED);
+        let is_probe = &*one.task == "monitor" && !one.is_recurring();
+        // The probe of a claim decides whether its own resource needs the stop.
+        let verifies_claim = || one.rsc == two.rsc && self.claim_probes.contains(&first);
+        if is_first_connection && &*two.task == "notify"
+            || is_then_connection && &*one.task == "notify"
+        {
+            Some(Precaution::SteadyConnection)
+        } else if is_probe && is_stop && !verifies_claim() {
+            Some(Precaution::ProbeBeforeStop)
+        } else if is_first_connection && &*one.task == "start" && is_stop && only_orders() {
+            Some(Precaution::TargetBeforeStop)
+        } else {
+            one.task.starts_with("load_stopped").then_some(Precaution::FreeCapacity)
+        }
+    }
+
+    fn remove_input(&mut self, first: ActionIdx, then: ActionIdx) {
+        for input in self.actions[then].before.iter_mut().filter(|it| it.action == first) {
+            (input.how, input.in_graph) = (Relation::NONE, false);
+        }
+        for draft in self.drafts.iter_mut().filter(|draft| draft.action == then) {
+            draft.inputs.retain(|(input, _)| *input != first);
+        }
+    }
+}
+
+fn waits_for(inputs: &Inputs, action: ActionIdx, other: ActionIdx) -> bool {
+    let (mut seen, mut open) = (BTreeSet::new(), vec![action]);
+    while let Some(at) = open.pop() {
+        if at == other {
+            return true;
+        }
+        open.extend(inputs.get(&at).into_iter().flatten().filter(|input| seen.insert(**input)));
+    }
+    false
+}

@@ -1,0 +1,163 @@
+//! [SCHED-39] Plans again without the resources that orders keep from running.
+//!
+//! Placement comes before ordering, so it assigns resources that an order then blocks. Such a
+//! resource would take capacity, and attract or repel its dependents, without ever running.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use pcmk_types::boolean::is_true;
+use pcmk_types::score::INFINITY;
+use sansio::mutant;
+use sched_model::options::Placement;
+use sched_model::reasons::Cause;
+use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
+
+use crate::plan::{Plan, Telling};
+
+/// A resource that is kept off one node may be assigned to the next, and be blocked there too.
+const MAX_REVISIONS: usize = 8;
+
+/// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
+pub(crate) type Exclusions = BTreeMap<(Arc<str>, NodeIdx), RscIdx>;
+
+/// Whether a plan for this cluster could need a revision.
+pub(crate) fn is_possible(cluster: &Cluster) -> bool {
+    let constraints = cluster.document.root().child("configuration");
+    let constraints = constraints.and_then(|it| it.child("constraints"));
+    cluster.verdict.is_planned
+        && constraints.is_some_and(|it| it.child("rsc_order").is_some())
+        && !mutant::active("SCHED-39/remove")
+}
+
+/// The first plan is upstream's. It stands unless the revised one has other actions.
+pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
+    let mut exclusions = Exclusions::new();
+    let first = Plan::make_with(cluster.clone(), telling, &exclusions);
+    let mut revised = None;
+    for _ in 0..MAX_REVISIONS {
+        let known = exclusions.len();
+        revised.as_ref().unwrap_or(&first).find_exclusions(&mut exclusions);
+        if exclusions.len() == known {
+            break;
+        }
+        revised = Some(Plan::make_with(cluster.clone(), telling, &exclusions));
+    }
+    revised.filter(|revised| revised.real_actions() != first.real_actions()).unwrap_or(first)
+}
+
+impl Plan {
+    pub(crate) fn apply_exclusions(&mut self, exclusions: &Exclusions) {
+        if exclusions.is_empty() {
+            return;
+        }
+        for rsc in self.primitives() {
+            for node in self.node_order.clone() {
+                let key = (Arc::clone(&self[rsc].def.id), node);
+                let Some(first) = exclusions.get(&key).copied() else { continue };
+                self.because(|cluster| {
+                    let id = &cluster[first].id;
+                    let text = format!("it is ordered after {id}, which lacks the required role");
+                    Cause::new("order", text).of(cluster, first).depending_on(Some(first))
+                });
+                self.add_score(rsc, node, -INFINITY);
+            }
+        }
+    }
+
+    fn find_exclusions(&self, exclusions: &mut Exclusions) {
+        let mut blocked = self.unpaired.clone();
+        let is_felt = self.options.placement != Placement::Default || !self.colocations.is_empty();
+        if is_felt && !mutant::active("SCHED-39/weaken") {
+            blocked.extend(self.blocked_by_orders());
+        }
+        for (rsc, node, first) in blocked {
+            let is_per_node = is_true(self[self.uber_parent(rsc)].meta("interleave"));
+            let nodes = if is_per_node { std::slice::from_ref(&node) } else { &self.node_order };
+            let id = self.first_primitive(rsc).map(|it| &self[it].def.id);
+            for (id, node) in id.into_iter().flat_map(|id| nodes.iter().map(move |it| (id, *it))) {
+                exclusions.entry((Arc::clone(id), node)).or_insert(first);
+            }
+        }
+    }
+
+    /// The assigned primitives that will not run, because a resource that they are ordered after
+    /// will not either. A start that only waits for quorum, a probe or a fencing does not count.
+    fn blocked_by_orders(&self) -> Vec<(RscIdx, NodeIdx, RscIdx)> {
+        let blocks =
+            Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC | Relation::MIN_RUNNABLE;
+        let is_blocked = |at: &ActionIdx| !self.actions[*at].is(ActionFlags::RUNNABLE);
+        let roots = self.actions.latest_first().filter(is_blocked);
+        let mut open: Vec<_> = roots.filter_map(|at| Some((at, self.withheld_role(at)?))).collect();
+        let (mut seen, mut found) = (BTreeSet::new(), Vec::new());
+        while let Some((at, first)) = open.pop() {
+            let action = &self.actions[at];
+            for then in action.after.iter().filter(|it| is_blocked(&it.action)) {
+                let next = &self.actions[then.action];
+                let owner = next.rsc.map(|rsc| self.uber_parent(rsc));
+                let is_internal =
+                    owner.is_some() && owner == action.rsc.map(|it| self.uber_parent(it));
+                let is_stop = matches!(&*next.task, "stop" | "stopped" | "demote" | "demoted");
+                if is_stop || !(is_internal || then.how.any(blocks)) || !seen.insert(then.action) {
+                    continue;
+                }
+                open.push((then.action, first));
+                let rsc = next.rsc.filter(|rsc| {
+                    &*next.task == "start" && owner != Some(first) && self.ends_up_stopped(*rsc)
+                });
+                found.extend(rsc.and_then(|rsc| Some((rsc, self[rsc].assigned_node()?, first))));
+            }
+        }
+        found
+    }
+
+    /// If placement has denied the role that an action leads to, its top-level resource.
+    fn withheld_role(&self, at: ActionIdx) -> Option<RscIdx> {
+        let action = &self.actions[at];
+        let role = match &*action.task {
+            "start" | "running" => Role::Started,
+            "promote" | "promoted" => Role::Promoted,
+            _ => return None,
+        };
+        let rsc = action.rsc.filter(|rsc| !self.will_have_role(*rsc, role))?;
+        Some(self.uber_parent(rsc)).filter(|top| !self[*top].is_remote_node)
+    }
+
+    fn will_have_role(&self, rsc: RscIdx, role: Role) -> bool {
+        let resource = &self[rsc];
+        let has_role = |child: &RscIdx| self.will_have_role(*child, role);
+        if resource.children.is_empty() {
+            resource.assigned.is_some() && resource.next_role >= role
+        } else if resource.as_group().is_some() {
+            resource.children.iter().all(has_role)
+        } else {
+            resource.children.iter().any(has_role)
+        }
+    }
+
+    fn ends_up_stopped(&self, rsc: RscIdx) -> bool {
+        let stop = self.latest_action(rsc, "stop", None);
+        self[rsc].children.is_empty()
+            && self[rsc].is(RscFlags::MANAGED)
+            && (self[rsc].running_on.is_empty() || stop.is_some_and(|it| self.belongs_in_graph(it)))
+    }
+
+    fn first_primitive(&self, rsc: RscIdx) -> Option<RscIdx> {
+        std::iter::successors(Some(rsc), |it| self[*it].children.first().copied()).last()
+    }
+
+    fn primitives(&self) -> Vec<RscIdx> {
+        let (mut open, mut found) = (self.top.clone(), Vec::new());
+        while let Some(rsc) = open.pop() {
+            open.extend(&self[rsc].children);
+            found.extend(self[rsc].children.is_empty().then_some(rsc));
+        }
+        found
+    }
+
+    fn real_actions(&self) -> BTreeSet<(&str, &str)> {
+        let actions = self.graph.synapses.iter().flat_map(|synapse| &synapse.actions);
+        let headers = actions.map(|action| &action.header);
+        headers.filter_map(|header| Some((&*header.key, &*header.node.as_ref()?.name))).collect()
+    }
+}

@@ -1,0 +1,209 @@
+//! Where the plan for an input from the planner differs from upstream's.
+
+use crate::cluster::{LOST, Small, entry, primitive};
+use crate::orders::assert_sequence;
+
+#[cfg(debug_assertions)]
+pub(crate) const RULES: [fn(); 7] = [
+    a_blocked_resource_does_not_repel_another,
+    a_blocked_instance_does_not_restart_a_dependent,
+    a_loop_through_a_guest_and_its_capacity_is_broken,
+    a_remote_node_without_a_host_is_not_notified,
+    a_remote_node_is_notified_through_its_new_connection,
+    an_instance_stays_where_a_dependent_outweighs_its_score,
+    a_dependent_does_not_send_a_resource_to_a_full_node,
+];
+
+const PLANNED: &str = "<planner/>";
+const FAR: &str = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
+
+fn without_probes(nodes: usize) -> Small {
+    Small::of(nodes).option("enable-startup-probes", "false")
+}
+
+fn collective(kind: &str, id: &str, meta: &[(&str, &str)], inner: &str) -> String {
+    let pair = |(name, value): &(&str, &str)| {
+        format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>")
+    };
+    let pairs: String = meta.iter().map(pair).collect();
+    format!(
+        "<{kind} id='{id}'><meta_attributes id='{id}-m'>{pairs}</meta_attributes>{inner}</{kind}>"
+    )
+}
+
+fn location(rsc: &str, node: &str, score: &str) -> String {
+    format!("<rsc_location id='{rsc}-{node}' rsc='{rsc}' node='{node}' score='{score}'/>")
+}
+
+fn cpu(id: &str, amount: u32) -> String {
+    format!(
+        "<utilization id='{id}-u'><nvpair id='{id}-cpu' name='cpu' value='{amount}'/></utilization>"
+    )
+}
+
+/// The starts and stops, and the migrations.
+fn changes(small: &Small) -> Vec<String> {
+    let is_change =
+        |it: &String| ["_start_0 ", "_stop_0 ", "migrate"].iter().any(|x| it.contains(x));
+    small.actions().into_iter().filter(is_change).collect()
+}
+
+#[test]
+fn a_blocked_resource_does_not_repel_another() {
+    let small = |planner| {
+        without_probes(1)
+            .primitive("base", &[("target-role", "Stopped")], "")
+            .primitive("blocked", &[], "")
+            .primitive("app", &[], "")
+            .constraint("<rsc_order id='o' first='base' then='blocked'/>")
+            .constraint("<rsc_colocation id='c' rsc='app' with-rsc='blocked' score='-INFINITY'/>")
+            .status(planner)
+    };
+    assert_eq!(changes(&small("")), [""; 0]);
+    assert_eq!(changes(&small(PLANNED)), ["app_start_0 one"]);
+}
+
+#[test]
+fn a_start_that_is_only_held_keeps_its_place() {
+    let small = without_probes(1)
+        .primitive("base", &[], "")
+        .primitive("held", &[], "")
+        .primitive("app", &[], "")
+        .constraint("<rsc_order id='o' first='base' then='held'/>")
+        .constraint("<rsc_colocation id='c' rsc='app' with-rsc='held' score='-INFINITY'/>")
+        .status("<planner><hold operation='start' resources='base' node='x' reason='r' remedy='m'/></planner>");
+    assert_eq!(changes(&small), [""; 0]);
+}
+
+#[test]
+fn a_blocked_instance_does_not_restart_a_dependent() {
+    let small = without_probes(2)
+        .resource(&collective("clone", "bases", &[], &primitive("base", &[], "")))
+        .resource(&collective("clone", "dbs", &[("interleave", "true")], &primitive("db", &[], "")))
+        .primitive("app", &[("resource-stickiness", "1")], "")
+        .constraint(&location("bases", "two", "-INFINITY"))
+        .constraint("<rsc_order id='a' first='bases' then='dbs'/>")
+        .constraint("<rsc_order id='b' first='dbs' then='app'/>")
+        .status(PLANNED);
+    let small = ["base", "db", "app"].iter().fold(small, |it, id| it.ran(0, id, "start", 0));
+    assert_eq!(changes(&small), [""; 0]);
+}
+
+#[test]
+fn a_loop_through_a_guest_and_its_capacity_is_broken() {
+    let small = without_probes(1)
+        .option("placement-strategy", "utilization")
+        .node_set(0, &cpu("one", 2))
+        .primitive("box", &[("remote-node", "guest")], &cpu("box", 1))
+        .primitive("app", &[], &cpu("app", 0))
+        .constraint(&location("app", "guest", "100"))
+        .ran(0, "app", "start", 0);
+    assert_sequence(&small, &["box_start_0", "guest_start_0", "app_start_0"]);
+    assert_sequence(&small, &["app_stop_0", "app_start_0"]);
+    assert_sequence(&small, &["app_stop_0", "box_start_0"]);
+}
+
+/// A clone with notifications that runs on `one` and on `far`, whose host `two` is lost.
+fn hostless(small: Small) -> Small {
+    let connection =
+        entry("far", "start", 0).replace("systole", "pacemaker").replace("Nothing", "remote");
+    let state = format!(
+        "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+         <lrm_resources>{}</lrm_resources></lrm></node_state>",
+        entry("db", "start", 0)
+    );
+    small
+        .option("enable-startup-probes", "false")
+        .resource("<primitive id='fence' class='stonith' type='fence_dummy'/>")
+        .resource(FAR)
+        .resource(&collective("clone", "dbs", &[("notify", "true")], &primitive("db", &[], "")))
+        .state(1, LOST)
+        .history(1, connection)
+        .ran(0, "db", "start", 0)
+        .status(&state)
+        .status(PLANNED)
+}
+
+#[test]
+fn a_remote_node_without_a_host_is_not_notified() {
+    let actions = hostless(Small::of(2).fencing().without_quorum()).actions();
+    assert!(actions.contains(&"db_stop_0 one".to_owned()), "{actions:?}");
+    assert!(!actions.iter().any(|it| it.ends_with(" far")), "{actions:?}");
+}
+
+#[test]
+fn a_remote_node_is_notified_through_its_new_connection() {
+    let small = hostless(Small::of(2).fencing()).constraint(&location("dbs", "one", "-INFINITY"));
+    let plan = small.plan();
+    let all = &plan.graph().synapses;
+    let start = all.iter().find(|it| &*it.actions[0].header.key == "far_start_0").unwrap();
+    let on_far = all.iter().filter(|it| it.actions[0].header.router.is_some());
+    let notes: Vec<_> = on_far.filter(|it| &*it.actions[0].header.operation == "notify").collect();
+    assert_eq!(notes.len(), 2, "{:?}", small.actions());
+    for note in notes {
+        assert_eq!(note.actions[0].header.router.as_deref(), Some("one"));
+        assert!(note.inputs.iter().any(|input| input.id() == start.actions[0].header.id));
+    }
+}
+
+#[test]
+fn an_instance_stays_where_a_dependent_outweighs_its_score() {
+    let small = |planner| {
+        without_probes(2)
+            .resource(&collective("clone", "dbs", &[], &primitive("db", &[], "")))
+            .primitive("app", &[], "")
+            .constraint("<rsc_colocation id='c' rsc='app' with-rsc='dbs' score='INFINITY'/>")
+            .constraint(&location("dbs", "one", "-INFINITY"))
+            .constraint(&location("dbs", "two", "-50"))
+            .constraint(&location("app", "two", "100"))
+            .ran(1, "db", "start", 0)
+            .ran(1, "app", "start", 0)
+            .status(planner)
+    };
+    assert!(changes(&small("")).contains(&"db_stop_0 two".to_owned()));
+    assert_eq!(changes(&small(PLANNED)), [""; 0]);
+}
+
+#[test]
+fn a_dependent_does_not_send_a_resource_to_a_full_node() {
+    let small = |planner| {
+        without_probes(2)
+            .option("placement-strategy", "utilization")
+            .node_set(0, &cpu("one", 1))
+            .node_set(1, &cpu("two", 9))
+            .primitive("db", &[], &cpu("db", 2))
+            .primitive("app", &[], "")
+            .constraint("<rsc_colocation id='c' rsc='app' with-rsc='db' score='INFINITY'/>")
+            .constraint(&location("app", "two", "-INFINITY"))
+            .status(planner)
+    };
+    assert_eq!(changes(&small("")), [""; 0]);
+    assert_eq!(changes(&small(PLANNED)), ["db_start_0 two"]);
+}
+
+#[test]
+fn a_group_does_not_migrate_past_its_prerequisite() {
+    let members = primitive("a", &[], "") + &primitive("b", &[], "");
+    let small = without_probes(2)
+        .primitive("base", &[], "")
+        .resource(&collective("group", "vms", &[("allow-migrate", "true")], &members))
+        .constraint("<rsc_order id='o' first='base' then='vms'/>")
+        .attribute(0, "standby", "true")
+        .status(PLANNED);
+    let small = ["base", "a", "b"].iter().fold(small, |it, id| it.ran(0, id, "start", 0));
+    assert_sequence(&small, &["b_stop_0", "a_stop_0", "base_stop_0", "base_start_0", "a_start_0"]);
+    assert!(!changes(&small).iter().any(|it| it.contains("migrate")));
+}
+
+#[test]
+fn a_groups_ban_applies_to_the_host_of_its_first_member() {
+    let members =
+        primitive("a", &[("container-attribute-target", "host")], "") + &primitive("b", &[], "");
+    let small = without_probes(1)
+        .primitive("box", &[("remote-node", "guest")], "")
+        .resource(&collective("group", "both", &[], &members))
+        .constraint(&location("both", "one", "-INFINITY"))
+        .status(PLANNED);
+    assert!(changes(&small).contains(&"a_start_0 guest".to_owned()), "{:?}", changes(&small));
+    assert!(!changes(&small).contains(&"b_start_0 one".to_owned()));
+}
