@@ -94,4 +94,6 @@ pub const MUTANTS: &[&str] = &[
     "SCHED-42/weaken",
     "SCHED-43/remove",
     "SCHED-43/weaken",
+    "SCHED-46/remove",
+    "SCHED-46/weaken",
 ];

@@ -66,7 +66,7 @@ impl Plan {
     }
 
     fn find_exclusions(&self, exclusions: &mut Exclusions) {
-        let mut blocked = self.unpaired.clone();
+        let mut blocked = [self.unpaired.clone(), self.without_partner_role()].concat();
         let is_felt = self.options.placement != Placement::Default || !self.colocations.is_empty();
         if is_felt && !mutant::active("SCHED-39/weaken") {
             blocked.extend(self.blocked_by_orders());
@@ -79,6 +79,18 @@ impl Plan {
                 exclusions.entry((Arc::clone(id), node)).or_insert(first);
             }
         }
+    }
+
+    /// The instances of interleaved clones whose partners will not have the required role.
+    fn without_partner_role(&self) -> Vec<(RscIdx, NodeIdx, RscIdx)> {
+        let clones = self.top.iter().filter(|rsc| self[**rsc].as_clone().is_some());
+        let instances = clones.flat_map(|it| self[*it].children.iter().map(|child| (*it, *child)));
+        let blocked = instances.filter_map(|(clone, instance)| {
+            let rsc = self.first_primitive(instance).filter(|rsc| self.ends_up_stopped(*rsc))?;
+            let node = self[rsc].assigned_node()?;
+            Some((rsc, node, self.missing_partner(clone, "start", node)?))
+        });
+        blocked.collect()
     }
 
     /// The assigned primitives that will not run, because a resource that they are ordered after

@@ -4,8 +4,6 @@
 //! An entry names the checkers that report the fault and the events that cause it. A campaign
 //! counts a run that matches an entry, and fails on any other violation.
 
-use pcmk_types::options::cluster;
-
 use super::case::Software;
 use super::check::{Checker, Violation};
 use super::config::{self, Member};
@@ -25,7 +23,6 @@ pub(super) enum Circumstance {
     DcLostInTransition,
     /// Each transition has had actions, although nothing changed in between.
     EveryTransitionActs,
-    Join,
     /// A join has begun while an agent was changing the primitive's role.
     PendingDuringJoin,
     RepeatedRestarts,
@@ -43,20 +40,6 @@ struct KnownFailure {
 }
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
-    // State is lost.
-    KnownFailure {
-        name: "join-loses-ticket",
-        checkers: &[NeedlessFencing, NeedlessStop],
-        matches: |it| it.follows(Join) && it.any(|it| it.ticket().is_some()),
-    },
-    KnownFailure {
-        name: "remove-after-stop-forgets-migration",
-        checkers: &[Convergence, InstanceCount, Status],
-        matches: |it| {
-            it.truth.config().is_on(&cluster::REMOVE_AFTER_STOP)
-                && it.any(|it| it.has_meta("allow-migrate", "true"))
-        },
-    },
     // A transition's obligations end with the transition.
     KnownFailure {
         name: "merge-loses-unfencing-result",
@@ -77,11 +60,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
                 && it.says("is owed")
         },
     },
-    KnownFailure {
-        name: "remote-instance-misses-notification",
-        checkers: &[Notification],
-        matches: |it| it.names_remote(),
-    },
     // The cluster waits or acts without evidence about a node.
     KnownFailure {
         name: "host-of-unmanaged-connection-is-fenced",
@@ -100,15 +78,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         matches: |it| it.has_corosync_only_node(),
     },
     KnownFailure {
-        name: "lost-remote-node-delays-others",
-        checkers: &[Availability, Convergence, Membership, NeedlessStop, Notification, Prediction],
-        matches: |it| {
-            it.has_lost_remote()
-                || matches!(it.violation.checker, Membership | NeedlessStop)
-                    && it.truth.has_suspect_remote()
-        },
-    },
-    KnownFailure {
         name: "rebooted-node-stays-down",
         checkers: &[InstanceCount, Membership, Notification, PromotionCount],
         matches: |it| it.truth.has_upstream_peer && it.follows(BootBeforeFencingResult),
@@ -118,48 +87,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         name: "plan-never-settles",
         checkers: &[Convergence, Prediction],
         matches: |it| it.follows(EveryTransitionActs) || it.follows(RepeatedRestarts),
-    },
-    KnownFailure {
-        name: "group-migrates-past-prerequisite",
-        checkers: &[Order],
-        matches: |it| {
-            it.says("depends on it")
-                && it.any(|member| {
-                    member.has_meta("allow-migrate", "true")
-                        && member.resource.id != member.id()
-                        && !member.resource.is_clone
-                        && it.says(&format!("although {} ", member.id()))
-                })
-        },
-    },
-    KnownFailure {
-        name: "placement-ignores-order",
-        checkers: &[Availability, Colocation, Monitor],
-        matches: |it| {
-            it.any(|member| {
-                !it.says(" with ")
-                    && (member.is_clone_with("interleave")
-                        || member.resource.is_promotable() && !it.says("be Started"))
-                    && it.has_order(|order| member.is_in(&order.then.1))
-            })
-        },
-    },
-    KnownFailure {
-        name: "surplus-instance-loses-its-clone",
-        checkers: &[Notification, Order],
-        matches: |it| {
-            let episode = &it.truth.episode;
-            it.any(|it| it.is_clone_with("globally-unique"))
-                && (episode.has_node_change || episode.configs.len() > 1)
-        },
-    },
-    KnownFailure {
-        name: "utilization-misplaces-resource",
-        checkers: &[Availability, Convergence],
-        matches: |it| {
-            it.truth.config().property(&cluster::PLACEMENT_STRATEGY) != "default"
-                && (it.members.len() > 1 || !it.truth.config().orders().is_empty())
-        },
     },
 ];
 
@@ -199,21 +126,6 @@ impl<'a> Evidence<'a> {
 
     fn any(&self, holds: impl Fn(Member<'a>) -> bool) -> bool {
         self.members.iter().copied().any(holds)
-    }
-
-    fn has_order(&self, holds: impl Fn(&config::Order) -> bool) -> bool {
-        let orders = self.truth.config().orders();
-        orders.iter().any(|order| holds(order) && self.any(|it| it.is_in(&order.then.1)))
-    }
-
-    fn names_remote(&self) -> bool {
-        self.truth.nodes.keys().any(|node| is_remote(*node) && self.says(&node.to_string()))
-    }
-
-    fn has_lost_remote(&self) -> bool {
-        self.truth.nodes.iter().any(|(id, node)| {
-            is_remote(*id) && node.is_suspect && (!node.is_up() || self.truth.isolated.is_some())
-        })
     }
 
     fn has_corosync_only_node(&self) -> bool {

@@ -30,6 +30,8 @@ pub(super) struct Truth {
     pub refreshed: BTreeSet<String>,
     /// The primitives that were active on a node when it failed or its Pacemaker exited.
     pub left_behind: BTreeSet<String>,
+    /// The node whose shutdown stopped a primitive, until the primitive starts again.
+    pub stopped_by_shutdown: BTreeMap<String, Node>,
     pub has_revoked_ticket: bool,
     /// A node without claims has run.
     pub has_upstream_peer: bool,

@@ -79,7 +79,7 @@ impl Cluster {
 
     /// The resource that a history is of: an instance that is or could be on the node.
     pub(super) fn find_for_history(&mut self, node: NodeIdx, name: &str) -> Option<RscIdx> {
-        let mut rsc = self.find(name);
+        let mut rsc = self.find(name).or_else(|| self.add_surplus_instance(name));
         let parent = match rsc {
             Some(found) if self[found].kind() > Kind::Primitive => return None,
             Some(found) => Some(self.uber_parent(found)),
@@ -102,6 +102,24 @@ impl Cluster {
             self.set_history_name(found, Some(name));
         }
         Some(found)
+    }
+
+    /// [SCHED-49] An instance of a unique clone beyond `clone-max`. Upstream makes it a removed
+    /// resource of its own, which stops without the clone's orders and notifications.
+    fn add_surplus_instance(&mut self, name: &str) -> Option<RscIdx> {
+        const MAX_SURPLUS: i64 = 1024;
+        let number = integer(name.rsplit_once(':')?.1)?;
+        let clone = self.uber_parent(self.find(&clone_zero(name))?);
+        let applies = self.verdict.is_planned
+            && self.options.stop_removed
+            && self.is_unique_clone(clone)
+            && self[clone].parent.is_none();
+        let total = self[clone].as_clone().filter(|_| applies)?.total;
+        let missing = number.saturating_sub(i64::from(total) - 1);
+        for _ in 0..(missing <= MAX_SURPLUS).then_some(missing)? {
+            self.add_instance(clone).ok()?;
+        }
+        self.find(name)
     }
 
     fn replica_on(&self, bundle: RscIdx, node: NodeIdx) -> Option<RscIdx> {

@@ -69,7 +69,7 @@ impl Plan {
     pub(super) fn abort_migration(&mut self, rsc: RscIdx, source: NodeIdx) {
         let stop = self.task_action(rsc, "stop", Some(source), false);
         self.actions[stop].flags.set(ActionFlags::MIGRATION_ABORT);
-        if self.options.remove_after_stop {
+        if self.removes_after_stop(rsc) {
             self.schedule_cleanup(rsc, source, false);
         }
     }

@@ -243,7 +243,7 @@ impl Plan {
             if !self[rsc].is(RscFlags::MANAGED) {
                 self.actions[stop].flags.clear(ActionFlags::RUNNABLE);
             }
-            if self.options.remove_after_stop {
+            if self.removes_after_stop(rsc) {
                 self.schedule_cleanup(rsc, node, optional);
             }
             if self[rsc].is(RscFlags::NEEDS_UNFENCING) {
@@ -284,6 +284,12 @@ impl Plan {
                 self.actions[promote].flags.clear(ActionFlags::RUNNABLE);
             }
         }
+    }
+
+    /// [SCHED-48] After a migration, the source's history may be the only record of the target.
+    pub(super) fn removes_after_stop(&self, rsc: RscIdx) -> bool {
+        self.options.remove_after_stop
+            && !(self.verdict.is_planned && self[rsc].is(RscFlags::MIGRATABLE))
     }
 
     /// Forgets the history of a resource once it has been stopped.

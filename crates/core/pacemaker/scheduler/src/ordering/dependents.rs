@@ -176,7 +176,8 @@ impl Plan {
         let Some((rsc, role)) = action.rsc.zip(role_ended_by(self.task_of_instance(at))) else {
             return false;
         };
-        let is_lost = |rsc: &RscIdx| self[*rsc].running_on.iter().all(|node| !self[*node].online);
+        let is_away = |node: &NodeIdx| !self[*node].online || self.stays_disconnected(*node);
+        let is_lost = |rsc: &RscIdx| self[*rsc].running_on.iter().all(is_away);
         !action.is(RUNNABLE)
             && (role == Role::Promoted || !mutant::active("SCHED-19/weaken"))
             && self.primitives_in_role(rsc, role).iter().all(is_lost)

@@ -8,6 +8,7 @@
 
 mod blocked;
 mod claims;
+mod clearing;
 mod collective;
 mod demotion;
 mod dependents;
@@ -52,6 +53,7 @@ impl Plan {
         for order in &orders {
             self.apply_order(order);
         }
+        self.order_clearing_after_stops();
         self.apply_holds();
         self.track_changes(true);
         for action in self.actions.latest_first() {

@@ -20,7 +20,7 @@ impl Plan {
             self.is_fully_managed(*instance)
                 && self.location(*instance, Whence::Assigned).is_some_and(|node| {
                     prerequisites.iter().any(|first| self.will_be_absent(*first, node))
-                        || self.lacks_partner(clone, "promote", node)
+                        || self.missing_partner(clone, "promote", node).is_some()
                 })
         });
         instances
@@ -53,15 +53,21 @@ impl Plan {
         })
     }
 
-    /// Whether an assigned clone will lack the role that this one's task needs on a node.
-    fn lacks_partner(&self, clone: RscIdx, task: &str, node: NodeIdx) -> bool {
-        self.partners(clone, task).any(|(first, role)| {
+    /// An assigned clone that will lack the role that this one's task needs on a node.
+    pub(crate) fn missing_partner(
+        &self,
+        clone: RscIdx,
+        task: &str,
+        node: NodeIdx,
+    ) -> Option<RscIdx> {
+        let missing = self.partners(clone, task).find(|&(first, role)| {
             let serves = |instance: &RscIdx| {
                 self.location(*instance, Whence::Assigned) == Some(node)
                     && (role != Role::Promoted || self.state(*instance, false) == role)
             };
             !self[first].is(RscFlags::UNASSIGNED) && !self[first].children.iter().any(serves)
-        })
+        });
+        missing.map(|(first, _)| first)
     }
 
     /// The clones that must run on a node, directly or indirectly, for a promotion there.

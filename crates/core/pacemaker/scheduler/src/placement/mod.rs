@@ -7,6 +7,7 @@ pub(crate) mod colocation;
 mod criteria;
 mod group;
 pub(crate) mod group_tail;
+mod influence;
 pub(crate) mod instances;
 mod interleave;
 mod neutral;

@@ -27,7 +27,7 @@ impl Plan {
             return None;
         }
         self[rsc].flags.set(RscFlags::ASSIGNING);
-        self.apply_all_colocations(rsc);
+        self.apply_lasting_colocations(rsc);
         self.limit_role(rsc);
         self.tell_scores(rsc, "pcmk__primitive_assign");
         if self.options.fencing && !self.options.have_fencing {
@@ -59,9 +59,8 @@ impl Plan {
 
     /// Applies colocations: mandatory ones first, and what it depends on before what
     /// depends on it.
-    fn apply_all_colocations(&mut self, rsc: RscIdx) {
+    pub(super) fn apply_all_colocations(&mut self, rsc: RscIdx, with_this: &[ColocationIdx]) {
         let this_with = self.this_with(rsc);
-        let with_this = self.with_this(rsc);
         for mandatory in [true, false] {
             let fits = |plan: &Self, index: &ColocationIdx| {
                 (plan.colocations[*index].score.abs() >= INFINITY) == mandatory

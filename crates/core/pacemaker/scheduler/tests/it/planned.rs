@@ -4,7 +4,8 @@ use crate::cluster::{LOST, Small, entry, primitive};
 use crate::orders::assert_sequence;
 
 #[cfg(debug_assertions)]
-pub(crate) const RULES: [fn(); 7] = [
+pub(crate) const RULES: [fn(); 8] = [
+    a_failure_is_cleared_only_after_the_stop,
     a_blocked_resource_does_not_repel_another,
     a_blocked_instance_does_not_restart_a_dependent,
     a_loop_through_a_guest_and_its_capacity_is_broken,
@@ -206,4 +207,88 @@ fn a_groups_ban_applies_to_the_host_of_its_first_member() {
         .status(PLANNED);
     assert!(changes(&small).contains(&"a_start_0 guest".to_owned()), "{:?}", changes(&small));
     assert!(!changes(&small).contains(&"b_start_0 one".to_owned()));
+}
+
+#[test]
+fn a_failure_is_cleared_only_after_the_stop() {
+    // The monitor that has failed is no longer configured, which clears its failure.
+    let failure = "<lrm_rsc_op id='a_last_failure_0' operation_key='a_monitor_9000' \
+        operation='monitor' interval='9000' call-id='5' rc-code='1' op-status='0' \
+        last-rc-change='1699999500' transition-key='2:1:0:x' transition-magic='0:1;2:1:0:x'/>";
+    let history =
+        entry("a", "start", 0).replace("</lrm_resource>", &format!("{failure}</lrm_resource>"));
+    let small = without_probes(1)
+        .resource(&collective("group", "all", &[], &primitive("a", &[], "")))
+        .history(0, history)
+        .attribute(0, "fail-count-a#monitor_9000", "1")
+        .status(PLANNED);
+    assert_sequence(&small, &["a_stop_0", "a_clear_failcount_0"]);
+}
+
+#[test]
+fn an_instance_whose_partner_is_not_promoted_is_not_assigned() {
+    let meta = [("interleave", "true"), ("promotable", "true")];
+    let small = without_probes(2)
+        .resource(&collective("clone", "bases", &meta, &primitive("base", &[], "")))
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .constraint("<rsc_order id='o' first='bases' first-action='promote' then='dbs' then-action='start'/>")
+        .attribute(0, "master-base", "10")
+        .attribute(0, "master-db", "5")
+        .attribute(1, "master-db", "10")
+        .ran(0, "base", "promote", 0)
+        .ran(1, "base", "start", 0)
+        .ran(0, "db", "start", 0)
+        .ran(1, "db", "stop", 0)
+        .status(PLANNED);
+    assert!(small.actions().contains(&"db_promote_0 one".to_owned()), "{:?}", small.actions());
+}
+
+#[test]
+fn a_resource_does_not_start_where_it_would_not_stay() {
+    let small = |stickiness| {
+        without_probes(2)
+            .primitive("db", &[("resource-stickiness", stickiness)], "")
+            .primitive("app", &[("critical", "false")], "")
+            .constraint("<rsc_colocation id='c' rsc='app' with-rsc='db' score='INFINITY'/>")
+            .constraint(&location("db", "two", "50"))
+            .constraint(&location("app", "one", "200"))
+            .status(PLANNED)
+    };
+    assert_eq!(changes(&small("0")), ["app_start_0 two", "db_start_0 two"]);
+    assert_eq!(changes(&small("50")), ["app_start_0 one", "db_start_0 one"]);
+}
+
+#[test]
+fn a_dependent_on_a_node_without_a_host_does_not_delay_a_stop_without_quorum() {
+    let small = hostless(Small::of(2).fencing().without_quorum())
+        .primitive("base", &[], "")
+        .constraint("<rsc_order id='o' first='base' then='dbs'/>")
+        .ran(0, "base", "start", 0);
+    assert_sequence(&small, &["db_stop_0", "base_stop_0"]);
+}
+
+#[test]
+fn the_history_of_a_migratable_resource_outlasts_its_stop() {
+    let deletes = |migrates| {
+        let small = without_probes(2)
+            .option("remove-after-stop", "true")
+            .primitive("vm", &[("allow-migrate", migrates)], "")
+            .attribute(0, "standby", "true")
+            .ran(0, "vm", "start", 0);
+        small.status(PLANNED).actions().contains(&"vm_delete_0 one".to_owned())
+    };
+    assert_eq!([deletes("false"), deletes("true")], [true, false]);
+}
+
+#[test]
+fn a_surplus_instance_stops_with_its_clones_notifications() {
+    let meta = [("globally-unique", "true"), ("clone-max", "1"), ("notify", "true")];
+    let running = |id: &str| entry(id, "start", 0).replace("id=\"db\"", &format!("id='{id}'"));
+    let small = without_probes(2)
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .history(0, running("db:0"))
+        .history(1, running("db:2"))
+        .status(PLANNED);
+    assert_sequence(&small, &["db:0_pre_notify_stop_0", "db:2_stop_0", "db:0_post_notify_stop_0"]);
+    assert_eq!(changes(&small).iter().filter(|it| !it.contains("notify")).count(), 1);
 }

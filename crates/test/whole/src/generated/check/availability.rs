@@ -5,7 +5,7 @@
 
 use observe::Node;
 use pcmk_types::ocf;
-use pcmk_types::options::cluster::{PLACEMENT_STRATEGY, SYMMETRIC_CLUSTER};
+use pcmk_types::options::cluster::{PLACEMENT_STRATEGY, SHUTDOWN_LOCK, SYMMETRIC_CLUSTER};
 
 use super::{Checker, Partition, Violation, placement};
 use crate::generated::config::{Constraint, Member, Role, Verb};
@@ -33,6 +33,7 @@ pub(super) fn check(partition: &Partition<'_>, member: Member<'_>) -> Option<Vio
         let node = partition.online.difference(&serving).copied().find(|node| {
             siblings()
                 .all(|it| is_allowed(it, *node, role) && !has_failed_out(partition, it, *node))
+                && !is_locked_elsewhere(partition, member, *node)
                 && has_prerequisites(partition, member, *node, role)
                 && match role {
                     Role::Promoted => can_promote(partition, member, *node),
@@ -64,6 +65,14 @@ pub(super) fn is_allowed(member: Member<'_>, node: Node, role: Role) -> bool {
         member.resource.is_container() && is_remote(node),
     ];
     !obstacles.contains(&true)
+}
+
+/// `shutdown-lock` lasts until the resource has started on its node again.
+fn is_locked_elsewhere(partition: &Partition<'_>, member: Member<'_>, node: Node) -> bool {
+    let lock = partition.truth.stopped_by_shutdown.get(member.id());
+    member.config.is_on(&SHUTDOWN_LOCK)
+        && !member.resource.is_clone
+        && lock.is_some_and(|it| *it != node)
 }
 
 /// Whether the primitive's failures may keep it off this node.

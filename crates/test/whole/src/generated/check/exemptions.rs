@@ -163,7 +163,10 @@ const EXEMPTIONS: &[Exemption] = &[
         applies: |truth, it| {
             let is_stopped = has_default(it, "target-role", "Stopped")
                 || it.config.is_on(&STOP_ALL_RESOURCES)
-                || it.config.cluster_nodes().all(|node| !truth.nodes[&node].is_up());
+                || it.config.cluster_nodes().all(|node| {
+                    let health = it.config.node_attribute(node, "#health-disk");
+                    !truth.nodes[&node].is_up() || health.is_some_and(|it| it != "green")
+                });
             is_stopped && it.config.has_remotes()
         },
     },

@@ -98,7 +98,11 @@ impl Driver {
 
     fn begin_effect(&mut self, call: &Call) {
         let now = self.truth.now;
+        if call.verb == Verb::Stop && self.truth.nodes[&call.id.node].is_stopping {
+            self.truth.stopped_by_shutdown.insert(call.rsc.clone(), call.id.node);
+        }
         if call.verb == Verb::Start {
+            self.truth.stopped_by_shutdown.remove(&call.rsc);
             self.truth.has_run.insert((call.rsc.clone(), call.id.node));
             let instance = self.truth.instances.entry(call.id.clone());
             let instance = instance.or_insert_with(|| Instance::starting(call, now));

@@ -177,7 +177,6 @@ impl Driver {
             for rsc in pending.map(|it| it.rsc.clone()).collect::<Vec<_>>() {
                 self.truth.note(Circumstance::PendingDuringJoin, Some(&rsc));
             }
-            self.truth.note(Circumstance::Join, None);
         }
         let has_ended = was_dc && previous != "S_IDLE" && !self.truth.node(node).is_dc();
         let is_other_busy =

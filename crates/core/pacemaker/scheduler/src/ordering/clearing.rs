@@ -1,0 +1,29 @@
+//! [SCHED-46] A failure is cleared only after the recovery has stopped its resource.
+
+use sansio::mutant;
+use sched_model::{Relation, RscFlags};
+
+use crate::plan::Plan;
+
+impl Plan {
+    /// An abort between the two actions would otherwise leave a failed resource that seems healthy.
+    /// A removed resource stops anyway, and a connection's start waits for the clearing.
+    pub(super) fn order_clearing_after_stops(&mut self) {
+        if !self.verdict.is_planned || mutant::active("SCHED-46/remove") {
+            return;
+        }
+        for clear in self.actions.latest_first() {
+            let action = &self.actions[clear];
+            let rsc = action.rsc.filter(|rsc| {
+                &*action.task == "clear_failcount"
+                    && !self[*rsc].is(RscFlags::REMOVED)
+                    && !self[*rsc].is_remote_node
+                    && !(mutant::active("SCHED-46/weaken") && self[*rsc].parent.is_some())
+            });
+            let Some((rsc, node)) = rsc.zip(action.node) else { continue };
+            for stop in self.actions_on(rsc, "stop", node) {
+                self.actions.order(stop, clear, Relation::ORDERED);
+            }
+        }
+    }
+}
