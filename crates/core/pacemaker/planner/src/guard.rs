@@ -42,6 +42,7 @@ impl Guard {
         });
         let needs_no_fencing =
             LazyCell::new(|| configured_with(input, "requires", |it| !it.ends_with("fencing")));
+        let arrivals = crate::migrations::open_arrivals(input);
         let mut guard = Self::default();
         for node in nodes(input) {
             let is_present = has_joined(&node) || node.is_remote() && hosted.contains(node.id());
@@ -49,7 +50,8 @@ impl Guard {
                 && has_fencing
                 && is_configured(input, node)
                 && !mutant::active("PLAN-4/weaken");
-            for history in node.histories().filter(|history| is_held(*history)) {
+            let is_arriving = |it: History<'_>| arrivals.contains(&(node.name(), it.id()));
+            for history in node.histories().filter(|it| is_held(*it) || is_arriving(*it)) {
                 let has_failed = history.last_failure().map(Entry::call_id)
                     == history.last_action().map(Entry::call_id);
                 let is_ignored = has_failed && ignores_failures.contains(history.id());

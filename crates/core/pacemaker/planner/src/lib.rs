@@ -52,6 +52,8 @@ pub const MUTANTS: &[&str] = &[
     "PLAN-1/weaken",
     "PLAN-4/remove",
     "PLAN-4/weaken",
+    "PLAN-8/remove",
+    "PLAN-8/weaken",
     "REM-8/remove",
     "REM-8/weaken",
     "REM-16/remove",
@@ -98,6 +100,7 @@ impl Planner {
             corrections::discount_failed_probes(&mut input);
         }
         takeovers::drop_finished(&mut input);
+        migrations::drop_earlier_arrivals(&mut input);
         migrations::settle_unanswered(&mut input);
         migrations::assume_started_on_target(&mut input);
         if is_frozen {
@@ -163,7 +166,8 @@ fn options_of(cib: &Document, view: View) -> Options {
 #[cfg(all(test, debug_assertions))]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 10] = [
+    let rules: [fn(); 11] = [
+        migrations::tests::an_earlier_arrival_does_not_answer_a_new_departure,
         corrections::tests::a_failed_probe_counts_as_not_running,
         expiry::tests::a_failure_does_not_expire_before_its_recovery,
         expiry::tests::a_pending_action_does_not_expire,

@@ -1,8 +1,11 @@
 //! Keeps the scheduler from starting a migrating resource elsewhere when one end of the migration
 //! cannot report.
 
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+
 use cib_status::{Entry, History, NodeState, Record, histories, nodes, set};
-use ha_xml::{Document, NodeId};
+use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::op_key;
 use sansio::mutant;
 
@@ -27,28 +30,86 @@ pub(crate) fn assume_started_on_target(input: &mut Document) {
     }
 }
 
+/// [PLAN-8] Removes a `migrate_from` that belongs to an earlier migration than the source's
+/// `migrate_to`. The scheduler would take it for the answer, and so the target for stopped.
+pub(crate) fn drop_earlier_arrivals(input: &mut Document) {
+    let (mut outdated, mut open) = (Vec::new(), Vec::new());
+    for (source, departure) in entries(input, "migrate_to") {
+        let Some(there) = on_target(input.root(), source, departure) else { continue };
+        let arrival = there.entries().find(|entry| entry.is_success_of("migrate_from"));
+        let Some(arrival) = arrival.filter(|_| !is_running(there)) else { continue };
+        let is_last = source.last_action().is_some_and(|last| last.task() == "migrate_to");
+        let is_outdated = match order_of_transitions(arrival, departure) {
+            Some(order) => order.is_lt(),
+            None => {
+                !mutant::active("PLAN-8/weaken")
+                    && (is_last || arrival.changed_s() < departure.changed_s())
+            }
+        };
+        if is_outdated && !mutant::active("PLAN-8/remove") {
+            outdated.push(arrival.0.id());
+            let is_new = |it| order_of_transitions(it, departure).is_some_and(Ordering::is_gt);
+            let is_open = is_last && !there.last_action().is_some_and(is_new);
+            open.extend(time_after(there, departure).filter(|_| is_open));
+        }
+    }
+    open.into_iter().for_each(|(entry, time_s)| advance(input, entry, time_s));
+    for entry in outdated {
+        // Two sources may name the same entry.
+        let _ = input.remove(entry);
+    }
+}
+
+/// The node name and the resource of each migration that has left its source, and that its target
+/// has neither completed nor stopped.
+pub(crate) fn open_arrivals(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
+    let open = histories(cib).filter_map(|source| {
+        let departure = source.last_action().filter(|last| last.is_success_of("migrate_to"))?;
+        let last = on_target(cib, source, departure)?.last_action()?;
+        let is_open = order_of_transitions(last, departure)?.is_lt();
+        Some((departure.migration_target()?, source.id())).filter(|_| is_open)
+    });
+    open.collect()
+}
+
+fn on_target<'a>(
+    cib: NodeRef<'a>,
+    source: History<'_>,
+    departure: Entry<'_>,
+) -> Option<History<'a>> {
+    nodes(cib).find(|it| Some(it.name()) == departure.migration_target())?.history(source.id())
+}
+
+/// Transitions can be compared only if one DC has numbered both.
+fn order_of_transitions(one: Entry<'_>, other: Entry<'_>) -> Option<Ordering> {
+    let ((number, dc), (other_number, other_dc)) = one.transition().zip(other.transition())?;
+    (dc == other_dc).then(|| number.cmp(&other_number))
+}
+
+/// The time that puts a departure after all entries of its target, unless it is already.
+fn time_after(there: History<'_>, departure: Entry<'_>) -> Option<(NodeId, i64)> {
+    let latest = there.entries().filter_map(Entry::changed_s).max();
+    let latest = latest.filter(|time| Some(*time) >= departure.changed_s())?;
+    Some((departure.0.id(), latest.saturating_add(1)))
+}
+
 /// [PLAN-6] Corrects a `migrate_to` whose target has no `migrate_from`. The scheduler takes it for
 /// open after a refresh of the target, and for past if the target's clock is ahead.
 pub(crate) fn settle_unanswered(input: &mut Document) {
     let departures = entries(input, "migrate_to").filter(|(_, it)| it.is_success_of("migrate_to"));
     let (mut finished, mut open) = (Vec::new(), Vec::new());
     for (source, departure) in departures {
-        let target = nodes(input.root()).find(|it| Some(it.name()) == departure.migration_target());
-        let Some(there) = target.and_then(|target| target.history(source.id())) else { continue };
+        let Some(there) = on_target(input.root(), source, departure) else { continue };
         if there.entries().any(|entry| entry.task() == "migrate_from") {
             continue;
         }
         let has_left = source.last_action().is_some_and(|last| last.is_success_of("stop"));
-        let is_earlier = |entry: Entry<'_>| {
-            let both = entry.transition().zip(departure.transition());
-            both.is_some_and(|((number, dc), (own, own_dc))| dc == own_dc && number <= own)
-        };
+        let is_earlier =
+            |entry| order_of_transitions(entry, departure).is_some_and(Ordering::is_le);
         if has_left && is_running(there) {
             finished.push(departure.0.id());
         } else if there.last_action().is_some_and(is_earlier) {
-            let latest = there.entries().filter_map(Entry::changed_s).max();
-            let latest = latest.filter(|time| Some(*time) >= departure.changed_s());
-            open.extend(latest.map(|time| (departure.0.id(), time.saturating_add(1))));
+            open.extend(time_after(there, departure));
         }
     }
     for entry in finished {
@@ -155,6 +216,38 @@ pub(crate) mod tests {
         assert_eq!(started(true, LEAVES, ARRIVES), [""; 0], "the migration goes on");
         assert_eq!(started(true, probed, ARRIVES), ["n2"]);
         assert_eq!(started(true, "", ARRIVES), ["n2"]);
+    }
+
+    /// Whether n2's `migrate_from` stays, and whether the guard expects an arrival there. Each
+    /// argument is a transition's number and DC.
+    fn after_return(arrival: &str, stop: &str, departure: &str) -> (bool, bool) {
+        let entry = |task: &str, call: u32, transition: &str| {
+            let (number, dc) = transition.split_once(' ').expect("two words");
+            format!(
+                "<lrm_rsc_op id='vm_{task}_0' operation='{task}' interval='0' call-id='{call}' \
+                 rc-code='0' op-status='0' migrate_source='n1' migrate_target='n2' \
+                 last-rc-change='7' transition-key='1:{number}:0:{dc}'/>"
+            )
+        };
+        let state = |node: &str, entries: String| {
+            format!(
+                "<node_state uname='{node}'><lrm><lrm_resources><lrm_resource id='vm'>{entries}\
+                 </lrm_resource></lrm_resources></lrm></node_state>"
+            )
+        };
+        let status = state("n1", entry("migrate_to", 5, departure))
+            + &state("n2", entry("migrate_from", 1, arrival) + &entry("stop", 2, stop));
+        let cib = format!("<cib><status>{status}</status></cib>");
+        let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+        drop_earlier_arrivals(&mut cib);
+        (entries(&cib, "migrate_from").count() == 1, !open_arrivals(cib.root()).is_empty())
+    }
+
+    #[test]
+    pub(crate) fn an_earlier_arrival_does_not_answer_a_new_departure() {
+        assert_eq!(after_return("3 a", "4 a", "9 a"), (false, true));
+        assert_eq!(after_return("3 a", "4 a", "1 b"), (false, false), "the DC has changed");
+        assert_eq!(after_return("9 a", "10 a", "9 a"), (true, false), "it arrived and has stopped");
     }
 
     #[test]

@@ -280,7 +280,7 @@ impl Plan {
         if revision::is_possible(&cluster) {
             revision::plan(&cluster, telling)
         } else {
-            Self::make_with(cluster, telling, &Exclusions::new())
+            Self::make_with(cluster, telling, &Exclusions::default())
         }
     }
 

@@ -1,4 +1,4 @@
-//! [SCHED-39] Plans again without the resources that orders keep from running.
+//! [SCHED-39] Plans again without the starts and migrations that orders prevent.
 //!
 //! Placement comes before ordering, so it assigns resources that an order then blocks. Such a
 //! resource would take capacity, and attract or repel its dependents, without ever running.
@@ -18,27 +18,40 @@ use crate::plan::{Plan, Telling};
 /// A resource that is kept off one node may be assigned to the next, and be blocked there too.
 const MAX_REVISIONS: usize = 8;
 
-/// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
-pub(crate) type Exclusions = BTreeMap<(Arc<str>, NodeIdx), RscIdx>;
+/// What an earlier plan for the same input has shown to be impossible.
+#[derive(Debug, Default)]
+pub(crate) struct Exclusions {
+    /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
+    blocked: BTreeMap<(Arc<str>, NodeIdx), RscIdx>,
+    /// The primitives whose interrupted migration cannot continue.
+    unmigratable: BTreeSet<RscIdx>,
+}
+
+impl Exclusions {
+    fn count(&self) -> usize {
+        self.blocked.len() + self.unmigratable.len()
+    }
+}
 
 /// Whether a plan for this cluster could need a revision.
 pub(crate) fn is_possible(cluster: &Cluster) -> bool {
     let constraints = cluster.document.root().child("configuration");
     let constraints = constraints.and_then(|it| it.child("constraints"));
     cluster.verdict.is_planned
-        && constraints.is_some_and(|it| it.child("rsc_order").is_some())
+        && (constraints.is_some_and(|it| it.child("rsc_order").is_some())
+            || cluster.resources.iter().any(|rsc| rsc.partial_target.is_some()))
         && !mutant::active("SCHED-39/remove")
 }
 
 /// The first plan is upstream's. It stands unless the revised one has other actions.
 pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
-    let mut exclusions = Exclusions::new();
+    let mut exclusions = Exclusions::default();
     let first = Plan::make_with(cluster.clone(), telling, &exclusions);
     let mut revised = None;
     for _ in 0..MAX_REVISIONS {
-        let known = exclusions.len();
+        let known = exclusions.count();
         revised.as_ref().unwrap_or(&first).find_exclusions(&mut exclusions);
-        if exclusions.len() == known {
+        if exclusions.count() == known {
             break;
         }
         revised = Some(Plan::make_with(cluster.clone(), telling, &exclusions));
@@ -48,13 +61,16 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
 
 impl Plan {
     pub(crate) fn apply_exclusions(&mut self, exclusions: &Exclusions) {
-        if exclusions.is_empty() {
+        for rsc in &exclusions.unmigratable {
+            self[*rsc].flags.clear(RscFlags::MIGRATABLE);
+        }
+        if exclusions.blocked.is_empty() {
             return;
         }
         for rsc in self.primitives() {
             for node in self.node_order.clone() {
                 let key = (Arc::clone(&self[rsc].def.id), node);
-                let Some(first) = exclusions.get(&key).copied() else { continue };
+                let Some(first) = exclusions.blocked.get(&key).copied() else { continue };
                 self.because(|cluster| {
                     let id = &cluster[first].id;
                     let text = format!("it is ordered after {id}, which lacks the required role");
@@ -66,6 +82,8 @@ impl Plan {
     }
 
     fn find_exclusions(&self, exclusions: &mut Exclusions) {
+        let primitives = self.primitives().into_iter();
+        exclusions.unmigratable.extend(primitives.filter(|rsc| self.abandons_migration(*rsc)));
         let mut blocked = [self.unpaired.clone(), self.without_partner_role()].concat();
         let is_felt = self.options.placement != Placement::Default || !self.colocations.is_empty();
         if is_felt && !mutant::active("SCHED-39/weaken") {
@@ -76,9 +94,19 @@ impl Plan {
             let nodes = if is_per_node { std::slice::from_ref(&node) } else { &self.node_order };
             let id = self.first_primitive(rsc).map(|it| &self[it].def.id);
             for (id, node) in id.into_iter().flat_map(|id| nodes.iter().map(move |it| (id, *it))) {
-                exclusions.entry((Arc::clone(id), node)).or_insert(first);
+                exclusions.blocked.entry((Arc::clone(id), node)).or_insert(first);
             }
         }
+    }
+
+    /// Whether an order has turned the rest of a migration into a stop and a start. The resource
+    /// must then stop on the target too.
+    fn abandons_migration(&self, rsc: RscIdx) -> bool {
+        let target = self[rsc].partial_target;
+        let start = target.and_then(|node| self.latest_action(rsc, "start", Some(node)));
+        start.is_some_and(|at| {
+            self.belongs_in_graph(at) && !self.actions[at].is(ActionFlags::PSEUDO)
+        })
     }
 
     /// The instances of interleaved clones whose partners will not have the required role.

@@ -8,7 +8,6 @@ use super::case::Software;
 use super::check::{Checker, Violation};
 use super::config::{self, Member};
 use super::truth::Truth;
-use crate::remotes::is_remote;
 use Checker::*;
 use Circumstance::*;
 
@@ -61,17 +60,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         },
     },
     // The cluster waits or acts without evidence about a node.
-    KnownFailure {
-        name: "host-of-unmanaged-connection-is-fenced",
-        checkers: &[NeedlessFencing],
-        matches: |it| {
-            it.truth
-                .config()
-                .nodes
-                .iter()
-                .any(|(id, node)| is_remote(*id) && node.attributes.contains_key("maintenance"))
-        },
-    },
     KnownFailure {
         name: "corosync-only-node-blocks-start",
         checkers: &[Availability, Monitor],

@@ -76,3 +76,19 @@ pub(crate) const RULES: [fn(); 5] = [
     an_anonymous_instance_does_not_migrate_to_the_node_of_another,
     a_migration_that_would_wait_for_itself_becomes_a_stop_and_a_start,
 ];
+
+#[test]
+fn a_migration_that_an_order_ends_halfway_stops_on_both_nodes() {
+    let small = halfway(&primitive("vm", &[MIGRATABLE], ""), "vm")
+        .primitive("base", &[], "")
+        .constraint("<rsc_order id='o' first='base' then='vm'/>")
+        .constraint(&ban("base", "one"))
+        .ran(0, "base", "start", 0)
+        .status("<planner/>");
+    assert!(
+        does(&small, "vm_stop_0 one") && does(&small, "vm_stop_0 two"),
+        "{:?}",
+        small.actions()
+    );
+    assert_sequence(&small, &["vm_stop_0", "base_stop_0", "base_start_0", "vm_start_0"]);
+}
