@@ -246,6 +246,8 @@ pub struct Plan {
     pub(crate) held_actions: BTreeMap<ActionIdx, usize>,
     /// The instances that an interleaved order has taken off their nodes, with the other clone.
     pub(crate) unpaired: Vec<(RscIdx, NodeIdx, RscIdx)>,
+    /// The actions that wait for one which is not in the graph.
+    pub(crate) dropped: Vec<ActionIdx>,
 }
 
 /// What a resource has of the tables of relations.
@@ -332,6 +334,7 @@ impl Plan {
             claim_probes: Vec::new(),
             held_actions: BTreeMap::new(),
             unpaired: Vec::new(),
+            dropped: Vec::new(),
         }
     }
 
@@ -353,6 +356,7 @@ impl Plan {
         self.schedule_resource_actions();
         self.order_remote_connections();
         self.schedule_fencing_and_shutdowns();
+        self.block_unreachable(exclusions);
         self.apply_orderings();
         // Working out what is told gives a node to actions that have none [LOG-1].
         let changes = self.changes();

@@ -25,11 +25,13 @@ pub(crate) struct Exclusions {
     blocked: BTreeMap<(Arc<str>, NodeIdx), RscIdx>,
     /// The primitives whose interrupted migration cannot continue.
     unmigratable: BTreeSet<RscIdx>,
+    /// By key and node, the starts and promotions that the graph has left out, with the reason.
+    unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
 }
 
 impl Exclusions {
     fn count(&self) -> usize {
-        self.blocked.len() + self.unmigratable.len()
+        self.blocked.len() + self.unmigratable.len() + self.unreachable.len()
     }
 }
 
@@ -39,6 +41,7 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
     let constraints = constraints.and_then(|it| it.child("constraints"));
     cluster.verdict.is_planned
         && (constraints.is_some_and(|it| it.child("rsc_order").is_some())
+            || cluster.options.placement != Placement::Default
             || cluster.resources.iter().any(|rsc| rsc.partial_target.is_some()))
         && !mutant::active("SCHED-39/remove")
 }
@@ -81,7 +84,31 @@ impl Plan {
         }
     }
 
+    /// Blocks these actions before the orders are evaluated, so that no instance is notified of
+    /// them, and no monitor waits for that notification.
+    pub(crate) fn block_unreachable(&mut self, exclusions: &Exclusions) {
+        for at in self.actions.latest_first().filter(|_| !exclusions.unreachable.is_empty()) {
+            let action = &mut self.actions[at];
+            if let Some(reason) =
+                exclusions.unreachable.get(&(Arc::clone(&action.key), action.node))
+            {
+                action.flags.clear(ActionFlags::RUNNABLE);
+                action.because(reason.as_deref(), false);
+            }
+        }
+    }
+
     fn find_exclusions(&self, exclusions: &mut Exclusions) {
+        for action in self.dropped.iter().map(|at| &self.actions[*at]) {
+            let is_new = action.rsc.is_some_and(|rsc| {
+                self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
+                    && self[rsc].children.is_empty()
+                    && (&*action.task == "start" && self[rsc].running_on.is_empty()
+                        || &*action.task == "promote" && self[rsc].role != Role::Promoted)
+            });
+            let key = (Arc::clone(&action.key), action.node);
+            exclusions.unreachable.extend(is_new.then(|| (key, action.reason.clone())));
+        }
         let primitives = self.primitives().into_iter();
         exclusions.unmigratable.extend(primitives.filter(|rsc| self.abandons_migration(*rsc)));
         let mut blocked = [self.unpaired.clone(), self.without_partner_role()].concat();

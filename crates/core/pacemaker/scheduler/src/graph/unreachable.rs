@@ -24,6 +24,7 @@ impl Plan {
             let reason = format!("blocked {}", self.actions[input].key);
             self.actions[at].flags.clear(ActionFlags::RUNNABLE | ActionFlags::ADDED_TO_GRAPH);
             self.actions[at].because(Some(&reason), false);
+            self.dropped.push(at);
             let next = dependents.remove(&at).filter(|_| !mutant::active("SCHED-40/weaken"));
             open.extend(next.into_iter().flatten().map(|then| (at, then)));
         }

@@ -292,3 +292,27 @@ fn a_surplus_instance_stops_with_its_clones_notifications() {
     assert_sequence(&small, &["db:0_pre_notify_stop_0", "db:2_stop_0", "db:0_post_notify_stop_0"]);
     assert_eq!(changes(&small).iter().filter(|it| !it.contains("notify")).count(), 1);
 }
+
+#[test]
+fn no_instance_is_notified_of_a_start_that_cannot_run() {
+    // The stop of `stuck` has failed, so the capacity of node two never becomes free.
+    let db = primitive("db", &[], &cpu("db", 1));
+    let small = without_probes(2)
+        .option("placement-strategy", "utilization")
+        .node_set(0, &cpu("one", 9))
+        .node_set(1, &cpu("two", 9))
+        .resource(&collective("clone", "dbs", &[("notify", "true")], &db))
+        .primitive("stuck", &[], "")
+        .primitive("base", &[("target-role", "Stopped")], &cpu("base", 1))
+        .constraint("<rsc_order id='o' first='base' then='stuck'/>")
+        .ran(0, "db", "start", 0)
+        .ran(1, "base", "start", 0)
+        .ran(1, "stuck", "stop", 1)
+        .status(PLANNED);
+    assert_eq!(changes(&small), [""; 0]);
+    #[cfg(debug_assertions)]
+    {
+        sansio::mutant::set(Some("SCHED-39/remove"));
+        assert_eq!(changes(&small), ["db_pre_notify_start_0 one"]);
+    }
+}
