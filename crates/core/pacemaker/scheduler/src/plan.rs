@@ -1,6 +1,6 @@
 //! The plan in the making: the cluster, and a table for each kind of relation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::graph::{Draft, Words};
 use crate::ordering::{Blocking, MemberTallies, TrackedInputs};
 use crate::placement::group_tail::GroupTail;
 use crate::placement::walks::Walks;
-use crate::revision::{self, Exclusions};
+use crate::revision::{self, Blocked, Exclusions};
 
 /// Where a resource should run, or should not.
 #[derive(Debug, Clone)]
@@ -245,7 +245,9 @@ pub struct Plan {
     /// The actions that the planner holds, each with the index of its hold.
     pub(crate) held_actions: BTreeMap<ActionIdx, usize>,
     /// The instances that an interleaved order has taken off their nodes, with the other clone.
-    pub(crate) unpaired: Vec<(RscIdx, NodeIdx, RscIdx)>,
+    pub(crate) unpaired: Vec<Blocked>,
+    /// The top-level resources that are assigned last, and influence no other.
+    pub(crate) deferred: BTreeSet<RscIdx>,
     /// The actions that wait for one which is not in the graph.
     pub(crate) dropped: Vec<ActionIdx>,
 }
@@ -334,6 +336,7 @@ impl Plan {
             claim_probes: Vec::new(),
             held_actions: BTreeMap::new(),
             unpaired: Vec::new(),
+            deferred: BTreeSet::new(),
             dropped: Vec::new(),
         }
     }

@@ -18,21 +18,22 @@ use crate::plan::{Plan, Telling};
 /// A resource that is kept off one node may be assigned to the next, and be blocked there too.
 const MAX_REVISIONS: usize = 8;
 
+/// A top-level resource, and the role that an order requires of it.
+type Prerequisite = (RscIdx, Role);
+/// An instance or a primitive, the node that it was assigned to, and what it lacks there.
+pub(crate) type Blocked = (RscIdx, NodeIdx, Prerequisite);
+
 /// What an earlier plan for the same input has shown to be impossible.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Exclusions {
     /// For the ID of a primitive's definition and a node, the prerequisite that is missing there.
-    blocked: BTreeMap<(Arc<str>, NodeIdx), RscIdx>,
+    blocked: BTreeMap<(Arc<str>, NodeIdx), Prerequisite>,
+    /// The top-level resources that had kept their own prerequisites from running.
+    deferred: BTreeSet<RscIdx>,
     /// The primitives whose interrupted migration cannot continue.
     unmigratable: BTreeSet<RscIdx>,
     /// By key and node, the starts and promotions that the graph has left out, with the reason.
     unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
-}
-
-impl Exclusions {
-    fn count(&self) -> usize {
-        self.blocked.len() + self.unmigratable.len() + self.unreachable.len()
-    }
 }
 
 /// Whether a plan for this cluster could need a revision.
@@ -52,9 +53,9 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
     let first = Plan::make_with(cluster.clone(), telling, &exclusions);
     let mut revised = None;
     for _ in 0..MAX_REVISIONS {
-        let known = exclusions.count();
+        let known = exclusions.clone();
         revised.as_ref().unwrap_or(&first).find_exclusions(&mut exclusions);
-        if exclusions.count() == known {
+        if exclusions == known {
             break;
         }
         revised = Some(Plan::make_with(cluster.clone(), telling, &exclusions));
@@ -67,13 +68,14 @@ impl Plan {
         for rsc in &exclusions.unmigratable {
             self[*rsc].flags.clear(RscFlags::MIGRATABLE);
         }
+        self.deferred.clone_from(&exclusions.deferred);
         if exclusions.blocked.is_empty() {
             return;
         }
         for rsc in self.primitives() {
             for node in self.node_order.clone() {
                 let key = (Arc::clone(&self[rsc].def.id), node);
-                let Some(first) = exclusions.blocked.get(&key).copied() else { continue };
+                let Some(&(first, _)) = exclusions.blocked.get(&key) else { continue };
                 self.because(|cluster| {
                     let id = &cluster[first].id;
                     let text = format!("it is ordered after {id}, which lacks the required role");
@@ -98,7 +100,24 @@ impl Plan {
         }
     }
 
+    /// Lifts the bans that this plan no longer justifies. Each resource gets one such chance, in
+    /// which it is assigned last and influences no other.
+    fn readmit(&self, exclusions: &mut Exclusions) {
+        let mut readmitted = BTreeSet::new();
+        exclusions.blocked.retain(|(id, _), (first, role)| {
+            let top = self.first_made.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
+                !self.deferred.contains(top)
+                    && !is_true(self[*top].meta("interleave"))
+                    && self.will_have_role(*first, *role)
+            });
+            readmitted.extend(top);
+            top.is_none()
+        });
+        exclusions.deferred.extend(readmitted);
+    }
+
     fn find_exclusions(&self, exclusions: &mut Exclusions) {
+        self.readmit(exclusions);
         for action in self.dropped.iter().map(|at| &self.actions[*at]) {
             let is_new = action.rsc.is_some_and(|rsc| {
                 self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
@@ -137,20 +156,20 @@ impl Plan {
     }
 
     /// The instances of interleaved clones whose partners will not have the required role.
-    fn without_partner_role(&self) -> Vec<(RscIdx, NodeIdx, RscIdx)> {
+    fn without_partner_role(&self) -> Vec<Blocked> {
         let clones = self.top.iter().filter(|rsc| self[**rsc].as_clone().is_some());
         let instances = clones.flat_map(|it| self[*it].children.iter().map(|child| (*it, *child)));
         let blocked = instances.filter_map(|(clone, instance)| {
             let rsc = self.first_primitive(instance).filter(|rsc| self.ends_up_stopped(*rsc))?;
             let node = self[rsc].assigned_node()?;
-            Some((rsc, node, self.missing_partner(clone, "start", node)?))
+            Some((rsc, node, (self.missing_partner(clone, "start", node)?, Role::Started)))
         });
         blocked.collect()
     }
 
     /// The assigned primitives that will not run, because a resource that they are ordered after
     /// will not either. A start that only waits for quorum, a probe or a fencing does not count.
-    fn blocked_by_orders(&self) -> Vec<(RscIdx, NodeIdx, RscIdx)> {
+    fn blocked_by_orders(&self) -> Vec<Blocked> {
         let blocks =
             Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::ASYMMETRIC | Relation::MIN_RUNNABLE;
         let is_blocked = |at: &ActionIdx| !self.actions[*at].is(ActionFlags::RUNNABLE);
@@ -170,7 +189,7 @@ impl Plan {
                 }
                 open.push((then.action, first));
                 let rsc = next.rsc.filter(|rsc| {
-                    &*next.task == "start" && owner != Some(first) && self.ends_up_stopped(*rsc)
+                    &*next.task == "start" && owner != Some(first.0) && self.ends_up_stopped(*rsc)
                 });
                 found.extend(rsc.and_then(|rsc| Some((rsc, self[rsc].assigned_node()?, first))));
             }
@@ -178,8 +197,8 @@ impl Plan {
         found
     }
 
-    /// If placement has denied the role that an action leads to, its top-level resource.
-    fn withheld_role(&self, at: ActionIdx) -> Option<RscIdx> {
+    /// If placement has denied the role that an action leads to, that role and its resource.
+    fn withheld_role(&self, at: ActionIdx) -> Option<Prerequisite> {
         let action = &self.actions[at];
         let role = match &*action.task {
             "start" | "running" => Role::Started,
@@ -187,7 +206,7 @@ impl Plan {
             _ => return None,
         };
         let rsc = action.rsc.filter(|rsc| !self.will_have_role(*rsc, role))?;
-        Some(self.uber_parent(rsc)).filter(|top| !self[*top].is_remote_node)
+        Some((self.uber_parent(rsc), role)).filter(|(top, _)| !self[*top].is_remote_node)
     }
 
     fn will_have_role(&self, rsc: RscIdx, role: Role) -> bool {

@@ -198,7 +198,9 @@ impl Plan {
                 let binds = Relation::UNRUNNABLE_FIRST_BLOCKS | Relation::FIRST_IMPLIES_THEN;
                 let assigned = self.location(then_instance, Whence::Assigned);
                 if !current && how.any(binds) && self.assign_to(then_instance, None, true, true) {
-                    self.unpaired.extend(assigned.map(|node| (then_instance, node, first_rsc)));
+                    self.unpaired.extend(
+                        assigned.map(|node| (then_instance, node, (first_rsc, Role::Started))),
+                    );
                     self.because(|cluster| {
                         let (first, then) = (&cluster[first_rsc].id, &cluster[then_rsc].id);
                         let text = format!(

@@ -79,7 +79,12 @@ impl Plan {
         {
             return false;
         }
-        colocation.influence || rsc.running_on.is_empty()
+        let is_deferred = || {
+            let dependent = self.uber_parent(colocation.dependent);
+            self.deferred.contains(&dependent) && dependent != self.uber_parent(colocation.primary)
+        };
+        (colocation.influence || rsc.running_on.is_empty())
+            && (self.deferred.is_empty() || !is_deferred())
     }
 
     /// An attribute by which nodes count as one for a resource.

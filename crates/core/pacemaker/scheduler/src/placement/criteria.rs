@@ -220,7 +220,9 @@ impl Plan {
                 }
             }
         }
-        for rsc in self.top.clone() {
+        let mut in_order = self.top.clone();
+        in_order.sort_by_key(|rsc| self.deferred.contains(rsc));
+        for rsc in in_order {
             if !self[rsc].is_remote_node {
                 self.assign(rsc, None, true);
             }

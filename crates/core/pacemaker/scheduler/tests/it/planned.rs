@@ -316,3 +316,20 @@ fn no_instance_is_notified_of_a_start_that_cannot_run() {
         assert_eq!(changes(&small), ["db_pre_notify_start_0 one"]);
     }
 }
+
+#[test]
+fn a_dependent_does_not_pull_its_prerequisite_out_of_its_role() {
+    let meta = [("promotable", "true"), ("clone-max", "1")];
+    let small = without_probes(2)
+        .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], "")))
+        .primitive("app", &[], "")
+        .constraint("<rsc_colocation id='c' rsc='app' with-rsc='dbs' score='INFINITY'/>")
+        .constraint(
+            "<rsc_order id='o' first='dbs' first-action='promote' then='app' then-action='start'/>",
+        )
+        .constraint(&location("app", "two", "200"))
+        .attribute(0, "master-db", "10")
+        .ran(0, "db", "promote", 0);
+    assert!(changes(&small).contains(&"db_stop_0 one".to_owned()), "{:?}", changes(&small));
+    assert_eq!(changes(&small.status(PLANNED)), ["app_start_0 one"]);
+}
