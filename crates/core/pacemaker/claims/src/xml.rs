@@ -130,6 +130,17 @@ mod tests {
         assert_eq!((received, pages), (sent, 4));
     }
 
+    /// An executor that is upgraded without a reboot reads the files of its predecessor.
+    #[test]
+    fn version_1_of_a_claim_is_read_whole() {
+        let text = "<claim id='db' class='ocf' provider='p' type='db' role='Promoted' \
+            state='unfinished' operation='stop' timeout='9' migrate_source='a' migrate_target='b' \
+            migrate_time='7'><attributes port='1'><param name='1st' value='&lt;'/></attributes>\
+            <notification operation='promote' nodes='n1 n2'/></claim>";
+        let document = Document::parse(text.as_bytes()).unwrap();
+        assert_eq!(read(document.root()), Some(("db".into(), claim(1))));
+    }
+
     #[test]
     fn an_unknown_role_or_state_is_read_as_the_worst_case() {
         let text = b"<claim id='db' class='lsb' type='db' role='Other' state='other'/>";

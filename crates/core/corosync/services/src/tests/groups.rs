@@ -356,3 +356,28 @@ fn a_zero_copy_message_is_answered_and_sent_only_for_members() {
     let told = model.events(1, 7);
     assert!(told.len() == 1 && told[0].body.ends_with(b"hello"), "{told:?}");
 }
+
+#[test]
+fn a_node_is_idle_until_its_controller_joins() {
+    fn votes(model: &mut Model, node: u32) -> &mut votequorum::VoteQuorum {
+        let member = model.members.get_mut(&Node(node)).expect("a node of the model");
+        member.services.votes.as_mut().expect("the model has votes")
+    }
+    let idle = |model: &mut Model| [1, 2, 3].map(|node| votes(model, node).idle_nodes().len());
+    let mut model = Model::new(3, equal(3));
+    votes(&mut model, 3).declare_idle();
+    model.become_rings(&[&[1, 2, 3]]);
+    assert_eq!(idle(&mut model), [1, 1, 1]);
+    join(&mut model, 3, 7, 30, "other");
+    model.settle();
+    assert_eq!(idle(&mut model), [1, 1, 1], "another group does not count");
+    model.become_rings(&[&[1, 2], &[3]]);
+    assert_eq!(idle(&mut model), [0, 0, 1], "a node outside the ring may start anything");
+    model.become_rings(&[&[1, 2, 3]]);
+    assert_eq!(idle(&mut model), [1, 1, 1]);
+    join(&mut model, 3, 8, 31, "crmd\0");
+    model.settle();
+    assert_eq!(idle(&mut model), [0, 0, 0]);
+    model.become_rings(&[&[1, 2, 3]]);
+    assert_eq!(idle(&mut model), [0, 0, 0]);
+}

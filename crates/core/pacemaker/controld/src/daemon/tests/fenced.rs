@@ -200,3 +200,35 @@ fn an_alert_variable_may_have_any_name() {
     kit.event("stonith-ng", &notice("n3", 1));
     assert_eq!(kit.count("lrmd", &["lrmd_alert_exec", "<param name=\"a/b\" value=\"x\""]), 1);
 }
+
+#[test]
+fn a_fencing_of_the_earlier_boot_does_not_stop_an_empty_node() {
+    let stays_down = |is_empty: bool, age_ms: u32| {
+        let mut kit = Kit::follows();
+        if is_empty {
+            kit.core.fencing.note_empty_node(&kit.core.rt);
+        }
+        kit.pass(5);
+        let age = format!("st_age_ms='{age_ms}' st_target=");
+        kit.event("stonith-ng", &notice("n1", 0).replace("st_target=", &age));
+        kit.exit.is_some()
+    };
+    assert!(!stays_down(true, 9000));
+    assert!(stays_down(true, 1000), "the operation began after the controller");
+    assert!(stays_down(false, 9000), "the node may have kept its resources");
+}
+
+#[test]
+fn a_partition_that_cannot_fence_itself_stops_its_resources() {
+    let mut kit = Kit::decides();
+    let options = "<crm_config><cluster_property_set id='s'><nvpair id='p' \
+                   name='no-quorum-policy' value='fence'/></cluster_property_set></crm_config>";
+    kit.load_options(&ha_xml::Document::parse(options.as_bytes()).expect("XML"));
+    kit.core.on_view(false, 2);
+    kit.run();
+    let stops = |kit: &Kit| kit.count("pengine", &["name=\"no-quorum-policy\" value=\"stop\""]);
+    kit.plan(&plan(50, &fence("")));
+    assert_eq!(stops(&kit), 0);
+    kit.event("stonith-ng", &fenced(last_call(&kit), 1));
+    assert_eq!(stops(&kit), 1);
+}
