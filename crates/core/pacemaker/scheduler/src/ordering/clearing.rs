@@ -15,10 +15,11 @@ impl Plan {
         for clear in self.actions.latest_first() {
             let action = &self.actions[clear];
             let rsc = action.rsc.filter(|rsc| {
-                &*action.task == "clear_failcount"
-                    && !self[*rsc].is(RscFlags::REMOVED)
-                    && !self[*rsc].is_remote_node
-                    && !(mutant::active("SCHED-46/weaken") && self[*rsc].parent.is_some())
+                let resource = &self[*rsc];
+                let is_exempt = resource.is(RscFlags::REMOVED)
+                    || resource.is_remote_node
+                    || resource.parent.is_some() && mutant::active("SCHED-46/weaken");
+                &*action.task == "clear_failcount" && !is_exempt
             });
             let Some((rsc, node)) = rsc.zip(action.node) else { continue };
             for stop in self.actions_on(rsc, "stop", node) {
