@@ -67,7 +67,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         name: "rebooted-node-stays-down",
-        checkers: &[InstanceCount, Membership, Notification, PromotionCount],
+        checkers: &[Membership, Notification],
         matches: |it| it.truth.has_upstream_peer && it.follows(BootBeforeFencingResult),
     },
     // The plan is wrong although its input is right.
