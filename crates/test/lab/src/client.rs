@@ -112,6 +112,11 @@ impl Lab {
         &self.dir
     }
 
+    /// The host's path of a node's Pacemaker log. The log of a virtual machine has no such path.
+    pub fn pacemaker_log(&self, node: u32) -> PathBuf {
+        hub::disk(&self.dir, self.spec.kind, node).join("var/log/pacemaker/pacemaker.log")
+    }
+
     /// What the lab was asked to be.
     pub fn spec(&self) -> &Spec {
         &self.spec

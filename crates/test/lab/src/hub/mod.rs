@@ -33,7 +33,7 @@ use crate::spec::{Kind, Spec};
 use crate::vm::hypervisor::Hypervisor;
 pub(crate) use net::{BRIDGE, port};
 pub(crate) use orders::send;
-pub(crate) use prepare::state_roots;
+pub(crate) use prepare::{disk, state_roots};
 pub(crate) use relay::PacketSocket;
 
 use life::Slot;

@@ -10,6 +10,7 @@ mod clients;
 mod clocks;
 mod companions;
 mod console;
+mod databases;
 mod days;
 mod debian13;
 mod disks;

@@ -5,6 +5,7 @@ const AREAS: &[(&str, &[&str])] = &[
     ("attributes", &["attr"]),
     ("cib", &["cib", "based", "schema", "compare xml::", "writers"]),
     ("controller", &["controller", "controld", "whole", "clocks::", "strangers::"]),
+    ("databases", &["databases::"]),
     ("executor", &["exec", "agent", "host ", "units::"]),
     ("fencing", &["fenc", "power::"]),
     ("harness", &["cleanup::", "faults::", "host_mounts::", "mix::", "scenarios::", "miniature"]),
