@@ -24,7 +24,11 @@ start_and_run() {
 # replicate from itself while it holds the floating address.
 write_node_settings() {
     mkdir -p $settings
-    echo "primary_conninfo = 'host=$address application_name=$(hostname)'" >$settings/node.conf
+    # wal_receiver_timeout does not cover the handshake. Without keepalives, a standby waits for
+    # hours if the address is removed while the standby is connecting to it.
+    keepalives="keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=8000"
+    echo "primary_conninfo = 'host=$address application_name=$(hostname) $keepalives'" \
+        >$settings/node.conf
     cat >$settings/hba.conf <<EOF
 local all all trust
 host replication all $address/32 reject
