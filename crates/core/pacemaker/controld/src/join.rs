@@ -1,6 +1,5 @@
 //! A node's side of a join round. `dc::join` has the DC's side.
 
-use cib::CallOptions;
 use ha_xml::{Document, NodeRef};
 use messages::State as Presence;
 use pcmk_types::FeatureSet;
@@ -30,8 +29,6 @@ pub(crate) const WAS_FENCED: &str = "was_fenced";
 pub(crate) const IS_COMPLETE: &str = "history_is_complete";
 /// In a join request: whether the node has had quorum ever since its last join.
 pub(crate) const KEPT_QUORUM: &str = "kept_quorum";
-/// The element that a join request includes, if the node's CIB has it.
-pub(crate) const TICKETS: &str = "/cib/status/tickets";
 
 #[derive(Debug, Default)]
 pub(crate) struct JoinState {
@@ -42,8 +39,6 @@ pub(crate) struct JoinState {
     generation_call: Option<i32>,
     /// The IDs of the set and the `nvpair` that hold this node's `standby` attribute.
     standby_ids: Option<(String, String)>,
-    /// The ticket states for the next join request.
-    tickets: Option<Document>,
 }
 
 impl JoinState {
@@ -53,10 +48,6 @@ impl JoinState {
 
     pub(crate) fn new(start_state: Option<String>) -> Self {
         Self { start_state, ..Self::default() }
-    }
-
-    pub(crate) fn on_tickets_query(&mut self, reply: &CibReply) {
-        self.tickets = reply.output().filter(|it| it.is("tickets")).map(Document::from_node);
     }
 
     /// Notes where `standby` is set already. A second pair after it would have no effect.
@@ -125,10 +116,6 @@ impl MemberJoin<'_> {
             if self.state.start_state.is_some() && !self.state.has_joined {
                 self.cib.send(self.rt, CibRequest::query("nodes"), Purpose::Standby);
             }
-            if self.state.has_joined {
-                let query = CibRequest::query(TICKETS).with(CallOptions::XPATH);
-                self.cib.send(self.rt, query, Purpose::Tickets);
-            }
             let purpose = Purpose::Generation(offer.attr("join_id").unwrap_or_default().to_owned());
             let call = self.cib.send(self.rt, CibRequest::query_root(), purpose);
             self.state.generation_call = Some(call);
@@ -161,9 +148,6 @@ impl MemberJoin<'_> {
             .with(crate::probe_queue::SUPPORTED, "true")
             .with(FEATURE_LIMIT, &self.fsm.max_feature_set().to_string())
             .with(KEPT_QUORUM, &self.nodes.has_kept_quorum().to_string());
-        if let Some(tickets) = self.state.tickets.take() {
-            request = request.with_child(tickets.root());
-        }
         let former = self.fsm.settled_feature_set();
         if former.has_schema_4_0() && former > self.fsm.feature_set() {
             request = request.with(FORMER_FEATURE_SET, &former.to_string());

@@ -157,7 +157,7 @@ impl Controller {
                 self.member_join().on_generation(&round, reply);
             }
             Purpose::Standby => self.join.on_standby_query(nodes, reply),
-            Purpose::Tickets => self.join.on_tickets_query(reply),
+            Purpose::Tickets(source) => self.dc_join().on_tickets(&source, reply),
             Purpose::SchedulerInput => self.scheduler().on_input(reply),
             Purpose::CrashInput => self.scheduler().on_crash_input(reply),
             Purpose::ExpectedStates => self.dc_join().on_expected_states(reply),

@@ -24,7 +24,7 @@ use sansio::mutant;
 
 use self::admission::Admission;
 pub(crate) use self::finalize::RestartRound;
-use self::tickets::TicketReports;
+use self::tickets::TicketSources;
 use super::transition::{Abort, Transition};
 use crate::executors::Executors;
 use crate::fsm::{Finalizing, Fsm, Signal, State};
@@ -42,7 +42,7 @@ const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct JoinRound {
     id: i32,
     admission: Admission,
-    tickets: TicketReports,
+    tickets: TicketSources,
     /// Nodes that got an offer although they were fenced.
     fenced: Vec<u32>,
     /// By node name: a history that waits for the CIB query with this call ID.
@@ -114,7 +114,7 @@ impl DcJoin<'_> {
         self.rt.log(Level::Debug, format!("Starting new join round join-{}", self.round.id));
         self.nodes.roster_mut().reset_joins();
         self.round.admission.start_round();
-        self.round.tickets = TicketReports::default();
+        self.round.tickets = TicketSources::default();
         self.fsm.unset_dc(self.rt);
         for peer in self.nodes.peers() {
             self.offer(&peer, false);

@@ -100,6 +100,8 @@ pub(super) struct Kit {
     pub(super) configuration: &'static str,
     /// The `<lrm_resource>` that a query of a node's active resources finds.
     pub(super) shown_history: String,
+    /// The answer to a query of the ticket states.
+    pub(super) tickets: &'static str,
     /// Builds the peers' join confirmations from the round's number.
     pub(super) confirmation: Option<Confirmation>,
     plans: u32,
@@ -167,6 +169,7 @@ impl Kit {
             states: String::new(),
             configuration: "<crm_config/><resources/>",
             shown_history: String::new(),
+            tickets: "",
             confirmation: None,
             plans: 0,
             calls: 0,
@@ -487,6 +490,7 @@ impl Kit {
             Some("cib_query") if text.contains("cib_section=\"nodes\"") => NODES,
             Some("cib_query") if text.contains("@in_ccm") => &*self.states,
             Some("cib_query") if text.contains("/lrm_resource[") => &*self.shown_history,
+            Some("cib_query") if text.contains("/tickets") => self.tickets,
             Some("cib_query") => &whole,
             _ => "",
         };

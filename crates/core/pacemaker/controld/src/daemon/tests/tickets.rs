@@ -2,29 +2,34 @@
 
 use super::kit::{Kit, join_request};
 
-/// The DC's changes to the tickets, if n3 has the best CIB and these reports arrive.
-fn changes(of_n2: (&str, &str), of_n3: (&str, &str)) -> (usize, usize) {
+/// The DC's requests about tickets, and its sync. n3 has the best CIB, and n2 has these tickets.
+fn requests(of_n2: &str, of_n3: &str, tickets: &'static str) -> Vec<&'static str> {
     let mut kit = Kit::new();
     kit.silent.extend([2, 3]);
+    kit.tickets = tickets;
     kit.is_elected();
     let round = kit.core.round.id().to_string();
-    for (node, epoch, (flag, tickets)) in [(2, 80, of_n2), (3, 90, of_n3)] {
+    for (node, epoch, flag) in [(2, 80, of_n2), (3, 90, of_n3)] {
         let request = join_request(&round, &format!("0\" epoch=\"{epoch}\" num_updates=\"1"));
-        kit.hears(node, &request.replace("><crm_xml>", &format!(" {flag}>{tickets}<crm_xml>")));
+        kit.hears(node, &request.replace("><crm_xml>", &format!(" {flag}><crm_xml>")));
     }
-    assert_eq!(kit.count("cib_shm", &["cib_sync", "cib_host=\"n3\""]), 1);
-    let deletions = kit.count("cib_shm", &["cib_delete", "/cib/status/tickets"]);
-    (deletions, kit.count("cib_shm", &["cib_modify", "<ticket_state"]))
+    let kinds = [
+        ("query", ["/tickets", "cib_host=\"n2\""]),
+        ("delete", ["/tickets", "cib_delete"]),
+        ("write", ["<ticket_state", "cib_modify"]),
+        ("sync", ["cib_sync", "cib_host=\"n3\""]),
+    ];
+    let kind = |text: &str| kinds.iter().find(|it| it.1.iter().all(|word| text.contains(word)));
+    kit.asked.iter().filter_map(|(_, text)| Some(kind(text)?.0)).collect()
 }
 
 #[test]
 pub(super) fn the_quorate_partition_keeps_its_tickets() {
     let granted = "<tickets><ticket_state id='t' granted='true'/></tickets>";
     let (kept, lost) = ("kept_quorum='true'", "kept_quorum='false'");
-    assert_eq!(changes((kept, granted), (lost, "")), (1, 1), "n3 has missed the grant");
-    assert_eq!(changes((kept, ""), (lost, granted)), (1, 0), "n3 has missed the deletion");
-    assert_eq!(changes((kept, granted), (lost, granted)), (0, 0));
-    assert_eq!(changes((kept, ""), (kept, granted)), (0, 0), "the grant is new");
-    assert_eq!(changes((lost, granted), (lost, "")), (0, 0));
-    assert_eq!(changes((kept, granted), ("", "")), (0, 0), "upstream reports nothing");
+    assert_eq!(requests(kept, lost, granted), ["query", "delete", "write", "sync"]);
+    assert_eq!(requests(kept, lost, ""), ["query", "delete", "sync"]);
+    assert_eq!(requests(kept, kept, granted), ["sync"]);
+    assert_eq!(requests(lost, lost, granted), ["sync"]);
+    assert_eq!(requests(kept, "", granted), ["sync"], "upstream reports nothing");
 }

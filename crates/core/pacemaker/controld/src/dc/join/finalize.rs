@@ -60,8 +60,12 @@ impl DcJoin<'_> {
         let text = format!("Finalizing join-{round} for {count} nodes (sync'ing CIB from {from})");
         self.rt.log(level, text);
         self.set_step(Finalizing::Syncing);
-        let request = CibRequest { host: Some(&from), ..CibRequest::new(Operation::SyncAll) };
-        self.cib.send(self.rt, request, Purpose::Sync(from.clone()));
+        self.sync_with_tickets(&from);
+    }
+
+    pub(super) fn sync_from(&mut self, from: &str) {
+        let request = CibRequest { host: Some(from), ..CibRequest::new(Operation::SyncAll) };
+        self.cib.send(self.rt, request, Purpose::Sync(from.to_owned()));
     }
 
     /// Sends each node its join result after a successful sync.
@@ -77,7 +81,6 @@ impl DcJoin<'_> {
         }
         self.round.sync_retries = 0;
         self.restore_feature_set();
-        self.restore_tickets(from);
         self.set_step(Finalizing::Confirming);
         for node in CHECKED.map(|phase| self.nodes.roster().in_phase(phase)).concat() {
             self.send_result(node);

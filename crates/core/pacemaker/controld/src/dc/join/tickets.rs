@@ -5,57 +5,66 @@
 
 use std::collections::BTreeMap;
 
-use ha_xml::{Document, Form, NodeRef};
+use cib::{CallOptions, Operation};
+use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
-use sansio::edge::Level;
 use sansio::mutant;
 
 use super::DcJoin;
-use crate::join::{KEPT_QUORUM, TICKETS};
-use crate::links::cib::CibRequest;
+use crate::fsm::{Finalizing, State};
+use crate::join::KEPT_QUORUM;
+use crate::links::cib::{CibReply, CibRequest, Purpose};
 
-/// What the join requests of a round have reported, by node name.
+const TICKETS: &str = "/cib/status/tickets";
+/// The result of a query that matches nothing.
+const NO_SUCH_OBJECT: i32 = -6;
+
 #[derive(Debug, Default)]
-pub(super) struct TicketReports(BTreeMap<String, Report>);
-
-#[derive(Debug)]
-struct Report {
-    has_kept_quorum: bool,
-    tickets: Option<Document>,
+pub(super) struct TicketSources {
+    /// By node name, what the join requests of this round have said. Upstream's say nothing.
+    has_kept_quorum: BTreeMap<String, bool>,
+    /// The call ID of the query for which the sync waits.
+    query: Option<i32>,
 }
 
-impl TicketReports {
-    /// Upstream's nodes report nothing.
+impl TicketSources {
     pub(super) fn record(&mut self, node: &str, request: NodeRef<'_>) {
-        if let Some(has_kept_quorum) = request.attr(KEPT_QUORUM).map(is_true) {
-            let tickets = request.child("tickets").map(Document::from_node);
-            self.0.insert(node.to_owned(), Report { has_kept_quorum, tickets });
-        }
+        let stated = request.attr(KEPT_QUORUM).map(is_true);
+        self.has_kept_quorum.extend(stated.map(|it| (node.to_owned(), it)));
     }
 
-    /// The report that must replace the tickets in the CIB of `source`.
-    fn correction(&self, source: &str) -> Option<&Report> {
-        let stale = self.0.get(source).filter(|report| !report.has_kept_quorum)?;
-        let current = self.0.values().find(|report| report.has_kept_quorum)?;
-        let text = |it: &Report| it.tickets.as_ref().map(|it| it.root().to_text(Form::UNFORMATTED));
-        (text(stale) != text(current)).then_some(current)
+    /// A node whose tickets must replace those of `source`.
+    fn better_than(&self, source: &str) -> Option<&str> {
+        self.has_kept_quorum.get(source).filter(|it| !**it)?;
+        self.has_kept_quorum.iter().find(|(_, it)| **it).map(|(node, _)| node.as_str())
     }
 }
 
 impl DcJoin<'_> {
-    pub(super) fn restore_tickets(&mut self, source: &str) {
-        let reports = std::mem::take(&mut self.round.tickets);
-        let Some(current) = reports.correction(source) else { return };
-        if mutant::active("CTRL-69/remove") {
+    /// The tickets are corrected before the sync, because an election may follow it at once.
+    pub(super) fn sync_with_tickets(&mut self, source: &str) {
+        let host = self.round.tickets.better_than(source);
+        if host.is_none() || mutant::active("CTRL-69/remove") {
+            return self.sync_from(source);
+        }
+        let query = CibRequest::new(Operation::Query).with(CallOptions::XPATH);
+        let query = CibRequest { host, section: Some(TICKETS), ..query };
+        let call = self.cib.send(self.rt, query, Purpose::Tickets(source.to_owned()));
+        self.round.tickets.query = Some(call);
+    }
+
+    pub(crate) fn on_tickets(&mut self, source: &str, reply: &CibReply) {
+        let is_awaited = self.round.tickets.query.take_if(|call| *call == reply.call).is_some();
+        if !is_awaited || *self.fsm.state() != State::Finalizing(Finalizing::Syncing) {
             return;
         }
-        let text = format!("Restoring the ticket states that the CIB of {source} has missed");
-        self.rt.log(Level::Notice, text);
-        if !mutant::active("CTRL-69/weaken") {
+        if (reply.is_ok() || reply.rc == NO_SUCH_OBJECT) && !mutant::active("CTRL-69/weaken") {
             self.cib.update(self.rt, CibRequest::delete_all(TICKETS), "Deletion of ticket states");
         }
-        if let Some(tickets) = &current.tickets {
-            self.cib.update(self.rt, CibRequest::modify("status", tickets), "Ticket update");
+        if let Some(tickets) = reply.output().filter(|it| reply.is_ok() && it.is("tickets")) {
+            let tickets = Document::from_node(tickets);
+            self.cib.update(self.rt, CibRequest::modify("status", &tickets), "Ticket update");
         }
+        self.sync_from(source);
     }
 }

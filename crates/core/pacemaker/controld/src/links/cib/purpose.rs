@@ -15,13 +15,13 @@ pub(crate) enum Purpose {
     Generation(String),
     /// Query the nodes, to find the local node's `standby` attribute.
     Standby,
-    /// Query the ticket states for a join request.
-    Tickets,
     SchedulerInput,
     /// Query the CIB that the scheduler may have crashed on.
     CrashInput,
     /// Query what the previous DC expected of each node.
     ExpectedStates,
+    /// Query the ticket states that must replace those of this node before its CIB is sent.
+    Tickets(String),
     /// Send the CIB of this node to all nodes.
     Sync(String),
     /// Write the resource history of this node, which has joined.
@@ -53,7 +53,6 @@ impl Purpose {
             | Self::Options
             | Self::Generation(_)
             | Self::Standby
-            | Self::Tickets
             | Self::OwnHistory { .. }
             | Self::SchedulerInput
             | Self::CrashInput
@@ -62,6 +61,7 @@ impl Purpose {
             | Self::NameConflicts => false,
             // The reply to this query decides which nodes are fenced.
             Self::ExpectedStates
+            | Self::Tickets(_)
             | Self::Sync(_)
             | Self::RaiseFeatureSet
             | Self::History(_)
@@ -82,7 +82,7 @@ impl fmt::Display for Purpose {
             Self::RaiseFeatureSet => f.write_str("Update of the feature set"),
             Self::Generation(join) => write!(f, "Query of the CIB version for join-{join}"),
             Self::Standby => f.write_str("Query of the local node's standby attribute"),
-            Self::Tickets => f.write_str("Query of the ticket states"),
+            Self::Tickets(_) => f.write_str("Query of the ticket states"),
             Self::SchedulerInput => f.write_str("Query of the scheduler input"),
             Self::CrashInput => f.write_str("Query of the CIB after the scheduler disconnected"),
             Self::ExpectedStates => f.write_str("Query of the expected node states"),
