@@ -32,6 +32,7 @@ const STEPS: &[Step] = &[
     ("tidy", |workspace| outcome(tidy::run(workspace, &[]))),
     ("cargo-deny", deny),
     ("shellcheck", shellcheck),
+    ("pyflakes", pyflakes),
     ("eslint", |workspace| page_tool(workspace, "eslint", "--format=unix")),
     ("tsc", |workspace| page_tool(workspace, "tsc", "--project")),
     ("rustdoc", rustdoc),
@@ -153,6 +154,15 @@ fn shellcheck(workspace: &Workspace) -> Outcome {
             outcome(run_program(
                 workspace.program(&program).arg("--external-sources").args(scripts),
             ))
+        }
+    }
+}
+
+fn pyflakes(workspace: &Workspace) -> Outcome {
+    match find_program("pyflakes3") {
+        None => Outcome::Skipped("pyflakes3 is missing; run `cargo xtask setup`".to_owned()),
+        Some(program) => {
+            outcome(run_program(workspace.program(&program).arg(workspace.root.join("crates"))))
         }
     }
 }

@@ -73,6 +73,7 @@ const PACKAGES: &[(&str, Purpose, &str)] = &[
     ("procps", Demo, "lab: inspecting processes"),
     ("prometheus", LongTests, "lab: scrapes the metrics and tests the alert rules"),
     ("psmisc", Demo, "lab: agents call fuser and killall"),
+    ("pyflakes3", Tests, "check: Python scripts"),
     ("python3-lxml", Tests, "interop: comparison with libxml2's XPath"),
     ("python3-psycopg2", LongTests, "lab: a client of PostgreSQL"),
     ("python3-pymysql", LongTests, "lab: a client of MariaDB"),
