@@ -273,7 +273,12 @@ fn the_live_cib() {
     both.same("cibadmin", &["-R", "-x", "cib.xml"]);
     for line in ["-L", "-LS", "-LsSQ", "-LR -d n1", "-LS --output-as=xml", "-L -x cib.xml"] {
         let args = words(line);
-        let [ours, theirs] = both.each(|place| comparable(&place.run("crm_simulate", &args, "")));
+        let [mut ours, mut theirs] =
+            both.each(|place| comparable(&place.run("crm_simulate", &args, "")));
+        // [SCHED-46] Systole clears the failure of p3 after its stop, and upstream before.
+        let [our_clearing, their_clearing] = [&mut ours, &mut theirs].map(take_clearing);
+        let is_later = our_clearing.zip(their_clearing).map(|(ours, theirs)| ours > theirs);
+        assert_eq!(is_later, our_clearing.or(their_clearing).map(|_| true), "{line}");
         if let Some(difference) = crate::beside::difference(&ours, &theirs) {
             panic!("crm_simulate {line}\n{difference}");
         }
@@ -287,6 +292,15 @@ fn the_live_cib() {
         let [ours, theirs] = both.each(|place| comparable(&place.run("crm_simulate", &args, "")));
         assert_eq!(crate::beside::difference(&ours, &theirs), None, "crm_simulate {line}");
     }
+}
+
+/// Removes the line of the `clear_failcount` action, and returns its number.
+fn take_clearing(did: &mut Did) -> Option<usize> {
+    let mut lines: Vec<&str> = did.out.split_inclusive('\n').collect();
+    let at = lines.iter().position(|line| line.contains("clear_failcount"))?;
+    lines.remove(at);
+    did.out = lines.concat();
+    Some(at)
 }
 
 #[test]

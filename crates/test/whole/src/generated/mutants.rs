@@ -29,7 +29,7 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("SCHED-40/remove", Random, 36656),
     ("SCHED-41/remove", Random, 40937),
     ("SCHED-42/remove", Random, 42606),
-    ("SCHED-43/remove", Random, 40619),
+    ("SCHED-43/remove", Random, 41871),
     ("SCHED-46/remove", Random, 42822),
     ("TRANS-11/remove", Random, 964),
 ];
