@@ -26,6 +26,9 @@ pub const NODES_MAX: usize = 384;
 /// and their IDs. Upstream ignores the flag.
 pub const TRACK_IDLE_NODES: u32 = 1 << 24;
 
+/// The process group that a controller joins before it exits, if its node runs no resources.
+pub const IDLE_GROUP: &str = "systole-idle";
+
 /// The cmap key (u8) by which a client confirms that all recovery waits for power or storage fencing.
 pub const FENCING_PERMIT_KEY: &str = "runtime.fast_failover.permit";
 

@@ -90,7 +90,7 @@ impl Services {
         let mut votes =
             config.votes.map(|votes| VoteQuorum::new(me, votes, tracked)).transpose()?;
         if let Some(votes) = votes.as_mut().filter(|_| config.has_run_no_resource_manager) {
-            votes.declare_idle();
+            votes.mark_idle(me);
         }
         let mut own = vec![Service::CMAP, Service::CPG, Service::QUORUM];
         own.extend(votes.as_ref().map(|_| Service::VOTEQUORUM));
@@ -273,9 +273,12 @@ impl Services {
         self.collect_quorum();
     }
 
-    /// [VQ-17] A node stops being idle when its controller joins its process group.
+    /// [VQ-17] A node is not idle while its controller is in its process group.
     fn update_idle_nodes(&mut self) {
         let Some(votes) = &mut self.votes else { return };
+        let marker = Some(ring_service::IDLE_GROUP.as_bytes());
+        let is_marker = |it: &&cpg::Process| it.group.bytes().strip_suffix(b"\0") == marker;
+        self.cpg.processes().iter().filter(is_marker).for_each(|it| votes.mark_idle(it.node));
         if !votes.idle_nodes().is_empty() {
             let is_controller =
                 |process: &&cpg::Process| CONTROLLER_GROUPS.contains(&process.group.bytes());

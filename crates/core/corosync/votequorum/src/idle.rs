@@ -1,4 +1,4 @@
-//! [VQ-17] The members that have run no resource manager since they booted.
+//! [VQ-17] The members that have run no resource manager since they booted or stopped all resources.
 
 use std::collections::BTreeSet;
 
@@ -8,9 +8,9 @@ use crate::VoteQuorum;
 use crate::message::flags;
 
 impl VoteQuorum {
-    /// This node has run no resource manager since it booted.
-    pub fn declare_idle(&mut self) {
-        self.idle.insert(self.me);
+    /// A node has no resource manager, and runs no resources.
+    pub fn mark_idle(&mut self, node: Node) {
+        self.idle.insert(node);
     }
 
     /// A resource manager has started on a node.

@@ -62,7 +62,7 @@ impl Membership<'_> {
     pub(crate) fn on_left_group(&mut self, leaving: &Leaving) {
         let (node, roster) = (leaving.member.node.0, self.nodes.roster_mut());
         let is_node_down = leaving.reason == Reason::NodeDown;
-        roster.set_lost_with_controller(node, is_node_down);
+        roster.mark_left_group(node, is_node_down);
         let is_clean = leaving.reason == Reason::Leave || mutant::active("CTRL-34/weaken");
         match roster.get(node).expected {
             Some(Expected::Leaving) if is_clean => roster.expect(node, Expected::Down),
@@ -233,6 +233,10 @@ impl Membership<'_> {
                 fields = fields | Fields::JOIN | Fields::EXPECTED;
                 self.nodes.roster_mut().mark_down(node);
                 self.round.check(self.fsm, self.nodes, self.cib);
+                if !peer.processes.has(Processes::CPG) {
+                    // The shutdown waits only for stops, so another action may never be confirmed.
+                    self.transition.fail_actions_on(self.rt, self.fsm, self.nodes, &node_id);
+                }
                 if peer.processes.has(Processes::CPG) || peer.state == Some(Presence::Member) {
                     self.rt.log(Level::Info, format!("do_shutdown of peer {name} is in progress"));
                 } else {

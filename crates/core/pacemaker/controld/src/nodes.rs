@@ -56,9 +56,9 @@ impl Nodes {
         self.cluster.start();
     }
 
-    /// Leaves the CPG group.
-    pub(crate) fn leave(&mut self, now: Now) {
-        self.cluster.leave(now);
+    /// Leaves the CPG group. `is_idle` says that no resource can be active on this node.
+    pub(crate) fn leave(&mut self, now: Now, is_idle: bool) {
+        if is_idle { self.cluster.leave_idle(now) } else { self.cluster.leave(now) }
     }
 
     /// Consumes an input that concerns a connection to Corosync, and returns any other.

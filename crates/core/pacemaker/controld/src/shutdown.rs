@@ -21,6 +21,8 @@ pub(crate) struct Shutdown {
     is_escalated: bool,
     /// SIGTERM has arrived. A shutdown can also begin without it.
     is_signalled: bool,
+    /// The DC has approved the shutdown, so it has probed this node.
+    is_approved: bool,
 }
 
 impl Shutdown {
@@ -32,6 +34,12 @@ impl Shutdown {
              shutdown-escalation, exiting anyway",
         );
         self.is_escalated = !fsm.is_stopping();
+    }
+
+    /// The DC has stopped this node's resources.
+    pub(crate) fn approve(&mut self, fsm: &mut Fsm) {
+        self.is_approved = fsm.is_shutting_down();
+        fsm.raise(Signal::Stop);
     }
 
     /// [CTRL-31] Pending actions complete first, then their results reach the CIB, and only then
@@ -49,7 +57,9 @@ impl Shutdown {
         if rt.deadline(Timer::Exit).is_none() {
             rt.arm(Timer::Exit, EXIT_TIMEOUT);
         }
+        let mut is_idle = false;
         if let Some(rest) = executors.wind_down(rt) {
+            is_idle = self.is_approved && rest.is_over() && !rest.has_claims;
             if !rest.is_over() && !mutant::active("CTRL-31/remove") {
                 let count = rest.pending.len();
                 let text = format!("Waiting for {count} pending actions before shutting down");
@@ -70,7 +80,7 @@ impl Shutdown {
             return finish(rt);
         }
         rt.arm(Timer::Exit, EXIT_TIMEOUT);
-        nodes.leave(rt.now());
+        nodes.leave(rt.now(), is_idle);
     }
 }
 
@@ -117,7 +127,12 @@ pub(crate) fn request_approval(rt: &mut Runtime, fsm: &Fsm, nodes: &mut Nodes) {
 }
 
 /// [CTRL-30] Handles `do_shutdown`, the DC's approval.
-pub(crate) fn on_approval(rt: &mut Runtime, fsm: &mut Fsm, message: NodeRef<'_>) {
+pub(crate) fn on_approval(
+    shutdown: &mut Shutdown,
+    rt: &mut Runtime,
+    fsm: &mut Fsm,
+    message: NodeRef<'_>,
+) {
     let from = message.attr("src").unwrap_or_default();
     // While no DC is known, only a node that is shutting down accepts it.
     let is_from_dc = fsm.dc_is(from) || (fsm.dc().is_none() && fsm.is_shutting_down());
@@ -130,7 +145,7 @@ pub(crate) fn on_approval(rt: &mut Runtime, fsm: &mut Fsm, message: NodeRef<'_>)
         let text = format!("Restarting controller after unexpected shutdown request from {from}");
         rt.log(Level::Error, text);
     }
-    fsm.raise(Signal::Stop);
+    shutdown.approve(fsm);
 }
 
 /// The controller has left the group.

@@ -26,6 +26,7 @@
 
 mod assembly;
 mod group;
+mod idle_marker;
 mod layout;
 mod names;
 mod queue;
@@ -265,6 +266,7 @@ pub struct Cluster {
     group: Group,
     quorum: Quorum,
     watch: Watch,
+    idle_marker: idle_marker::IdleMarker,
     shared: Shared,
     last_timer: Option<Timer>,
 }
@@ -287,6 +289,7 @@ impl Cluster {
             group: Group::new(config.kind, config.pid),
             quorum: Quorum::default(),
             watch: Watch::default(),
+            idle_marker: idle_marker::IdleMarker::default(),
             shared: Shared {
                 out: VecDeque::new(),
                 timers: TimerTable::new(),
@@ -344,6 +347,7 @@ impl Cluster {
             Some(Timer::Group) => self.group.again(&mut self.shared),
             Some(Timer::Resend) => self.group.resend(now, &mut self.shared),
             Some(Timer::Stuck) => self.group.stuck(now, &mut self.shared),
+            Some(Timer::Leave) if self.idle_marker.finish() => self.leave(now),
             Some(Timer::Leave) => self.group.leave_now(now, &mut self.shared),
             Some(Timer::Quorum) => self.quorum.connect(&mut self.shared),
             Some(Timer::Watch) => self.watch.connect(&mut self.shared),
@@ -385,6 +389,12 @@ impl Cluster {
     pub fn leave(&mut self, now: Now) {
         self.group.leave(now, &mut self.shared);
         self.finish_leaving();
+    }
+
+    /// As [`Cluster::leave`], but first marks this node as one that runs no resources.
+    pub fn leave_idle(&mut self, now: Now) {
+        self.idle_marker.connect(&mut self.shared);
+        self.shared.timers.arm(Timer::Leave, now.mono + std::time::Duration::from_secs(1));
     }
 
     /// The peers.
@@ -459,6 +469,8 @@ impl Cluster {
             self.quorum.connected(&mut self.shared);
         } else if self.watch.is(conn) {
             self.watch.connected(now, &mut self.shared);
+        } else if self.idle_marker.is(conn) {
+            self.idle_marker.join(self.config.pid, &mut self.shared);
         }
     }
 
@@ -481,6 +493,7 @@ impl Cluster {
         } else if self.watch.is(conn) {
             self.watch.frame(frame, &mut self.shared)
         } else {
+            self.leave_after_marker(now, conn);
             Ok(())
         };
         if let Err(why) = understood {
@@ -521,7 +534,14 @@ impl Cluster {
         } else if self.watch.is(conn) {
             self.watch.closed(now, why, &mut self.shared);
         }
+        self.leave_after_marker(now, conn);
         self.finish_leaving();
+    }
+
+    fn leave_after_marker(&mut self, now: Now, conn: Conn) {
+        if self.idle_marker.is(conn) && self.idle_marker.finish() {
+            self.group.leave(now, &mut self.shared);
+        }
     }
 
     /// Once the group has been left the other connections have no use.

@@ -192,11 +192,12 @@ impl Fencer {
                     self.send_if_in(now, &poke);
                 }
             }
-            Event::Quorum { quorate, members, .. } => {
+            Event::Quorum { quorate, members, idle, .. } => {
                 if let (Some(engine), Some(cluster)) = (&mut self.engine, &self.cluster) {
                     let name = |node| cluster.peers().listed_name(node).map(str::to_owned);
                     engine.ring(now, members.iter().map(|node| (node.0, name(*node))).collect());
                     engine.quorum(now, quorate);
+                    engine.idle_members(now, idle.iter().map(|node| node.0).collect());
                 }
             }
             Event::Congested(_) | Event::NodeList { .. } => {}

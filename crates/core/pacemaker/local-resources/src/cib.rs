@@ -121,9 +121,9 @@ impl LocalResources {
     }
 
     /// Deletes the entry of a recurring action; that of its last failure stays.
-    pub(crate) fn forget_entry_of(&mut self, op: &Op) {
+    pub(crate) fn forget_entry_of(&mut self, op: &Op, call: i32) {
         let mut text = Text::new(cib_status::Entry::ELEMENT);
-        text.number("call-id", op.call).set_some("transition-key", op.key.as_deref());
+        text.number("call-id", call).set_some("transition-key", op.key.as_deref());
         text.set("id", &op.name());
         self.request(CibCall::Delete(Xml(text.into_document())), None, false);
     }

@@ -16,18 +16,23 @@ use crate::op::{Agent, Op};
 use crate::output::Output;
 use crate::resources::{Active, LocalResources, seconds};
 
-/// A recurring action that begins later than this is confirmed at once: no
-/// transition waits so long.
-const DELAY_MOST_MS: i32 = 5 * 60 * 1000;
+/// [LRM-17] A recurring action that begins later than this is confirmed at once, because no
+/// recovery can begin while the transition waits for it.
+const DELAY_MOST_MS: i32 = 5000;
 /// The number of a call that never was, where there is no earlier one.
 const NO_CALL: i32 = 999_999_999;
+
+impl Op {
+    pub(crate) fn is_postponed(&self) -> bool {
+        self.interval_ms > 0 && self.delay_ms > DELAY_MOST_MS
+    }
+}
 
 impl LocalResources {
     /// The number of requested actions that have no result yet.
     pub fn pending_actions(&self) -> usize {
-        let is_postponed = |op: &Op| op.interval_ms > 0 && op.delay_ms > DELAY_MOST_MS;
         let running =
-            self.active.values().filter(|active| !active.is_known && !is_postponed(&active.op));
+            self.active.values().filter(|active| !active.is_known && !active.op.is_postponed());
         self.held.len() + self.link.ordered().count() + running.count()
     }
 
@@ -167,7 +172,7 @@ impl LocalResources {
         }
         op.call = rc;
         op.begun_s = seconds(now);
-        if op.interval_ms > 0 && op.delay_ms > DELAY_MOST_MS {
+        if op.is_postponed() {
             let mut told = op.clone();
             told.set(op.expected(), ExecStatus::Done, None);
             let agent = self.agent(&op.rsc).cloned();

@@ -12,6 +12,8 @@ pub struct Rest {
     pub pending: Vec<String>,
     /// Resources that are active here.
     pub active: Vec<String>,
+    /// Whether the history or a claim shows a resource that may be active.
+    pub has_claims: bool,
 }
 
 impl Rest {
@@ -33,6 +35,8 @@ impl LocalResources {
         let once = all.filter(|active| active.op.interval_ms == 0);
         let pending = once.map(|active| active.op.name()).collect();
         let active = self.history.iter().filter(|(_, record)| record.is_active());
-        Rest { pending, active: active.map(|(rsc, _)| rsc.clone()).collect() }
+        let active: Vec<String> = active.map(|(rsc, _)| rsc.clone()).collect();
+        let has_claims = !active.is_empty() || self.claims.iter().next().is_some();
+        Rest { pending, active, has_claims }
     }
 }

@@ -117,8 +117,14 @@ impl LocalResources {
             return true;
         }
         let Some(active) = active else { return false };
+        // [LRM-17] The entry of a monitor that has never run is pending, or absent. It must not
+        // stay, because the scheduler would take the monitor for active after the next start.
+        if active.op.is_postponed() && !active.is_known && op.key.is_some() {
+            self.forget_entry_of(op, -1);
+            return active.is_to_go || op.is_deleted;
+        }
         if active.is_to_go && op.key.is_some() {
-            self.forget_entry_of(op);
+            self.forget_entry_of(op, op.call);
             if self.forget_degraded_result(op) {
                 return true;
             }

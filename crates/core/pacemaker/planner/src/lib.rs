@@ -19,6 +19,7 @@ mod remotes;
 mod status;
 mod takeovers;
 mod unprobed;
+mod unprobed_targets;
 mod unseen;
 
 use std::sync::Arc;
@@ -54,6 +55,8 @@ pub const MUTANTS: &[&str] = &[
     "PLAN-4/weaken",
     "PLAN-8/remove",
     "PLAN-8/weaken",
+    "PLAN-9/remove",
+    "PLAN-9/weaken",
     "REM-8/remove",
     "REM-8/weaken",
     "REM-16/remove",
@@ -100,6 +103,7 @@ impl Planner {
             corrections::discount_failed_probes(&mut input);
         }
         takeovers::drop_finished(&mut input);
+        unprobed_targets::assume_arrivals(&mut input);
         migrations::drop_earlier_arrivals(&mut input);
         migrations::settle_unanswered(&mut input);
         migrations::assume_started_on_target(&mut input);
@@ -166,7 +170,7 @@ fn options_of(cib: &Document, view: View) -> Options {
 #[cfg(all(test, debug_assertions))]
 #[test]
 fn every_mutant_is_found() {
-    let rules: [fn(); 11] = [
+    let rules: [fn(); 12] = [
         migrations::tests::an_earlier_arrival_does_not_answer_a_new_departure,
         corrections::tests::a_failed_probe_counts_as_not_running,
         expiry::tests::a_failure_does_not_expire_before_its_recovery,
@@ -177,6 +181,7 @@ fn every_mutant_is_found() {
         migrations::tests::a_migrating_resource_is_not_started_elsewhere,
         migrations::tests::a_resource_may_run_on_its_lost_target,
         remotes::tests::an_unprobed_resource_waits_while_its_remote_node_has_no_host,
+        unprobed_targets::tests::a_migration_reaches_a_target_without_a_history,
         unprobed::tests::only_an_idle_node_with_missing_probes_is_unseen,
     ];
     for name in MUTANTS {

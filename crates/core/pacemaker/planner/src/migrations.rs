@@ -176,7 +176,7 @@ impl UnrecordedArrival {
 }
 
 /// Every entry of a task, with its history.
-fn entries<'a>(
+pub(crate) fn entries<'a>(
     input: &'a Document,
     task: &'a str,
 ) -> impl Iterator<Item = (History<'a>, Entry<'a>)> {

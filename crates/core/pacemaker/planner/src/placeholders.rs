@@ -21,7 +21,7 @@ pub(crate) fn find(
     if !found.is_empty() && limits_probes(cib) { found } else { BTreeMap::new() }
 }
 
-fn limits_probes(cib: NodeRef<'_>) -> bool {
+pub(crate) fn limits_probes(cib: NodeRef<'_>) -> bool {
     let mut configuration = cib.child("configuration").into_iter().flat_map(NodeRef::descendants);
     configuration.any(|element| {
         element.attr("resource-discovery").is_some_and(|value| value != "always")

@@ -24,6 +24,7 @@ mod placement;
 mod plan;
 mod report;
 mod revision;
+mod settling;
 
 pub use constraints::{ConfiguredColocation, ConfiguredLocation, Reach};
 pub use explain::{
@@ -96,4 +97,6 @@ pub const MUTANTS: &[&str] = &[
     "SCHED-43/weaken",
     "SCHED-46/remove",
     "SCHED-46/weaken",
+    "SCHED-52/remove",
+    "SCHED-52/weaken",
 ];

@@ -22,6 +22,7 @@ use crate::ordering::{Blocking, MemberTallies, TrackedInputs};
 use crate::placement::group_tail::GroupTail;
 use crate::placement::walks::Walks;
 use crate::revision::{self, Blocked, Exclusions};
+use crate::settling;
 
 /// Where a resource should run, or should not.
 #[derive(Debug, Clone)]
@@ -281,8 +282,10 @@ impl DerefMut for Plan {
 impl Plan {
     /// Plans what a cluster does next.
     pub fn make(cluster: Cluster, telling: Telling) -> Self {
-        if revision::is_possible(&cluster) {
-            revision::plan(&cluster, telling)
+        if settling::is_possible(&cluster) {
+            settling::plan(&cluster, telling)
+        } else if revision::is_possible(&cluster) {
+            revision::plan(&cluster, telling, &settling::Layout::new())
         } else {
             Self::make_with(cluster, telling, &Exclusions::default())
         }

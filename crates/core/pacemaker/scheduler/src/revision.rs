@@ -11,9 +11,13 @@ use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::options::Placement;
 use sched_model::reasons::Cause;
-use sched_model::{ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx};
+use sched_model::role::MultiplyActive;
+use sched_model::{
+    ActionFlags, ActionIdx, Cluster, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
+};
 
 use crate::plan::{Plan, Telling};
+use crate::settling::Layout;
 
 /// A resource that is kept off one node may be assigned to the next, and be blocked there too.
 const MAX_REVISIONS: usize = 8;
@@ -32,6 +36,10 @@ pub(crate) struct Exclusions {
     deferred: BTreeSet<RscIdx>,
     /// The primitives whose interrupted migration cannot continue.
     unmigratable: BTreeSet<RscIdx>,
+    /// The only nodes for the primitives that the next transition would move again (SCHED-52).
+    pins: Layout,
+    /// The primitives with `multiple-active=stop_unexpected` that an order restarts.
+    restarted: BTreeSet<RscIdx>,
     /// By key and node, the starts and promotions that the graph has left out, with the reason.
     unreachable: BTreeMap<(Arc<str>, Option<NodeIdx>), Option<String>>,
 }
@@ -43,14 +51,19 @@ pub(crate) fn is_possible(cluster: &Cluster) -> bool {
     cluster.verdict.is_planned
         && (constraints.is_some_and(|it| it.child("rsc_order").is_some())
             || cluster.options.placement != Placement::Default
-            || cluster.resources.iter().any(|rsc| rsc.partial_target.is_some()))
+            || cluster.resources.iter().any(|it| {
+                it.partial_target.is_some() || it.running_on.len() > 1 && it.children.is_empty()
+            }))
         && !mutant::active("SCHED-39/remove")
 }
 
 /// The first plan is upstream's. It stands unless the revised one has other actions.
-pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
-    let mut exclusions = Exclusions::default();
+pub(crate) fn plan(cluster: &Cluster, telling: Telling, pins: &Layout) -> Plan {
+    let mut exclusions = Exclusions { pins: pins.clone(), ..Exclusions::default() };
     let first = Plan::make_with(cluster.clone(), telling, &exclusions);
+    if !is_possible(cluster) {
+        return first;
+    }
     let mut revised = None;
     for _ in 0..MAX_REVISIONS {
         let known = exclusions.clone();
@@ -68,6 +81,10 @@ impl Plan {
         for rsc in &exclusions.unmigratable {
             self[*rsc].flags.clear(RscFlags::MIGRATABLE);
         }
+        for rsc in &exclusions.restarted {
+            self[*rsc].multiply_active = MultiplyActive::Restart;
+        }
+        self.apply_pins(&exclusions.pins);
         self.deferred.clone_from(&exclusions.deferred);
         if exclusions.blocked.is_empty() {
             return;
@@ -104,11 +121,17 @@ impl Plan {
     /// which it is assigned last and influences no other.
     fn readmit(&self, exclusions: &mut Exclusions) {
         let mut readmitted = BTreeSet::new();
-        exclusions.blocked.retain(|(id, _), (first, role)| {
+        exclusions.blocked.retain(|(id, node), (first, role)| {
             let top = self.first_made.get(id).map(|rsc| self.uber_parent(*rsc)).filter(|top| {
+                let is_paired =
+                    is_true(self[*top].meta("interleave")) && self[*first].as_clone().is_some();
+                let serves = |instance: &RscIdx| {
+                    self.location(*instance, Whence::Assigned) == Some(*node)
+                        && self.will_have_role(*instance, *role)
+                };
                 !self.deferred.contains(top)
-                    && !is_true(self[*top].meta("interleave"))
                     && self.will_have_role(*first, *role)
+                    && (!is_paired || self[*first].children.iter().any(serves))
             });
             readmitted.extend(top);
             top.is_none()
@@ -130,6 +153,8 @@ impl Plan {
         }
         let primitives = self.primitives().into_iter();
         exclusions.unmigratable.extend(primitives.filter(|rsc| self.abandons_migration(*rsc)));
+        let primitives = self.primitives().into_iter();
+        exclusions.restarted.extend(primitives.filter(|rsc| self.spares_restarted_instance(*rsc)));
         let mut blocked = [self.unpaired.clone(), self.without_partner_role()].concat();
         let is_felt = self.options.placement != Placement::Default || !self.colocations.is_empty();
         if is_felt && !mutant::active("SCHED-39/weaken") {
@@ -155,6 +180,27 @@ impl Plan {
         })
     }
 
+    /// Whether `stop_unexpected` leaves an instance running although its prerequisite restarts.
+    fn spares_restarted_instance(&self, rsc: RscIdx) -> bool {
+        let start = self.latest_action(rsc, "start", self[rsc].assigned_node());
+        let mut open = Vec::from_iter(start.filter(|_| self[rsc].is(RscFlags::STOP_UNEXPECTED)));
+        let mut seen = BTreeSet::new();
+        while let Some(at) = open.pop() {
+            let inputs = self.actions[at].before.iter();
+            for input in inputs.filter(|it| it.how.has(Relation::FIRST_IMPLIES_THEN)) {
+                let first = &self.actions[input.action];
+                if first.is(ActionFlags::OPTIONAL) || !seen.insert(input.action) {
+                    continue;
+                } else if first.is(ActionFlags::PSEUDO) {
+                    open.push(input.action);
+                } else if matches!(&*first.task, "start" | "promote") {
+                    return true;
+                }
+            }
+        }
+        false
+    }
+
     /// The instances of interleaved clones whose partners will not have the required role.
     fn without_partner_role(&self) -> Vec<Blocked> {
         let clones = self.top.iter().filter(|rsc| self[**rsc].as_clone().is_some());
@@ -162,7 +208,7 @@ impl Plan {
         let blocked = instances.filter_map(|(clone, instance)| {
             let rsc = self.first_primitive(instance).filter(|rsc| self.ends_up_stopped(*rsc))?;
             let node = self[rsc].assigned_node()?;
-            Some((rsc, node, (self.missing_partner(clone, "start", node)?, Role::Started)))
+            Some((rsc, node, self.missing_partner(clone, "start", node)?))
         });
         blocked.collect()
     }
@@ -232,7 +278,7 @@ impl Plan {
         std::iter::successors(Some(rsc), |it| self[*it].children.first().copied()).last()
     }
 
-    fn primitives(&self) -> Vec<RscIdx> {
+    pub(crate) fn primitives(&self) -> Vec<RscIdx> {
         let (mut open, mut found) = (self.top.clone(), Vec::new());
         while let Some(rsc) = open.pop() {
             open.extend(&self[rsc].children);

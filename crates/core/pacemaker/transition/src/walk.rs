@@ -291,6 +291,16 @@ impl Walk {
         gone: &str,
         through: impl Fn(&str) -> Option<String>,
     ) -> Vec<ActionIx> {
+        self.fail_on_except(gone, None, through)
+    }
+
+    /// As [`Walk::fail_on`], for a node that is completing the `shutdown` action.
+    pub fn fail_on_except(
+        &mut self,
+        gone: &str,
+        shutdown: Option<ActionIx>,
+        through: impl Fn(&str) -> Option<String>,
+    ) -> Vec<ActionIx> {
         if self.complete {
             return Vec::new();
         }
@@ -302,7 +312,8 @@ impl Walk {
             }
             for action in 0..self.actions[synapse].len() {
                 let at = ActionIx { synapse, action };
-                if !self.actions[synapse][action].confirmed && self.needs(at, gone, &through) {
+                let is_open = !self.actions[synapse][action].confirmed && shutdown != Some(at);
+                if is_open && self.needs(at, gone, &through) {
                     self.actions[synapse][action].failed = true;
                     self.fail_synapse(synapse);
                     self.update(at);

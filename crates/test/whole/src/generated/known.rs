@@ -4,10 +4,10 @@
 //! An entry names the checkers that report the fault and the events that cause it. A campaign
 //! counts a run that matches an entry, and fails on any other violation.
 
-use super::case::Software;
 use super::check::{Checker, Violation};
-use super::config::{self, Member};
+use super::config::{Fencing, Member};
 use super::truth::Truth;
+use crate::remotes::is_remote;
 use Checker::*;
 use Circumstance::*;
 
@@ -18,13 +18,8 @@ pub(super) enum Circumstance {
     BootBeforeFencingResult,
     /// A controller has exited while the primitive was active on its node.
     ControllerExited,
-    /// A DC that was not idle has exited or has entered an election.
-    DcLostInTransition,
-    /// Each transition has had actions, although nothing changed in between.
-    EveryTransitionActs,
     /// A join has begun while an agent was changing the primitive's role.
     PendingDuringJoin,
-    RepeatedRestarts,
 }
 
 /// Whether the damage can go unnoticed while the cluster settles.
@@ -39,14 +34,23 @@ struct KnownFailure {
 }
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
-    // A transition's obligations end with the transition.
     KnownFailure {
-        name: "merge-loses-unfencing-result",
-        checkers: &[Membership],
+        name: "migration-outlives-parameters",
+        checkers: &[Ban, Monitor, Orphan, Shutdown],
         matches: |it| {
-            it.follows(DcLostInTransition)
-                && it.says("S_TRANSITION_ENGINE")
-                && it.truth.config().fencing == config::Fencing::Unfencing
+            it.truth.instances.iter().any(|(id, instance)| {
+                instance.is_arriving
+                    && it.any(|it| it.id() == instance.rsc && it.primitive.service != id.service)
+            })
+        },
+    },
+    KnownFailure {
+        name: "watchdog-spares-connected-remote",
+        checkers: &[Convergence],
+        matches: |it| {
+            let mut nodes = it.truth.nodes.iter();
+            it.truth.config().fencing == Fencing::Watchdog
+                && nodes.any(|(id, node)| is_remote(*id) && node.is_up() && node.is_suspect)
         },
     },
     KnownFailure {
@@ -59,22 +63,10 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
                 && it.says("is owed")
         },
     },
-    // The cluster waits or acts without evidence about a node.
-    KnownFailure {
-        name: "corosync-only-node-blocks-start",
-        checkers: &[Availability, Monitor],
-        matches: |it| it.has_corosync_only_node(),
-    },
     KnownFailure {
         name: "rebooted-node-stays-down",
         checkers: &[Membership, Notification],
         matches: |it| it.truth.has_upstream_peer && it.follows(BootBeforeFencingResult),
-    },
-    // The plan is wrong although its input is right.
-    KnownFailure {
-        name: "plan-never-settles",
-        checkers: &[Convergence, Prediction],
-        matches: |it| it.follows(EveryTransitionActs) || it.follows(RepeatedRestarts),
     },
 ];
 
@@ -114,11 +106,6 @@ impl<'a> Evidence<'a> {
 
     fn any(&self, holds: impl Fn(Member<'a>) -> bool) -> bool {
         self.members.iter().copied().any(holds)
-    }
-
-    fn has_corosync_only_node(&self) -> bool {
-        let mut members = self.truth.nodes.values().filter(|it| !it.ring.is_empty());
-        members.any(|it| it.software == Software::Corosync && it.has_run_pacemaker)
     }
 }
 

@@ -56,8 +56,6 @@ pub(super) struct NodeTruth {
     pub is_quorate: bool,
     pub had_quorum_since_boot: bool,
     pub is_unfenced: bool,
-    /// Since its boot.
-    pub has_run_pacemaker: bool,
     /// The node has been part of a working cluster while it ran sbd.
     pub has_shown_watchdog: bool,
     /// A fault has hit the node since it was last a member of a settled cluster.

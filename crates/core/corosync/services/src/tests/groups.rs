@@ -365,7 +365,7 @@ fn a_node_is_idle_until_its_controller_joins() {
     }
     let idle = |model: &mut Model| [1, 2, 3].map(|node| votes(model, node).idle_nodes().len());
     let mut model = Model::new(3, equal(3));
-    votes(&mut model, 3).declare_idle();
+    votes(&mut model, 3).mark_idle(Node(3));
     model.become_rings(&[&[1, 2, 3]]);
     assert_eq!(idle(&mut model), [1, 1, 1]);
     join(&mut model, 3, 7, 30, "other");

@@ -143,7 +143,7 @@ impl Controller {
             "join_request" if fsm.is_dc() => fsm.raise(Signal::JoinRequest(message)),
             "join_confirm" if fsm.is_dc() => fsm.raise(Signal::JoinConfirm(message)),
             "req_shutdown" => self.on_shutdown_request(root),
-            "do_shutdown" => shutdown::on_approval(rt, fsm, root),
+            "do_shutdown" => shutdown::on_approval(&mut self.shutdown, rt, fsm, root),
             "throttle" => {
                 if let Some(from) = root.attr("src") {
                     self.throttle.on_report(from, root);

@@ -149,6 +149,8 @@ impl<'a> Change<'a> {
             self.element.map_or(ChangeKind::Irrelevant, ChangeKind::Element)
         } else if let Some(id) = steps.id_of(cib_status::Entry::ELEMENT) {
             ChangeKind::EntryDeleted(id)
+        } else if steps.contains(cib_status::OwedNotification::ELEMENT) {
+            ChangeKind::Irrelevant
         } else if steps.id_of("lrm").is_some() {
             ChangeKind::HistoryDeleted
         } else if self.node_id().is_some() {

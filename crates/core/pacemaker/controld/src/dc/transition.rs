@@ -537,8 +537,13 @@ impl Transition {
         nodes: &Nodes,
         node_id: &str,
     ) {
+        let shutdown = match self.planned_down(node_id) {
+            Some(PlannedDown::Shutdown(action)) => Some(action),
+            _ => None,
+        };
         let Some(Execution { walk, jobs, deadlines, .. }) = &mut self.current else { return };
-        let failed = walk.fail_on(node_id, |name| nodes.id_of(name).map(|id| id.to_string()));
+        let id_of = |name: &str| nodes.id_of(name).map(|id| id.to_string());
+        let failed = walk.fail_on_except(node_id, shutdown, id_of);
         for index in &failed {
             let action = walk.action(*index);
             if deadlines.remove(index).is_some() {

@@ -89,8 +89,10 @@ pub(crate) struct NodeRecord {
     pub(crate) lost_with_controller: bool,
     /// The node compares its history with the CIB when asked, according to its join confirmation.
     pub(crate) reconciles: bool,
-    /// The node had run no resource manager since its boot when it was last a member.
+    /// Corosync reported the node as idle (VQ-17) when it was last a member.
     pub(crate) is_idle: bool,
+    /// The node was idle when its present controller started.
+    pub(crate) was_idle: bool,
     /// When this controller saw the node's controller join the group.
     pub(crate) controller_started_at: Option<Mono>,
     /// Until when the DC waits for the node's controller to be respawned.
@@ -182,7 +184,7 @@ impl Roster {
     /// Returns whether the node's attributes were kept for a respawn and must now be deleted.
     pub(crate) fn mark_lost(&mut self, node: u32) -> bool {
         let record = self.entry(node);
-        record.respawn_deadline = None;
+        (record.respawn_deadline, record.was_idle) = (None, false);
         std::mem::take(&mut record.keeps_attributes)
     }
 
@@ -195,15 +197,19 @@ impl Roster {
     }
 
     pub(crate) fn set_idle(&mut self, node: u32, is_idle: bool) {
-        self.entry(node).is_idle = is_idle;
+        let record = self.entry(node);
+        record.is_idle = is_idle;
+        record.was_idle |= is_idle;
     }
 
     pub(crate) fn mark_controller_lost(&mut self, node: u32) {
         self.entry(node).lost_controller = true;
     }
 
-    pub(crate) fn set_lost_with_controller(&mut self, node: u32, is_lost: bool) {
-        self.entry(node).lost_with_controller = is_lost;
+    /// The node's controller has left the group, with its node if `is_lost`.
+    pub(crate) fn mark_left_group(&mut self, node: u32, is_lost: bool) {
+        let record = self.entry(node);
+        (record.lost_with_controller, record.was_idle) = (is_lost, false);
     }
 
     pub(crate) fn keep_attributes(&mut self, node: u32) {

@@ -136,7 +136,10 @@ impl Engine {
         for (id, mut operation) in theirs {
             let known = self.operations.get(&id);
             let is_open = !operation.state.is_over();
-            if known.is_none_or(|known| !known.state.is_over() && !is_open) {
+            // A peer takes an operation for failed when it loses the owner, which goes on with it.
+            let is_outdated =
+                |known: &Operation| !known.state.is_over() && !known.is_under_way_here();
+            if known.is_none_or(|known| is_outdated(known) && !is_open) {
                 if is_open && !self.is_there(&operation.origin) {
                     // Nobody sees to it any more.
                     continue;

@@ -5,7 +5,7 @@
 //! which has been gone for all of it while this node was one of the majority: as long as that is
 //! so, the other one is not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sansio::{Mono, Now, mutant};
 
@@ -25,6 +25,10 @@ pub(super) struct Watchdog {
     quorate_since: Option<Mono>,
     /// Corosync's members by node ID, with their names in the node list.
     ring: BTreeMap<u32, Option<String>>,
+    /// The members that Corosync reports as idle (VQ-17).
+    idle: BTreeSet<u32>,
+    /// The nodes that were not idle when they last left the ring, and have not been since.
+    left_busy: BTreeSet<u32>,
 }
 
 impl Engine {
@@ -32,13 +36,26 @@ impl Engine {
     /// the node list, if it has one.
     pub fn ring(&mut self, now: Now, members: BTreeMap<u32, Option<String>>) {
         let left = self.watchdog.ring.keys().filter(|id| !members.contains_key(id));
-        let names: Vec<String> = left.flat_map(|id| self.member_names(*id)).cloned().collect();
+        let left: BTreeSet<u32> = left.copied().collect();
+        let names: Vec<String> =
+            left.iter().flat_map(|id| self.member_names(*id)).cloned().collect();
+        self.watchdog.left_busy.extend(left.difference(&self.watchdog.idle));
         if !mutant::active("FENCE-28/remove") && !mutant::active("FENCE-28/weaken") {
             for name in names {
                 self.watchdog.lost(now, &name);
             }
         }
         self.watchdog.ring = members;
+    }
+
+    /// [FENCE-33] Sets the idle members. One that was busy when it left the ring has rebooted.
+    pub fn idle_members(&mut self, now: Now, idle: BTreeSet<u32>) {
+        let rebooted: Vec<u32> =
+            self.watchdog.left_busy.extract_if(.., |id| idle.contains(id)).collect();
+        self.watchdog.idle = idle;
+        let names: Vec<String> =
+            rebooted.iter().flat_map(|id| self.member_names(*id)).cloned().collect();
+        names.iter().for_each(|name| self.on_rebooted(now, name));
     }
 
     /// [FENCE-28] Whether a node is a Corosync member, which proves that it is running.

@@ -132,6 +132,17 @@ fn a_cancelled_actions_entry_goes_with_it() {
     assert!(heard[1].starts_with("tell tengine@dc web_monitor_10000 monitor"), "{heard:?}");
 }
 
+/// [LRM-17]
+#[test]
+fn a_delayed_monitor_is_confirmed_at_once_and_leaves_no_pending_entry() {
+    let mut bench = Bench::new().running();
+    bench.order("monitor", "CRM_meta_interval='10000' CRM_meta_start_delay='30000'");
+    assert!(bench.heard().iter().any(|it| it.starts_with("tell tengine@dc web_monitor_10000")));
+    bench.order("stop", "");
+    let is_deletion = |it: &String| it.starts_with("cib-delete <lrm_rsc_op call-id=\"-1\"");
+    assert!(bench.heard().iter().any(is_deletion));
+}
+
 #[test]
 fn a_transition_hears_of_the_end_of_what_had_failed() {
     let mut bench = Bench::new().running();

@@ -102,6 +102,7 @@ fn a_node_that_leaves_waits_for_actions_and_not_for_monitors() {
     bench.ends(0);
     bench.heard();
     let rest = |pending: &[&str]| Rest {
+        has_claims: true,
         pending: pending.iter().map(|key| (*key).to_owned()).collect(),
         active: vec!["web".to_owned()],
     };

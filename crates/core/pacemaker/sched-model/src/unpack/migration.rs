@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::mutant;
 
@@ -33,6 +34,16 @@ impl Cluster {
             && !mutant::active("SCHED-28/remove")
             && !(mutant::active("SCHED-28/weaken")
                 && resource.multiply_active == MultiplyActive::Block)
+    }
+
+    /// Whether a migration's other node is online. [PLAN-9] That is decided for a remote node only
+    /// after its host's history has been read, so until then its recorded state counts.
+    fn is_reachable_end(&self, node: NodeIdx) -> bool {
+        let is_undecided =
+            self.verdict.is_planned && self[node].is_remote() && !self[node].unpacked;
+        let mut states = self.histories.states.iter().filter(|_| is_undecided);
+        let state = states.find(|state| state.id.as_ref() == Some(&self[node].id));
+        self[node].online || state.is_some_and(|state| is_member(state.attr("in_ccm")))
     }
 
     /// The ends of a migration, where the entry is on the one it should be on.
@@ -178,7 +189,7 @@ impl Cluster {
         }
         self[rsc].role = Role::Started;
         let target = self.node_named(&ends.target);
-        let active = target.filter(|target| !target_newer && self[*target].online);
+        let active = target.filter(|target| !target_newer && self.is_reachable_end(*target));
         if from_status != ExecStatus::Pending {
             match active {
                 Some(target) => self.add_running(rsc, target, true),
@@ -186,13 +197,13 @@ impl Cluster {
             }
             return;
         }
-        let online = target.is_some_and(|target| self[target].online);
+        let online = target.is_some_and(|target| self.is_reachable_end(target));
         if online && self.is_unknown_on(&id, &ends.target) {
             return;
         }
         if let Some(target) = active {
             let source = self.node_named(&ends.source);
-            if let Some(source) = source.filter(|source| self[*source].online) {
+            if let Some(source) = source.filter(|source| self.is_reachable_end(*source)) {
                 self[rsc].partial_target = Some(target);
                 self[rsc].partial_source = Some(source);
             }
@@ -218,7 +229,7 @@ impl Cluster {
             && !self.changed_after_migration(&id, &ends.target, Some(entry), from)
         {
             let target = self.node_named(&ends.target);
-            if let Some(target) = target.filter(|target| self[*target].online) {
+            if let Some(target) = target.filter(|target| self.is_reachable_end(*target)) {
                 self.add_running(rsc, target, false);
             }
         } else if !self.non_monitor_after(&id, &ends.source, entry, true) {
@@ -236,9 +247,14 @@ impl Cluster {
             && !self.changed_after_migration(&id, &ends.source, to, Some(entry))
         {
             let source = self.node_named(&ends.source);
-            if let Some(source) = source.filter(|source| self[*source].online) {
+            if let Some(source) = source.filter(|source| self.is_reachable_end(*source)) {
                 self.add_running(rsc, source, true);
             }
         }
     }
+}
+
+/// `in_ccm` is a boolean, or the time since which the node has been a member.
+fn is_member(in_ccm: Option<&str>) -> bool {
+    is_true(in_ccm) || in_ccm.and_then(|time| time.parse::<i64>().ok()).is_some_and(|time| time > 0)
 }

@@ -1,5 +1,6 @@
 //! Live migration.
 
+use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
 
@@ -110,6 +111,10 @@ impl Plan {
             }
         }
         self.name_migration(from, current, target);
+        // [SCHED-51] The resource has already moved, so an abort does not skip its arrival.
+        if self.verdict.is_planned && to.is_some() {
+            self.actions[from].priority = INFINITY;
+        }
     }
 
     fn name_migration(&mut self, action: ActionIdx, source: NodeIdx, target: NodeIdx) {

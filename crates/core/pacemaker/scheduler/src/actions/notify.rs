@@ -213,11 +213,11 @@ impl Plan {
                 for event in [tell, all_told] {
                     self.actions[event].flags.set(ActionFlags::RUNNABLE);
                 }
-                for probe in self.claim_probes.clone() {
+                for first in [self.claim_probes.clone(), owed.repeated_starts].concat() {
                     let is_own =
-                        self.actions[probe].rsc.is_some_and(|it| self.is_inside(it, clone));
-                    if is_own && self.belongs_in_graph(probe) {
-                        self.actions.order(probe, tell, Relation::ORDERED);
+                        self.actions[first].rsc.is_some_and(|it| self.is_inside(it, clone));
+                    if is_own && self.belongs_in_graph(first) {
+                        self.actions.order(first, tell, Relation::ORDERED);
                     }
                 }
                 for (rsc, node) in owed.receivers {

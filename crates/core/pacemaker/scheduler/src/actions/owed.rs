@@ -1,10 +1,10 @@
 //! [CLAIM-10] Post-notifications that an interrupted transition did not send.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::OwedNotification;
 use sansio::mutant;
-use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
+use sched_model::{ActionIdx, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::plan::Plan;
 
@@ -15,6 +15,8 @@ pub(super) struct Owed {
     pub(super) receivers: Vec<(RscIdx, NodeIdx)>,
     /// The instances on which the task has taken effect, with their nodes.
     pub(super) subjects: Vec<(RscIdx, Option<NodeIdx>)>,
+    /// The repetitions of pending starts (SCHED-15), which the notification must follow.
+    pub(super) repeated_starts: Vec<ActionIdx>,
 }
 
 impl Plan {
@@ -41,12 +43,23 @@ impl Plan {
                 announced.extend(nodes.split_whitespace().filter_map(|name| self.node_named(name)));
             }
         }
+        // Each member of a cloned group has its own state on a node.
+        let mut members: BTreeMap<&str, Vec<RscIdx>> = BTreeMap::new();
+        instances.iter().for_each(|rsc| members.entry(&self[*rsc].def.id).or_default().push(*rsc));
         for node in announced {
-            owed.subjects
-                .extend(self.subject_on(&instances, node, task).map(|it| (it, Some(node))));
+            let subjects = members.values().filter_map(|it| self.subject_on(it, node, task));
+            owed.subjects.extend(subjects.map(|it| (it, Some(node))));
         }
         if owed.subjects.is_empty() {
             return Owed::default();
+        }
+        for &rsc in instances.iter().filter(|_| task == "start") {
+            let is_pending = self[rsc].pending_task.as_deref() == Some(task);
+            let start = self.latest_action(rsc, task, self[rsc].assigned_node());
+            if let Some(start) = start.filter(|it| is_pending && self.belongs_in_graph(*it)) {
+                owed.subjects.push((rsc, self.actions[start].node));
+                owed.repeated_starts.push(start);
+            }
         }
         // The others may have been notified while the action had only lost its controller.
         let is_late = |(rsc, _): &(RscIdx, _)| owed.receivers.iter().any(|(it, _)| it == rsc);

@@ -442,6 +442,7 @@ impl Plan {
             let there = match &*action.task {
                 "stop" => role == Role::Stopped,
                 "start" => role >= Role::Started && only_there,
+                "promote" => role == Role::Promoted && only_there && self.verdict.is_planned,
                 _ => false,
             };
             if there {

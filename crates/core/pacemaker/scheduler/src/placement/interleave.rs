@@ -28,7 +28,7 @@ impl Plan {
 
     /// Assigns the clones whose promotions decide where this one can be promoted.
     pub(super) fn assign_promotion_prerequisites(&mut self, clone: RscIdx) {
-        for (first, role) in self.partners(clone, "promote").collect::<Vec<_>>() {
+        for (first, role) in self.partners(clone, "promote", false).collect::<Vec<_>>() {
             if role == Role::Promoted && !self[first].is(RscFlags::ASSIGNING) {
                 self.assign(first, None, true);
             }
@@ -36,7 +36,14 @@ impl Plan {
     }
 
     /// The clones that an interleaved clone's task needs on the same node, each with its role.
-    fn partners(&self, clone: RscIdx, task: &str) -> impl Iterator<Item = (RscIdx, Role)> {
+    /// [SCHED-53] A one-way order can prevent a promotion, but does not concern a promoted instance.
+    fn partners(
+        &self,
+        clone: RscIdx,
+        task: &str,
+        is_promoted: bool,
+    ) -> impl Iterator<Item = (RscIdx, Role)> {
+        let counts_one_way = self.verdict.is_planned && task == "promote" && !is_promoted;
         let orders = if is_true(self[clone].meta("interleave")) { &self.orders[..] } else { &[] };
         orders.iter().filter_map(move |order| {
             let first =
@@ -48,26 +55,30 @@ impl Plan {
             };
             let binds = order.then.rsc == Some(clone)
                 && order.then.task.as_deref() == Some(task)
-                && order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS);
+                && (order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
+                    || order.how.has(Relation::ASYMMETRIC) && counts_one_way);
             binds.then_some((first, role))
         })
     }
 
-    /// An assigned clone that will lack the role that this one's task needs on a node.
+    /// An assigned clone that will lack the role that this one's task needs on a node, and that role.
     pub(crate) fn missing_partner(
         &self,
         clone: RscIdx,
         task: &str,
         node: NodeIdx,
-    ) -> Option<RscIdx> {
-        let missing = self.partners(clone, task).find(|&(first, role)| {
+    ) -> Option<(RscIdx, Role)> {
+        let is_promoted = self[clone].children.iter().any(|instance| {
+            self[*instance].running_on.contains(&node)
+                && self.state(*instance, true) == Role::Promoted
+        });
+        self.partners(clone, task, is_promoted).find(|&(first, role)| {
             let serves = |instance: &RscIdx| {
                 self.location(*instance, Whence::Assigned) == Some(node)
                     && (role != Role::Promoted || self.state(*instance, false) == role)
             };
             !self[first].is(RscFlags::UNASSIGNED) && !self[first].children.iter().any(serves)
-        });
-        missing.map(|(first, _)| first)
+        })
     }
 
     /// The clones that must run on a node, directly or indirectly, for a promotion there.

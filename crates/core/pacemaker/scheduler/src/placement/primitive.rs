@@ -86,9 +86,12 @@ impl Plan {
         let (primary, score) = (colocation.primary, colocation.score);
         let optional =
             colocation.dependent_role >= Role::Promoted || (score < 0 && score > -INFINITY);
-        let archive = optional.then(|| self[rsc].allowed.clone());
+        let mut archive = optional.then(|| self[rsc].allowed.clone());
         if self[primary].is(RscFlags::UNASSIGNED) {
             self.assign(primary, None, true);
+        }
+        if score.abs() < INFINITY && self.ban_full_nodes(rsc) {
+            archive = optional.then(|| self[rsc].allowed.clone());
         }
         let mark = self.mark(rsc);
         self.apply_coloc_to(rsc, primary, index);
@@ -169,6 +172,12 @@ impl Plan {
         if score(running) == score(best) { running } else { best }
     }
 
+    /// A guest comes online when its container starts. [SCHED-50] That does not end its standby.
+    fn may_become_available(&self, node: NodeIdx) -> bool {
+        let is_withdrawn = self[node].standby || self[node].maintenance;
+        self.is_guest(node) && !(self.verdict.is_planned && is_withdrawn)
+    }
+
     /// Notes where a resource was placed; says whether that is new.
     pub(crate) fn assign_to(
         &mut self,
@@ -185,7 +194,7 @@ impl Plan {
             return changed;
         }
         let unusable = |plan: &Self, (node, score): (NodeIdx, i32)| {
-            score < 0 || (!plan.is_available(node) && !plan.is_guest(node))
+            score < 0 || (!plan.is_available(node) && !plan.may_become_available(node))
         };
         let mut node = node;
         if !force && node.is_some_and(|node| unusable(self, node)) {

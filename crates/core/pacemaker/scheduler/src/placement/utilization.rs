@@ -58,21 +58,23 @@ impl Plan {
         needed.iter().all(|(name, value)| *value <= amount(&self[node].capacity, name))
     }
 
-    /// [SCHED-43] Bans the nodes without room for the resource alone. Its dependents can then not
-    /// rule out all the others.
-    pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) {
+    /// [SCHED-43] Bans the nodes without room for the resource alone. An optional colocation can
+    /// then not rule out all the others. Returns whether there were such nodes.
+    pub(super) fn ban_full_nodes(&mut self, rsc: RscIdx) -> bool {
         let is_skipped = mutant::active("SCHED-43/remove") || mutant::active("SCHED-43/weaken");
         let applies = self.options.placement != Placement::Default && self.verdict.is_planned;
         if !applies || !self[rsc].is(RscFlags::MANAGED) || is_skipped {
-            return;
+            return false;
         }
         let needed = self[rsc].utilization.clone();
         let usable = self[rsc].allowed.iter().filter(|(_, entry)| entry.score > -INFINITY);
         let full = usable.map(|(node, _)| node).filter(|node| !self.has_room(*node, &needed));
-        for node in full.collect::<Vec<_>>() {
+        let full: Vec<_> = full.collect();
+        for &node in &full {
             self.because(|cluster| causes::capacity(cluster, rsc, node, &needed));
             self.add_score(rsc, node, -INFINITY);
         }
+        !full.is_empty()
     }
 
     /// Keeps a resource from nodes without room; hands back the node with the most room

@@ -39,8 +39,8 @@ fn a_claim_does_not_disturb_a_running_instance() {
     assert_eq!(small.history(1, claim("db")).actions(), ["db_monitor_0 two"]);
 }
 
-#[test]
-fn an_owed_notification_is_sent() {
+/// The instance on node one is owed the post-start of both, and node two has this history.
+fn owed_start(on_two: String) -> Small {
     let clone = format!(
         "<clone id='dbs'><meta_attributes id='m'><nvpair id='n' name='notify' value='true'/>
         </meta_attributes>{}</clone>",
@@ -48,11 +48,21 @@ fn an_owed_notification_is_sent() {
     );
     let mut history = Document::parse(entry("db", "start", 0).as_bytes()).unwrap();
     let root = history.root().id();
-    OwedNotification { task: "start", nodes: "two" }.write(&mut history, root);
-    let small = Small::of(2).resource(&clone).ran(1, "db", "start", 0);
-    let actions = small.history(0, history.to_text(Form::UNFORMATTED)).actions();
+    OwedNotification { task: "start", nodes: "one two" }.write(&mut history, root);
+    Small::of(2).resource(&clone).history(1, on_two).history(0, history.to_text(Form::UNFORMATTED))
+}
+
+#[test]
+fn an_owed_notification_waits_for_a_pending_start() {
+    let pending = entry("db", "start", 193).replace("op-status='0'", "op-status='-1'");
+    assert_sequence(&owed_start(pending), &["db_start_0", "db_post_notify_start_0"]);
+}
+
+#[test]
+fn an_owed_notification_is_sent() {
+    let actions = owed_start(entry("db", "start", 0)).actions();
     let real = Vec::from_iter(actions.iter().filter(|action| action.contains(' ')));
-    assert_eq!(real, ["db_post_notify_start_0 one"]);
+    assert_eq!(real, ["db_post_notify_start_0 one", "db_post_notify_start_0 two"]);
 }
 
 #[test]

@@ -16,4 +16,5 @@ mod planned;
 mod recurring;
 mod relations;
 mod roles;
+mod settling;
 mod summaries;

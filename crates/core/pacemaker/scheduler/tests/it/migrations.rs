@@ -2,6 +2,7 @@
 
 use crate::cluster::{Small, entry, primitive};
 use crate::orders::assert_sequence;
+use crate::planned::{FAR, PLANNED, connection};
 use crate::roles::{ban, clone, cluster, does};
 
 const MIGRATABLE: (&str, &str) = ("allow-migrate", "true");
@@ -22,6 +23,35 @@ fn an_interrupted_migration_continues_whatever_multiple_active_is() {
         let vm = primitive("vm", &[MIGRATABLE, ("multiple-active", policy)], "");
         assert_sequence(&halfway(&vm, "vm"), &["vm_migrate_from_0", "vm_stop_0"]);
     }
+}
+
+#[test]
+fn an_abort_does_not_skip_the_arrival() {
+    let priority = |planner| {
+        let small = cluster(2).primitive("vm", &[MIGRATABLE], "").constraint(&ban("vm", "one"));
+        let plan = small.ran(0, "vm", "start", 0).status(planner).plan();
+        let is_arrival =
+            |it: &&transition::Synapse| &*it.actions[0].header.operation == "migrate_from";
+        plan.graph().synapses.iter().find(is_arrival).unwrap().priority
+    };
+    assert_eq!([priority(""), priority(PLANNED)], [0, 1_000_000]);
+}
+
+#[test]
+fn an_interrupted_migration_to_a_remote_node_continues() {
+    let ends = "migrate_source='one' migrate_target='far' interval=";
+    let probe = entry("vm", "monitor", 7).replace("1699999000", "1699998000");
+    let small = cluster(2)
+        .resource(FAR)
+        .primitive("vm", &[MIGRATABLE], "")
+        .constraint(&(ban("vm", "one") + &ban("vm", "two")))
+        .history(0, entry("vm", "migrate_to", 0).replace("interval=", ends))
+        .history(1, connection("far", "start", 0))
+        .status(&format!(
+            "<node_state id='far' uname='far' remote_node='true' in_ccm='true'><lrm id='far'>\
+             <lrm_resources>{probe}</lrm_resources></lrm></node_state>{PLANNED}"
+        ));
+    assert!(does(&small, "vm_migrate_from_0 far"), "{:?}", small.actions());
 }
 
 #[test]

@@ -135,6 +135,7 @@ fn every_mutant_is_found() {
             .iter()
             .chain(&crate::claims::RULES)
             .chain(&crate::planned::RULES)
+            .chain(&crate::settling::RULES)
             .chain(&crate::roles::RULES)
             .chain(&crate::migrations::RULES)
             .chain(&crate::recurring::RULES)

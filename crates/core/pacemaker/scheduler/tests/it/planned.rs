@@ -15,14 +15,14 @@ pub(crate) const RULES: [fn(); 8] = [
     a_dependent_does_not_send_a_resource_to_a_full_node,
 ];
 
-const PLANNED: &str = "<planner/>";
-const FAR: &str = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
+pub(crate) const PLANNED: &str = "<planner/>";
+pub(crate) const FAR: &str = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
 
-fn without_probes(nodes: usize) -> Small {
+pub(crate) fn without_probes(nodes: usize) -> Small {
     Small::of(nodes).option("enable-startup-probes", "false")
 }
 
-fn collective(kind: &str, id: &str, meta: &[(&str, &str)], inner: &str) -> String {
+pub(crate) fn collective(kind: &str, id: &str, meta: &[(&str, &str)], inner: &str) -> String {
     let pair = |(name, value): &(&str, &str)| {
         format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>")
     };
@@ -32,18 +32,18 @@ fn collective(kind: &str, id: &str, meta: &[(&str, &str)], inner: &str) -> Strin
     )
 }
 
-fn location(rsc: &str, node: &str, score: &str) -> String {
+pub(crate) fn location(rsc: &str, node: &str, score: &str) -> String {
     format!("<rsc_location id='{rsc}-{node}' rsc='{rsc}' node='{node}' score='{score}'/>")
 }
 
-fn cpu(id: &str, amount: u32) -> String {
+pub(crate) fn cpu(id: &str, amount: u32) -> String {
     format!(
         "<utilization id='{id}-u'><nvpair id='{id}-cpu' name='cpu' value='{amount}'/></utilization>"
     )
 }
 
 /// The starts and stops, and the migrations.
-fn changes(small: &Small) -> Vec<String> {
+pub(crate) fn changes(small: &Small) -> Vec<String> {
     let is_change =
         |it: &String| ["_start_0 ", "_stop_0 ", "migrate"].iter().any(|x| it.contains(x));
     small.actions().into_iter().filter(is_change).collect()
@@ -332,4 +332,72 @@ fn a_dependent_does_not_pull_its_prerequisite_out_of_its_role() {
         .ran(0, "db", "promote", 0);
     assert!(changes(&small).contains(&"db_stop_0 one".to_owned()), "{:?}", changes(&small));
     assert_eq!(changes(&small.status(PLANNED)), ["app_start_0 one"]);
+}
+
+#[test]
+fn a_guest_in_standby_gets_no_resource() {
+    let small = |planner| {
+        without_probes(1)
+            .primitive("box", &[("remote-node", "guest")], "")
+            .primitive("app", &[], "")
+            .constraint(&location("app", "one", "-INFINITY"))
+            .ran(0, "box", "start", 0)
+            .history(0, connection("guest", "start", 0))
+            .status(
+                "<node_state id='guest' uname='guest' remote_node='true' in_ccm='true'>\
+                 <transient_attributes id='guest'><instance_attributes id='g'><nvpair id='s' \
+                 name='standby' value='true'/></instance_attributes></transient_attributes>\
+                 </node_state>",
+            )
+            .status(planner)
+    };
+    assert_eq!(changes(&small("")), ["app_start_0 guest"]);
+    assert_eq!(changes(&small(PLANNED)), [""; 0]);
+}
+
+pub(crate) fn connection(id: &str, task: &str, rc: i32) -> String {
+    entry(id, task, rc).replace("systole", "pacemaker").replace("Nothing", "remote")
+}
+
+#[test]
+fn an_expected_instance_restarts_with_its_prerequisite() {
+    let small = |planner| {
+        let small = without_probes(2)
+            .primitive("base", &[], "")
+            .primitive("app", &[("multiple-active", "stop_unexpected")], "")
+            .constraint("<rsc_order id='o' first='base' then='app'/>")
+            .constraint(&location("app", "one", "100"))
+            .status(planner);
+        ["base", "app"]
+            .iter()
+            .fold(small, |it, id| it.ran(0, id, "start", 0).ran(1, id, "start", 0))
+    };
+    let stops = |planner| changes(&small(planner)).contains(&"app_stop_0 one".to_owned());
+    assert_eq!([stops(""), stops(PLANNED)], [false, true]);
+}
+
+#[test]
+fn a_one_way_order_decides_where_an_instance_is_promoted() {
+    let meta = [("interleave", "true"), ("promotable", "true")];
+    let monitor =
+        "<operations><op id='m' name='monitor' interval='9s' role='Promoted'/></operations>";
+    let small = |on_two| {
+        without_probes(2)
+            .resource(&collective("clone", "bases", &meta, &primitive("base", &[], "")))
+            .resource(&collective("clone", "dbs", &meta, &primitive("db", &[], monitor)))
+            .constraint(
+                "<rsc_order id='o' first='bases' first-action='promote' then='dbs' \
+                 then-action='promote' symmetrical='false'/>",
+            )
+            .attribute(0, "master-base", "10")
+            .attribute(0, "master-db", "5")
+            .attribute(1, "master-db", "10")
+            .ran(0, "base", "promote", 0)
+            .ran(1, "base", "start", 0)
+            .ran(0, "db", "start", 0)
+            .ran(1, "db", on_two, 0)
+            .status(PLANNED)
+    };
+    assert!(small("start").actions().contains(&"db_promote_0 one".to_owned()));
+    assert_eq!(small("promote").actions(), ["db_monitor_9000 two"]);
 }

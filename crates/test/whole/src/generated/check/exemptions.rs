@@ -1,10 +1,11 @@
 //! Every exemption from a checker. Each is a setting by which the administrator gives up a
 //! property. A fault of the product belongs in `known.rs` instead.
 
+use observe::Node;
 use pcmk_types::options::cluster::{
-    MAINTENANCE_MODE, NO_QUORUM_POLICY, NODE_PENDING_TIMEOUT, SHUTDOWN_ESCALATION, SHUTDOWN_LOCK,
-    START_FAILURE_IS_FATAL, STARTUP_FENCING, STONITH_ENABLED, STOP_ALL_RESOURCES,
-    STOP_ORPHAN_RESOURCES,
+    MAINTENANCE_MODE, NO_QUORUM_POLICY, NODE_HEALTH_STRATEGY, NODE_PENDING_TIMEOUT,
+    SHUTDOWN_ESCALATION, SHUTDOWN_LOCK, START_FAILURE_IS_FATAL, STARTUP_FENCING, STONITH_ENABLED,
+    STOP_ALL_RESOURCES, STOP_ORPHAN_RESOURCES,
 };
 
 use super::Checker::{
@@ -107,6 +108,16 @@ const EXEMPTIONS: &[Exemption] = &[
     // A blocked resource waits for the administrator.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_blocked },
     Exemption { gives_up: &[Status], scope: Scope::Itself, applies: is_blocked },
+    // No action runs on a node that waits for its fencing, not even another resource's monitor.
+    Exemption {
+        gives_up: &[Monitor],
+        scope: Scope::Cluster,
+        applies: |truth, it| {
+            it.config.is_on(&STONITH_ENABLED)
+                && has_failed_stop(truth, it)
+                && cannot_fence(truth, it)
+        },
+    },
     // The cluster cannot recover a remote node without fencing, or if its connection is unmanaged
     // or inherits an on-fail that prevents it.
     Exemption { gives_up: CONTROL, scope: Scope::Cluster, applies: abandons_remote_node },
@@ -118,7 +129,7 @@ const EXEMPTIONS: &[Exemption] = &[
     // A watchdog cannot fence a node that is not known to have one.
     Exemption { gives_up: CONTROL, scope: Scope::Cluster, applies: relies_on_unknown_watchdog },
     Exemption {
-        gives_up: &[Convergence, Membership, Status],
+        gives_up: &[Convergence, Membership, Prediction, Status],
         scope: Scope::Cluster,
         applies: relies_on_unknown_watchdog,
     },
@@ -163,23 +174,24 @@ const EXEMPTIONS: &[Exemption] = &[
         applies: |truth, it| {
             let is_stopped = has_default(it, "target-role", "Stopped")
                 || it.config.is_on(&STOP_ALL_RESOURCES)
-                || it.config.cluster_nodes().all(|node| {
-                    let health = it.config.node_attribute(node, "#health-disk");
-                    !truth.nodes[&node].is_up() || health.is_some_and(|it| it != "green")
-                });
+                || it
+                    .config
+                    .cluster_nodes()
+                    .all(|node| !truth.nodes[&node].is_up() || is_banned_by_health(it, node));
             is_stopped && it.config.has_remotes()
         },
     },
     // A node that boots without Pacemaker is fenced after each node-pending-timeout.
     Exemption { gives_up: &[Convergence], scope: Scope::Cluster, applies: fences_pending_node },
     // reconnect_interval, failure-timeout and start-failure-is-fatal=false retry an unreachable
-    // remote node forever.
+    // remote node forever. So does on-fail=fence, because a fencing clears the host's failures.
     Exemption {
         gives_up: &[Convergence],
         scope: Scope::Cluster,
         applies: |truth, it| {
             let expires = it.config.rsc_defaults.contains_key("failure-timeout")
-                || !it.config.is_on(&START_FAILURE_IS_FATAL);
+                || !it.config.is_on(&START_FAILURE_IS_FATAL)
+                || it.config.op_defaults.get("on-fail").is_some_and(|it| it == "fence");
             it.config.nodes.iter().any(|(id, node)| {
                 (expires && node.kind != NodeKind::Cluster
                     || matches!(node.kind, NodeKind::Remote { reconnect_s: 1.. }))
@@ -207,7 +219,8 @@ const EXEMPTIONS: &[Exemption] = &[
             })
         },
     },
-    // Without probes and claims, a refresh tells the cluster that the resource is stopped.
+    // Without probes and claims, a refresh or a restart of all cluster nodes tells the cluster that
+    // the resource is stopped.
     Exemption { gives_up: CONTROL, scope: Scope::Related, applies: is_refreshed_blindly },
     Exemption {
         gives_up: &[InstanceCount, PromotionCount, NeedlessStop, Status],
@@ -230,9 +243,10 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES),
     },
-    // A resource that requires unfencing cannot be probed or started without a device.
+    // A resource that requires unfencing cannot be probed or started without a device, and the
+    // stops of its prerequisites wait for that probe.
     Exemption {
-        gives_up: &[Availability, Ban, Monitor, Prediction],
+        gives_up: &[Availability, Ban, Monitor, Prediction, Shutdown],
         scope: Scope::Cluster,
         applies: |truth, it| {
             let is_alone =
@@ -278,6 +292,9 @@ pub(in crate::generated) fn is_exempt(truth: &Truth, violation: &Violation) -> b
     // A service that an earlier configuration has left running may still be there.
     let is_lasting =
         violation.checker.counts_instances() || matches!(violation.checker, Orphan | Shutdown);
+    // So may a resource whose deletion has not reached its partition.
+    let is_deleted = |id| truth.episode.configs.iter().all(|config| config.member(id).is_none());
+    let is_lasting = is_lasting || violation.rsc.as_deref().is_some_and(is_deleted);
     let configs = if is_lasting { &truth.versions } else { &truth.episode.configs };
     let mut relevant = EXEMPTIONS.iter().filter(|it| it.gives_up.contains(&violation.checker));
     relevant.any(|exemption| {
@@ -310,14 +327,17 @@ fn is_unmanaged(truth: &Truth, member: Member<'_>) -> bool {
         || member.ticket() == Some("freeze") && truth.has_revoked_ticket
 }
 
-fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
+fn cannot_fence(truth: &Truth, member: Member<'_>) -> bool {
     // No node can use its own device, and a partition without quorum may not be allowed to fence.
     let is_alone = truth.nodes.values().any(|node| node.is_dc() && node.ring.len() == 1);
-    let cannot_fence = !member.config.is_on(&STONITH_ENABLED)
+    !member.config.is_on(&STONITH_ENABLED)
         || member.config.fencing == Fencing::PerNode && is_alone
-        || truth.has_inquorate_dc();
+        || truth.has_inquorate_dc()
+}
+
+fn is_blocked(truth: &Truth, member: Member<'_>) -> bool {
     fails_with(truth, member, "block")
-        || has_failed_stop(truth, member) && cannot_fence
+        || has_failed_stop(truth, member) && cannot_fence(truth, member)
         || member.meta("multiple-active") == Some("block") && seems_doubled(truth, member)
 }
 
@@ -377,6 +397,18 @@ fn abandons_remote_node(truth: &Truth, member: Member<'_>) -> bool {
         || is_unmanaged && config.has_remotes()
 }
 
+fn is_banned_by_health(member: Member<'_>, node: Node) -> bool {
+    let config = member.config;
+    let colour = config.node_attribute(node, "#health-disk").unwrap_or("green");
+    let score = config.properties.get(&*format!("node-health-{colour}"));
+    match config.property(&NODE_HEALTH_STRATEGY) {
+        "none" => false,
+        "migrate-on-red" => colour == "red",
+        "only-green" => colour != "green",
+        _ => score.map_or(colour == "red", |it| it.starts_with('-')),
+    }
+}
+
 fn has_default(member: Member<'_>, name: &str, value: &str) -> bool {
     member.config.rsc_defaults.get(name).is_some_and(|it| it == value)
 }
@@ -392,5 +424,9 @@ fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {
 }
 
 fn is_refreshed_blindly(truth: &Truth, member: Member<'_>) -> bool {
-    truth.has_upstream_peer && member.limits_probes() && truth.refreshed.contains(member.id())
+    let is_left_on_remote = truth.has_disturbed_remote
+        && truth.has_run.iter().any(|(rsc, node)| rsc == member.id() && is_remote(*node));
+    truth.has_upstream_peer
+        && member.limits_probes()
+        && (truth.refreshed.contains(member.id()) || is_left_on_remote)
 }

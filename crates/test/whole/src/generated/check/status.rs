@@ -11,7 +11,7 @@ use crate::generated::xml::VERSION_PROPERTY;
 use crate::remotes::is_remote;
 
 #[derive(Clone, Copy)]
-pub(in crate::generated) struct Status<'a>(NodeRef<'a>);
+pub(in crate::generated) struct Status<'a>(pub(in crate::generated) NodeRef<'a>);
 
 fn number(entry: NodeRef<'_>, name: &str) -> i32 {
     entry.attr(name).and_then(|it| it.parse().ok()).unwrap_or(-1)
@@ -65,7 +65,7 @@ impl<'a> Status<'a> {
         pair.and_then(|it| it.attr("value")?.parse().ok()).unwrap_or(0)
     }
 
-    pub(super) fn has_ticket(self) -> bool {
+    pub(in crate::generated) fn has_ticket(self) -> bool {
         elements(Some(self.0), &["status", "tickets"]).any(|it| it.attr("granted") == Some("true"))
     }
 

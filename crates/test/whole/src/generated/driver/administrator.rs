@@ -10,6 +10,8 @@ use pcmk_proto::fencer;
 use super::Driver;
 use crate::generated::check::Status;
 use crate::generated::client;
+use crate::generated::config::{Role, Verb};
+use crate::generated::truth::{Failure, Truth};
 use crate::remotes::is_remote;
 use crate::shape::TICKET;
 use crate::tools::{hello, request};
@@ -131,6 +133,18 @@ impl Driver {
         let has_settled = self.truth.episode.began_at == self.truth.now;
         let reaches_all = nodes.iter().all(|node| status.is_online(*node));
         self.call_attrd(console, attrd::Request::ClearFailures(Failures::default()));
+        // A cleanup after new parameters gives up the claim on a service that has failed to stop
+        // (CLAIM-5), so the administrator removes its remains first.
+        let Truth { instances, failures, episode, .. } = &mut self.truth;
+        instances.retain(|id, it| {
+            let member = episode.configs.last().and_then(|config| config.member(&it.rsc));
+            let is_stuck = |failure: &Failure| {
+                failure.verb == Verb::Stop && failure.node == id.node && failure.rsc == it.rsc
+            };
+            it.serves(Role::Started)
+                || !failures.iter().any(is_stuck)
+                || member.is_none_or(|member| member.primitive.service == id.service)
+        });
         for (id, node) in failed {
             self.truth.episode.has_node_change = true;
             self.truth.episode.affected.extend(id.split(':').next().map(str::to_owned));
@@ -157,6 +171,8 @@ impl Driver {
             root.child("configuration")?.to_text(Form::UNFORMATTED),
             saved.child("status")?.to_text(Form::UNFORMATTED),
         );
+        // Restoring a status from before a grant revokes the ticket.
+        self.truth.has_revoked_ticket |= Status(root).has_ticket() && !Status(saved).has_ticket();
         self.world.counters.count("administrator: replace the CIB");
         self.truth.episode.has_replaced_cib = true;
         self.call_cib(

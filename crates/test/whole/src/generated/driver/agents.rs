@@ -10,7 +10,6 @@ use super::{Driver, Timer, Work};
 use crate::generated::case::Trait;
 use crate::generated::check::{self, Status, bounds};
 use crate::generated::config::{MILLI, Role, Verb};
-use crate::generated::known::Circumstance;
 use crate::generated::service::{Call, Health, Instance, InstanceId, means_inactive};
 use crate::generated::truth::Failure;
 
@@ -86,9 +85,6 @@ impl Driver {
             let count = self.wait.interruptions.entry(call.id.clone()).or_default();
             *count += 1;
             let count = *count;
-            if count > bounds::INTERRUPTIONS / 4 {
-                self.truth.note(Circumstance::RepeatedRestarts, None);
-            }
             if count > bounds::INTERRUPTIONS {
                 let text = format!("the {call} begins again and again");
                 self.report([check::Violation::new(check::Checker::Convergence, text)]);

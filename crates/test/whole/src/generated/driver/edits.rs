@@ -68,6 +68,14 @@ impl Driver {
                 known.all(|it| stem(it) != stem(resource)).then_some(())?;
                 self.truth.episode.affected.extend(resource.members.iter().map(|it| it.id.clone()));
                 config.resources.push(resource.clone());
+                // One resource that requires unfencing changes the default of all the others.
+                let unfences = |config: &Config| {
+                    config.members().any(|it| it.has_meta("requires", "unfencing"))
+                };
+                if unfences(&config) && !unfences(self.truth.config()) {
+                    let changed = config.members().filter(|it| it.meta("requires").is_none());
+                    self.truth.episode.affected.extend(changed.map(|it| it.id().to_owned()));
+                }
             }
             Edit::Delete(which) => {
                 let id = self.edited(&mut config, which)?.id.clone();

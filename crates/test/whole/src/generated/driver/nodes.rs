@@ -91,8 +91,7 @@ impl Driver {
         let lost = self.truth.instances.extract_if(.., |id, _| id.node == node);
         self.truth.episode.lost.extend(lost.map(|(_, it)| it.rsc));
         let state = self.truth.node(node);
-        (state.booted_at, state.had_quorum_since_boot, state.has_run_pacemaker) =
-            (None, false, false);
+        (state.booted_at, state.had_quorum_since_boot) = (None, false);
         self.starving.remove(&node);
         let kind = self.truth.config().nodes.get(&node).map(|it| it.kind.clone());
         if let Some(NodeKind::Guest { container }) = kind {
@@ -104,7 +103,6 @@ impl Driver {
     pub(super) fn on_daemon_start(&mut self, process: Process) {
         let Process { node, daemon, .. } = process;
         self.truth.node(node).daemons.insert(daemon);
-        self.truth.node(node).has_run_pacemaker |= daemon == EXECUTOR;
         self.truth.has_upstream_peer |= self.site.has(Trait::UpstreamPeer(node));
         let requested_at = self.devices.unanswered.get(&node).copied();
         if requested_at.is_some() && self.truth.node(node).booted_at > requested_at {
@@ -166,8 +164,7 @@ impl Driver {
             self.report([Violation::new(Checker::Convergence, text)]);
             self.wait.due_at = Some(self.truth.now);
         }
-        let was_dc = self.truth.node(node).is_dc();
-        let previous = std::mem::replace(&mut self.truth.node(node).controller_state, state);
+        self.truth.node(node).controller_state = state;
         if self.site.has(Trait::RacingAgents) {
             self.hurry_agents(node);
         }
@@ -177,12 +174,6 @@ impl Driver {
             for rsc in pending.map(|it| it.rsc.clone()).collect::<Vec<_>>() {
                 self.truth.note(Circumstance::PendingDuringJoin, Some(&rsc));
             }
-        }
-        let has_ended = was_dc && previous != "S_IDLE" && !self.truth.node(node).is_dc();
-        let is_other_busy =
-            |it: &crate::generated::truth::NodeTruth| it.controller_state == "S_TRANSITION_ENGINE";
-        if has_ended || state == "S_ELECTION" && self.truth.nodes.values().any(is_other_busy) {
-            self.truth.note(Circumstance::DcLostInTransition, None);
         }
         if self.wait.trigger == Some(Trigger::InState(state)) {
             (self.wait.trigger, self.wait.due_at) = (None, Some(self.truth.now));

@@ -48,9 +48,6 @@ impl Driver {
             self.wait.prompts += 1;
             self.world.nodes().into_iter().for_each(|node| self.abort_transition(node));
         }
-        if self.wait.prompts == PROMPTS {
-            self.truth.note(known::Circumstance::EveryTransitionActs, None);
-        }
         let overdue = open.into_iter().find(|it| stalled > bounds::reaction_ns(&self.truth, it));
         self.violation = overdue.map(|mut violation| {
             violation.text += &format!(", and nothing has happened for {} s", stalled / SECOND);

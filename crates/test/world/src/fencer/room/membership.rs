@@ -43,6 +43,15 @@ impl Room {
         }
     }
 
+    /// Corosync on one node reports another as idle.
+    #[cfg(test)]
+    pub(in crate::fencer) fn report_idle(&mut self, name: &str, id: u32) {
+        let now = self.time();
+        let engine = self.nodes.get_mut(name).and_then(|node| node.engine.as_mut());
+        engine.expect("a running fencer").idle_members(now, BTreeSet::from([id]));
+        self.drain(name);
+    }
+
     /// The Corosync members in a node's partition. The node list has no names.
     fn ring_of(&self, name: &str) -> BTreeMap<u32, Option<String>> {
         let part = self.nodes[name].part;

@@ -413,6 +413,9 @@ impl Kit {
             Output::Frame { conn, frame } if self.conn("remote") == Some(conn) => {
                 self.asked.push(("remote".into(), String::from_utf8(frame.body).expect("text")));
             }
+            Output::Frame { conn, frame } if self.conn("cpg") == Some(conn) => {
+                self.asked.push(("cpg".into(), String::from_utf8_lossy(&frame.body).into_owned()));
+            }
             Output::Frame { conn, frame } => {
                 let read = Codec::default().read(&frame).expect("it is well made");
                 let text = String::from_utf8(read.text).expect("it is text");

@@ -380,6 +380,7 @@ fn a_node_leaves_when_the_one_who_decides_lets_it_go() {
     assert_eq!(kit.state(), State::Member, "node 2 decides");
     kit.hears(2, &may);
     assert!(matches!(kit.state(), State::Stopping(_)));
+    assert_eq!(kit.count("cpg", &["systole-idle"]), 1, "the node has no claims");
 }
 
 #[test]

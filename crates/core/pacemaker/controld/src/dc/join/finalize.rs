@@ -135,7 +135,9 @@ impl DcJoin<'_> {
         };
         let is_complete = message.attr(IS_COMPLETE).map(is_true);
         self.nodes.roster_mut().set_reconciles(node, is_complete.is_some());
-        self.record_history(name, state, is_complete == Some(true));
+        // [CLAIM-8] What the CIB shows of a node that has been idle since is outdated.
+        let was_idle = self.nodes.roster().get(node).was_idle;
+        self.record_history(name, state, is_complete.is_some_and(|it| it || was_idle));
     }
 
     pub(crate) fn on_finalization_timeout(&mut self) -> Option<RestartRound> {

@@ -526,10 +526,26 @@ impl Engine {
             }
             return self.fail(now, id, verdict);
         }
-        let topology = operation.has_topology();
         let text = format!("Self-fencing by {target} for {by} assumed complete | id={id}");
         self.log(Level::Notice, text);
-        if topology {
+        self.complete_self_fencing(now, id);
+    }
+
+    /// Completes the operations that wait for the watchdog of a node that has booted again.
+    pub(in crate::engine) fn on_rebooted(&mut self, now: Now, node: &str) {
+        let concerned =
+            self.operations.values().filter(|it| it.target().eq_ignore_ascii_case(node));
+        for id in concerned.map(|it| Arc::clone(&it.id)).collect::<Vec<_>>() {
+            if self.alarms.disarm(&Wake::Watchdog(Arc::clone(&id))) {
+                let text = format!("Self-fencing by {node} is complete: it has rebooted | id={id}");
+                self.log(Level::Notice, text);
+                self.complete_self_fencing(now, &id);
+            }
+        }
+    }
+
+    fn complete_self_fencing(&mut self, now: Now, id: &Arc<str>) {
+        if self.operations.get(id).is_some_and(Operation::has_topology) {
             self.device_done(now, id);
         } else {
             self.succeed(now, id);

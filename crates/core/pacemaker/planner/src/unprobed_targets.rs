@@ -1,0 +1,114 @@
+//! [PLAN-9] Migrations to a node on which the resource has no history.
+//!
+//! The scheduler leaves it to a probe to find the resource on such a target. With
+//! `enable-startup-probes=false` or `resource-discovery`, there may be none.
+
+use cib_status::{Entry, History, NodeState, Record, Times, add, nodes};
+use ha_xml::{Document, NodeId};
+use pcmk_types::key::{op_key, unplanned_transition_key};
+use pcmk_types::{ExecStatus, ocf};
+use sansio::mutant;
+
+use crate::migrations::entries;
+use crate::placeholders::limits_probes;
+use crate::status::runs_on_a_member;
+
+struct Arrival {
+    rsc: String,
+    /// The attributes of the source's `<lrm_resource>`, which name the agent.
+    agent: Vec<(&'static str, String)>,
+    /// The target's `<node_state>`.
+    state: NodeId,
+    departed_s: i64,
+    /// The source has stopped since, so the migration cannot continue.
+    is_abandoned: bool,
+}
+
+/// Gives each such target the entry from which the scheduler concludes that the resource may be
+/// active there.
+pub(crate) fn assume_arrivals(input: &mut Document) {
+    let departures = entries(input, "migrate_to").filter(|(_, entry)| !entry.is_pending());
+    let found = departures.filter_map(|(source, entry)| Arrival::find(input, source, entry));
+    let arrivals: Vec<Arrival> = found.collect();
+    if !arrivals.is_empty() && limits_probes(input.root()) && !mutant::active("PLAN-9/remove") {
+        arrivals.iter().for_each(|arrival| arrival.write(input));
+    }
+}
+
+impl Arrival {
+    fn find(input: &Document, source: History<'_>, departure: Entry<'_>) -> Option<Self> {
+        let is_target = |node: &NodeState<'_>| Some(node.name()) == departure.migration_target();
+        let target = nodes(input.root()).find(is_target).filter(|node| node.is_member())?;
+        let is_known = target.history(source.id()).is_some_and(|it| it.entries().next().is_some());
+        let is_abandoned = source.last_action()?.task() != "migrate_to";
+        // A `migrate_to` stays in the history long after the resource has been recovered.
+        let is_past = is_abandoned
+            && (runs_on_a_member(input.root(), source.id()) || mutant::active("PLAN-9/weaken"));
+        let attribute = |name| Some((name, source.0.attr(name)?.to_owned()));
+        (!is_known && !is_past && !source.is_connection()).then(|| Self {
+            rsc: source.id().to_owned(),
+            agent: ["id", "class", "provider", "type"].into_iter().filter_map(attribute).collect(),
+            state: target.0.id(),
+            departed_s: departure.changed_s().unwrap_or(0),
+            is_abandoned,
+        })
+    }
+
+    /// Adds a probe from before the departure, or a pending start if the migration is abandoned.
+    fn write(&self, input: &mut Document) {
+        let (task, rc) =
+            if self.is_abandoned { ("start", ocf::OK) } else { ("monitor", ocf::NOT_RUNNING) };
+        let (id, key) = (format!("{}_last_0", self.rsc), op_key(&self.rsc, task, 0));
+        let transition = unplanned_transition_key(0, rc);
+        let pending = Record::pending(&id, &key, task, &transition);
+        let times = Some(Times::at(self.departed_s.saturating_sub(1)));
+        let probe = Record { call_id: 0, rc, status: ExecStatus::Done, times, ..pending };
+        let history = self.history(input);
+        if self.is_abandoned { pending } else { probe }.write(input, history);
+    }
+
+    fn history(&self, input: &mut Document) -> NodeId {
+        let mut list = self.state;
+        for name in ["lrm", "lrm_resources"] {
+            let found = input.node(list).child(name).map(|it| it.id());
+            list = found.unwrap_or_else(|| add(input, list, name, &[]));
+        }
+        let found = input.node(list).child_with_id("lrm_resource", &self.rsc);
+        let agent: Vec<_> =
+            self.agent.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        found.map(|it| it.id()).unwrap_or_else(|| add(input, list, "lrm_resource", &agent))
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    /// The task of the entry that n2 gets, if the last action on n1 is `last`.
+    fn assumed(option: &str, last: &str) -> Option<String> {
+        let entry = |task: &str, call: u32| {
+            format!(
+                "<lrm_rsc_op id='vm_{call}' operation='{task}' interval='0' call-id='{call}' \
+                 rc-code='0' op-status='0' migrate_target='n2' last-rc-change='7'/>"
+            )
+        };
+        let entries = entry("migrate_to", 5) + &entry(last, 6);
+        let cib = format!(
+            "<cib><configuration><nvpair name='{option}' value='false'/></configuration><status>\
+             <node_state uname='n1' in_ccm='true'><lrm><lrm_resources><lrm_resource id='vm'>\
+             {entries}</lrm_resource></lrm_resources></lrm></node_state>\
+             <node_state uname='n2' in_ccm='true'/></status></cib>"
+        );
+        let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+        assume_arrivals(&mut cib);
+        Some(nodes(cib.root()).nth(1)?.history("vm")?.last()?.task().to_owned())
+    }
+
+    #[test]
+    pub(crate) fn a_migration_reaches_a_target_without_a_history() {
+        assert_eq!(assumed("enable-startup-probes", "migrate_to").as_deref(), Some("monitor"));
+        assert_eq!(assumed("enable-startup-probes", "stop").as_deref(), Some("start"));
+        assert_eq!(assumed("enable-startup-probes", "start"), None, "it is back on the source");
+        assert_eq!(assumed("stonith-enabled", "migrate_to"), None, "a probe will find it");
+    }
+}

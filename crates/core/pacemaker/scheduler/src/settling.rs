@@ -1,0 +1,166 @@
+//! [SCHED-52] Plans directly for the placement that later transitions would end in.
+//!
+//! With capacities or optional colocations, a resource's best node can depend on where it and
+//! others are active. One transition's result is then moved again by the next, sometimes forever.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use pcmk_types::score::INFINITY;
+use sansio::mutant;
+use sched_model::history::NodeState;
+use sched_model::options::Placement;
+use sched_model::reasons::Cause;
+use sched_model::{ActionFlags, Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
+
+use crate::plan::{Plan, Telling};
+use crate::revision;
+
+/// The number of later transitions that are simulated.
+const MAX_TRANSITIONS: usize = 6;
+
+/// The nodes of each primitive. The instances of an anonymous clone share one entry.
+pub(crate) type Layout = BTreeMap<Arc<str>, Vec<NodeIdx>>;
+
+/// Whether a plan for this cluster could be undone by the next one.
+pub(crate) fn is_possible(cluster: &Cluster) -> bool {
+    let constraints = cluster.document.root().child("configuration");
+    let constraints = constraints.and_then(|it| it.child("constraints"));
+    cluster.verdict.is_planned
+        && (cluster.options.placement != Placement::Default
+            || constraints.is_some_and(|it| it.child("rsc_colocation").is_some()))
+        && cluster.resources.iter().all(|rsc| rsc.kind() != Kind::Bundle)
+        && !mutant::active("SCHED-52/remove")
+}
+
+pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
+    let first = revision::plan(cluster, telling, &Layout::new());
+    let is_optional = |score: i32| score.abs() < INFINITY;
+    let may_change = first.options.placement != Placement::Default
+        || first.colocations.iter().any(|it| is_optional(it.score));
+    let current = first.layout(|rsc| first[rsc].running_on.clone());
+    if !may_change || first.outcome() == current {
+        return first;
+    }
+    let (layouts, lasting) = follow(cluster, &first);
+    let changes = |layout: &&Layout| layout.iter().filter(|(id, it)| current[*id] != **it).count();
+    let Some(target) =
+        layouts[lasting..].iter().min_by_key(changes).filter(|it| **it != layouts[0])
+    else {
+        return first;
+    };
+    let mut pins = target.clone();
+    pins.retain(|id, _| layouts.iter().any(|layout| !layout[id].is_empty()));
+    Some(revision::plan(cluster, telling, &pins))
+        .filter(|it| it.outcome() == *target)
+        .unwrap_or(first)
+}
+
+/// The layouts after this transition and the following ones, and the index from which they repeat.
+fn follow(cluster: &Cluster, first: &Plan) -> (Vec<Layout>, usize) {
+    let (mut layouts, mut next) = (vec![first.outcome()], first.executed_on(cluster));
+    for _ in 0..MAX_TRANSITIONS {
+        let plan = revision::plan(&next, Telling::default(), &Layout::new());
+        let outcome = plan.outcome();
+        if let Some(index) = layouts.iter().position(|layout| *layout == outcome) {
+            let is_cycle = index + 1 < layouts.len();
+            let is_missed = is_cycle && mutant::active("SCHED-52/weaken");
+            layouts.truncate(if is_missed { 1 } else { layouts.len() });
+            return (layouts, if is_missed { 0 } else { index });
+        }
+        layouts.push(outcome);
+        next = plan.executed_on(cluster);
+    }
+    (layouts, 0)
+}
+
+impl Plan {
+    /// Ties each of these primitives to its nodes.
+    pub(crate) fn apply_pins(&mut self, pins: &Layout) {
+        for rsc in if pins.is_empty() { Vec::new() } else { self.primitives() } {
+            let Some(nodes) = pins.get(self.layout_id(rsc)) else { continue };
+            self.because(|cluster| {
+                Cause::new(
+                    "settling",
+                    "any other placement would be changed again by the next transition",
+                )
+                .of(cluster, rsc)
+            });
+            // An instance's score also counts for its promotion.
+            let preference =
+                if self[self.uber_parent(rsc)].is(RscFlags::PROMOTABLE) { 0 } else { INFINITY };
+            for node in self.node_order.clone() {
+                self.add_score(
+                    rsc,
+                    node,
+                    if nodes.contains(&node) { preference } else { -INFINITY },
+                );
+            }
+        }
+    }
+
+    fn outcome(&self) -> Layout {
+        self.layout(|rsc| self.nodes_afterwards(rsc))
+    }
+
+    fn layout(&self, nodes_of: impl Fn(RscIdx) -> Vec<NodeIdx>) -> Layout {
+        let mut layout = Layout::new();
+        for rsc in self.primitives() {
+            layout.entry(Arc::clone(self.layout_id(rsc))).or_default().extend(nodes_of(rsc));
+        }
+        layout.values_mut().for_each(|nodes| nodes.sort_unstable());
+        layout
+    }
+
+    fn layout_id(&self, rsc: RscIdx) -> &Arc<str> {
+        let is_anonymous = self.is_anonymous_clone(self.uber_parent(rsc));
+        if is_anonymous { &self[rsc].def.id } else { &self[rsc].id }
+    }
+
+    /// Where a primitive is active once the graph has been executed.
+    fn nodes_afterwards(&self, rsc: RscIdx) -> Vec<NodeIdx> {
+        let is_executed = |task, node| {
+            self.latest_action(rsc, task, Some(node)).is_some_and(|at| {
+                let action = &self.actions[at];
+                action.is(ActionFlags::RUNNABLE) && !action.is(ActionFlags::OPTIONAL)
+            })
+        };
+        let started = self[rsc].assigned_node().filter(|node| is_executed("start", *node));
+        let staying = self[rsc].running_on.iter().copied().filter(|it| !is_executed("stop", *it));
+        Vec::from_iter(started.into_iter().chain(staying).collect::<BTreeSet<_>>())
+    }
+
+    /// The unpacked cluster, with the resources where this plan leaves them.
+    fn executed_on(&self, cluster: &Cluster) -> Cluster {
+        let mut next = cluster.clone();
+        next.reasons = None;
+        next.resources.iter_mut().for_each(|rsc| rsc.running_on.clear());
+        self.node_order.iter().for_each(|node| next[*node].running.clear());
+        let mut active = Vec::new();
+        for rsc in self.primitives().into_iter().rev() {
+            let nodes = self.nodes_afterwards(rsc);
+            let is_placed = self[rsc].assigned_node().is_some_and(|node| nodes == [node]);
+            if is_placed || nodes.is_empty() {
+                let resource = &mut next[rsc];
+                resource.role = if is_placed { self[rsc].next_role } else { Role::Stopped };
+                resource.flags.clear(RscFlags::FAILED | RscFlags::START_PENDING);
+                (resource.partial_source, resource.partial_target) = (None, None);
+            }
+            active.extend(nodes.into_iter().map(|node| (node, rsc)));
+        }
+        // A clone is ranked by its first node, so the order must be that of unpacking.
+        active.sort_by_cached_key(|(node, _)| {
+            let is_own = |state: &NodeState| state.id.as_ref() == Some(&self[*node].id);
+            (self[*node].is_remote(), self.histories.states.iter().position(is_own))
+        });
+        for (node, rsc) in active {
+            next[node].running.push(rsc);
+            for holder in std::iter::successors(Some(rsc), |it| self[*it].parent) {
+                if !next[holder].running_on.contains(&node) {
+                    next[holder].running_on.push(node);
+                }
+            }
+        }
+        next
+    }
+}

@@ -1,0 +1,50 @@
+//! Placements that the next transition would change again.
+
+use crate::cluster::primitive;
+use crate::planned::{PLANNED, changes, collective, cpu, location, without_probes};
+
+#[cfg(debug_assertions)]
+pub(crate) const RULES: [fn(); 2] =
+    [a_resource_starts_where_it_will_stay, a_placement_that_would_return_is_kept];
+
+#[test]
+fn a_resource_starts_where_it_will_stay() {
+    // Once both are active, the order of assignment changes, and `new` takes the first node.
+    let small = |planner| {
+        without_probes(2)
+            .option("placement-strategy", "minimal")
+            .node_set(0, &cpu("one", 1))
+            .node_set(1, &cpu("two", 1))
+            .primitive("new", &[], &cpu("new", 1))
+            .primitive("old", &[], &cpu("old", 1))
+            .constraint(&location("new", "one", "100"))
+            .ran(0, "old", "start", 0)
+            .status(planner)
+    };
+    assert_eq!(changes(&small("")), ["new_start_0 two"]);
+    assert!(changes(&small("").ran(1, "new", "start", 0)).contains(&"new_start_0 one".to_owned()));
+    assert_eq!(changes(&small(PLANNED)), ["new_start_0 one", "old_start_0 two", "old_stop_0 one"]);
+}
+
+#[test]
+fn a_placement_that_would_return_is_kept() {
+    // Node one has room for one instance. The clone that is not active there is assigned first.
+    let small = |holder| {
+        let small = without_probes(2)
+            .option("placement-strategy", "utilization")
+            .node_set(0, &cpu("one", 1))
+            .node_set(1, &cpu("two", 9))
+            .ran(0, holder, "start", 0);
+        ["a", "b"].iter().fold(small, |small, id| {
+            let clone = format!("{id}-clone");
+            small
+                .resource(&collective("clone", &clone, &[], &primitive(id, &[], &cpu(id, 1))))
+                .constraint(&location(&clone, "two", "100"))
+                .ran(1, id, "start", 0)
+        })
+    };
+    for holder in ["a", "b"] {
+        assert!(changes(&small(holder)).contains(&format!("{holder}_stop_0 one")));
+        assert_eq!(changes(&small(holder).status(PLANNED)), [""; 0]);
+    }
+}
