@@ -63,8 +63,6 @@ pub struct Attrs {
     pub(crate) restoration: Restoration,
     /// Numbers and names by the membership daemon's list.
     pub(crate) listed: Vec<(Node, Option<String>)>,
-    /// This node's controller wants to stop: others look after the CIB.
-    pub(crate) requesting_shutdown: bool,
     pub(crate) leaving: bool,
     pub(crate) congested: bool,
     /// Calls whose answer tells the level.
@@ -107,7 +105,6 @@ impl Attrs {
             access: AccessChecks::default(),
             restoration: Restoration::Off,
             listed: Vec::new(),
-            requesting_shutdown: false,
             leaving: false,
             congested: false,
             level_calls: BTreeSet::new(),

@@ -85,7 +85,7 @@ impl Attrs {
         if let Some(patch) = patch {
             self.erase_after_patch(now, patch);
         }
-        if self.leaving || self.requesting_shutdown || !self.writer.is_us() {
+        if self.leaving || !self.writer.is_us() {
             return;
         }
         if let Some(who) = careless(notice, patch) {

@@ -13,7 +13,6 @@ use crate::update::{Task, Update};
 /// More attributes than that are nobody's work.
 const MOST: usize = 100_000;
 /// The controller's sign that this node wants to stop.
-const SHUTDOWN: &str = "shutdown";
 
 impl Attrs {
     /// Whether a peer remembers another value of this node than this node has.
@@ -148,10 +147,6 @@ impl Attrs {
             value.user = user;
             value.absent = false;
             self.tell_change(from, update, host, was.as_deref(), dampening);
-            if update.name == SHUTDOWN && self.is_own(host) {
-                self.requesting_shutdown =
-                    update.value.as_deref().is_some_and(|value| value != "0");
-            }
             if dampening.is_zero() {
                 self.write_or_elect(now, &update.name);
             } else {

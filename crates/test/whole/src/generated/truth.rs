@@ -39,6 +39,8 @@ pub(super) struct Truth {
     pub has_disturbed_remote: bool,
     /// The node that the network separates from all others.
     pub isolated: Option<Node>,
+    /// Until then, a remote connection's monitor may still time out because of an isolation.
+    pub remotes_recover_at: u64,
     pub episode: Episode,
 }
 

@@ -292,9 +292,10 @@ pub(in crate::generated) fn is_exempt(truth: &Truth, violation: &Violation) -> b
     // A service that an earlier configuration has left running may still be there.
     let is_lasting =
         violation.checker.counts_instances() || matches!(violation.checker, Orphan | Shutdown);
-    // So may a resource whose deletion has not reached its partition.
-    let is_deleted = |id| truth.episode.configs.iter().all(|config| config.member(id).is_none());
-    let is_lasting = is_lasting || violation.rsc.as_deref().is_some_and(is_deleted);
+    // Only an earlier configuration has the settings of a resource that has been deleted.
+    let mut members = truth.episode.configs.iter().flat_map(|config| config.members());
+    let is_lasting =
+        is_lasting || !members.any(|it| violation.rsc.as_ref().is_none_or(|id| id == it.id()));
     let configs = if is_lasting { &truth.versions } else { &truth.episode.configs };
     let mut relevant = EXEMPTIONS.iter().filter(|it| it.gives_up.contains(&violation.checker));
     relevant.any(|exemption| {

@@ -8,6 +8,7 @@ use super::{Driver, Timer};
 use crate::REMOTED;
 use crate::generated::case::{Action, Software, Target, Which};
 use crate::generated::config::{MILLI, Role, SECOND};
+use crate::generated::xml::CONNECTION_TIMES_S;
 use crate::remotes::is_remote;
 
 impl Driver {
@@ -137,7 +138,9 @@ impl Driver {
     fn repair(&mut self) {
         self.truth.episode.has_node_change |= self.truth.nodes.values().any(|it| it.is_suspect);
         self.world.network.heal();
-        self.truth.isolated = None;
+        if self.truth.isolated.take().is_some() {
+            self.truth.remotes_recover_at = self.truth.now + CONNECTION_TIMES_S[1] * SECOND;
+        }
         self.agents.armed.clear();
         for node in self.truth.config().nodes.keys().copied().collect::<Vec<_>>() {
             self.set_software(node, Software::Everything);

@@ -5,6 +5,7 @@ use crate::generated::check::{self, Checker, Status, Violation, bounds};
 use crate::generated::config::SECOND;
 use crate::generated::known;
 use crate::generated::truth::Episode;
+use crate::remotes::is_remote;
 
 pub(super) const POLL_NS: u64 = SECOND;
 /// A cluster that is configured never to settle is observed for this long.
@@ -79,6 +80,7 @@ impl Driver {
         }
         for (id, node) in &mut self.truth.nodes {
             if node.is_up()
+                && (!is_remote(*id) || self.truth.now >= self.truth.remotes_recover_at)
                 && dc.is_some_and(|dc| self.world.reaches(dc, *id))
                 && status.is_online(*id)
                 && status.failed(*id).next().is_none()
