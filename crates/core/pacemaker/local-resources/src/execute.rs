@@ -55,6 +55,9 @@ impl LocalResources {
         if let Some(why) = self.objection(&task) {
             return self.decline(op, agent, why);
         }
+        if self.is_already_postponed(&op) {
+            return self.confirm_postponed(&op);
+        }
         let is_connection = self.is_own_connection(agent);
         // A connection is monitored until its migration has completed.
         let keeps_monitors = matches!(task.as_str(), "monitor" | "notify")
@@ -80,6 +83,31 @@ impl LocalResources {
             return self.order_connection(now, active);
         }
         self.link.execute(&mut self.out, active);
+    }
+
+    /// [LRM-17] Every transition requests a monitor until it has run. Replacing it would restart
+    /// its delay, so frequent transitions would keep it from ever running.
+    fn is_already_postponed(&self, request: &Op) -> bool {
+        let counts = |(name, _): &(&String, &String)| !name.starts_with("CRM_meta_");
+        let mut waiting = self.active.values().filter(|it| !it.is_known && !it.is_cancelled);
+        request.is_postponed()
+            && waiting.any(|Active { op, .. }| {
+                op.name() == request.name()
+                    && (op.timeout_ms, op.expected()) == (request.timeout_ms, request.expected())
+                    && op.delay_ms.saturating_sub(request.delay_ms) <= op.interval_ms.cast_signed()
+                    && op
+                        .parameters
+                        .iter()
+                        .filter(counts)
+                        .eq(request.parameters.iter().filter(counts))
+            })
+    }
+
+    fn confirm_postponed(&mut self, op: &Op) {
+        let mut told = op.clone();
+        told.set(op.expected(), ExecStatus::Done, None);
+        let agent = self.agent(&op.rsc).cloned();
+        self.answer_transition(&told, agent.as_ref());
     }
 
     /// [LRM-6] The parameters of the active instance, if `task` must use those instead of the
@@ -173,10 +201,7 @@ impl LocalResources {
         op.call = rc;
         op.begun_s = seconds(now);
         if op.is_postponed() {
-            let mut told = op.clone();
-            told.set(op.expected(), ExecStatus::Done, None);
-            let agent = self.agent(&op.rsc).cloned();
-            self.answer_transition(&told, agent.as_ref());
+            self.confirm_postponed(op);
         }
         self.active.insert((op.rsc.clone(), rc), active);
         let early = |op: &Op| op.call == rc;

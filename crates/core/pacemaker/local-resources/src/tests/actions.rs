@@ -136,8 +136,13 @@ fn a_cancelled_actions_entry_goes_with_it() {
 #[test]
 fn a_delayed_monitor_is_confirmed_at_once_and_leaves_no_pending_entry() {
     let mut bench = Bench::new().running();
-    bench.order("monitor", "CRM_meta_interval='10000' CRM_meta_start_delay='30000'");
-    assert!(bench.heard().iter().any(|it| it.starts_with("tell tengine@dc web_monitor_10000")));
+    let delayed = "CRM_meta_interval='10000' CRM_meta_start_delay='30000'";
+    bench.order("monitor", delayed);
+    let is_confirmation = |it: &String| it.starts_with("tell tengine@dc web_monitor_10000");
+    assert!(bench.heard().iter().any(is_confirmation));
+    // A second request leaves the monitor and its entry alone.
+    bench.order("monitor", delayed);
+    assert!(matches!(&bench.heard()[..], [only] if is_confirmation(only)));
     bench.order("stop", "");
     let is_deletion = |it: &String| it.starts_with("cib-delete <lrm_rsc_op call-id=\"-1\"");
     assert!(bench.heard().iter().any(is_deletion));

@@ -1,6 +1,5 @@
 //! Live migration.
 
-use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
 
@@ -111,10 +110,6 @@ impl Plan {
             }
         }
         self.name_migration(from, current, target);
-        // [SCHED-51] The resource has already moved, so an abort does not skip its arrival.
-        if self.verdict.is_planned && to.is_some() {
-            self.actions[from].priority = INFINITY;
-        }
     }
 
     fn name_migration(&mut self, action: ActionIdx, source: NodeIdx, target: NodeIdx) {

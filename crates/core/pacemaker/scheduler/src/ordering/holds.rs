@@ -1,6 +1,6 @@
 //! Blocks the actions that the planner holds.
 
-use cib_status::Hold;
+use cib_status::{Held, Hold, Selection};
 use sched_model::reasons::Cause;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, RscFlags, RscIdx};
 
@@ -52,6 +52,48 @@ impl Plan {
                 self.actions[at].because(Some(&format!("unknown state of {}", hold.node)), true);
                 self.held_actions.insert(at, index);
             }
+        }
+    }
+
+    /// [PLAN-1] Lists the starts that wait for a probe on a member without a controller as held.
+    pub(super) fn name_missing_probes(&mut self) {
+        let is_blocked = |plan: &Self, at: ActionIdx| {
+            !plan.actions[at].flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL)
+        };
+        for node in self.node_order.clone() {
+            let is_missing = |at: &ActionIdx| {
+                let action = &self.actions[*at];
+                action.node == Some(node) && &*action.task == "monitor" && is_blocked(self, *at)
+            };
+            let is_idle = self.verdict.idle_nodes.contains(&*self[node].name);
+            if !self.verdict.is_planned || !self[node].pending || self[node].unclean || is_idle {
+                continue;
+            }
+            let probed = self.actions.latest_first().filter(is_missing);
+            let probed = probed.filter_map(|at| self.actions[at].rsc);
+            let name = &self[node].name;
+            let hold = Hold {
+                held: Held::Start,
+                resources: Selection::Only(probed.map(|it| self[it].def.id.to_string()).collect()),
+                node: name.to_string(),
+                reason: format!(
+                    "it may be running on {name}, a cluster member that has not joined the DC"
+                ),
+                remedy: format!("Start Pacemaker on {name}, or fence that node."),
+            };
+            let is_held = |at: &ActionIdx| {
+                let action = &self.actions[*at];
+                let rsc = action.rsc.filter(|rsc| self[*rsc].running_on.is_empty());
+                is_blocked(self, *at)
+                    && rsc.is_some_and(|rsc| {
+                        self[rsc].assigned.is_some() && hold.covers(&action.task, &self[rsc].id)
+                    })
+            };
+            for at in self.actions.latest_first().filter(is_held).collect::<Vec<_>>() {
+                let index = self.verdict.holds.len();
+                self.held_actions.entry(at).or_insert(index);
+            }
+            self.verdict.holds.push(hold);
         }
     }
 

@@ -65,6 +65,7 @@ impl Plan {
         self.orders = orders;
         self.evaluate_orders();
         self.block_ordered_after();
+        self.name_missing_probes();
         self.skip_unreachable_dependents();
         self.monitor_blocked_promotions();
         self.order_after_pending_starts();

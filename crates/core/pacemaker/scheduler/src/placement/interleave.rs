@@ -36,7 +36,7 @@ impl Plan {
     }
 
     /// The clones that an interleaved clone's task needs on the same node, each with its role.
-    /// [SCHED-53] A one-way order can prevent a promotion, but does not concern a promoted instance.
+    /// [SCHED-51] A one-way order can prevent a promotion, but does not concern a promoted instance.
     fn partners(
         &self,
         clone: RscIdx,

@@ -113,3 +113,13 @@ fn a_hold_blocks_an_action_and_its_dependents() {
     assert_eq!(small.actions(), ["other_start_0 one"]);
     assert_eq!(small.plan().held().map(|(_, hold)| &*hold.remedy).collect::<Vec<_>>(), ["m"]);
 }
+
+#[test]
+fn a_start_that_waits_for_a_members_probe_is_listed_as_held() {
+    let pending = "in_ccm='true' crmd='offline' join='down'";
+    let small = Small::of(2).fencing().primitive("db", &[], "").state(1, pending);
+    let device = "<primitive id='power' class='stonith' type='fence_x'/>";
+    let plan = small.resource(device).status("<planner/>").plan();
+    let held = plan.held().map(|(rsc, hold)| (&*plan[rsc].id, &*hold.remedy));
+    assert!(Vec::from_iter(held).contains(&("db", "Start Pacemaker on two, or fence that node.")));
+}

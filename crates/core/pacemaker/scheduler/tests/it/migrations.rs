@@ -26,18 +26,6 @@ fn an_interrupted_migration_continues_whatever_multiple_active_is() {
 }
 
 #[test]
-fn an_abort_does_not_skip_the_arrival() {
-    let priority = |planner| {
-        let small = cluster(2).primitive("vm", &[MIGRATABLE], "").constraint(&ban("vm", "one"));
-        let plan = small.ran(0, "vm", "start", 0).status(planner).plan();
-        let is_arrival =
-            |it: &&transition::Synapse| &*it.actions[0].header.operation == "migrate_from";
-        plan.graph().synapses.iter().find(is_arrival).unwrap().priority
-    };
-    assert_eq!([priority(""), priority(PLANNED)], [0, 1_000_000]);
-}
-
-#[test]
 fn an_interrupted_migration_to_a_remote_node_continues() {
     let ends = "migrate_source='one' migrate_target='far' interval=";
     let probe = entry("vm", "monitor", 7).replace("1699999000", "1699998000");

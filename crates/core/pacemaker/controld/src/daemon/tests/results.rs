@@ -58,6 +58,19 @@ pub(super) fn an_action_that_did_not_run_satisfies_no_input() {
     }
 }
 
+/// [CTRL-70]
+#[test]
+fn an_abort_does_not_skip_the_arrival_of_a_migration() {
+    let arrival = action(2, "migrate_from", "id=\"web1\"", 3, "1");
+    let graph = first("migrate_to", "") + &arrival + &action(3, "stop", "id=\"web3\"", 2, "");
+    for (rc, arrivals) in [(ocf::OK, 1), (ocf::UNKNOWN_ERROR, 0)] {
+        let mut kit = executing(&graph);
+        report(&mut kit, 3, "stop_0", ExecStatus::Done, ocf::UNKNOWN_ERROR);
+        report(&mut kit, 1, "migrate_to_0", ExecStatus::Done, rc);
+        assert_eq!(kit.count("peer", &["migrate_from"]), arrivals);
+    }
+}
+
 #[test]
 pub(super) fn a_probe_that_finds_a_resource_is_never_ignored() {
     for (rc, starts) in [(ocf::NOT_RUNNING, 1), (ocf::UNKNOWN_ERROR, 1), (ocf::OK, 0)] {

@@ -263,11 +263,11 @@ impl Executor for Gate<'_> {
         self.jobs.pending_on(node) >= self.job_limit(node, true)
     }
 
-    /// [REM-15] The scheduler takes a migration that it cannot continue to the same target for a
-    /// failure of the connection, and fences the healthy node.
+    /// [CTRL-70] The scheduler restarts a resource whose migration it cannot continue to the same
+    /// target. [REM-15] For a connection, it also fences the healthy node.
     fn survives_abort(&self, action: &Action) -> bool {
         action.header.kind == Kind::Pseudo
-            || taken_over(action).is_some()
+            || &*action.header.operation == "migrate_from"
             || (self.spares_probes && action.is_probe())
     }
 

@@ -63,7 +63,7 @@ pub(super) fn a_frozen_partition_fences_only_the_nodes_that_it_alone_hosts() {
 
 #[test]
 fn an_abort_does_not_leave_a_connection_half_migrated() {
-    for (agent, continues) in [("remote", true), ("Dummy", false)] {
+    for agent in ["remote", "Dummy"] {
         let mut kit = Kit::decides();
         let migration = action(1, "migrate_to", "id=\"far\"", 2, "")
             + &action(2, "migrate_from", "id=\"far\"", 3, "1");
@@ -72,6 +72,6 @@ fn an_abort_does_not_leave_a_connection_half_migrated() {
         let first = kit.core.transition.walk().and_then(|walk| walk.find(1)).expect("an action");
         kit.core.transition.confirm(first, false);
         kit.run();
-        assert_eq!(kit.count("peer", &["lrm_invoke", "migrate_from"]), usize::from(continues));
+        assert_eq!(kit.count("peer", &["lrm_invoke", "migrate_from"]), 1);
     }
 }
