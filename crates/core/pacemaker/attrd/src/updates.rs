@@ -12,8 +12,6 @@ use crate::update::{Task, Update};
 
 /// More attributes than that are nobody's work.
 const MOST: usize = 100_000;
-/// The controller's sign that this node wants to stop.
-
 impl Attrs {
     /// Whether a peer remembers another value of this node than this node has.
     pub(crate) fn contradicts(&mut self, from: &str, update: &Update) -> bool {

@@ -35,6 +35,7 @@ mod setup;
 mod side_group;
 #[cfg(test)]
 mod tests;
+mod timer;
 mod watch;
 
 use std::collections::VecDeque;
@@ -48,6 +49,7 @@ use group::Group;
 use names::Names;
 use quorum::Quorum;
 pub use side_group::{SideEvent, SideGroup};
+use timer::Timer;
 use watch::Watch;
 
 /// Connection numbers that one conversation may use, from its first.
@@ -213,49 +215,6 @@ impl std::fmt::Display for SendError {
 }
 
 impl std::error::Error for SendError {}
-
-/// Everything that waits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Timer {
-    /// cmap is connected again, or the node list read again.
-    Names,
-    /// cpg is connected, or the group joined, again.
-    Group,
-    /// A message that was refused is sent again.
-    Resend,
-    /// Our messages should have come back.
-    Stuck,
-    /// The end of patience when leaving.
-    Leave,
-    /// quorum is connected again.
-    Quorum,
-    /// cfg is connected again.
-    Watch,
-}
-
-impl TimerId for Timer {
-    const ALL: &'static [Self] = &[
-        Self::Names,
-        Self::Group,
-        Self::Resend,
-        Self::Stuck,
-        Self::Leave,
-        Self::Quorum,
-        Self::Watch,
-    ];
-
-    fn name(self) -> &'static str {
-        match self {
-            Self::Names => "names",
-            Self::Group => "group",
-            Self::Resend => "resend",
-            Self::Stuck => "stuck",
-            Self::Leave => "leave",
-            Self::Quorum => "quorum",
-            Self::Watch => "watch",
-        }
-    }
-}
 
 /// The conversation. See the crate's header.
 #[derive(Clone, Debug)]

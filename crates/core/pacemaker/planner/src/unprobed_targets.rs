@@ -4,7 +4,7 @@
 //! `enable-startup-probes=false` or `resource-discovery`, there may be none.
 
 use cib_status::{Entry, History, NodeState, Record, Times, add, nodes};
-use ha_xml::{Document, NodeId};
+use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::{op_key, unplanned_transition_key};
 use pcmk_types::{ExecStatus, ocf};
 use sansio::mutant;
@@ -70,13 +70,13 @@ impl Arrival {
     fn history(&self, input: &mut Document) -> NodeId {
         let mut list = self.state;
         for name in ["lrm", "lrm_resources"] {
-            let found = input.node(list).child(name).map(|it| it.id());
+            let found = input.node(list).child(name).map(NodeRef::id);
             list = found.unwrap_or_else(|| add(input, list, name, &[]));
         }
         let found = input.node(list).child_with_id("lrm_resource", &self.rsc);
         let agent: Vec<_> =
             self.agent.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        found.map(|it| it.id()).unwrap_or_else(|| add(input, list, "lrm_resource", &agent))
+        found.map(NodeRef::id).unwrap_or_else(|| add(input, list, "lrm_resource", &agent))
     }
 }
 

@@ -10,6 +10,8 @@
 //! this was done.
 
 mod life;
+#[cfg(test)]
+mod rejoins;
 mod room;
 pub mod shape;
 #[cfg(test)]

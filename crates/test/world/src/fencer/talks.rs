@@ -10,7 +10,7 @@ use super::{device, level};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-fn power(id: &str, more: &[(&str, &str)]) -> Definition {
+pub(super) fn power(id: &str, more: &[(&str, &str)]) -> Definition {
     device(id, &[&[("switch", id)], more].concat())
 }
 
@@ -19,7 +19,7 @@ fn three() -> Room {
 }
 
 /// Waits for a call; whether it succeeded.
-fn ended(room: &mut Room, call: &str) -> bool {
+pub(super) fn ended(room: &mut Room, call: &str) -> bool {
     assert!(room.wait(call, 5 * MINUTE).is_some(), "call {call} is never answered");
     room.answer(call).expect("answered").ok
 }
@@ -471,41 +471,6 @@ fn a_watchdog_counts_from_the_loss_of_corosync() {
     room.cut(&[&["n1", "n2"], &["n3"]]);
     let took = room.wait(&call, MINUTE).expect("answered");
     assert!(ended(&mut room, &call) && took >= Duration::from_secs(10), "{took:?}");
-}
-
-/// [FENCE-33]
-#[test]
-fn a_reboot_completes_a_watchdog_fencing_unless_the_node_was_idle_before() {
-    for was_idle in [false, true] {
-        let mut room = Room::new(3, 1, &[]);
-        room.configure(|_, configured| configured.watchdog_ms = 10_000);
-        if was_idle {
-            room.report_idle("n1", 3);
-        }
-        room.cut(&[&["n1", "n2"], &["n3"]]);
-        room.run(NOTICE * 2);
-        let call = room.fence("n1", "n3", "reboot");
-        room.run(Duration::from_secs(3));
-        room.cut(&[]);
-        room.run(NOTICE * 2);
-        room.report_idle("n1", 3);
-        assert_eq!(ended(&mut room, &call), !was_idle);
-    }
-}
-
-#[test]
-fn a_peers_history_does_not_end_an_operation_of_its_owner() {
-    let mut room = Room::new(3, 1, &[power("power", &[("pcmk_delay_base", "30s")])]);
-    room.kill("n3");
-    room.run(NOTICE * 2);
-    let call = room.fence("n1", "n3", "reboot");
-    for parts in [&[&["n1"][..], &["n2"]][..], &[]] {
-        room.run(NOTICE * 2);
-        room.cut(parts);
-    }
-    room.run(NOTICE * 2);
-    room.ask("n2", "st_fence_history", options::BROADCAST, "");
-    assert!(ended(&mut room, &call));
 }
 
 /// A controller reports the nodes that have passed and failed its check.

@@ -333,7 +333,7 @@ impl Controller {
     fn on_transition_end(&mut self, next: Next) {
         match (next, self.fsm.state()) {
             (Next::Shutdown, _) if self.fsm.is_shutting_down() => {
-                self.shutdown.approve(&mut self.fsm)
+                self.shutdown.approve(&mut self.fsm);
             }
             (Next::Shutdown, _) => {
                 let text = "We didn't ask to be shut down, yet the scheduler is telling us to";

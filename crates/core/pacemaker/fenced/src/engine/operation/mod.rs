@@ -16,6 +16,7 @@ mod begin;
 mod choose;
 mod finish;
 mod query;
+mod self_fencing;
 mod time;
 
 use std::collections::{BTreeMap, BTreeSet};
