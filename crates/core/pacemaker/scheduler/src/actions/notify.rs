@@ -213,15 +213,19 @@ impl Plan {
                 for event in [tell, all_told] {
                     self.actions[event].flags.set(ActionFlags::RUNNABLE);
                 }
-                for first in [self.claim_probes.clone(), owed.repeated_starts].concat() {
-                    let is_own =
-                        self.actions[first].rsc.is_some_and(|it| self.is_inside(it, clone));
-                    if is_own && self.belongs_in_graph(first) {
-                        self.actions.order(first, tell, Relation::ORDERED);
-                    }
-                }
                 for (rsc, node) in owed.receivers {
                     self.notify_afterwards(rsc, node, &notes, &told);
+                }
+                // The graph omits the clone's event if no instance can execute the task now.
+                let mut firsts = [self.claim_probes.clone(), owed.repeated_starts].concat();
+                firsts.retain(|at| {
+                    self.actions[*at].rsc.is_some_and(|it| self.is_inside(it, clone))
+                        && self.belongs_in_graph(*at)
+                });
+                for then in self.actions[tell].after.clone() {
+                    for first in &firsts {
+                        self.actions.order(*first, then.action, Relation::ORDERED);
+                    }
                 }
             }
         }
