@@ -33,6 +33,8 @@ pub(super) struct Truth {
     /// The node whose shutdown stopped a primitive, until the primitive starts again.
     pub stopped_by_shutdown: BTreeMap<String, Node>,
     pub has_revoked_ticket: bool,
+    /// Pacemaker has been down on all nodes since a resource first ran.
+    pub has_lost_status: bool,
     /// A node without claims has run.
     pub has_upstream_peer: bool,
     /// A fault has hit a remote node or its host at some time.

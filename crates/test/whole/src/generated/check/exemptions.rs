@@ -425,7 +425,7 @@ fn fences_pending_node(truth: &Truth, member: Member<'_>) -> bool {
 }
 
 fn is_refreshed_blindly(truth: &Truth, member: Member<'_>) -> bool {
-    let is_left_on_remote = truth.has_disturbed_remote
+    let is_left_on_remote = truth.has_lost_status
         && truth.has_run.iter().any(|(rsc, node)| rsc == member.id() && is_remote(*node));
     truth.has_upstream_peer
         && member.limits_probes()

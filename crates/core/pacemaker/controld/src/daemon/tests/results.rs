@@ -60,14 +60,22 @@ pub(super) fn an_action_that_did_not_run_satisfies_no_input() {
 
 /// [CTRL-70]
 #[test]
-fn an_abort_does_not_skip_the_arrival_of_a_migration() {
+fn an_abort_does_not_skip_the_rest_of_a_migration() {
     let arrival = action(2, "migrate_from", "id=\"web1\"", 3, "1");
-    let graph = first("migrate_to", "") + &arrival + &action(3, "stop", "id=\"web3\"", 2, "");
+    let arrival = arrival.replace("<attributes", "<attributes CRM_meta_migrate_source='n2'");
+    let graph = first("migrate_to", "")
+        + &arrival
+        + &action(3, "stop", "id=\"web3\"", 2, "")
+        + &action(4, "stop", "id=\"web1\"", 2, "2");
     for (rc, arrivals) in [(ocf::OK, 1), (ocf::UNKNOWN_ERROR, 0)] {
         let mut kit = executing(&graph);
         report(&mut kit, 3, "stop_0", ExecStatus::Done, ocf::UNKNOWN_ERROR);
         report(&mut kit, 1, "migrate_to_0", ExecStatus::Done, rc);
         assert_eq!(kit.count("peer", &["migrate_from"]), arrivals);
+        if arrivals > 0 {
+            report(&mut kit, 2, "migrate_from_0", ExecStatus::Done, ocf::OK);
+            assert!(kit.is_under_way(4), "the stop on the source");
+        }
     }
 }
 

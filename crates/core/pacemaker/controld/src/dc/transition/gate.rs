@@ -267,7 +267,7 @@ impl Executor for Gate<'_> {
     /// target. [REM-15] For a connection, it also fences the healthy node.
     fn survives_abort(&self, action: &Action) -> bool {
         action.header.kind == Kind::Pseudo
-            || &*action.header.operation == "migrate_from"
+            || self.index.completes_migration(action)
             || (self.spares_probes && action.is_probe())
     }
 

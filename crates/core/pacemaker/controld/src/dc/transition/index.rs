@@ -33,6 +33,8 @@ pub(super) struct GraphIndex {
     pub(super) connection_probes: Vec<ActionIx>,
     /// The `migrate_from` actions of connections, by remote node.
     pub(super) takeovers: ActionTable,
+    /// The other resources that migrate, each with its source node.
+    departures: BTreeSet<(String, String)>,
     /// The remote nodes whose connections the graph starts.
     pub(super) connecting: BTreeSet<String>,
     /// By the ID of the node that they fence or shut down.
@@ -57,6 +59,9 @@ impl GraphIndex {
                 }
             } else if let Some(node) = taken_over(action) {
                 tables.takeovers.add(node.to_owned(), index);
+            } else if &*action.header.operation == "migrate_from" {
+                let ends = action.resource.as_ref().zip(action.meta("migrate_source"));
+                tables.departures.extend(ends.map(|(it, node)| (it.id.to_string(), node.into())));
             } else if is_connection(action) && &*action.header.operation == "start" {
                 tables.connecting.extend(action.resource.iter().map(|it| it.id.to_string()));
             } else if action.header.operation.eq_ignore_ascii_case("cancel") {
@@ -68,6 +73,18 @@ impl GraphIndex {
         }
         tables.recovery = tables.find_recovery(walk);
         tables
+    }
+
+    /// [CTRL-70] Whether an action follows a `migrate_to`: the arrival, or the stop on the source.
+    pub(super) fn completes_migration(&self, action: &Action) -> bool {
+        let place = action.resource.as_ref().zip(action.header.node.as_ref());
+        match &*action.header.operation {
+            "migrate_from" => true,
+            "stop" => place.is_some_and(|(resource, node)| {
+                self.departures.contains(&(resource.id.to_string(), node.name.to_string()))
+            }),
+            _ => false,
+        }
     }
 
     /// [CTRL-58] How long probes continue after one of them has found an active resource. Each
