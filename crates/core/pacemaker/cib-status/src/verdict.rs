@@ -78,6 +78,20 @@ impl Held {
 }
 
 impl Hold {
+    /// [PLAN-1] A hold for a cluster member whose state no DC knows.
+    pub fn for_unknown_member(held: Held, resources: Selection, node: &str) -> Self {
+        let role = if held == Held::Promotion { "promoted" } else { "running" };
+        Self {
+            held,
+            resources,
+            node: node.to_owned(),
+            reason: format!(
+                "it may be {role} on {node}, a cluster member that has not joined the DC"
+            ),
+            remedy: format!("Start Pacemaker on {node}, or fence that node."),
+        }
+    }
+
     /// Whether the hold applies to this task of a resource.
     pub fn covers(&self, task: &str, rsc: &str) -> bool {
         self.held.task() == task && self.resources.contains(rsc)

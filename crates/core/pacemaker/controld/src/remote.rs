@@ -222,6 +222,14 @@ impl Remote<'_> {
         }
     }
 
+    /// [FENCE-34] Drops the connection to a node that only its watchdog can fence.
+    pub(crate) fn disconnect_for_watchdog(&mut self, name: &str) {
+        let key = name.to_ascii_lowercase();
+        if self.state.by_key.get(&key).is_some_and(|node| node.connection.is_active()) {
+            self.lose(&key, "Disconnected so that the node's watchdog resets it");
+        }
+    }
+
     /// Handles `remote_state`. It also completes a migration whose source cannot reach the node.
     pub(crate) fn on_announcement(&mut self, message: NodeRef<'_>) {
         if let Some(name) = status::on_announcement(self.status.rt, self.status.nodes, message) {

@@ -16,7 +16,25 @@ use crate::op::{Agent, Op, Parameters};
 use crate::output::CibCall;
 use crate::resources::{Active, LocalResources, seconds};
 
+/// Systole's message with a `migrate_from` that the receiver must not execute yet.
+pub const EXPECT_ARRIVAL: &str = "expect_arrival";
+
 impl LocalResources {
+    /// [CLAIM-12] Keeps the parameters of a service whose migration to this node begins.
+    pub(crate) fn expect_arrival(&mut self, action: Option<NodeRef<'_>>) {
+        let rsc = action.and_then(|action| action.child("primitive")?.xml_id());
+        if let Some((action, rsc)) = action.zip(rsc) {
+            let parameters = Op::read(action, rsc, "migrate_from", None).of_agent();
+            self.arrivals.insert(rsc.to_owned(), parameters);
+        }
+    }
+
+    /// The parameters for an action that completes or undoes an announced migration.
+    pub(crate) fn take_arrival(&mut self, rsc: &str, task: &str) -> Option<Parameters> {
+        let ends_it = matches!(task, "migrate_from" | "stop" | "start");
+        ends_it.then(|| self.arrivals.remove(rsc))?.filter(|_| task != "start")
+    }
+
     /// Reads a page of the executor's claims. The connection is ready after the last one.
     pub(crate) fn on_claims(&mut self, reply: NodeRef<'_>) {
         match claims::xml::read_page(reply, &mut self.claims) {

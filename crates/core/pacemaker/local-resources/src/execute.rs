@@ -40,7 +40,9 @@ impl LocalResources {
         let wanted = held.action.root();
         let rsc = held.rsc.as_str();
         let task = self.task(held.task(), agent).to_owned();
-        let mut op = Op::read(wanted, rsc, &task, self.active_parameters(rsc, &task).as_ref());
+        let arrival = self.take_arrival(rsc, &task);
+        let parameters = self.active_parameters(rsc, &task).or(arrival);
+        let mut op = Op::read(wanted, rsc, &task, parameters.as_ref());
         self.log(
             Level::Notice,
             format!(

@@ -9,6 +9,7 @@ use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
+use crate::claims::EXPECT_ARRIVAL;
 use crate::link::State;
 use crate::op::{Agent, Op};
 use crate::output::{Answer, Output};
@@ -70,6 +71,7 @@ impl LocalResources {
         let wanted = match (task, operation) {
             ("lrm_refresh", _) | (_, Some("probe_complete")) => return,
             ("reprobe", _) | (_, Some("reprobe")) => return self.reprobe(now, &asker),
+            (EXPECT_ARRIVAL, _) => return self.expect_arrival(action),
             ("lrm_fail", _) => Wanted::Fail,
             ("lrm_delete", _) | (_, Some("delete")) => Wanted::Delete,
             (_, Some("cancel")) => Wanted::Cancel,

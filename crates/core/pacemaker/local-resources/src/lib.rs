@@ -43,6 +43,7 @@ mod results;
 #[cfg(test)]
 mod tests;
 
+pub use self::claims::EXPECT_ARRIVAL;
 pub use connection::{ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions};
 pub use leave::Rest;
 pub use output::{Answer, CibCall, CibRequest, Describe, Output, Xml};

@@ -138,6 +138,8 @@ pub struct LocalResources {
     pub(crate) late: Vec<Late>,
     pub(crate) history: BTreeMap<String, Record>,
     pub(crate) claims: Ledger,
+    /// The parameters of the services that are migrating here, by resource.
+    pub(crate) arrivals: BTreeMap<String, Parameters>,
     /// The awaited notifications that the CIB shows, by resource and task.
     pub(crate) reported_notifications: BTreeSet<(String, String)>,
     /// Upstream's executor keeps no claims.
@@ -184,6 +186,7 @@ impl LocalResources {
             late: Vec::new(),
             history: BTreeMap::new(),
             claims: Ledger::default(),
+            arrivals: BTreeMap::new(),
             reported_notifications: BTreeSet::new(),
             executor_keeps_claims: false,
             deletions: Vec::new(),

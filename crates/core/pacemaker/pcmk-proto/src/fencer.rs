@@ -28,6 +28,8 @@ pub const NOTIFY_FENCE: &str = "st_notify_fence";
 pub const NOTIFY_HISTORY: &str = "st_notify_history";
 /// The notification that the fencers have exchanged their history.
 pub const NOTIFY_HISTORY_SYNCED: &str = "st_notify_history_synced";
+/// Systole's notification that the controller must disconnect from the remote node in `st_target`.
+pub const NOTIFY_DISCONNECT: &str = "st_notify_disconnect";
 
 /// The name of the fencer's IPC service and of its process group.
 pub const SERVICE: &str = "stonith-ng";

@@ -21,21 +21,6 @@ pub(crate) fn postpone(input: &mut Document, now_s: i64) {
     }
 }
 
-/// [PLAN-10] Counts the `failure-timeout` of a monitor from the end of `transition-delay`. If it
-/// expired before every scheduler run, the resource would never be recovered.
-pub(crate) fn outlast_delay(input: &mut Document, delay_s: i64) {
-    let times = histories(input.root()).filter(|_| delay_s > 0).filter_map(|history| {
-        let failure = history.last_failure().filter(|failure| failure.is_recurring())?;
-        let is_open = !history.entries().any(|entry| is_later(entry, failure));
-        let prefix = format!("last-failure-{}#monitor_", history.id());
-        Some(history.node().filter(|_| is_open)?.attributes(move |name| name.starts_with(&prefix)))
-    });
-    let times = times.flatten().filter_map(|it| Some((it.id(), it.attr("value")?.parse().ok()?)));
-    for (pair, time_s) in times.collect::<Vec<(NodeId, i64)>>() {
-        set(input, pair, "value", &time_s.saturating_add(delay_s + 1).to_string());
-    }
-}
-
 /// Gives the current time to pending actions, and to failures that have not been recovered.
 pub(crate) fn keep_open_entries(input: &mut Document, now_s: i64) {
     date_merged_monitors(input);
@@ -185,23 +170,6 @@ pub(crate) mod tests {
         assert_eq!(postponed(&[failure("monitor", 1), last("monitor", 5, 1)]), both);
         assert_eq!(postponed(&[failure("monitor", 5), last("monitor", 5, 5)]), [""; 0]);
         assert_eq!(postponed(&[last("start", 4, 0)]), [""; 0]);
-    }
-
-    #[test]
-    fn a_monitors_failure_outlasts_the_transition_delay() {
-        let failure =
-            entry("last_failure_0", "monitor", 5, 7, 1).replace("interval='0'", "interval='9'");
-        for (later, time) in [(String::new(), "83"), (entry("last_0", "start", 7, 0, 2), "77")] {
-            let cib = format!(
-                "<cib><status><node_state><transient_attributes><instance_attributes><nvpair \
-                 name='last-failure-web#monitor_9' value='77'/></instance_attributes>\
-                 </transient_attributes><lrm><lrm_resources><lrm_resource id='web'>{failure}{later}\
-                 </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
-            );
-            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
-            outlast_delay(&mut cib, 5);
-            assert_eq!(cib.root().descendants().find_map(|it| it.attr("value")), Some(time));
-        }
     }
 
     #[test]

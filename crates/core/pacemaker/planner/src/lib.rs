@@ -28,8 +28,6 @@ use cib_status::Verdict;
 pub use cib_status::{Held, Hold};
 use ha_xml::Document;
 use pcmk_types::boolean::is_true;
-use pcmk_types::interval::interval_ms_or_zero;
-use pcmk_types::options::cluster::TRANSITION_DELAY;
 use sched_model::View;
 use sched_model::options::Options;
 use sched_model::role::NoQuorum;
@@ -115,8 +113,6 @@ impl Planner {
         let guard = Guard::read(input.root(), options.fencing);
         self.contradicted.retain(|holder| guard.has(holder));
         corrections::present_as_failed(&mut input, &self.contradicted);
-        let delay_ms = interval_ms_or_zero(Some(options.raw(&TRANSITION_DELAY)));
-        expiry::outlast_delay(&mut input, delay_ms.div_ceil(1000).into());
         // This includes the entries that the previous steps have added.
         expiry::postpone(&mut input, view.now);
         corrections::share_restart_digests(&mut input);

@@ -14,30 +14,24 @@ pub(crate) fn verdict(cib: NodeRef<'_>, constraints: &Constraints<'_>) -> Verdic
     let mut verdict = Verdict::default();
     for node in unattended(cib).filter(|_| !mutant::active("PLAN-1/remove")) {
         let name = node.name();
-        let mut hold = |held, resources, reason: String| {
-            let remedy = format!("Start Pacemaker on {name}, or fence that node.");
-            verdict.holds.push(Hold { held, resources, node: name.to_owned(), reason, remedy });
-        };
+        let hold = |held, resources| Hold::for_unknown_member(held, resources, name);
         // Resources keep running when Pacemaker is stopped in maintenance mode.
         let promoted = ids(node.histories().filter(|history| may_be_promoted(*history)));
         if !promoted.is_empty() {
             let reason = format!(
                 "it was last known to be promoted on {name}, where Pacemaker is not running"
             );
-            hold(Held::Promotion, Selection::Only(promoted), reason);
+            verdict.holds.push(Hold { reason, ..hold(Held::Promotion, Selection::Only(promoted)) });
         }
         if is_idle(node) {
             verdict.idle_nodes.insert(name.to_owned());
         } else if is_unknown(node) {
             let kept_off = constraints.kept_off(name);
-            let reason = |role| {
-                format!("it may be {role} on {name}, a cluster member that has not joined the DC")
-            };
             let doubtful = &only_failed_probes(cib) - &kept_off;
             if !doubtful.is_empty() {
-                hold(Held::Start, Selection::Only(doubtful), reason("running"));
+                verdict.holds.push(hold(Held::Start, Selection::Only(doubtful)));
             }
-            hold(Held::Promotion, Selection::AllExcept(kept_off), reason("promoted"));
+            verdict.holds.push(hold(Held::Promotion, Selection::AllExcept(kept_off)));
         }
     }
     verdict

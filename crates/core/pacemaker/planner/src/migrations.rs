@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use cib_status::{Entry, History, NodeState, Record, histories, nodes, set};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::op_key;
+use pcmk_types::ocf;
 use sansio::mutant;
 
 use crate::expiry::advance;
@@ -103,7 +104,9 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
         if there.entries().any(|entry| entry.task() == "migrate_from") {
             continue;
         }
-        let has_left = source.last_action().is_some_and(|last| last.is_success_of("stop"));
+        let has_left = source.last_action().is_some_and(|last| {
+            last.is_success_of("stop") || last.is_probe() && last.rc() == Some(ocf::NOT_RUNNING)
+        });
         let is_earlier =
             |entry| order_of_transitions(entry, departure).is_some_and(Ordering::is_le);
         if has_left && is_running(there) {
@@ -248,6 +251,29 @@ pub(crate) mod tests {
         assert_eq!(after_return("3 a", "4 a", "9 a"), (false, true));
         assert_eq!(after_return("3 a", "4 a", "1 b"), (false, false), "the DC has changed");
         assert_eq!(after_return("9 a", "10 a", "9 a"), (true, false), "it arrived and has stopped");
+    }
+
+    #[test]
+    fn a_departure_is_over_once_the_resource_runs_only_on_the_target() {
+        let action = |task: &str, rc: i32| {
+            format!(
+                "<lrm_rsc_op operation='{task}' interval='0' call-id='9' rc-code='{rc}' op-status='0'/>"
+            )
+        };
+        for (task, rc, departures) in [("stop", 0, 0), ("monitor", 7, 0), ("monitor", 0, 1)] {
+            let state = |node: &str, entries: String| {
+                format!(
+                    "<node_state uname='{node}'><lrm><lrm_resources><lrm_resource id='vm'>\
+                     {entries}</lrm_resource></lrm_resources></lrm></node_state>"
+                )
+            };
+            let status = state("n1", LEAVES.replace("/>", " call-id='5'/>") + &action(task, rc))
+                + &state("n2", action("start", 0));
+            let cib = format!("<cib><status>{status}</status></cib>");
+            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            settle_unanswered(&mut cib);
+            assert_eq!(entries(&cib, "migrate_to").count(), departures, "{task} {rc}");
+        }
     }
 
     #[test]

@@ -124,6 +124,21 @@ impl Entry {
             && !(sansio::mutant::active("SCHED-31/weaken") && self.rc == Some(ocf::NOT_RUNNING))
     }
 
+    /// Whether this is a failed recurring operation that has not succeeded since, and that no
+    /// other action has followed.
+    pub(crate) fn is_still_failing(&self) -> bool {
+        let failure = cib_status::Entry(self.element.get());
+        let ends_it = |other: cib_status::Entry<'_>| {
+            if other.is_recurring() {
+                other.key() == failure.key() && other.changed_s() > failure.changed_s()
+            } else {
+                other.call_id() > failure.call_id()
+            }
+        };
+        let history = failure.0.parent().filter(|_| self.is_last_failure && self.interval_ms > 0);
+        history.is_some_and(|history| !cib_status::History(history).entries().any(ends_it))
+    }
+
     /// Whether it looked for the resource once.
     pub fn is_probe(&self) -> bool {
         self.task.as_deref() == Some("monitor") && self.interval_ms == 0

@@ -3,7 +3,7 @@
 //! ```text
 //!   seed ─▶ draw or sweep ─▶ Case ─▶ Driver ◀─▶ the product's daemons in a World
 //!                                      │
-//!                                    Truth ─▶ check ─▶ Violation ─▶ known, shrink
+//!                                    Truth ─▶ check ─▶ Violation ─▶ shrink
 //! ```
 
 mod case;
@@ -12,7 +12,6 @@ mod client;
 mod config;
 mod draw;
 mod driver;
-mod known;
 mod mutants;
 mod service;
 mod shrink;
@@ -63,11 +62,7 @@ fn run(case: &Case, keep: Keep) -> Run {
     let fault = match catch_unwind(AssertUnwindSafe(|| driver.run(case))) {
         Ok(Ok(())) => None,
         Ok(Err(violation)) => {
-            let (checker, text) = (format!("{:?}", violation.checker), &violation.text);
-            Some(match known::classify(&driver.truth, &violation) {
-                Some(name) => Failure::Known(name, format!("{checker}: {text}")),
-                None => Failure::Named(checker, text.clone()),
-            })
+            Some(Failure::Named(format!("{:?}", violation.checker), violation.text))
         }
         Err(panic) => Some(Failure::Panic(panic_text(panic.as_ref()))),
     };

@@ -7,7 +7,6 @@ use observe::Node;
 
 use super::case::Software;
 use super::config::{Config, Member, Role, Verb};
-use super::known::Circumstance;
 use super::service::{Instance, InstanceId};
 
 #[derive(Default)]
@@ -60,6 +59,8 @@ pub(super) struct NodeTruth {
     pub is_quorate: bool,
     pub had_quorum_since_boot: bool,
     pub is_unfenced: bool,
+    /// The node has started its daemons before the fencer reported its fencing.
+    pub has_booted_during_fencing: bool,
     /// The node has been part of a working cluster while it ran sbd.
     pub has_shown_watchdog: bool,
     /// A fault has hit the node since it was last a member of a settled cluster.
@@ -92,8 +93,6 @@ pub(super) struct Episode {
     pub departures: BTreeSet<(Node, Node)>,
     pub has_daemon_fault: bool,
     pub has_replaced_cib: bool,
-    /// Events that known failures depend on, each with its primitive unless it concerns all.
-    pub circumstances: BTreeSet<(Circumstance, Option<String>)>,
 }
 
 impl Truth {
@@ -144,10 +143,6 @@ impl Truth {
     pub(super) fn record_failure(&mut self, failure: Failure) {
         self.episode.affected.insert(failure.rsc.clone());
         self.failures.push(failure);
-    }
-
-    pub(super) fn note(&mut self, circumstance: Circumstance, rsc: Option<&str>) {
-        self.episode.circumstances.insert((circumstance, rsc.map(str::to_owned)));
     }
 
     /// Records that a node joins, leaves or changes, which may move what runs on it.

@@ -17,7 +17,7 @@ mod plan;
 mod run;
 mod shrink;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
@@ -272,8 +272,6 @@ pub struct Summary {
     pub seeds: u64,
     /// Seeds that failed, in order, with what is wrong.
     pub failed: Vec<(u64, Failure)>,
-    /// The seeds that ended in each known failure. They do not count as failed.
-    pub known: BTreeMap<&'static str, BTreeSet<u64>>,
     /// What happened how often, over all seeds.
     pub counters: Counters,
     /// Simulated seconds times nodes.
@@ -352,9 +350,5 @@ fn take(summary: &mut Summary, seed: u64, run: Run) {
     summary.counters.merge(&run.counters);
     summary.node_seconds += run.node_seconds;
     summary.slowest = summary.slowest.max((run.converged_ns, seed));
-    match run.fault {
-        Some(Failure::Known(name, _)) => _ = summary.known.entry(name).or_default().insert(seed),
-        Some(fault) => summary.failed.push((seed, fault)),
-        None => {}
-    }
+    summary.failed.extend(run.fault.map(|fault| (seed, fault)));
 }

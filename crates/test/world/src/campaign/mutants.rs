@@ -67,7 +67,7 @@ fn hunt_one(subject: &dyn Subject, mutant: &'static str, first: u64, limit: u64)
     for seed in first..first.saturating_add(limit) {
         hunt.tried += 1;
         let plan = subject.hunting_plan(mutant, seed);
-        let fault = run(&plan, Keep::Hash).fault.filter(|it| !matches!(it, Fault::Known(..)));
+        let fault = run(&plan, Keep::Hash).fault;
         // What is wrong without the mistake, too, does not show that it is found.
         if let Some(fault) = fault.filter(|fault| !is_wrong_without(mutant, &plan, fault)) {
             hunt.found = Some((seed, fault.name().to_string()));

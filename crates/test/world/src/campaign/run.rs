@@ -49,8 +49,6 @@ pub enum Fault {
     Rule(String),
     /// The subject's own checker with this name found a violation.
     Named(String, String),
-    /// The violation is on the subject's list of known failures, under this name.
-    Known(&'static str, String),
     /// The healed cluster did not become whole, for this reason.
     Stuck(String),
     /// A core or the world panicked.
@@ -65,7 +63,6 @@ impl Fault {
         match self {
             Fault::Violation(found) => found.first().map_or("violation", |v| v.checker),
             Fault::Named(name, _) => name,
-            Fault::Known(name, _) => name,
             Fault::Rule(_) => "rule",
             Fault::Stuck(_) => "liveness",
             Fault::Panic(why) => ORACLES
@@ -85,7 +82,6 @@ impl fmt::Display for Fault {
                 f.write_str(&texts.join("\n"))
             }
             Fault::Named(name, why) => write!(f, "{name}: {why}"),
-            Fault::Known(name, why) => write!(f, "known failure {name}: {why}"),
             Fault::Rule(why) => write!(f, "rule: {why}"),
             Fault::Stuck(why) => {
                 write!(f, "liveness: not whole in time after healing: {why}")

@@ -211,14 +211,6 @@ impl Command {
         if let Some((seed, _)) = summary.failed.first().filter(|_| !self.keep_going) {
             self.tell_more(*seed);
         }
-        for (name, seeds) in &summary.known {
-            let first: Vec<_> = seeds.iter().take(5).collect();
-            println!("known failure {name}: {} seeds, the first of them {first:?}", seeds.len());
-        }
-        let known = match summary.known.values().flatten().count() {
-            0 => String::new(),
-            count => format!(" {count} known failures,"),
-        };
         let is_judged = summary.seeds >= ENOUGH_TO_REACH_ALL && self.nodes.is_none();
         let missing = if is_judged {
             campaign::never_reached(self.subject(), &summary.counters)
@@ -229,7 +221,7 @@ impl Command {
             println!("never reached: {name}");
         }
         println!(
-            "{} seeds, each {}, {:.0} simulated node-seconds in {:.1} s: {} failed,{known} {}",
+            "{} seeds, each {}, {:.0} simulated node-seconds in {:.1} s: {} failed, {}",
             summary.seeds,
             if self.subject().lives_twice(1) { "twice" } else { "tenth twice" },
             summary.node_seconds,

@@ -225,7 +225,7 @@ impl World {
         assert!(outcome.is_ok(), "{:?}", outcome.reason);
     }
 
-    fn forget_in_cib(&mut self, part: usize, node: u32) {
+    pub(super) fn forget_in_cib(&mut self, part: usize, node: u32) {
         let path = format!("//node_state[@id='{node}']/transient_attributes");
         let options = CallOptions::XPATH;
         let call = Call { section: Some(&path), options, ..Call::new(cib::Operation::Delete) };

@@ -300,3 +300,15 @@ fn partitions_without_names_come_together() {
     world.rest();
     assert_eq!((world.writers().len(), world.value(1, "foo", 2)), (1, Some("1")));
 }
+
+/// [ATTR-10]
+#[test]
+fn a_writer_that_is_shutting_down_restores_its_request() {
+    let mut world = World::new(1);
+    world.ask(1, &update("shutdown", "77"));
+    world.rest();
+    world.forget_in_cib(0, 1);
+    world.part(vec![[1].into()]);
+    world.rest();
+    assert_eq!(world.in_cib(0).remove(&("shutdown".into(), "1".into())), Some("77".into()));
+}

@@ -255,6 +255,7 @@ impl Controller {
                 self.remote().check_watchdogs();
             }
             FencerEvent::Reply { call, result, .. } => self.fencing().on_result(call, &result),
+            FencerEvent::Disconnect(node) => self.remote().disconnect_for_watchdog(&node),
             FencerEvent::Notification(notification) => {
                 fencing::send_alert(&self.rt, &mut self.executors, &notification);
                 let has_joined = self.join.has_joined();

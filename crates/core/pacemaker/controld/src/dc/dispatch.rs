@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ha_xml::Document;
-use local_resources::Asker;
+use local_resources::{Asker, EXPECT_ARRIVAL};
 use messages::Kind;
 use sansio::edge::Level;
 use transition::{Action, ActionIx};
@@ -31,14 +31,33 @@ impl Dispatcher<'_> {
         let router = &self.transition.router_of(&action).to_owned();
         self.log_initiation(&action, router);
         self.transition.await_result(self.rt, index, Duration::ZERO);
-        if self.nodes.is_local(router) {
-            let asker = Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
-            return self.executors.invoke(self.rt, self.nodes, "lrm_invoke", &asker, xml.root());
+        if let Some(arrival) = self.transition.arrival_of(&action) {
+            self.announce_arrival(arrival);
         }
-        let request = self.request("lrm_invoke", system::EXECUTOR, Some(router), &xml);
-        if !self.nodes.send_text(self.rt, Some(router), Kind::LRMD, &request.text()) {
+        if !self.invoke("lrm_invoke", router, &xml) {
             self.fail_unsent(index);
         }
+    }
+
+    /// [CLAIM-12] Tells the target of a migration the parameters of the service that will arrive.
+    fn announce_arrival(&mut self, index: ActionIx) {
+        let Some((action, xml)) = self.with_key(index) else { return };
+        let router = &self.transition.router_of(&action).to_owned();
+        // Other versions would execute the action.
+        if self.nodes.id_of(router).is_some_and(|node| self.nodes.roster().get(node).reconciles) {
+            self.invoke(EXPECT_ARRIVAL, router, &xml);
+        }
+    }
+
+    /// Returns false if the request could not be sent.
+    fn invoke(&mut self, task: &str, router: &str, xml: &Document) -> bool {
+        if self.nodes.is_local(router) {
+            let asker = Asker { system: system::TRANSITIONER.to_owned(), ..Asker::default() };
+            self.executors.invoke(self.rt, self.nodes, task, &asker, xml.root());
+            return true;
+        }
+        let request = self.request(task, system::EXECUTOR, Some(router), xml);
+        self.nodes.send_text(self.rt, Some(router), Kind::LRMD, &request.text())
     }
 
     /// [CTRL-59] Sends a node more probes than it may run at once.

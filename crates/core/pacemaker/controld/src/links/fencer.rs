@@ -5,8 +5,8 @@ use std::time::Duration;
 use crm_ipc::{Codec, Flags};
 pub(crate) use pcmk_proto::fencer::FenceResult;
 use pcmk_proto::fencer::{
-    Command, EventKind, Fencing, Incoming, NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED, Request, SERVICE,
-    Sender, WatchdogReport, options, registration, subscription,
+    Command, EventKind, Fencing, Incoming, NOTIFY_DISCONNECT, NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED,
+    Request, SERVICE, Sender, WatchdogReport, options, registration, subscription,
 };
 use sansio::edge::{Channel, Frame, Level};
 
@@ -43,6 +43,8 @@ pub(crate) enum FencerEvent {
         output: Option<String>,
     },
     Notification(FenceNotification),
+    /// A fencing waits for the watchdog of this remote node.
+    Disconnect(String),
 }
 
 /// A request to fence or unfence a node.
@@ -166,6 +168,9 @@ impl FencerLink {
             EventKind::Notification(NOTIFY_FENCE) => {
                 FenceNotification::read(incoming).map(FencerEvent::Notification)
             }
+            EventKind::Notification(NOTIFY_DISCONNECT) => {
+                incoming.target().map(|node| FencerEvent::Disconnect(node.to_owned()))
+            }
             EventKind::Notification(NOTIFY_HISTORY_SYNCED) => {
                 rt.disarm(Timer::FenceHistory);
                 None
@@ -185,7 +190,7 @@ impl FencerLink {
 
     fn on_registered(&mut self, rt: &mut Runtime) -> FencerEvent {
         self.ipc.mark_ready();
-        for kind in [NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED] {
+        for kind in [NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED, NOTIFY_DISCONNECT] {
             self.ipc.send(rt, Flags::CLIENT_RESPONSE, &subscription(Sender::Controller, kind));
         }
         rt.log(Level::Notice, "Fencer successfully connected");

@@ -28,13 +28,15 @@ pub enum Notice {
     LevelAdded,
     /// One was removed.
     LevelRemoved,
+    /// A remote node that is connected here must lose its connection, so that its watchdog fires.
+    Disconnect,
 }
 
 /// Writes what a notification is about below its element.
 type Fill<'a> = dyn Fn(&mut Message, ha_xml::NodeId) + 'a;
 
 impl Notice {
-    const NAMES: [(&'static str, Self); 7] = [
+    const NAMES: [(&'static str, Self); 8] = [
         ("st_notify_fence", Self::Fence),
         ("st_notify_history", Self::History),
         ("st_notify_history_synced", Self::HistorySynced),
@@ -42,6 +44,7 @@ impl Notice {
         ("st_device_remove", Self::DeviceRemoved),
         ("st_level_add", Self::LevelAdded),
         ("st_level_remove", Self::LevelRemoved),
+        (pcmk_proto::fencer::NOTIFY_DISCONNECT, Self::Disconnect),
     ];
 
     /// By its name in requests.

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use pcmk_proto::fencer::{Message, SERVICE, WatchdogReport};
+use pcmk_proto::fencer::{Message, SERVICE, Verdict, WatchdogReport};
 use sansio::{Now, mutant};
 
-use super::{Deed, Engine};
+use super::{Deed, Engine, Notice};
 
 /// More names than any cluster has.
 const NODES_MAX: usize = 4096;
 /// In a report: all nodes that the sender knows to have a watchdog.
 const KNOWN: &str = "st_known_watchdogs";
+/// In a poke: the remote node whose host must disconnect from it.
+const DISCONNECT: &str = "st_disconnect";
 
 /// Names are in lower case.
 #[derive(Clone, Debug, Default)]
@@ -60,11 +62,17 @@ impl Engine {
         }
     }
 
-    /// Other versions ignore the message, because it is a poke.
+    /// [FENCE-34] A remote node keeps feeding its watchdog while it is connected.
+    pub(super) fn request_disconnect(&mut self, node: &str) {
+        if self.is_hosted(node) {
+            let text = poke().set(DISCONNECT, node).text();
+            self.out.push(Deed::Send { to: None, text });
+        }
+    }
+
     pub(super) fn broadcast_report(&mut self) {
         let Some(report) = &self.evidence.own else { return };
-        let mut message = Message::new("stonith_command");
-        message.set("t", SERVICE).set("st_op", "poke");
+        let mut message = poke();
         for (name, value) in report.attributes() {
             message.set(name, &value);
         }
@@ -74,6 +82,10 @@ impl Engine {
     }
 
     pub(super) fn on_poke(&mut self, now: Now, from: &str, poke: &Message) {
+        if let Some(node) = poke.attr(DISCONNECT) {
+            let fill = |message: &mut Message, data| message.set_of(data, "st_target", node);
+            self.notify(Notice::Disconnect, &Verdict::ok(), Some(&fill));
+        }
         let Some(report) = WatchdogReport::read(poke.node(poke.root())) else { return };
         self.on_report(now, from, Some(report));
         let room = NODES_MAX.saturating_sub(self.evidence.has_watchdog.len());
@@ -94,4 +106,11 @@ impl Engine {
         }
         reports.extend(report.map(|report| (from.to_ascii_lowercase(), report)));
     }
+}
+
+/// Other versions ignore a poke, whatever its attributes.
+fn poke() -> Message {
+    let mut message = Message::new("stonith_command");
+    message.set("t", SERVICE).set("st_op", "poke");
+    message
 }

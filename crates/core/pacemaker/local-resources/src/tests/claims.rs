@@ -83,3 +83,20 @@ pub(super) fn a_history_that_differs_from_the_results_is_corrected() {
     let outdated = current.replace("</lrm_resource>", &format!("{monitor}</lrm_resource>"));
     assert!(compare(&outdated).contains("web_monitor_5"));
 }
+
+/// [CLAIM-12]
+#[test]
+fn an_arriving_service_keeps_its_parameters() {
+    for (task, port) in [("migrate_from", "80"), ("stop", "80"), ("start", "81")] {
+        let mut bench = Bench::new();
+        let arrival = super::bench::action("web", "migrate_from", 0, "port='80'");
+        bench.say(crate::EXPECT_ARRIVAL, "tengine", None, &arrival);
+        assert!(bench.agents.is_empty());
+        bench.order(task, "port='81'");
+        if task != "stop" {
+            bench.describes(AGENT);
+        }
+        let environment = &bench.agents.front().expect("an agent runs").env;
+        assert!(environment.contains(&("OCF_RESKEY_port".into(), port.into())), "{task}");
+    }
+}

@@ -41,6 +41,11 @@ impl<'a> Incoming<'a> {
         }
     }
 
+    /// The node that a notification is about.
+    pub fn target(self) -> Option<&'a str> {
+        subtree(self.0).find_map(|node| node.attr("st_target"))
+    }
+
     /// The number of the call that the message is about.
     pub fn call_id(self) -> Option<i32> {
         number(self.0, "st_callid")

@@ -25,8 +25,9 @@ impl Cluster {
             && let Some(last_run) = self.histories[entry].last_change
         {
             let timeout = self[rsc].failure_timeout;
-            expired =
-                self.now >= last_run.saturating_add(timeout) && !self.ignores_failure_timeout(look);
+            expired = self.now >= last_run.saturating_add(timeout)
+                && !self.ignores_failure_timeout(look)
+                && !self.awaits_recovery(look);
             let failures = self.failures(node, rsc, effective, Some(entry));
             unexpired = failures.count;
             let until = failures.last + self[rsc].failure_timeout + 1;
@@ -62,6 +63,17 @@ impl Cluster {
         );
         // What a probe found stays true.
         expired && !(look.interval_ms == 0 && &*look.task == "monitor" && found_out)
+    }
+
+    /// [SCHED-53] A failed monitor that expired before its recovery would fail again, and the
+    /// recovery would never complete.
+    fn awaits_recovery(&mut self, look: &Look) -> bool {
+        let (resource, node) = (&self[look.rsc], &self[look.node]);
+        self.verdict.is_planned
+            && resource.is(RscFlags::MANAGED)
+            && !node.maintenance
+            && self.histories[look.entry].is_still_failing()
+            && self.failure_handling(look).0 != OnFail::Ignore
     }
 
     /// The failures of a connection do not expire before its node has been fenced.

@@ -71,16 +71,8 @@ impl Plan {
             }
             let probed = self.actions.latest_first().filter(is_missing);
             let probed = probed.filter_map(|at| self.actions[at].rsc);
-            let name = &self[node].name;
-            let hold = Hold {
-                held: Held::Start,
-                resources: Selection::Only(probed.map(|it| self[it].def.id.to_string()).collect()),
-                node: name.to_string(),
-                reason: format!(
-                    "it may be running on {name}, a cluster member that has not joined the DC"
-                ),
-                remedy: format!("Start Pacemaker on {name}, or fence that node."),
-            };
+            let probed = Selection::Only(probed.map(|it| self[it].def.id.to_string()).collect());
+            let hold = Hold::for_unknown_member(Held::Start, probed, &self[node].name);
             let is_held = |at: &ActionIdx| {
                 let action = &self.actions[*at];
                 let rsc = action.rsc.filter(|rsc| self[*rsc].running_on.is_empty());

@@ -50,10 +50,11 @@ impl Plan {
             return;
         }
         for probe in self.actions_for(rsc, "monitor", None) {
+            let precedes_stops = !self.awaits_unfencing(probe);
             for at in (0..self.actions[probe].after.len()).rev() {
                 let after = self.actions[probe].after[at];
                 self.order_before_instances(probe, after.action, after.how);
-                if !restarts[after.action.at()] {
+                if !precedes_stops || !restarts[after.action.at()] {
                     continue;
                 }
                 let mut passed = Vec::new();
@@ -176,7 +177,8 @@ impl Plan {
         {
             how = order.how;
         }
-        let probes = self.actions_for(first_rsc, "monitor", None);
+        let mut probes = self.actions_for(first_rsc, "monitor", None);
+        probes.retain(|probe| !self.awaits_unfencing(*probe));
         if probes.is_empty() {
             return;
         }
@@ -192,6 +194,17 @@ impl Plan {
                 }
             }
         }
+    }
+
+    /// [SCHED-55] No stop waits for such a probe, because the unfencing may fail for ever.
+    fn awaits_unfencing(&self, probe: ActionIdx) -> bool {
+        let mut inputs = self.actions[probe].before.iter().map(|edge| &self.actions[edge.action]);
+        self.verdict.is_planned
+            && inputs.any(|input| {
+                &*input.task == "stonith"
+                    && input.meta("stonith_action") == Some("on")
+                    && !input.is(ActionFlags::OPTIONAL)
+            })
     }
 
     fn waits_for_probe(&self, probe: ActionIdx, then: ActionIdx) -> bool {

@@ -2,6 +2,7 @@
 
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
+use sched_model::failcount::Counting;
 use sched_model::role::NoQuorum;
 use sched_model::{ActionFlags, NodeIdx, Role, RscFlags, RscIdx};
 
@@ -257,14 +258,28 @@ impl Plan {
     fn connection_assigned(&mut self, rsc: RscIdx) {
         let Some(node) = self.node_named(&self[rsc].id) else { return };
         let will_run = self[rsc].assigned.is_some() && self[rsc].next_role != Role::Stopped;
+        let is_expected = will_run && !self.may_stay_away(rsc, node);
         let node = &mut self[node];
         if will_run {
-            node.online = true;
+            node.online |= is_expected;
             if node.unseen {
                 node.unclean = false;
             }
         } else {
             node.shutdown = true;
         }
+    }
+
+    /// [SCHED-54] Whether a remote node is empty, and was fenced or has failed a connection. The
+    /// resources that were assigned to it would be down during every attempt to connect.
+    fn may_stay_away(&mut self, connection: RscIdx, node: NodeIdx) -> bool {
+        let is_empty = !self[node].unseen && self[node].running.is_empty();
+        if !self.verdict.is_planned || !is_empty || self.is_guest(node) {
+            return false;
+        }
+        let mut hosts = self.node_order.clone().into_iter();
+        self[node].remote_was_fenced
+            || hosts
+                .any(|host| self.failures(host, connection, Counting::default(), None).count > 0)
     }
 }

@@ -59,6 +59,21 @@ fn an_owed_notification_waits_for_a_pending_start() {
 }
 
 #[test]
+fn an_owed_notification_waits_for_the_probe_of_a_claim() {
+    let small = owed_start(claim("db"));
+    let plan = small.plan();
+    let synapses = &plan.graph().synapses;
+    let has_key = |it: &&transition::Synapse, key| &*it.actions[0].header.key == key;
+    let probe = synapses.iter().find(|it| has_key(it, "db_monitor_0")).unwrap();
+    let notified = synapses.iter().filter(|it| it.actions[0].header.operation.as_ref() == "notify");
+    let notified = Vec::from_iter(notified.filter(|it| it.actions[0].header.node.is_some()));
+    assert!(!notified.is_empty());
+    for notification in notified {
+        assert!(notification.inputs.iter().any(|it| it.id() == probe.actions[0].header.id));
+    }
+}
+
+#[test]
 fn an_owed_notification_is_sent() {
     let actions = owed_start(entry("db", "start", 0)).actions();
     let real = Vec::from_iter(actions.iter().filter(|action| action.contains(' ')));

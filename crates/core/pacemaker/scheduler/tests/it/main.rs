@@ -13,6 +13,7 @@ mod nodes;
 mod orders;
 mod paths;
 mod planned;
+mod recovery;
 mod recurring;
 mod relations;
 mod roles;

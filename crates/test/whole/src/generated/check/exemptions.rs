@@ -1,5 +1,5 @@
 //! Every exemption from a checker. Each is a setting by which the administrator gives up a
-//! property. A fault of the product belongs in `known.rs` instead.
+//! property. A fault of the product is never one.
 
 use observe::Node;
 use pcmk_types::options::cluster::{
@@ -31,6 +31,8 @@ enum Scope {
     Itself,
     /// Also those that groups and constraints connect to it.
     Related,
+    /// All resources on a node where its stop has failed.
+    FailedNode,
     Cluster,
 }
 
@@ -111,12 +113,8 @@ const EXEMPTIONS: &[Exemption] = &[
     // No action runs on a node that waits for its fencing, not even another resource's monitor.
     Exemption {
         gives_up: &[Monitor],
-        scope: Scope::Cluster,
-        applies: |truth, it| {
-            it.config.is_on(&STONITH_ENABLED)
-                && has_failed_stop(truth, it)
-                && cannot_fence(truth, it)
-        },
+        scope: Scope::FailedNode,
+        applies: |truth, it| it.config.is_on(&STONITH_ENABLED) && cannot_fence(truth, it),
     },
     // The cluster cannot recover a remote node without fencing, or if its connection is unmanaged
     // or inherits an on-fail that prevents it.
@@ -183,13 +181,15 @@ const EXEMPTIONS: &[Exemption] = &[
     },
     // A node that boots without Pacemaker is fenced after each node-pending-timeout.
     Exemption { gives_up: &[Convergence], scope: Scope::Cluster, applies: fences_pending_node },
-    // reconnect_interval, failure-timeout and start-failure-is-fatal=false retry an unreachable
-    // remote node forever. So does on-fail=fence, because a fencing clears the host's failures.
+    // reconnect_interval, failure-timeout, migration-threshold=0 and start-failure-is-fatal=false
+    // retry an unreachable remote node forever. So does on-fail=fence, because a fencing clears the
+    // host's failures.
     Exemption {
         gives_up: &[Convergence],
         scope: Scope::Cluster,
         applies: |truth, it| {
             let expires = it.config.rsc_defaults.contains_key("failure-timeout")
+                || has_default(it, "migration-threshold", "0")
                 || !it.config.is_on(&START_FAILURE_IS_FATAL)
                 || it.config.op_defaults.get("on-fail").is_some_and(|it| it == "fence");
             it.config.nodes.iter().any(|(id, node)| {
@@ -243,10 +243,9 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES),
     },
-    // A resource that requires unfencing cannot be probed or started without a device, and the
-    // stops of its prerequisites wait for that probe.
+    // A resource that requires unfencing cannot be probed or started without a device.
     Exemption {
-        gives_up: &[Availability, Ban, Monitor, Prediction, Shutdown],
+        gives_up: &[Availability, Monitor, Prediction],
         scope: Scope::Cluster,
         applies: |truth, it| {
             let is_alone =
@@ -297,11 +296,16 @@ pub(in crate::generated) fn is_exempt(truth: &Truth, violation: &Violation) -> b
     let is_lasting =
         is_lasting || !members.any(|it| violation.rsc.as_ref().is_none_or(|id| id == it.id()));
     let configs = if is_lasting { &truth.versions } else { &truth.episode.configs };
+    let has_failed_there = |member: &Member<'_>| {
+        let mut failures = truth.failures_of(member.id());
+        failures.any(|it| it.verb == Verb::Stop && Some(it.node) == violation.node)
+    };
     let mut relevant = EXEMPTIONS.iter().filter(|it| it.gives_up.contains(&violation.checker));
     relevant.any(|exemption| {
         configs.iter().any(|config| {
             let members =
                 match (violation.rsc.as_ref().and_then(|id| config.member(id)), &exemption.scope) {
+                    (_, Scope::FailedNode) => config.members().filter(has_failed_there).collect(),
                     (Some(member), Scope::Itself) => vec![member],
                     (Some(member), Scope::Related) => member.related(),
                     (None, _) | (_, Scope::Cluster) => config.members().collect(),

@@ -57,6 +57,8 @@ pub(super) struct Violation {
     pub checker: Checker,
     /// The primitive concerned.
     pub rsc: Option<String>,
+    /// The node of the instance concerned.
+    pub node: Option<Node>,
     pub text: String,
 }
 
@@ -79,11 +81,11 @@ impl Checker {
 
 impl Violation {
     pub(super) fn new(checker: Checker, text: String) -> Self {
-        Self { checker, rsc: None, text }
+        Self { checker, rsc: None, node: None, text }
     }
 
     fn of(checker: Checker, rsc: &str, text: String) -> Self {
-        Self { checker, rsc: Some(rsc.to_owned()), text }
+        Self { checker, rsc: Some(rsc.to_owned()), node: None, text }
     }
 }
 

@@ -17,9 +17,9 @@ pub(super) fn check(
         let here: Vec<&Instance> =
             truth.instances_of(id).filter(|(at, _)| *at == node).map(|(_, it)| it).collect();
         let mut report = |checker, text: Option<String>| {
-            found.extend(
-                text.map(|text| Violation::of(checker, id, format!("{id} on {node} {text}"))),
-            );
+            let violation =
+                text.map(|text| Violation::of(checker, id, format!("{id} on {node} {text}")));
+            found.extend(violation.map(|it| Violation { node: Some(node), ..it }));
         };
         report(Checker::Status, wrong_role(partition, member, node, &here));
         let pending = partition.status.pending_action(node, id);

@@ -77,9 +77,15 @@ impl<'a> Status<'a> {
     pub(in crate::generated) fn is_online(self, node: Node) -> bool {
         self.node_state(node).is_some_and(|state| {
             let is_set = |name| !matches!(state.attr(name), None | Some("false" | "0" | "offline"));
-            is_set("in_ccm")
-                && (is_remote(node) || is_set("crmd") && state.attr("join") == Some("member"))
+            let has_joined = is_set("crmd") && state.attr("join") == Some("member");
+            is_set("in_ccm") && if is_remote(node) { self.may_have_host(node) } else { has_joined }
         })
+    }
+
+    /// The tools show a remote node as offline while its connection is stopped on every node.
+    fn may_have_host(self, remote: Node) -> bool {
+        let ids = elements(Some(self.0), &["status"]).filter_map(|it| it.xml_id()?.parse().ok());
+        ids.map(Node).any(|host| self.role(host, &remote.to_string()) != Some(Role::Stopped))
     }
 
     fn attributes(self, node: Node) -> impl Iterator<Item = (&'a str, &'a str)> {

@@ -10,7 +10,6 @@ use super::{Driver, Timer, Work};
 use crate::generated::case::Trait;
 use crate::generated::check;
 use crate::generated::config::{MILLI, SECOND, Verb};
-use crate::generated::known::Circumstance;
 
 #[derive(Default)]
 pub(super) struct Devices {
@@ -154,7 +153,7 @@ impl Driver {
             let requested_at = self.devices.requested_at.get(&target).copied();
             self.report(check::fencing_result(&self.truth, target, requested_at));
             if self.truth.nodes[&target].has_pacemaker() {
-                self.truth.note(Circumstance::BootBeforeFencingResult, None);
+                self.truth.node(target).has_booted_during_fencing = true;
             }
         }
     }

@@ -8,7 +8,6 @@ use super::{Driver, Timer};
 use crate::generated::case::{Software, Trait, Trigger};
 use crate::generated::check::{self, Checker, Violation, bounds};
 use crate::generated::config::{MILLI, NodeKind, Role, SECOND};
-use crate::generated::known::Circumstance;
 use crate::generated::stack::{BASED, EXECUTOR, SBD_TIMEOUT_MS, has_sbd};
 use crate::generated::tap::Process;
 use crate::remotes::is_remote;
@@ -81,17 +80,11 @@ impl Driver {
         let here =
             self.truth.instances.iter().filter(|(id, _)| id.node == node && !is_remote(node));
         self.truth.unconfirmed.extend(here.map(|(id, it)| (id.clone(), it.held)));
-        // The node may have hosted connections, and with them the history of the remote nodes.
-        let hosted = self.truth.instances.iter().filter(|(id, _)| is_remote(id.node));
-        for rsc in
-            hosted.filter(|_| !is_remote(node)).map(|(_, it)| it.rsc.clone()).collect::<Vec<_>>()
-        {
-            self.truth.note(Circumstance::ControllerExited, Some(&rsc));
-        }
         let lost = self.truth.instances.extract_if(.., |id, _| id.node == node);
         self.truth.episode.lost.extend(lost.map(|(_, it)| it.rsc));
         let state = self.truth.node(node);
         (state.booted_at, state.had_quorum_since_boot) = (None, false);
+        state.has_booted_during_fencing = false;
         self.starving.remove(&node);
         let kind = self.truth.config().nodes.get(&node).map(|it| it.kind.clone());
         if let Some(NodeKind::Guest { container }) = kind {
@@ -109,7 +102,7 @@ impl Driver {
         self.truth.has_upstream_peer |= self.site.has(Trait::UpstreamPeer(node));
         let requested_at = self.devices.unanswered.get(&node).copied();
         if requested_at.is_some() && self.truth.node(node).booted_at > requested_at {
-            self.truth.note(Circumstance::BootBeforeFencingResult, None);
+            self.truth.node(node).has_booted_during_fencing = true;
         }
         if [EXECUTOR, REMOTED].contains(&daemon) {
             // A new executor kills the agents of its predecessor.
@@ -130,7 +123,6 @@ impl Driver {
             let here =
                 self.truth.instances.iter().filter(|(id, _)| id.node == node || is_remote(id.node));
             for rsc in here.map(|(_, it)| it.rsc.clone()).collect::<Vec<_>>() {
-                self.truth.note(Circumstance::ControllerExited, Some(&rsc));
                 self.truth.left_behind.insert(rsc);
             }
             self.report(check::controller_exit(&self.truth, node, status));
@@ -143,7 +135,10 @@ impl Driver {
         }
         match status {
             Some(FATAL) => {
-                if !self.site.has(Trait::NoSbd(node)) {
+                // Upstream's controller takes the late result of its fencing for a new one.
+                let is_misled = self.site.has(Trait::UpstreamPeer(node))
+                    && std::mem::take(&mut self.truth.node(node).has_booted_during_fencing);
+                if !self.site.has(Trait::NoSbd(node)) && !is_misled {
                     self.report(check::fatal_exit(&self.truth, node, daemon));
                 }
                 self.set_software(node, Software::Nothing);
@@ -173,10 +168,6 @@ impl Driver {
         }
         if state == "S_INTEGRATION" {
             self.narrate(node, format_args!("the DC {node} begins a join"));
-            let pending = self.pending_calls().filter(|call| call.verb.changes_role());
-            for rsc in pending.map(|it| it.rsc.clone()).collect::<Vec<_>>() {
-                self.truth.note(Circumstance::PendingDuringJoin, Some(&rsc));
-            }
         }
         if self.wait.trigger == Some(Trigger::InState(state)) {
             (self.wait.trigger, self.wait.due_at) = (None, Some(self.truth.now));

@@ -3,7 +3,6 @@
 use super::{Driver, Timer, Work};
 use crate::generated::check::{self, Checker, Status, Violation, bounds};
 use crate::generated::config::SECOND;
-use crate::generated::known;
 use crate::generated::truth::Episode;
 use crate::remotes::is_remote;
 
@@ -92,10 +91,7 @@ impl Driver {
             (instance.announced, instance.owed) = Default::default();
         }
         self.saved_cib = Some(status.root().document().snapshot());
-        let mut circumstances = std::mem::take(&mut self.truth.episode.circumstances);
-        circumstances.retain(|(circumstance, _)| known::is_lasting(*circumstance));
         let configs = vec![self.truth.versions[status.version()].clone()];
-        self.truth.episode =
-            Episode { began_at: self.truth.now, configs, circumstances, ..Episode::default() };
+        self.truth.episode = Episode { began_at: self.truth.now, configs, ..Episode::default() };
     }
 }

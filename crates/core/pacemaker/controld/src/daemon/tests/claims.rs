@@ -4,7 +4,10 @@ use super::kit::{Kit, UUID, message};
 
 /// Whether the DC writes a claim for `db` when node 2 joins with `reported`.
 fn keeps_claim(task: &str, status: i32, reported: &str, flag: &str) -> bool {
-    let mut kit = Kit::decides();
+    keeps_claim_on(Kit::decides(), task, status, reported, flag)
+}
+
+fn keeps_claim_on(mut kit: Kit, task: &str, status: i32, reported: &str, flag: &str) -> bool {
     kit.shown_history = format!(
         "<lrm_resource id='db' class='ocf'><lrm_rsc_op id='db_last_0' operation='{task}' \
          interval='0' op-status='{status}' rc-code='0' transition-key='1:9:0:{UUID}'/></lrm_resource>"
@@ -34,4 +37,14 @@ pub(super) fn a_join_keeps_what_an_incomplete_history_omits() {
     assert!(!keeps_claim("start", -1, &result("stop", 10), ""));
     assert!(!keeps_claim("stop", 0, "", ""));
     assert!(!keeps_claim("start", 0, "", "history_is_complete='true'"));
+}
+
+#[test]
+fn the_first_history_of_an_idle_node_is_complete() {
+    for was_idle in [false, true] {
+        let mut kit = Kit::decides();
+        kit.core.nodes.roster_mut().set_idle(2, was_idle);
+        kit.core.nodes.roster_mut().set_idle(2, false);
+        assert_eq!(keeps_claim_on(kit, "start", 0, "", "history_is_complete='false'"), !was_idle);
+    }
 }

@@ -192,7 +192,8 @@ fn a_cancel_on_an_unconnected_node_succeeds_and_deletes_the_entry() {
 
 #[test]
 fn a_lost_or_frozen_node_fails_the_monitor() {
-    let faults: [fn(&mut Kit); 4] = [
+    let faults: [fn(&mut Kit); 5] = [
+        |kit| kit.event("stonith-ng", &notice("FAR", 0).replace("_fence", "_disconnect")),
         |kit| kit.loses("remote"),
         |kit| kit.pass(31),
         |kit| say(kit, "<half"),

@@ -58,6 +58,20 @@ pub(super) fn an_action_that_did_not_run_satisfies_no_input() {
     }
 }
 
+/// [CLAIM-12]
+#[test]
+fn a_migration_is_announced_only_to_a_target_that_keeps_claims() {
+    let arrival = action(2, "migrate_from", "id=\"web1\"", 3, "1");
+    let arrival = arrival.replace("<attributes", "<attributes CRM_meta_migrate_source='n2'");
+    for keeps_claims in [false, true] {
+        let mut kit = Kit::decides();
+        kit.core.nodes.roster_mut().set_reconciles(3, keeps_claims);
+        kit.plan(&plan(50, &(first("migrate_to", "") + &arrival)));
+        assert_eq!(kit.count("peer", &["migrate_from"]), usize::from(keeps_claims));
+        assert_eq!(kit.count("peer", &["expect_arrival"]), usize::from(keeps_claims));
+    }
+}
+
 /// [CTRL-70]
 #[test]
 fn an_abort_does_not_skip_the_rest_of_a_migration() {

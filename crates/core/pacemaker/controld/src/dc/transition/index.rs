@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use transition::{Action, ActionIx, Walk};
 
+use super::Transition;
 use super::gate::{clone_name, is_connection, is_unfencing, router, taken_over};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
@@ -33,8 +34,8 @@ pub(super) struct GraphIndex {
     pub(super) connection_probes: Vec<ActionIx>,
     /// The `migrate_from` actions of connections, by remote node.
     pub(super) takeovers: ActionTable,
-    /// The other resources that migrate, each with its source node.
-    departures: BTreeSet<(String, String)>,
+    /// The `migrate_from` actions of the other resources, by resource and source node.
+    departures: BTreeMap<(String, String), ActionIx>,
     /// The remote nodes whose connections the graph starts.
     pub(super) connecting: BTreeSet<String>,
     /// By the ID of the node that they fence or shut down.
@@ -44,6 +45,14 @@ pub(super) struct GraphIndex {
     /// The actions that recover or move a resource. Completed ones are dropped from the end.
     recovery: Vec<ActionIx>,
     probe_count: u64,
+}
+
+impl Transition {
+    /// The `migrate_from` that follows an action, if that is a `migrate_to`.
+    pub(crate) fn arrival_of(&self, action: &Action) -> Option<ActionIx> {
+        let execution = self.current.as_ref().filter(|_| &*action.header.operation == "migrate_to");
+        execution?.index.arrival_after(action)
+    }
 }
 
 impl GraphIndex {
@@ -61,7 +70,8 @@ impl GraphIndex {
                 tables.takeovers.add(node.to_owned(), index);
             } else if &*action.header.operation == "migrate_from" {
                 let ends = action.resource.as_ref().zip(action.meta("migrate_source"));
-                tables.departures.extend(ends.map(|(it, node)| (it.id.to_string(), node.into())));
+                let departure = ends.map(|(it, node)| (it.id.to_string(), node.to_owned()));
+                tables.departures.extend(departure.zip(Some(index)));
             } else if is_connection(action) && &*action.header.operation == "start" {
                 tables.connecting.extend(action.resource.iter().map(|it| it.id.to_string()));
             } else if action.header.operation.eq_ignore_ascii_case("cancel") {
@@ -77,14 +87,17 @@ impl GraphIndex {
 
     /// [CTRL-70] Whether an action follows a `migrate_to`: the arrival, or the stop on the source.
     pub(super) fn completes_migration(&self, action: &Action) -> bool {
-        let place = action.resource.as_ref().zip(action.header.node.as_ref());
         match &*action.header.operation {
             "migrate_from" => true,
-            "stop" => place.is_some_and(|(resource, node)| {
-                self.departures.contains(&(resource.id.to_string(), node.name.to_string()))
-            }),
+            "stop" => self.arrival_after(action).is_some(),
             _ => false,
         }
+    }
+
+    /// The `migrate_from` that takes an action's resource away from the action's node.
+    pub(super) fn arrival_after(&self, action: &Action) -> Option<ActionIx> {
+        let (resource, node) = action.resource.as_ref().zip(action.header.node.as_ref())?;
+        self.departures.get(&(resource.id.to_string(), node.name.to_string())).copied()
     }
 
     /// [CTRL-58] How long probes continue after one of them has found an active resource. Each

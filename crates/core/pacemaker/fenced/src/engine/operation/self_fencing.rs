@@ -20,6 +20,7 @@ impl Engine {
         let text =
             format!("Waiting {wait_s}s for {target} to self-fence ({action}) for client {by}");
         self.log(Level::Notice, text);
+        self.request_disconnect(&target);
         let at = self.watchdog.ended_by(now, &target);
         self.alarms.arm(Wake::Watchdog(Arc::clone(id)), at);
     }

@@ -1,0 +1,79 @@
+//! With an input from the planner, no recovery or stop waits for something that may never happen.
+
+use crate::cluster::{Small, entry};
+use crate::planned::{FAR, PLANNED, connection, location, without_probes};
+
+const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_x'/>";
+
+/// `db` with a monitor that failed long before the input, and with these further entries.
+fn failed_monitor(meta: &[(&str, &str)], later: &str) -> Small {
+    let failure = "<lrm_rsc_op id='db_last_failure_0' operation_key='db_monitor_9000' \
+        operation='monitor' interval='9000' call-id='3' rc-code='7' op-status='0' \
+        last-rc-change='1699999010' transition-key='2:1:0:x' transition-magic='0:7;2:1:0:x'/>";
+    let history = entry("db", "start", 0).replace("</lrm_r", &format!("{failure}{later}</lrm_r"));
+    let meta = [meta, &[("failure-timeout", "1s")]].concat();
+    without_probes(1).primitive("db", &meta, "").history(0, history)
+}
+
+/// [SCHED-53]
+#[test]
+fn a_failed_monitor_expires_only_after_its_recovery() {
+    let is_failed = |small: Small| {
+        let plan = small.plan();
+        plan.top.iter().any(|rsc| plan[*rsc].is(sched_model::RscFlags::FAILED))
+    };
+    let success = "<lrm_rsc_op id='db_monitor_9000' operation_key='db_monitor_9000' \
+        operation='monitor' interval='9000' call-id='3' rc-code='0' op-status='0' \
+        last-rc-change='1699999020' transition-key='2:1:0:x' transition-magic='0:0;2:1:0:x'/>";
+    assert!(!is_failed(failed_monitor(&[], "")));
+    assert!(is_failed(failed_monitor(&[], "").status(PLANNED)));
+    assert!(!is_failed(failed_monitor(&[], success).status(PLANNED)));
+    let stopped = failed_monitor(&[], "").status(PLANNED).actions();
+    assert!(stopped.contains(&"db_stop_0 one".to_owned()), "{stopped:?}");
+    let kept = failed_monitor(&[("maintenance", "true")], "").status(PLANNED).plan();
+    assert!(kept.failed.is_empty());
+}
+
+/// [SCHED-54]
+#[test]
+fn a_resource_does_not_wait_for_a_fenced_remote_node() {
+    let start = |fenced: u32, planner| {
+        let small = without_probes(1)
+            .fencing()
+            .resource(DEVICE)
+            .resource(FAR)
+            .primitive("db", &[], "")
+            .constraint(&location("db", "far", "100"))
+            .history(0, connection("far", "stop", 0))
+            .status(&format!(
+                "<node_state id='far' uname='far' remote_node='true' in_ccm='false' \
+                 node_fenced='{fenced}'/>"
+            ));
+        let actions = small.status(planner).actions();
+        assert!(actions.contains(&"far_start_0 one".to_owned()), "{actions:?}");
+        actions.into_iter().find(|it| it.starts_with("db_start_0")).unwrap()
+    };
+    assert_eq!(start(77, ""), "db_start_0 far");
+    assert_eq!(start(77, PLANNED), "db_start_0 one");
+    assert_eq!(start(0, PLANNED), "db_start_0 far");
+}
+
+/// [SCHED-55]
+#[test]
+fn a_stop_does_not_wait_for_the_unfencing_of_a_dependents_probe() {
+    let stops_at_once = |planner| {
+        let plan = Small::of(2)
+            .fencing()
+            .resource(DEVICE)
+            .primitive("disk", &[], "")
+            .constraint(&location("disk", "two", "100"))
+            .primitive("db", &[("requires", "unfencing")], "")
+            .constraint("<rsc_order id='order' first='disk' then='db'/>")
+            .ran(0, "disk", "start", 0)
+            .status(planner)
+            .plan();
+        let mut synapses = plan.graph().synapses.iter();
+        synapses.find(|it| &*it.actions[0].header.key == "disk_stop_0").unwrap().inputs.is_empty()
+    };
+    assert_eq!([stops_at_once(""), stops_at_once(PLANNED)], [false, true]);
+}
