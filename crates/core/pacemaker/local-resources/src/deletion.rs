@@ -105,10 +105,6 @@ impl LocalResources {
         };
         let multiple = rsc.is_none() || !claimed.is_empty();
         self.request(CibCall::DeletePath { xpath, multiple }, user, false);
-        // If nothing was deleted, only this makes a DC without claims run the scheduler.
-        if rsc.is_none() && !claimed.is_empty() {
-            self.out.push_back(Output::Refresh);
-        }
     }
 
     /// The CIB daemon has said whether a history may be deleted.
@@ -215,8 +211,13 @@ impl LocalResources {
                 self.unregister(now, Deletion { rsc, told: None, is_refresh: true });
             }
         }
+        let is_all_claimed = self.history.keys().all(|rsc| self.claims.get(rsc).is_some());
         self.history.clear();
         self.erase_history(now, None, None);
+        // If no resource's history is deleted, only this makes a DC without claims run the scheduler.
+        if is_all_claimed && self.claims.iter().next().is_some() {
+            self.out.push_back(Output::Refresh);
+        }
         self.acknowledge_reprobe(asker);
     }
 

@@ -91,3 +91,18 @@ fn a_return_for_another_transition_is_ignored() {
     kit.hears(2, &message("return_probes", "crm_sys_to='crmd' crm_sys_from='crmd'", &list));
     assert_eq!(counts(&mut kit), (32, 4));
 }
+
+#[test]
+fn a_monitor_waits_until_its_nodes_probes_are_initiated() {
+    let monitor = action(41, "monitor", "id='db'", 1, "")
+        .replace("<attributes", "<attributes CRM_meta_interval='5000'");
+    let mut kit =
+        probing_beside(&monitor.replace("<synapse", "<synapse priority='9'"), &[2, 3], "");
+    assert!(!kit.is_under_way(41));
+    for id in 1..=40 {
+        let index = kit.core.transition.find(id).unwrap();
+        kit.core.transition.confirm(index, false);
+        kit.run();
+    }
+    assert!(kit.is_under_way(41));
+}

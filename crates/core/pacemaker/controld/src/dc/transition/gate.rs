@@ -135,6 +135,16 @@ impl<'a> Gate<'a> {
             && self.index.takeovers.get(target(action)).next().is_none()
     }
 
+    /// [CTRL-59] A monitor between two batches would cost its node a round trip and a CIB update.
+    fn yields_to_probes(&self, walk: &Walk, action: &Action) -> bool {
+        let is_unsent = |at| is_due(walk, at) && !walk.is_under_way(at);
+        self.limits.queues_probes
+            && action.interval_ms() > 0
+            && &*action.header.operation == "monitor"
+            && (self.index.probes_on.get(&router(action).to_lowercase()).rev())
+                .any(|at| is_unsent(at) && self.may_queue(walk.action(at)))
+    }
+
     fn add_to_batch(&mut self, at: ActionIx, node: &str) {
         let job_limit = self.limits.throttle.job_limit(node);
         let empty = ProbeBatch { probes: Vec::new(), free: 0, job_limit };
@@ -255,6 +265,7 @@ impl Executor for Gate<'_> {
             && self.may_unfence(action)
             && !self.awaits_remote_node(action)
             && !self.spans_takeover(action)
+            && !self.yields_to_probes(walk, action)
             && self.jobs.allow(action, limit, walk.graph().settings.migration_limit())
             && !self.is_refused(action)
     }

@@ -16,7 +16,7 @@ const PROBING_MS: (u64, u64) = (5_000, 20_000);
 pub(super) struct ActionTable(BTreeMap<String, Vec<ActionIx>>);
 
 impl ActionTable {
-    pub(super) fn get(&self, name: &str) -> impl Iterator<Item = ActionIx> + use<'_> {
+    pub(super) fn get(&self, name: &str) -> impl DoubleEndedIterator<Item = ActionIx> + use<'_> {
         self.0.get(name).into_iter().flatten().copied()
     }
 
