@@ -1,6 +1,6 @@
 //! The rules by which actions create, change and release claims.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, ocf};
@@ -77,7 +77,7 @@ impl Ledger {
             claim.role = Role::Promoted;
         } else if call.action == "start" && call.meta("notify").is_some_and(is_true) {
             // A starting instance gets no pre-notification.
-            claim.awaited_notifications.extend(call.announcement("start"));
+            call.announce("start", claim);
         }
     }
 
@@ -189,7 +189,7 @@ impl Ledger {
         if call.meta("notify_type") == Some("post") {
             claim.awaited_notifications.remove(task);
         } else {
-            claim.awaited_notifications.extend(call.announcement(task));
+            call.announce(task, claim);
         }
     }
 }
@@ -214,10 +214,16 @@ impl Call<'_> {
         Some(Migration { source, target, began_s: self.began_s })
     }
 
-    /// A clone action and its nodes.
-    fn announcement(&self, task: &str) -> Option<(String, String)> {
-        let nodes = self.meta(&format!("notify_{task}_uname"))?.trim();
-        (!nodes.is_empty()).then(|| (task.to_owned(), nodes.to_owned()))
+    /// Adds the nodes of a clone action to those for which the instance awaits a notification.
+    fn announce(&self, task: &str, claim: &mut Claim) {
+        let earlier = claim.awaited_notifications.get(task).map(String::as_str);
+        let lists = [earlier, self.meta(&format!("notify_{task}_uname"))];
+        let nodes: BTreeSet<&str> =
+            lists.into_iter().flatten().flat_map(str::split_whitespace).collect();
+        if !nodes.is_empty() {
+            let nodes = Vec::from_iter(nodes).join(" ");
+            claim.awaited_notifications.insert(task.to_owned(), nodes);
+        }
     }
 
     /// With `on-fail=ignore`, the administrator has declared every stop a success.

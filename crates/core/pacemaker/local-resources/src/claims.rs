@@ -76,12 +76,9 @@ impl LocalResources {
 
     /// [CLAIM-10] Reports the post-notifications that a transition has ended without sending.
     pub fn report_owed_notifications(&mut self) {
-        let owed: Vec<_> = self.awaited_notifications().collect();
-        for (rsc, _) in owed
-            .into_iter()
-            .filter(|it| !self.reported_notifications.contains(it))
-            .collect::<Vec<_>>()
-        {
+        let mut owed: Vec<_> = self.awaited_notifications().collect();
+        owed.retain(|(key, nodes)| self.reported_notifications.get(key) != Some(nodes));
+        for ((rsc, _), _) in owed {
             let Some(agent) = self.claims.get(&rsc).map(agent_of) else { continue };
             let (mut text, resource) = self.history_update(&rsc, &agent);
             self.add_owed_notifications(&mut text, resource, &rsc);
@@ -154,7 +151,7 @@ impl LocalResources {
             self.claims.get(rsc).into_iter().flat_map(|it| &it.awaited_notifications)
         {
             OwedNotification { task, nodes }.write(text.document_mut(), resource);
-            self.reported_notifications.insert((rsc.to_owned(), task.clone()));
+            self.reported_notifications.insert((rsc.to_owned(), task.clone()), nodes.clone());
         }
     }
 
@@ -271,19 +268,22 @@ impl LocalResources {
         }
     }
 
-    fn awaited_notifications(&self) -> impl Iterator<Item = (String, String)> {
+    fn awaited_notifications(&self) -> impl Iterator<Item = ((String, String), String)> {
         self.claims.iter().flat_map(|(rsc, claim)| {
-            claim.awaited_notifications.keys().map(|task| (rsc.to_owned(), task.clone()))
+            let all = claim.awaited_notifications.iter();
+            all.map(|(task, nodes)| ((rsc.to_owned(), task.clone()), nodes.clone()))
         })
     }
 
     /// Deletes the reported notifications that a resource no longer waits for.
     fn withdraw_notifications(&mut self, rsc: &str) {
         let claim = self.claims.get(rsc);
-        let is_over = |(of, task): &(String, String)| {
+        let is_over = |(of, task): &(String, String), _: &mut String| {
             of == rsc && claim.is_none_or(|it| !it.awaited_notifications.contains_key(task))
         };
-        for (_, task) in self.reported_notifications.extract_if(.., is_over).collect::<Vec<_>>() {
+        for ((_, task), _) in
+            self.reported_notifications.extract_if(.., is_over).collect::<Vec<_>>()
+        {
             if let Some((history, task)) = self.history_path(Some(rsc)).zip(quoted(&task)) {
                 let xpath = format!("{history}/{}[@id={task}]", OwedNotification::ELEMENT);
                 self.request(CibCall::DeletePath { xpath, multiple: false }, None, false);

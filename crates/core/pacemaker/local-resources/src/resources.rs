@@ -1,6 +1,6 @@
 //! The resources of one executor: what is known, and the ways in and out.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use agent_metadata::Cache;
 use agent_metadata::standard::Places;
@@ -140,8 +140,8 @@ pub struct LocalResources {
     pub(crate) claims: Ledger,
     /// The parameters of the services that are migrating here, by resource.
     pub(crate) arrivals: BTreeMap<String, Parameters>,
-    /// The awaited notifications that the CIB shows, by resource and task.
-    pub(crate) reported_notifications: BTreeSet<(String, String)>,
+    /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
+    pub(crate) reported_notifications: BTreeMap<(String, String), String>,
     /// Upstream's executor keeps no claims.
     pub(crate) executor_keeps_claims: bool,
     /// What waits for an action under way to end.
@@ -187,7 +187,7 @@ impl LocalResources {
             history: BTreeMap::new(),
             claims: Ledger::default(),
             arrivals: BTreeMap::new(),
-            reported_notifications: BTreeSet::new(),
+            reported_notifications: BTreeMap::new(),
             executor_keeps_claims: false,
             deletions: Vec::new(),
             metadata: Cache::default(),

@@ -2,7 +2,7 @@
 //! contain no character that needs escaping.
 
 use observe::Node;
-use pcmk_types::options::cluster::SYMMETRIC_CLUSTER;
+use pcmk_types::options::cluster::{ENABLE_ACL, SYMMETRIC_CLUSTER};
 use pcmk_types::score::readable_score;
 
 use super::config::{
@@ -43,10 +43,27 @@ pub(super) fn configuration(config: &Config, version: usize, kept: &str) -> Stri
          {properties}{kept}</cluster_property_set></crm_config><nodes>{nodes}</nodes>\
          <resources>{resources}</resources><constraints>{constraints}</constraints>\
          <rsc_defaults>{}</rsc_defaults><op_defaults>{}</op_defaults>\
-         <fencing-topology>{}</fencing-topology></configuration>",
+         <fencing-topology>{}</fencing-topology>{}</configuration>",
         set("meta_attributes", "rsc-defaults", &config.rsc_defaults),
         set("meta_attributes", "op-defaults", &config.op_defaults),
         topology(config),
+        acls(config),
+    )
+}
+
+/// A remote node acts as the user of its name, so its agents need the right to set attributes.
+fn acls(config: &Config) -> String {
+    if !config.is_on(&ENABLE_ACL) {
+        return String::new();
+    }
+    let remotes = config.nodes.values().filter(|node| node.kind != NodeKind::Cluster);
+    let user = |node: &NodeConfig| {
+        format!("<acl_target id='{}'><role id='remote-role'/></acl_target>", node.name)
+    };
+    format!(
+        "<acls><acl_role id='remote-role'><acl_permission id='remote-status' kind='write' \
+         xpath='/cib/status'/></acl_role>{}</acls>",
+        remotes.map(user).collect::<String>()
     )
 }
 

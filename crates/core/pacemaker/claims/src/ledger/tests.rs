@@ -34,6 +34,21 @@ fn after(steps: &str) -> String {
 }
 
 #[test]
+fn an_announcement_does_not_replace_one_that_is_still_open() {
+    let agent = Agent { class: "ocf".into(), provider: Some("p".into()), name: "db".into() };
+    let mut ledger = Ledger::default();
+    for (action, node) in [("start", "n2"), ("notify", "n1")] {
+        let meta =
+            [("notify", "true"), ("notify_operation", "start"), ("notify_start_uname", node)];
+        let parameters = &meta.map(|(name, value)| (format!("{META}{name}"), value.to_owned()));
+        let call = Call { rsc: "db", agent: &agent, action, parameters, timeout_ms: 1, began_s: 0 };
+        ledger.begin(&call);
+        ledger.complete(&call, Outcome { status: ExecStatus::Done, exit: 0 });
+    }
+    assert_eq!(ledger.get("db").unwrap().awaited_notifications["start"], "n1 n2");
+}
+
+#[test]
 fn a_claim_precedes_the_action() {
     assert_eq!(after("start"), "Started start");
     assert_eq!(after("migrate_from"), "Started migrate_from");

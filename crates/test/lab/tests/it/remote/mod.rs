@@ -106,3 +106,9 @@ mod pid_1 {
         our_remoted_exits_promptly_on_sigterm: init::sigterm();
     }
 }
+
+/// Upstream's controller stays connected to the node.
+#[test]
+fn a_connected_node_is_reset_by_sbd_on_request() {
+    watchdog::fenced_on_request(Pair { cluster: Stack::Ours, remoted: Stack::Ours });
+}

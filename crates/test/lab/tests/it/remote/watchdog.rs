@@ -22,6 +22,17 @@ fn guarded(pair: Pair) -> RemoteLab {
 pub(super) fn cut_off(pair: Pair) {
     let lab = guarded(pair);
     lab.order(&["cut", "1,2", "3"]);
+    assert_reset_precedes_recovery(&lab);
+}
+
+/// [FENCE-34] The node is healthy and connected when an administrator fences it.
+pub(super) fn fenced_on_request(pair: Pair) {
+    let lab = guarded(pair);
+    lab.ok(2, "stonith_admin --reboot n3");
+    assert_reset_precedes_recovery(&lab);
+}
+
+fn assert_reset_precedes_recovery(lab: &RemoteLab) {
     let started = lab.observed("the start on n2", |seen| {
         seen.node == Node(2) && matches!(seen.event, Event::Start { step: Step::Begin, .. })
     });
