@@ -35,6 +35,7 @@ impl Answer {
     /// The scheduler assumes that fencing will succeed. If the answer depends on one that has
     /// failed and is not being retried, that becomes its last cause.
     pub fn note_failed_fencing(&mut self, history: &[HistoryEntry]) {
+        self.note_failed_unfencing(history);
         let targets = self.causes.iter().filter(|cause| cause.kind == "fencing");
         let attempts = targets.filter_map(|cause| last_fencing(history, &cause.subject));
         let (retried, abandoned): (Vec<_>, Vec<_>) = attempts
@@ -65,6 +66,25 @@ impl Answer {
             sources: vec![failed.into()],
         });
     }
+
+    fn note_failed_unfencing(&mut self, history: &[HistoryEntry]) {
+        let Some(cause) = self.causes.iter().find(|cause| cause.kind == "unfencing") else {
+            return;
+        };
+        let node = &cause.subject;
+        let attempts = history.iter().filter(|it| it.target == *node && it.action == "on");
+        let completed = attempts.filter(|it| !matches!(it.state, HistoryState::Pending(_)));
+        if completed
+            .max_by_key(|it| it.completed)
+            .is_some_and(|it| it.state == HistoryState::Failed)
+        {
+            self.answer += &format!(" The last attempt to unfence {node} has failed.");
+            self.next_step = format!(
+                "Repair the fence device (`stonith_admin --history {node}` shows the failure), \
+                 and run `stonith_admin --unfence {node}`."
+            );
+        }
+    }
 }
 
 fn is_pending(history: &[HistoryEntry], node: &str) -> bool {
@@ -77,9 +97,13 @@ mod tests {
     use super::*;
 
     fn answer_after(attempts: &[(&str, HistoryState)]) -> Answer {
+        answer_about("fencing", "reboot", attempts)
+    }
+
+    fn answer_about(kind: &str, action: &str, attempts: &[(&str, HistoryState)]) -> Answer {
         let entry = |&(target, state): &(&str, HistoryState)| HistoryEntry {
             target: target.into(),
-            action: "reboot".into(),
+            action: action.into(),
             origin: "n1".into(),
             client: "pacemaker-controld".into(),
             delegate: None,
@@ -87,11 +111,18 @@ mod tests {
             state,
             completed: (0, 0),
         };
-        let (subject, kind) = ("n2".into(), "fencing".into());
+        let (subject, kind) = ("n2".into(), kind.into());
         let cause = Cause { subject, kind, text: String::new(), sources: Vec::new() };
         let mut answer = Answer { causes: vec![cause], ..Answer::default() };
         answer.note_failed_fencing(&attempts.iter().map(entry).collect::<Vec<_>>());
         answer
+    }
+
+    #[test]
+    fn a_failed_unfencing_needs_a_repair() {
+        let next_step = |state| answer_about("unfencing", "on", &[("n2", state)]).next_step;
+        assert!(next_step(HistoryState::Failed).contains("--unfence n2"));
+        assert_eq!(next_step(HistoryState::Done), "");
     }
 
     #[test]

@@ -59,4 +59,6 @@ pub const MUTANTS: &[&str] = &[
     "FENCE-31/weaken",
     "FENCE-32/remove",
     "FENCE-32/weaken",
+    "FENCE-35/remove",
+    "FENCE-35/weaken",
 ];

@@ -17,6 +17,8 @@ pub struct Doubts {
     remotes: Remotes,
     /// For each guest node, the resource that contains it.
     containers: BTreeMap<String, String>,
+    /// The resources with a pending `migrate_to`.
+    departing: BTreeSet<String>,
 }
 
 impl Doubts {
@@ -37,7 +39,8 @@ impl Doubts {
         let remotes = Remotes::read(cib.root(), unseen, &mut banned_from);
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
-        Self { verdict, remotes, containers: guests::containers(cib.root()) }
+        let departing = crate::migrations::pending_departures(cib);
+        Self { verdict, remotes, containers: guests::containers(cib.root()), departing }
     }
 
     /// [REM-17] Keeps this partition from taking over nodes that another one may be managing.
@@ -53,6 +56,11 @@ impl Doubts {
 
     pub(crate) fn verdict(&self) -> &Verdict {
         &self.verdict
+    }
+
+    /// Whether an earlier transition has begun a migration of the resource that has no result yet.
+    pub fn is_departing(&self, rsc: &str) -> bool {
+        self.departing.contains(rsc)
     }
 
     /// The actions that must wait.

@@ -90,8 +90,8 @@ impl Planner {
     /// Turns a CIB into the scheduler's input.
     pub fn prepare(&mut self, cib: Document, view: View) -> Input {
         let options = options_of(&cib, view);
-        let is_frozen =
-            options.no_quorum == NoQuorum::Freeze && !is_true(cib.root().attr("have-quorum"));
+        let lacks_quorum = !is_true(cib.root().attr("have-quorum"));
+        let is_frozen = options.no_quorum == NoQuorum::Freeze && lacks_quorum;
         let mut unseen = self.unseen.update(cib.root());
         unseen.retain(|_| options.fencing && options.startup_fencing);
         let mut doubts = Doubts::read(&cib, view, unseen, &mut self.permitted);
@@ -107,6 +107,9 @@ impl Planner {
         migrations::drop_earlier_arrivals(&mut input);
         migrations::settle_unanswered(&mut input);
         migrations::assume_started_on_target(&mut input);
+        if lacks_quorum && options.no_quorum != NoQuorum::Ignore {
+            migrations::suspend_until_fencing(&mut input);
+        }
         if is_frozen {
             doubts.hold_fencing_of(takeovers::contested(input.root(), &doubts));
         }

@@ -20,12 +20,10 @@ pub(crate) fn assume_started_on_target(input: &mut Document) {
     let arriving = pending.filter(|(history, entry)| {
         lacks_source_entry(input, *history, *entry) || lost_target(input, *entry).is_some()
     });
-    let arriving =
-        arriving.map(|(history, entry)| (entry.0.id(), op_key(history.id(), "start", 0)));
-    for (entry, key) in arriving.collect::<Vec<_>>() {
-        set(input, entry, "operation", "start");
-        set(input, entry, "operation_key", &key);
-    }
+    present_as_starts(
+        arriving.map(|(it, entry)| (entry.0.id(), it.id().to_owned())).collect(),
+        input,
+    );
     for arrival in unrecorded_arrivals(input) {
         arrival.write(input);
     }
@@ -71,6 +69,11 @@ pub(crate) fn open_arrivals(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
         Some((departure.migration_target()?, source.id())).filter(|_| is_open)
     });
     open.collect()
+}
+
+pub(crate) fn pending_departures(cib: &Document) -> BTreeSet<String> {
+    let pending = entries(cib, "migrate_to").filter(|(_, entry)| entry.is_pending());
+    pending.map(|(history, _)| history.id().to_owned()).collect()
 }
 
 fn on_target<'a>(
@@ -120,6 +123,32 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
         let _ = input.remove(entry);
     }
     open.into_iter().for_each(|(entry, time_s)| advance(input, entry, time_s));
+}
+
+/// [PLAN-11] Presents a lost source's pending `migrate_to` as a pending start there, once its
+/// target has stopped the resource. Every graph would repeat that stop until the source is fenced.
+pub(crate) fn suspend_until_fencing(input: &mut Document) {
+    let pending = entries(input, "migrate_to").filter(|(source, departure)| {
+        let stop = on_target(input.root(), *source, *departure).and_then(History::last_action);
+        let follows = |stop: Entry<'_>| match order_of_transitions(stop, *departure) {
+            Some(order) => order.is_gt(),
+            None => stop.changed_s() >= departure.changed_s(),
+        };
+        departure.is_pending()
+            && source.node().is_some_and(is_lost)
+            && stop.is_some_and(|stop| stop.is_success_of("stop") && follows(stop))
+    });
+    present_as_starts(
+        pending.map(|(it, entry)| (entry.0.id(), it.id().to_owned())).collect(),
+        input,
+    );
+}
+
+fn present_as_starts(entries: Vec<(NodeId, String)>, input: &mut Document) {
+    for (entry, rsc) in entries {
+        set(input, entry, "operation", "start");
+        set(input, entry, "operation_key", &op_key(&rsc, "start", 0));
+    }
 }
 
 fn lacks_source_entry(input: &Document, history: History<'_>, arrival: Entry<'_>) -> bool {
@@ -219,6 +248,23 @@ pub(crate) mod tests {
         assert_eq!(started(true, LEAVES, ARRIVES), [""; 0], "the migration goes on");
         assert_eq!(started(true, probed, ARRIVES), ["n2"]);
         assert_eq!(started(true, "", ARRIVES), ["n2"]);
+    }
+
+    #[test]
+    fn a_lost_sources_migration_is_suspended_after_the_targets_stop() {
+        for (stopped_s, departures) in [(6, 1), (8, 0)] {
+            let leaving = LEAVES.replace("op-status='0'", "op-status='-1'");
+            let cib = format!(
+                "<cib><status><node_state uname='n1' in_ccm='false'><lrm><lrm_resources>\
+                 <lrm_resource id='vm'>{leaving}</lrm_resource></lrm_resources></lrm></node_state>\
+                 <node_state uname='n2'><lrm><lrm_resources><lrm_resource id='vm'><lrm_rsc_op \
+                 operation='stop' rc-code='0' last-rc-change='{stopped_s}'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state></status></cib>"
+            );
+            let mut cib = Document::parse(cib.as_bytes()).expect("XML");
+            suspend_until_fencing(&mut cib);
+            assert_eq!(pending_departures(&cib).len(), departures);
+        }
     }
 
     /// Whether n2's `migrate_from` stays, and whether the guard expects an arrival there. Each

@@ -51,9 +51,9 @@ pub(crate) fn plan(cluster: &Cluster, telling: Telling) -> Plan {
     };
     let mut pins = target.clone();
     pins.retain(|id, _| layouts.iter().any(|layout| !layout[id].is_empty()));
-    Some(revision::plan(cluster, telling, &pins))
-        .filter(|it| it.outcome() == *target)
-        .unwrap_or(first)
+    // A pin hides why a resource is stopped, but such a resource may take another one's capacity.
+    let mut plans = [&pins, target].into_iter().map(|pins| revision::plan(cluster, telling, pins));
+    plans.find(|it| it.outcome() == *target).unwrap_or(first)
 }
 
 /// The layouts after this transition and the following ones, and the index from which they repeat.

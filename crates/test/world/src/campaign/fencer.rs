@@ -66,6 +66,8 @@ const HARDLY_MET: &[(&str, &str)] = &[
     ("FENCE-31/weaken", "only some fencers must lack the metadata"),
     ("FENCE-32/remove", "a controller must report a missing watchdog"),
     ("FENCE-32/weaken", "a controller must report a remote node"),
+    ("FENCE-35/remove", "a node must have two power feeds"),
+    ("FENCE-35/weaken", "a node must have two power feeds"),
 ];
 
 const FAULTS: &[&str] = &[

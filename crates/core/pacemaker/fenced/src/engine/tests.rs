@@ -28,6 +28,8 @@ struct Bench {
     /// The timeout of the agent that ran last.
     timeout_ms: u64,
     reply: Option<Verdict>,
+    /// A message from n2 that arrives while the agent with this number runs.
+    interruption: Option<(usize, String)>,
 }
 
 impl Bench {
@@ -51,6 +53,7 @@ impl Bench {
             runs: Vec::new(),
             timeout_ms: 0,
             reply: None,
+            interruption: None,
         }
     }
 
@@ -93,6 +96,9 @@ impl Bench {
                 let said = Said { pid: 7, stdout: stdout.into(), stderr: Vec::new() };
                 let code = i32::from(input.contains("mode=fail"));
                 self.runs.push(format!("{} {}", spawn.program, input.trim_end()));
+                if let Some((_, text)) = self.interruption.take_if(|it| it.0 == self.runs.len()) {
+                    self.engine.peer(self.now, "n2", Message::parse(text.as_bytes()).expect("XML"));
+                }
                 self.timeout_ms = spawn.timeout_ms;
                 self.now.mono = self.now.mono + Duration::from_millis(100);
                 self.engine.child(self.now, spawn.child, &ChildEvent::Exited { code, said });
@@ -325,4 +331,53 @@ fn a_peers_operation_does_not_end_with_another() {
     let client = Client { id: "third".into(), name: "local".into(), privileged: true };
     bench.engine.client(bench.now, &client, &Message::parse(request.as_bytes()).expect("XML"));
     assert_eq!(merges(&mut bench.engine), 1);
+}
+
+/// [FENCE-32]
+#[test]
+fn a_remote_node_counts_as_armed_only_beside_a_peer_without_reports() {
+    let mut bench = Bench::new();
+    bench.engine.nodes.names =
+        [(1, "n1"), (2, "n2"), (3, "n3")].map(|(id, it)| (id, it.into())).into();
+    bench.engine.members(bench.now, ["n1", "n2"].map(String::from).into());
+    assert_eq!(["far", "n3"].map(|it| bench.engine.is_known_to_have_watchdog(it)), [true, false]);
+    bench.engine.on_report(bench.now, "n2", Some(Default::default()));
+    assert!(!bench.engine.is_known_to_have_watchdog("far"));
+}
+
+/// How often device `a` switches n3 off while a peer's unfencing is pending until `ends_after`
+/// agents have run.
+fn offs_beside_an_unfencing(ends_after: usize) -> usize {
+    let mut bench = Bench::new();
+    ["a", "b"].iter().for_each(|id| bench.register(id, "fence_x", &format!("feed='{id}'")));
+    let level = "<fencing-level id='1' index='1' target='n3' devices='a,b'/>";
+    assert!(bench.request("st_level_add", "", level).is_ok());
+    bench.engine.members(bench.now, ["n1", "n2"].map(String::from).into());
+    let operation = "st_remote_op='other' st_target='n3' st_device_action='on' st_origin='n2'";
+    let query = format!("<stonith_command t='{SERVICE}' st_op='st_query' {operation}/>");
+    bench.engine.peer(bench.now, "n2", Message::parse(query.as_bytes()).expect("XML"));
+    let result = format!(
+        "<st-reply t='st_notify' subt='broadcast' st_op='st_notify'><st_calldata><st_notify_fence \
+         {operation} rc-code='0' op-status='0'/></st_calldata></st-reply>"
+    );
+    bench.interruption = Some((bench.runs.len() + ends_after, result));
+    assert!(bench.fence("n3", "off", "").is_ok());
+    bench.runs.iter().filter(|run| run.contains("action=off") && run.contains("feed=a")).count()
+}
+
+/// [FENCE-35]
+#[test]
+fn a_level_is_repeated_after_an_overlapping_unfencing() {
+    assert_eq!([1, 3].map(offs_beside_an_unfencing), [2, 3]);
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn the_mutants_of_an_overlap_are_found() {
+    for name in ["FENCE-35/remove", "FENCE-35/weaken"] {
+        sansio::mutant::set(Some(name));
+        let offs = offs_beside_an_unfencing(1);
+        sansio::mutant::set(None);
+        assert_eq!(offs, 1, "{name}");
+    }
 }

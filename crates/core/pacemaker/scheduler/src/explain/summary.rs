@@ -140,6 +140,7 @@ impl Plan {
         if causes.iter().any(|cause| cause.kind == PLACEMENT) {
             causes.extend(self.preferences(rsc, &nodes));
         }
+        causes.extend(self.awaited_unfencing(rsc));
         Summary { answer, details, next_step, causes }
     }
 
@@ -444,6 +445,15 @@ impl Plan {
             }
         }
         lines
+    }
+
+    /// The unfencing without which a resource cannot start.
+    fn awaited_unfencing(&self, rsc: RscIdx) -> Option<Cause> {
+        let inputs = self.actions[self.required(rsc, "start")?].before.iter();
+        let mut inputs = inputs.filter(|it| it.in_graph).map(|it| &self.actions[it.action]);
+        let node = inputs.find(|it| it.meta("stonith_action") == Some("on"))?.node?;
+        let text = format!("{} must be unfenced first", self[node].name);
+        Some(Cause::new("unfencing", text).at(self, node))
     }
 
     fn final_score(&self, rsc: RscIdx, node: NodeIdx) -> i32 {

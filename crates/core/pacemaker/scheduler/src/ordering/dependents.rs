@@ -43,14 +43,18 @@ impl Plan {
             if !interleaves && !self.loses_role(prerequisite, needed, None) {
                 continue;
             }
-            // The forward order already restarts a clone's instances, except after a promotion with a minimum.
-            let has_minimum = needed == Role::Promoted
-                && self[prerequisite].meta("clone-min").is_some_and(|it| it != "0");
+            // The forward order already restarts a clone's instances, except with a minimum.
+            let has_minimum = self[prerequisite].meta("clone-min").is_some_and(|it| it != "0");
+            let loses_minimum = has_minimum
+                && self.verdict.is_planned
+                && self.loses_role(prerequisite, needed, None);
+            let has_minimum = has_minimum && needed == Role::Promoted || loses_minimum;
             let may_restart =
                 (has_minimum || !self.has_instances(dependent)) && self.is_fully_managed(dependent);
             for rsc in self.primitives_in_role(dependent, role) {
-                let keeps_partner =
-                    interleaves && !self.loses_role(prerequisite, needed, self.current_node(rsc));
+                let keeps_partner = interleaves
+                    && !loses_minimum
+                    && !self.loses_role(prerequisite, needed, self.current_node(rsc));
                 if !self[rsc].is(RscFlags::MANAGED) || keeps_partner {
                     continue;
                 }

@@ -187,8 +187,11 @@ pub(in crate::generated) fn fencing_result(
 ) -> Option<Violation> {
     let node = &truth.nodes[&target];
     let has_rebooted = node.booted_at? >= requested_at.unwrap_or(truth.now);
-    let is_empty =
-        truth.instances.iter().all(|(id, it)| id.node != target || it.held == Role::Stopped);
+    // Such a resource starts without quorum, and nothing waits for the fencing of its node.
+    let needs_nothing =
+        |rsc| truth.config().member(rsc).is_some_and(|it| it.meta("requires") == Some("nothing"));
+    let mut here = truth.instances.iter().filter(|(id, _)| id.node == target);
+    let is_empty = here.all(|(_, it)| it.held == Role::Stopped || needs_nothing(&it.rsc));
     let has_watchdog = truth.config().fencing.has_watchdog();
     let is_inert =
         has_watchdog && is_empty && (!node.had_quorum_since_boot || node.daemons.is_empty());

@@ -48,10 +48,12 @@ pub(super) struct GraphIndex {
 }
 
 impl Transition {
-    /// The `migrate_from` that follows an action, if that is a `migrate_to`.
+    /// The `migrate_from` that follows an action, if that is a `migrate_to`. One that repeats a
+    /// pending migration may have other parameters than the service that is on its way.
     pub(crate) fn arrival_of(&self, action: &Action) -> Option<ActionIx> {
         let execution = self.current.as_ref().filter(|_| &*action.header.operation == "migrate_to");
-        execution?.index.arrival_after(action)
+        let resource = execution.and(action.resource.as_ref())?;
+        execution?.index.arrival_after(action).filter(|_| !self.doubts.is_departing(&resource.id))
     }
 }
 

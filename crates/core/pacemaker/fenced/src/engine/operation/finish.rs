@@ -170,6 +170,10 @@ impl Engine {
             // It has been put off for the first device.
             operation.delay_s = 0;
         }
+        if self.repeat_if_unfenced(now, id) {
+            return;
+        }
+        let Some(operation) = self.operations.get_mut(id) else { return };
         let unfences = operation.action == "on";
         let work = &mut operation.work;
         let done = work.next().map(str::to_owned);
@@ -269,6 +273,7 @@ impl Engine {
     fn conclude(&mut self, now: Now, id: &Arc<str>, state: State, verdict: Verdict) {
         self.forget_alarms(id);
         self.undo_remap(id);
+        self.note_unfencing(id);
         let Some(operation) = self.operations.get_mut(id) else { return };
         if operation.state.is_over() {
             return;
@@ -330,6 +335,7 @@ impl Engine {
             }
         };
         self.forget_alarms(&id);
+        self.note_unfencing(&id);
         let delegate = message.with("st_delegate").and_then(|node| node.attr("st_delegate"));
         let own = self.settings.own.clone();
         let Some(operation) = self.operations.get_mut(&id) else { return };

@@ -15,6 +15,7 @@
 mod begin;
 mod choose;
 mod finish;
+mod overlap;
 mod query;
 mod self_fencing;
 mod time;
@@ -133,6 +134,8 @@ struct Work {
     /// The device that runs now, and the peer that was asked for it.
     device: Option<String>,
     by: Option<String>,
+    /// An unfencing of the target has ended while the devices were being switched off.
+    was_unfenced: bool,
     /// The peer that was asked last.
     last: Option<String>,
 }

@@ -39,7 +39,7 @@ impl Engine {
         }
         let shorter = self.settings.sbd_timeout_ms.is_none_or(|sbd| sbd < self.watchdog.timeout_ms);
         let why_not = if is_there {
-            Some("The target is still a cluster member, so its watchdog has not reset it")
+            Some("The target is still connected to the cluster, so its watchdog has not reset it")
         } else if !self.is_known_to_have_watchdog(&target) {
             Some(
                 "The target is not known to have a watchdog. If it is off, confirm that with \
