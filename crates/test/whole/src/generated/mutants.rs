@@ -9,7 +9,6 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("ATTR-22/remove", Random, 2958),
     ("CLAIM-10/remove", Sweep, 21),
     ("CTRL-63/remove", Random, 706),
-    ("CTRL-64/remove", Random, 680),
     ("CTRL-69/remove", Random, 36777),
     ("LRM-6/remove", Random, 353),
     ("LRM-15/remove", Random, 11589),
@@ -28,6 +27,6 @@ pub(super) const MUTANTS: &[(&str, Generated, u64)] = &[
     ("SCHED-41/remove", Random, 40937),
     ("SCHED-43/remove", Random, 41871),
     ("SCHED-46/remove", Random, 42822),
-    ("SCHED-52/remove", Random, 38951),
+    ("SCHED-52/remove", Random, 55385),
     ("TRANS-11/remove", Random, 964),
 ];
