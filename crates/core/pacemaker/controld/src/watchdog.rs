@@ -16,8 +16,8 @@ use crate::options::Options;
 use crate::runtime::{Runtime, Timer};
 
 /// The query fails if the fencer has not seen the option yet, so it is retried.
-const RETRY: Duration = Duration::from_secs(5);
-const ATTEMPTS: u32 = 3;
+const RETRIES: [Duration; 3] =
+    [Duration::from_millis(500), Duration::from_secs(5), Duration::from_secs(5)];
 
 #[derive(Debug)]
 pub(crate) struct WatchdogCheck {
@@ -25,7 +25,7 @@ pub(crate) struct WatchdogCheck {
     sbd_timeout_ms: u32,
     /// The call ID of the pending query to the fencer.
     call: Option<i32>,
-    attempts: u32,
+    attempts: usize,
     /// The nodes with watchdog fencing, as the fencer last listed them.
     nodes: Option<String>,
     has_failed: bool,
@@ -114,8 +114,8 @@ impl WatchdogCheck {
     ) {
         self.call = None;
         let Some(list) = list else {
-            if self.attempts < ATTEMPTS {
-                rt.arm(Timer::WatchdogQuery, RETRY);
+            if let Some(delay) = RETRIES.get(self.attempts.saturating_sub(1)) {
+                rt.arm(Timer::WatchdogQuery, *delay);
             }
             return;
         };

@@ -90,6 +90,22 @@ impl Planner {
     /// Turns a CIB into the scheduler's input.
     pub fn prepare(&mut self, cib: Document, view: View) -> Input {
         let options = options_of(&cib, view);
+        let (mut input, doubts) = self.correct_histories(cib, view, &options);
+        let guard = Guard::read(input.root(), options.fencing);
+        self.contradicted.retain(|holder| guard.has(holder));
+        corrections::present_as_failed(&mut input, &self.contradicted);
+        self.complete(&mut input, view, &doubts);
+        let has_claims = cib_status::histories(input.root())
+            .any(|history| history.last().is_some_and(|entry| entry.claim().is_some()));
+        Input { cib: input, doubts, guard, has_claims }
+    }
+
+    fn correct_histories(
+        &mut self,
+        cib: Document,
+        view: View,
+        options: &Options,
+    ) -> (Document, Doubts) {
         let lacks_quorum = !is_true(cib.root().attr("have-quorum"));
         let is_frozen = options.no_quorum == NoQuorum::Freeze && lacks_quorum;
         let mut unseen = self.unseen.update(cib.root());
@@ -113,17 +129,15 @@ impl Planner {
         if is_frozen {
             doubts.hold_fencing_of(takeovers::contested(input.root(), &doubts));
         }
-        let guard = Guard::read(input.root(), options.fencing);
-        self.contradicted.retain(|holder| guard.has(holder));
-        corrections::present_as_failed(&mut input, &self.contradicted);
-        // This includes the entries that the previous steps have added.
-        expiry::postpone(&mut input, view.now);
-        corrections::share_restart_digests(&mut input);
-        self.future_failures.backdate(&mut input, view.now);
-        doubts.verdict().write(&mut input);
-        let has_claims = cib_status::histories(input.root())
-            .any(|history| history.last().is_some_and(|entry| entry.claim().is_some()));
-        Input { cib: input, doubts, guard, has_claims }
+        (input, doubts)
+    }
+
+    /// Adjusts times and digests, also those of the entries that the corrections have added.
+    fn complete(&mut self, input: &mut Document, view: View, doubts: &Doubts) {
+        expiry::postpone(input, view.now);
+        corrections::share_restart_digests(input);
+        self.future_failures.backdate(input, view.now);
+        doubts.verdict().write(input);
     }
 
     /// [PLAN-5] Makes the next graphs stop or fence an instance that the guard has found in the
@@ -138,10 +152,13 @@ impl Planner {
 /// The input from which a tool predicts the DC's actions. A saved input is returned unchanged.
 pub fn predicted(cib: &Document, view: View) -> Document {
     if is_saved_input(cib) {
-        cib.snapshot()
-    } else {
-        Planner::default().prepare(cib.snapshot(), view).cib
+        return cib.snapshot();
     }
+    let mut planner = Planner::default();
+    let (mut input, doubts) =
+        planner.correct_histories(cib.snapshot(), view, &options_of(cib, view));
+    planner.complete(&mut input, view, &doubts);
+    input
 }
 
 /// As [`predicted`], but only if the input has a hold.

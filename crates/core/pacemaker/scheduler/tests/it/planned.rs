@@ -401,3 +401,13 @@ fn a_one_way_order_decides_where_an_instance_is_promoted() {
     assert!(small("start").actions().contains(&"db_promote_0 one".to_owned()));
     assert_eq!(small("promote").actions(), ["db_monitor_9000 two"]);
 }
+
+/// [SCHED-56]
+#[test]
+fn the_post_start_waits_for_a_group_that_starts_in_part() {
+    let members = primitive("a", &[], "") + &primitive("b", &[("target-role", "Stopped")], "");
+    let group = collective("group", "pair", &[], &members);
+    let clone = collective("clone", "pairs", &[("notify", "true")], &group);
+    let small = without_probes(1).resource(&clone).status(PLANNED);
+    assert_sequence(&small, &["a_start_0", "pairs_running_0", "a_post_notify_start_0"]);
+}
