@@ -287,6 +287,20 @@ impl Cluster {
         }
     }
 
+    /// [SCHED-57] Whether a deleted resource is on a node that has shut down cleanly, and known on
+    /// a node in maintenance. That makes it unmanaged only once that node's history has been read.
+    fn was_left_for_maintenance(&self, rsc: RscIdx, node: NodeIdx) -> bool {
+        let knows_it = |other: &NodeIdx| {
+            self[*other].maintenance
+                && self.histories.of(&self[*other].name, &self[rsc].id).next().is_some()
+        };
+        self.verdict.is_planned
+            && self[rsc].is(RscFlags::REMOVED)
+            && !self[node].is_remote()
+            && !self[node].unclean
+            && self.node_order.iter().any(knows_it)
+    }
+
     /// What is active on a node that cannot be reached makes fencing necessary.
     pub(super) fn fence_if_lost(&mut self, rsc: RscIdx, node: NodeIdx) {
         let resource = &self[rsc];
@@ -295,6 +309,7 @@ impl Cluster {
             || state.online
             || state.maintenance
             || !resource.is(RscFlags::MANAGED)
+            || self.was_left_for_maintenance(rsc, node)
         {
             return;
         }

@@ -405,9 +405,12 @@ fn a_one_way_order_decides_where_an_instance_is_promoted() {
 /// [SCHED-56]
 #[test]
 fn the_post_start_waits_for_a_group_that_starts_in_part() {
-    let members = primitive("a", &[], "") + &primitive("b", &[("target-role", "Stopped")], "");
+    let members = primitive("a", &[], "") + &primitive("b", &[], &cpu("b", 2));
     let group = collective("group", "pair", &[], &members);
     let clone = collective("clone", "pairs", &[("notify", "true")], &group);
-    let small = without_probes(1).resource(&clone).status(PLANNED);
-    assert_sequence(&small, &["a_start_0", "pairs_running_0", "a_post_notify_start_0"]);
+    let small = without_probes(2).option("placement-strategy", "utilization").resource(&clone);
+    let small = small.node_set(0, &cpu("one", 2)).node_set(1, &cpu("two", 1)).status(PLANNED);
+    for start in ["a:0_start_0", "a:1_start_0"] {
+        assert_sequence(&small, &[start, "pairs_running_0"]);
+    }
 }

@@ -77,3 +77,19 @@ fn a_stop_does_not_wait_for_the_unfencing_of_a_dependents_probe() {
     };
     assert_eq!([stops_at_once(""), stops_at_once(PLANNED)], [false, true]);
 }
+
+/// [SCHED-57]
+#[test]
+fn a_node_is_not_fenced_for_a_deleted_resource_in_maintenance() {
+    let is_fenced = |planner| {
+        let small = without_probes(2)
+            .fencing()
+            .resource(DEVICE)
+            .state(0, "in_ccm='false' crmd='offline' join='down' expected='down'")
+            .attribute(1, "maintenance", "true")
+            .ran(0, "gone", "start", 0)
+            .ran(1, "gone", "start", 0);
+        small.status(planner).plan().nodes.iter().any(|node| node.unclean)
+    };
+    assert_eq!([is_fenced(""), is_fenced(PLANNED)], [true, false]);
+}
