@@ -26,6 +26,8 @@ pub(super) struct Instance {
     /// The highest role whose effects may be present, such as a mounted file system.
     pub held: Role,
     pub health: Health,
+    /// The administrator has erased its history, and no probe has run since.
+    pub is_refreshed: bool,
     /// The failure that a recurring monitor has last returned.
     pub reported: Option<i32>,
     pub pending: Option<Verb>,
@@ -76,6 +78,7 @@ impl Instance {
             reported: None,
             pending: None,
             is_arriving: false,
+            is_refreshed: false,
             started_at: now,
             tuning: call.tuning,
             monitored_at: BTreeMap::new(),

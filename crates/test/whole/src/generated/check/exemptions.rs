@@ -243,7 +243,8 @@ const EXEMPTIONS: &[Exemption] = &[
         scope: Scope::Cluster,
         applies: |_, it| !it.config.is_on(&STOP_ORPHAN_RESOURCES),
     },
-    // A resource that requires unfencing cannot be probed or started without a device.
+    // A resource that requires unfencing cannot be probed or started without a device. Nor can a
+    // connection that inherits the setting.
     Exemption {
         gives_up: &[Availability, Monitor, Prediction],
         scope: Scope::Cluster,
@@ -251,7 +252,8 @@ const EXEMPTIONS: &[Exemption] = &[
             let is_alone =
                 it.config.cluster_nodes().filter(|it| truth.nodes[it].is_up()).count() < 2;
             let fencing = it.config.fencing;
-            it.has_meta("requires", "unfencing")
+            let is_inherited = has_default(it, "requires", "unfencing") && it.config.has_remotes();
+            (it.has_meta("requires", "unfencing") || is_inherited)
                 && (fencing == Fencing::Watchdog || fencing == Fencing::PerNode && is_alone)
         },
     },

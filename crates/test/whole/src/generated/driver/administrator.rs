@@ -116,6 +116,9 @@ impl Driver {
         for member in self.truth.versions.clone().iter().flat_map(|config| config.members()) {
             if rsc.is_none_or(|rsc| rsc.split(':').next() == Some(member.id())) {
                 self.truth.refreshed.insert(member.id().to_owned());
+                let all = self.truth.instances.iter_mut();
+                let here = all.filter(|(id, it)| id.node == node && it.rsc == member.id());
+                here.for_each(|(_, it)| it.is_refreshed = true);
             }
         }
         Some(())

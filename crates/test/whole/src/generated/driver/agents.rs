@@ -107,6 +107,11 @@ impl Driver {
             }
         }
         let Some(instance) = self.truth.instances.get_mut(&call.id) else { return };
+        // A refresh declares that the service has the parameters of the next probe.
+        let is_probe = call.verb == Verb::Monitor && call.interval_ms == 0;
+        if is_probe && std::mem::take(&mut instance.is_refreshed) {
+            instance.tuning = call.tuning;
+        }
         match (call.verb, call.notified) {
             (Verb::Promote, _) if instance.held > Role::Stopped => instance.held = Role::Promoted,
             (Verb::Demote, _) => instance.role = instance.role.min(Role::Started),
