@@ -22,11 +22,16 @@ wrapper=usr/lib/ocf/resource.d/heartbeat/Dummy
 sed -i 's,>> /run/systole-lab/obs/.*,| { cat >\&3; read -r _ <\&3; } 3<>/dev/ttyS1,' $wrapper
 grep -q ttyS1 $wrapper
 
-# Each module comes after those that it depends on.
-for module in virtio virtio_ring virtio_pci_legacy_dev virtio_pci_modern_dev virtio_pci failover \
-    net_failover virtio_net; do
-    cp "$(find "$packages/lib/modules" -name "$module.ko")" modules
-    echo "$module" >>modules/order
-done
+# Each module comes after those that it depends on. They differ between kernel updates.
+add_module() {
+    [ ! -e "modules/$1.ko" ] || return 0
+    cp "$(find "$packages/lib/modules" -name "$1.ko")" modules
+    for other in $(tr '\0' '\n' <"modules/$1.ko" | sed -n 's/^depends=//p' | tr , ' '); do
+        add_module "$other"
+    done
+    echo "$1" >>modules/order
+}
+add_module virtio_pci
+add_module virtio_net
 find . | "$busybox" cpio -o -H newc >"$4"
 rm -rf "$root"
