@@ -491,6 +491,9 @@ fn a_watchdog_counts_only_with_evidence() {
         let call = room.fence("n1", target, "reboot");
         ended(room, &call)
     };
+    ["n1", "n2"].into_iter().for_each(|node| report_watchdogs(&mut room, node, node, ""));
+    assert!(is_fenced(&mut room, "far"), "n3 sends no reports, and may have been its host");
+    report_watchdogs(&mut room, "n3", "n3", "");
     assert!(!is_fenced(&mut room, "far"), "no node has ever seen it");
     report_watchdogs(&mut room, "n2", "n2 far", "");
     assert!(!is_fenced(&mut room, "far"), "it is connected");
