@@ -585,7 +585,7 @@ fn every_mutant_is_found() {
         unfencing,
         unfencing_for_a_peer,
     ];
-    let elsewhere = ["FENCE-1/", "FENCE-9/"];
+    let elsewhere = ["FENCE-1/", "FENCE-9/", "FENCE-35/"];
     let is_here = |mutant: &&&str| !elsewhere.iter().any(|known| mutant.starts_with(known));
     for mutant in fenced::MUTANTS.iter().filter(is_here) {
         sansio::mutant::set(Some(mutant));
