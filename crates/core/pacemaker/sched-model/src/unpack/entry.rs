@@ -89,7 +89,7 @@ impl Cluster {
         }
     }
 
-    fn look_at(&self, rsc: RscIdx, node: NodeIdx, entry: EntryId) -> Option<Look> {
+    pub(super) fn look_at(&self, rsc: RscIdx, node: NodeIdx, entry: EntryId) -> Option<Look> {
         let read = &self.histories[entry];
         let ignored = |why: &str| {
             let which = read.id().map(|id| format!(" {id}")).unwrap_or_default();

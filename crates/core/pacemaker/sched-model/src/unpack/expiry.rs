@@ -9,6 +9,7 @@ use crate::cluster::{Cluster, ParamCheck};
 use crate::digest::Verdict;
 use crate::failcount::Counting;
 use crate::flags::{Relation, RscFlags};
+use crate::history::RscHistory;
 use crate::role::{OnFail, Role};
 
 impl Cluster {
@@ -66,14 +67,19 @@ impl Cluster {
     }
 
     /// [SCHED-53] A failed monitor that expired before its recovery would fail again, and the
-    /// recovery would never complete.
+    /// recovery would never complete. The expiry of any entry of its history would clear it.
     fn awaits_recovery(&mut self, look: &Look) -> bool {
-        let (resource, node) = (&self[look.rsc], &self[look.node]);
-        self.verdict.is_planned
-            && resource.is(RscFlags::MANAGED)
-            && !node.maintenance
-            && self.histories[look.entry].is_still_failing()
-            && self.failure_handling(look).0 != OnFail::Ignore
+        let Look { rsc, node, .. } = *look;
+        let resource = &self[rsc];
+        if !self.verdict.is_planned || !resource.is(RscFlags::MANAGED) || self[node].maintenance {
+            return false;
+        }
+        let name = resource.history_name.as_deref().unwrap_or(&resource.id);
+        let failure = (self.histories.of(&self[node].name, name))
+            .flat_map(RscHistory::entries)
+            .find(|entry| self.histories[*entry].is_still_failing());
+        let failure = failure.and_then(|entry| self.look_at(rsc, node, entry));
+        failure.is_some_and(|failure| self.failure_handling(&failure).0 != OnFail::Ignore)
     }
 
     /// The failures of a connection do not expire before its node has been fenced.

@@ -28,7 +28,10 @@ fn a_failed_monitor_expires_only_after_its_recovery() {
     assert!(!is_failed(failed_monitor(&[], "")));
     assert!(is_failed(failed_monitor(&[], "").status(PLANNED)));
     assert!(!is_failed(failed_monitor(&[], success).status(PLANNED)));
-    let stopped = failed_monitor(&[], "").status(PLANNED).actions();
+    let counted = failed_monitor(&[], "").attribute(0, "fail-count-db#monitor_9000", "1");
+    let counted = counted.attribute(0, "last-failure-db#monitor_9000", "1699999010");
+    let stopped = counted.status(PLANNED).actions();
+    assert!(!stopped.iter().any(|it| it.contains("clear_failcount")), "{stopped:?}");
     assert!(stopped.contains(&"db_stop_0 one".to_owned()), "{stopped:?}");
     let kept = failed_monitor(&[("maintenance", "true")], "").status(PLANNED).plan();
     assert!(kept.failed.is_empty());
