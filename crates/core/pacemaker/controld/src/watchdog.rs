@@ -6,12 +6,15 @@
 use std::fmt;
 use std::time::Duration;
 
+use cib_status::{History, NodeState};
+use ha_xml::NodeRef;
 use pcmk_proto::fencer::WatchdogReport;
 use pcmk_types::interval::{interval_ms, stonith_watchdog_ms};
 use sansio::edge::Level;
 use sansio::mutant;
 
 use crate::links::fencer::FencerLink;
+use crate::nodes::Roster;
 use crate::options::Options;
 use crate::runtime::{Runtime, Timer};
 
@@ -29,6 +32,8 @@ pub(crate) struct WatchdogCheck {
     /// The nodes with watchdog fencing, as the fencer last listed them.
     nodes: Option<String>,
     has_failed: bool,
+    /// The remote nodes that the DC's last input showed on hosts that send no reports.
+    presumed: Vec<String>,
     /// What the fencer has been told.
     reported: Option<WatchdogReport>,
 }
@@ -42,6 +47,7 @@ impl WatchdogCheck {
             attempts: 0,
             nodes: None,
             has_failed: false,
+            presumed: Vec::new(),
             reported: None,
         }
     }
@@ -74,6 +80,22 @@ impl WatchdogCheck {
         Some(if text.trim_start().starts_with('-') { derived() } else { text.to_owned() })
     }
 
+    /// [FENCE-32] Finds the remote nodes that have been connected by a host of another version.
+    pub(crate) fn presume_from(&mut self, cib: NodeRef<'_>, roster: &Roster) {
+        let sends_reports = |id: &str| id.parse().is_ok_and(|node| roster.get(node).reconciles);
+        let hosts = cib_status::cluster_nodes(cib).filter(|host| !sends_reports(host.id()));
+        let is_connected = |history: &History<'_>| {
+            history.is_connection()
+                && history.last_action().is_some_and(|entry| {
+                    ["start", "monitor", "migrate_from", "reload"]
+                        .iter()
+                        .any(|it| entry.is_success_of(it))
+                })
+        };
+        let connections = hosts.flat_map(NodeState::histories).filter(is_connected);
+        self.presumed = connections.map(|history| history.id().to_owned()).collect();
+    }
+
     /// [FENCE-32] Tells the fencer the result of the local check, and which remote nodes are
     /// connected. `remotes` has each one's name, and whether it has a watchdog.
     pub(crate) fn report<'a>(
@@ -90,6 +112,7 @@ impl WatchdogCheck {
             let names = if has_watchdog { &mut report.armed } else { &mut report.unarmed };
             names.push(name.to_owned());
         }
+        report.presumed.extend(self.presumed.iter().filter(|name| is_listed(list, name)).cloned());
         if self.reported.as_ref() != Some(&report) {
             fencer.report_watchdogs(rt, self.reported.insert(report));
         }
@@ -168,6 +191,30 @@ fn validate(timeout: &str, sbd_ms: u32, has_sbd: bool) -> Result<(), UnsafeTimeo
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_connection_on_a_host_of_another_version_is_presumed_to_have_a_watchdog() {
+        let host = |id: u32, remote: &str, task: &str, rc: i32| {
+            format!(
+                "<node_state id='{id}'><lrm><lrm_resources><lrm_resource id='{remote}' \
+                 provider='pacemaker' type='remote'><lrm_rsc_op id='{remote}_last_0' call-id='1' \
+                 operation='{task}' rc-code='{rc}' op-status='0' interval='0'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state>"
+            )
+        };
+        let hosts = [
+            host(1, "reported", "start", 0),
+            host(2, "connected", "start", 0),
+            host(3, "unreachable", "start", 1),
+            host(4, "stopped", "stop", 0),
+        ];
+        let cib = format!("<cib><status>{}</status></cib>", hosts.concat());
+        let mut roster = Roster::default();
+        roster.set_reconciles(1, true);
+        let mut check = WatchdogCheck::new(None);
+        check.presume_from(ha_xml::Document::parse(cib.as_bytes()).expect("XML").root(), &roster);
+        assert_eq!(check.presumed, ["connected"]);
+    }
 
     #[test]
     pub(crate) fn the_timeout_must_cover_the_watchdog() {

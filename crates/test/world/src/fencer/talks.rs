@@ -491,9 +491,6 @@ fn a_watchdog_counts_only_with_evidence() {
         let call = room.fence("n1", target, "reboot");
         ended(room, &call)
     };
-    ["n1", "n2"].into_iter().for_each(|node| report_watchdogs(&mut room, node, node, ""));
-    assert!(is_fenced(&mut room, "far"), "n3 sends no reports, and may have been its host");
-    report_watchdogs(&mut room, "n3", "n3", "");
     assert!(!is_fenced(&mut room, "far"), "no node has ever seen it");
     report_watchdogs(&mut room, "n2", "n2 far", "");
     assert!(!is_fenced(&mut room, "far"), "it is connected");
@@ -502,6 +499,12 @@ fn a_watchdog_counts_only_with_evidence() {
     report_watchdogs(&mut room, "n3", "", "n3");
     room.cut(&[&["n1", "n2"], &["n3"]]);
     assert!(!is_fenced(&mut room, "n3"), "it has failed its check");
+    let report = "<d st_device_id='watchdog' st_device_action='list' st_with_watchdog='n2' \
+                  st_without_watchdog='' st_presumed_watchdog='other n3'/>";
+    room.ask("n2", "st_execute", 0, report);
+    room.run(NOTICE);
+    assert!(is_fenced(&mut room, "other"), "a host of another version has checked it");
+    assert!(!is_fenced(&mut room, "n3"), "a presumption does not replace a report");
 }
 
 #[test]

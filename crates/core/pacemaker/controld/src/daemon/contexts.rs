@@ -42,9 +42,21 @@ impl Controller {
             crash_report,
             planner,
             fencing,
+            watchdog,
             ..
         } = self;
-        Scheduler { rt, fsm, nodes, cib, link, transition, crash_report, planner, fencing }
+        Scheduler {
+            rt,
+            fsm,
+            nodes,
+            cib,
+            link,
+            transition,
+            crash_report,
+            planner,
+            fencing,
+            watchdog,
+        }
     }
 
     pub(super) fn reconciler(&mut self) -> Reconciler<'_> {

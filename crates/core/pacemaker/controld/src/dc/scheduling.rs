@@ -21,6 +21,7 @@ use crate::nodes::status::write_down;
 use crate::options::Options;
 use crate::remote::status::remote_nodes_in;
 use crate::runtime::{Exit, Runtime, Timer};
+use crate::watchdog::WatchdogCheck;
 
 /// The directory of the scheduler's saved inputs. The controller saves one there after a crash.
 pub const FOLDER: &str = "/var/lib/pacemaker/pengine";
@@ -45,6 +46,7 @@ pub(crate) struct Scheduler<'a> {
     pub(crate) crash_report: &'a mut CrashReport,
     pub(crate) planner: &'a mut Planner,
     pub(crate) fencing: &'a mut FencingState,
+    pub(crate) watchdog: &'a mut WatchdogCheck,
 }
 
 impl Scheduler<'_> {
@@ -93,6 +95,7 @@ impl Scheduler<'_> {
         let configured = configured_nodes(cib);
         self.nodes.with_cache(|peers| peers.set_configured(&configured));
         self.nodes.with_cache(|peers| peers.adopt_remotes(self.rt.now(), &remote_nodes_in(cib)));
+        self.watchdog.presume_from(cib, self.nodes.roster());
         let has_sbd = self.rt.machine().has_sbd();
         let view = DcView { now: self.rt.now(), fsm: self.fsm, nodes: self.nodes, has_sbd };
         let mut observed = sched_input::build(view, cib);

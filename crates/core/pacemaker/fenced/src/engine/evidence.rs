@@ -38,21 +38,8 @@ impl Engine {
     }
 
     pub(super) fn is_known_to_have_watchdog(&self, node: &str) -> bool {
-        let known = self.evidence.has_watchdog.get(&node.to_ascii_lowercase()).copied();
-        known.unwrap_or_else(|| self.may_have_silent_host(node))
+        self.evidence.has_watchdog.get(&node.to_ascii_lowercase()) == Some(&true)
             || mutant::active("FENCE-32/remove")
-    }
-
-    /// Whether a node is a remote node that a peer of another version may have hosted. Such a host
-    /// has the node check its watchdog, but sends no report.
-    fn may_have_silent_host(&self, node: &str) -> bool {
-        let is_silent = |peer: &String| {
-            !self.is_own(peer) && !self.evidence.reports.contains_key(&peer.to_ascii_lowercase())
-        };
-        let cluster_nodes = &self.nodes.names;
-        !cluster_nodes.is_empty()
-            && !cluster_nodes.values().any(|name| name.eq_ignore_ascii_case(node))
-            && self.peers.iter().any(is_silent)
     }
 
     /// Whether a controller is connected to this remote node.
@@ -100,9 +87,11 @@ impl Engine {
             self.notify(Notice::Disconnect, &Verdict::ok(), Some(&fill));
         }
         let Some(report) = WatchdogReport::read(poke.node(poke.root())) else { return };
+        let presumed = report.presumed.clone();
         self.on_report(now, from, Some(report));
         let room = NODES_MAX.saturating_sub(self.evidence.has_watchdog.len());
-        let known = poke.attr(KNOWN).unwrap_or_default().split_whitespace().take(room);
+        let known = poke.attr(KNOWN).unwrap_or_default().split_whitespace();
+        let known = known.chain(presumed.iter().map(String::as_str)).take(room);
         self.restore_watchdogs(known.map(|node| (node.to_ascii_lowercase(), true)).collect());
     }
 

@@ -333,18 +333,6 @@ fn a_peers_operation_does_not_end_with_another() {
     assert_eq!(merges(&mut bench.engine), 1);
 }
 
-/// [FENCE-32]
-#[test]
-fn a_remote_node_counts_as_armed_only_beside_a_peer_without_reports() {
-    let mut bench = Bench::new();
-    bench.engine.nodes.names =
-        [(1, "n1"), (2, "n2"), (3, "n3")].map(|(id, it)| (id, it.into())).into();
-    bench.engine.members(bench.now, ["n1", "n2"].map(String::from).into());
-    assert_eq!(["far", "n3"].map(|it| bench.engine.is_known_to_have_watchdog(it)), [true, false]);
-    bench.engine.on_report(bench.now, "n2", Some(Default::default()));
-    assert!(!bench.engine.is_known_to_have_watchdog("far"));
-}
-
 /// How often device `a` switches n3 off while a peer's unfencing is pending until `ends_after`
 /// agents have run.
 fn offs_beside_an_unfencing(ends_after: usize) -> usize {

@@ -4,6 +4,7 @@ use ha_xml::NodeRef;
 
 const ARMED: &str = "st_with_watchdog";
 const UNARMED: &str = "st_without_watchdog";
+const PRESUMED: &str = "st_presumed_watchdog";
 
 /// The controller's own node, and the remote nodes that are connected to it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -12,21 +13,29 @@ pub struct WatchdogReport {
     pub armed: Vec<String>,
     /// The nodes that have failed it.
     pub unarmed: Vec<String>,
+    /// From the DC: the remote nodes that are connected to a host that sends no reports. Such a
+    /// host has them check their watchdogs too.
+    pub presumed: Vec<String>,
 }
 
 impl WatchdogReport {
     /// Reads the report from the attributes of an element, if it has one.
     pub fn read(element: NodeRef<'_>) -> Option<Self> {
         let names = |list: &str| list.split_whitespace().map(str::to_owned).collect();
-        Some(Self { armed: names(element.attr(ARMED)?), unarmed: names(element.attr(UNARMED)?) })
+        Some(Self {
+            armed: names(element.attr(ARMED)?),
+            unarmed: names(element.attr(UNARMED)?),
+            presumed: names(element.attr(PRESUMED).unwrap_or_default()),
+        })
     }
 
     /// The attributes that carry the report.
-    pub fn attributes(&self) -> [(&'static str, String); 2] {
-        [(ARMED, self.armed.join(" ")), (UNARMED, self.unarmed.join(" "))]
+    pub fn attributes(&self) -> [(&'static str, String); 3] {
+        [(ARMED, &self.armed), (UNARMED, &self.unarmed), (PRESUMED, &self.presumed)]
+            .map(|(attribute, names)| (attribute, names.join(" ")))
     }
 
-    /// Each node, with whether it has a watchdog.
+    /// Each checked node, with whether it has a watchdog.
     pub fn nodes(&self) -> impl Iterator<Item = (&str, bool)> {
         let armed = self.armed.iter().map(|name| (name.as_str(), true));
         armed.chain(self.unarmed.iter().map(|name| (name.as_str(), false)))

@@ -247,12 +247,6 @@ impl Plan {
             self.internal_constraints(instance);
             self.order_tasks(rsc, "start", instance, "start", BLOCKS | GRAPHED_FIRST);
             self.order_tasks(instance, "start", rsc, "running", GRAPHED_THEN);
-            if self.verdict.is_planned && self[rsc].is(RscFlags::NOTIFY) {
-                // [SCHED-56] A group that starts only in part has no `running` event.
-                for member in self[instance].children.clone() {
-                    self.order_tasks(member, "start", rsc, "running", ORDERED);
-                }
-            }
             self.order_tasks(rsc, "stop", instance, "stop", GRAPHED_FIRST);
             self.order_tasks(instance, "stop", rsc, "stopped", GRAPHED_THEN);
             if ordered {

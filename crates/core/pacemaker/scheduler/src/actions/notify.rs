@@ -185,8 +185,33 @@ impl Plan {
         for notes in tasks.into_iter().flatten() {
             let mut told = Told::default();
             self.collect(clone, true, &mut told);
+            if let Some(post) = notes.after.filter(|_| notes.task == "start") {
+                self.post_after_member_starts(clone, post, &told.start);
+            }
             self.tell_all(clone, &notes, &mut told);
             self.notify_instances(clone, &notes, &told);
+        }
+    }
+
+    /// [SCHED-56] A group that starts only in part has no `running` event, and neither has a clone
+    /// of only such groups. The post-start therefore follows the members' starts.
+    fn post_after_member_starts(&mut self, clone: RscIdx, (tell, all): Whole, started: &Entries) {
+        let members = started.iter().filter(|(rsc, _)| self[*rsc].parent != Some(clone));
+        let starts = members.filter_map(|(rsc, node)| self.latest_action(*rsc, "start", *node));
+        let starts = Vec::from_iter(starts.filter(|_| self.verdict.is_planned));
+        if starts.is_empty() {
+            return;
+        }
+        for start in starts {
+            self.actions.order(start, tell, Relation::ORDERED);
+        }
+        for at in 0..self.actions[tell].before.len() {
+            if !self.actions[self.actions[tell].before[at].action].is(ActionFlags::RUNNABLE) {
+                self.actions[tell].before[at].how = Relation::NONE;
+            }
+        }
+        for event in [tell, all] {
+            self.actions[event].flags.set(ActionFlags::RUNNABLE);
         }
     }
 

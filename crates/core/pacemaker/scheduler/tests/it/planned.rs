@@ -408,9 +408,12 @@ fn the_post_start_waits_for_a_group_that_starts_in_part() {
     let members = primitive("a", &[], "") + &primitive("b", &[], &cpu("b", 2));
     let group = collective("group", "pair", &[], &members);
     let clone = collective("clone", "pairs", &[("notify", "true")], &group);
-    let small = without_probes(2).option("placement-strategy", "utilization").resource(&clone);
-    let small = small.node_set(0, &cpu("one", 2)).node_set(1, &cpu("two", 1)).status(PLANNED);
-    for start in ["a:0_start_0", "a:1_start_0"] {
-        assert_sequence(&small, &[start, "pairs_running_0"]);
+    for capacity in [2, 1] {
+        let small = without_probes(2).option("placement-strategy", "utilization").resource(&clone);
+        let small = small.node_set(0, &cpu("one", capacity)).node_set(1, &cpu("two", 1));
+        let small = small.status(PLANNED);
+        for start in ["a:0_start_0", "a:1_start_0"] {
+            assert_sequence(&small, &[start, "pairs_post_notify_running_0"]);
+        }
     }
 }
