@@ -85,7 +85,7 @@ impl Bench {
             }
             Deed::Answer { text, .. } => {
                 let reply = Message::parse(text.as_bytes()).expect("XML");
-                if reply.attr("t") == Some(SERVICE) {
+                if reply.attr("t") == Some(SERVICE) && reply.attr("st_clientid") == Some("id") {
                     self.reply = Some(Verdict::read(reply.node(reply.root())));
                 }
             }

@@ -12,6 +12,8 @@ use crate::engine::{Engine, span};
 /// A pending operation of a peer whose fencer has crashed may never end. This many of its timeouts
 /// cover all its devices.
 const TIMEOUTS_MAX: i64 = 10;
+/// The delay of a repetition, so that fast agents do not run in a tight loop.
+const PAUSE_S: i64 = 1;
 
 impl Operation {
     fn switches_several_off(&self) -> bool {
@@ -57,6 +59,10 @@ impl Engine {
             return false;
         };
         let text = format!("Repeating 'off' targeting {} after an unfencing", operation.target());
+        // A negative delay asks for no delays at all.
+        if operation.delay_s == 0 {
+            operation.delay_s = PAUSE_S;
+        }
         let (phase, work) = (operation.work.phase, &mut operation.work);
         (work.at, work.was_unfenced) = (0, false);
         for helper in &mut work.helpers {
