@@ -5,7 +5,7 @@
 
 use cib_status::{Entry, History, NodeState, Record, Times, add, nodes};
 use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_types::key::{op_key, unplanned_transition_key};
+use pcmk_types::key::{clone_strip, op_key, unplanned_transition_key};
 use pcmk_types::{ExecStatus, ocf};
 use sansio::mutant;
 
@@ -43,7 +43,9 @@ impl Arrival {
         let is_abandoned = source.last_action()?.task() != "migrate_to";
         // A `migrate_to` stays in the history long after the resource has been recovered.
         let is_past = is_abandoned
-            && (runs_on_a_member(input.root(), source.id()) || mutant::active("PLAN-9/weaken"));
+            && (runs_on_a_member(input.root(), source.id())
+                || is_leftover(input.root(), source)
+                || mutant::active("PLAN-9/weaken"));
         let attribute = |name| Some((name, source.0.attr(name)?.to_owned()));
         (!is_known && !is_past && !source.is_connection()).then(|| Self {
             rsc: source.id().to_owned(),
@@ -80,12 +82,27 @@ impl Arrival {
     }
 }
 
+/// Whether a deleted resource's history remains only because its node has no controller. The
+/// target's history was then removed after its stop.
+fn is_leftover(cib: NodeRef<'_>, source: History<'_>) -> bool {
+    let resources = cib.child("configuration").and_then(|all| all.child("resources"));
+    let is_source = |it: NodeRef<'_>| it.xml_id() == Some(clone_strip(source.id()));
+    !source
+        .node()
+        .is_some_and(|node| node.is_member() && (node.is_remote() || node.has_controller()))
+        && resources.is_some_and(|all| !all.descendants().any(is_source))
+}
+
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
 
     /// The task of the entry that n2 gets, if the last action on n1 is `last`.
     fn assumed(option: &str, last: &str) -> Option<String> {
+        assumed_with("<primitive id='vm'/>", option, last)
+    }
+
+    fn assumed_with(resources: &str, option: &str, last: &str) -> Option<String> {
         let entry = |task: &str, call: u32| {
             format!(
                 "<lrm_rsc_op id='vm_{call}' operation='{task}' interval='0' call-id='{call}' \
@@ -94,7 +111,8 @@ pub(crate) mod tests {
         };
         let entries = entry("migrate_to", 5) + &entry(last, 6);
         let cib = format!(
-            "<cib><configuration><nvpair name='{option}' value='false'/></configuration><status>\
+            "<cib><configuration><nvpair name='{option}' value='false'/>\
+             <resources>{resources}</resources></configuration><status>\
              <node_state uname='n1' in_ccm='true'><lrm><lrm_resources><lrm_resource id='vm'>\
              {entries}</lrm_resource></lrm_resources></lrm></node_state>\
              <node_state uname='n2' in_ccm='true'/></status></cib>"
@@ -110,5 +128,10 @@ pub(crate) mod tests {
         assert_eq!(assumed("enable-startup-probes", "stop").as_deref(), Some("start"));
         assert_eq!(assumed("enable-startup-probes", "start"), None, "it is back on the source");
         assert_eq!(assumed("stonith-enabled", "migrate_to"), None, "a probe will find it");
+    }
+
+    #[test]
+    fn a_deleted_resource_is_not_assumed_again_because_of_an_offline_source() {
+        assert_eq!(assumed_with("", "enable-startup-probes", "stop"), None);
     }
 }
