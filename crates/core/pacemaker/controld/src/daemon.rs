@@ -268,6 +268,9 @@ impl Controller {
             if let Some(signal) = self.fsm.next_signal() {
                 self.on_signal(signal);
             } else if !self.run_transition() {
+                if !self.fsm.is_dc() {
+                    self.watchdog.clear_presumptions();
+                }
                 let Self { rt, fencer, nodes, remotes, .. } = self;
                 self.watchdog.report(rt, fencer, nodes.local_name(), remotes.watchdogs());
                 return self.executors.follow_state(&self.fsm, &self.options);

@@ -6,7 +6,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use cib_status::{History, NodeState};
+use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::WatchdogReport;
 use pcmk_types::interval::{interval_ms, stonith_watchdog_ms};
@@ -32,8 +32,9 @@ pub(crate) struct WatchdogCheck {
     /// The nodes with watchdog fencing, as the fencer last listed them.
     nodes: Option<String>,
     has_failed: bool,
-    /// The remote nodes that the DC's last input showed on hosts that send no reports.
-    presumed: Vec<String>,
+    /// The remote nodes that the DC's last input showed on hosts that send no reports, and
+    /// whether each is still connected.
+    foreign: Vec<(String, bool)>,
     /// What the fencer has been told.
     reported: Option<WatchdogReport>,
 }
@@ -47,7 +48,7 @@ impl WatchdogCheck {
             attempts: 0,
             nodes: None,
             has_failed: false,
-            presumed: Vec::new(),
+            foreign: Vec::new(),
             reported: None,
         }
     }
@@ -80,20 +81,27 @@ impl WatchdogCheck {
         Some(if text.trim_start().starts_with('-') { derived() } else { text.to_owned() })
     }
 
-    /// [FENCE-32] Finds the remote nodes that have been connected by a host of another version.
+    /// [FENCE-32] Finds the remote nodes that a host of another version has connected. The DC
+    /// reports them in that host's place.
     pub(crate) fn presume_from(&mut self, cib: NodeRef<'_>, roster: &Roster) {
         let sends_reports = |id: &str| id.parse().is_ok_and(|node| roster.get(node).reconciles);
-        let hosts = cib_status::cluster_nodes(cib).filter(|host| !sends_reports(host.id()));
-        let is_connected = |history: &History<'_>| {
-            history.is_connection()
-                && history.last_action().is_some_and(|entry| {
-                    ["start", "monitor", "migrate_from", "reload"]
-                        .iter()
-                        .any(|it| entry.is_success_of(it))
-                })
-        };
-        let connections = hosts.flat_map(NodeState::histories).filter(is_connected);
-        self.presumed = connections.map(|history| history.id().to_owned()).collect();
+        self.foreign.clear();
+        for host in cib_status::cluster_nodes(cib).filter(|host| !sends_reports(host.id())) {
+            for history in host.histories().filter(|history| history.is_connection()) {
+                let tasks = ["start", "monitor", "migrate_from", "reload"];
+                let is_start = |entry: &Entry<'_>| tasks.iter().any(|it| entry.is_success_of(it));
+                let Some(start) = history.last_action().filter(is_start) else { continue };
+                let has_failed =
+                    history.last_failure().is_some_and(|it| it.call_id() > start.call_id());
+                let is_connected = host.is_member() && host.has_controller() && !has_failed;
+                self.foreign.push((history.id().to_owned(), is_connected));
+            }
+        }
+    }
+
+    /// Only the DC follows the connections of other hosts.
+    pub(crate) fn clear_presumptions(&mut self) {
+        self.foreign.clear();
     }
 
     /// [FENCE-32] Tells the fencer the result of the local check, and which remote nodes are
@@ -112,7 +120,10 @@ impl WatchdogCheck {
             let names = if has_watchdog { &mut report.armed } else { &mut report.unarmed };
             names.push(name.to_owned());
         }
-        report.presumed.extend(self.presumed.iter().filter(|name| is_listed(list, name)).cloned());
+        for (name, is_connected) in self.foreign.iter().filter(|(name, _)| is_listed(list, name)) {
+            let names = if *is_connected { &mut report.armed } else { &mut report.presumed };
+            names.push(name.clone());
+        }
         if self.reported.as_ref() != Some(&report) {
             fencer.report_watchdogs(rt, self.reported.insert(report));
         }
@@ -196,10 +207,12 @@ pub(crate) mod tests {
     fn only_a_connection_on_a_host_of_another_version_is_presumed_to_have_a_watchdog() {
         let host = |id: u32, remote: &str, task: &str, rc: i32| {
             format!(
-                "<node_state id='{id}'><lrm><lrm_resources><lrm_resource id='{remote}' \
+                "<node_state id='{id}' in_ccm='{}' crmd='online'>\
+                 <lrm><lrm_resources><lrm_resource id='{remote}' \
                  provider='pacemaker' type='remote'><lrm_rsc_op id='{remote}_last_0' call-id='1' \
                  operation='{task}' rc-code='{rc}' op-status='0' interval='0'/>\
-                 </lrm_resource></lrm_resources></lrm></node_state>"
+                 </lrm_resource></lrm_resources></lrm></node_state>",
+                id != 5
             )
         };
         let hosts = [
@@ -207,13 +220,14 @@ pub(crate) mod tests {
             host(2, "connected", "start", 0),
             host(3, "unreachable", "start", 1),
             host(4, "stopped", "stop", 0),
+            host(5, "lost", "start", 0),
         ];
         let cib = format!("<cib><status>{}</status></cib>", hosts.concat());
         let mut roster = Roster::default();
         roster.set_reconciles(1, true);
         let mut check = WatchdogCheck::new(None);
         check.presume_from(ha_xml::Document::parse(cib.as_bytes()).expect("XML").root(), &roster);
-        assert_eq!(check.presumed, ["connected"]);
+        assert_eq!(check.foreign, [("connected".into(), true), ("lost".into(), false)]);
     }
 
     #[test]

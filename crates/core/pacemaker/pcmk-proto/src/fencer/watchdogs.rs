@@ -6,14 +6,15 @@ const ARMED: &str = "st_with_watchdog";
 const UNARMED: &str = "st_without_watchdog";
 const PRESUMED: &str = "st_presumed_watchdog";
 
-/// The controller's own node, and the remote nodes that are connected to it.
+/// The controller's own node, and the remote nodes that are connected to it. The DC adds those of
+/// the hosts that send no reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WatchdogReport {
     /// The nodes that have passed the check of `stonith-watchdog-timeout`.
     pub armed: Vec<String>,
     /// The nodes that have failed it.
     pub unarmed: Vec<String>,
-    /// From the DC: the remote nodes that are connected to a host that sends no reports. Such a
+    /// From the DC: the remote nodes that were connected to a host that sends no reports. Such a
     /// host has them check their watchdogs too.
     pub presumed: Vec<String>,
 }
