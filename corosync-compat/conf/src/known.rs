@@ -34,11 +34,12 @@ pub(crate) const TOTEM_U32: [&str; 30] = [
     "netmtu",
 ];
 
-pub(crate) const TOTEM_OTHER: [&str; 20] = [
+pub(crate) const TOTEM_OTHER: [&str; 21] = [
     "block_unlisted_ips",
     "cancel_token_hold_on_retransmit",
     "clear_node_high_bit",
     "cluster_name",
+    "cluster_uuid",
     "config_version",
     "crypto_cipher",
     "crypto_hash",

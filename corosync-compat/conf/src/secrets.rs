@@ -48,23 +48,8 @@ impl KeySource {
         match value {
             Value::Text(text) if text.len() + 1 > MAX_LEN => refuse("key is too long"),
             Value::Text(text) if text.len() + 1 < MIN_LEN => refuse("key is too short"),
-            Value::Text(_) => {
-                let key = value.to_bytes();
-                match check_variety(&key[..key.len() - 1]) {
-                    Ok(()) => Ok(Self::Inline(key)),
-                    Err(reason) => refuse(&reason),
-                }
-            }
+            Value::Text(_) => Ok(Self::Inline(value.to_bytes())),
             _ => refuse("can't load private key"),
         }
     }
-}
-
-/// A key that is one byte over and over is a file that nobody filled.
-fn check_variety(key: &[u8]) -> Result<(), String> {
-    let first = key.first();
-    if key.iter().all(|byte| Some(byte) == first) {
-        return Err("the key is one byte repeated; use a random key".to_owned());
-    }
-    Ok(())
 }

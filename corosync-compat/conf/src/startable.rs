@@ -3,10 +3,19 @@
 use crate::totem::Transport;
 use crate::{Config, Kind, Refused, quorum};
 
+/// The longest list that totem's messages can hold.
+const NODES_MAX: usize = 384;
+
 /// Refuses what passes as a configuration but would not start: a quorum section
 /// that contradicts itself, and knet over SCTP or without a nodelist [CONF-11].
 pub fn startable(config: &Config) -> Result<(), Refused> {
     let document = &config.document;
+    let count =
+        config.links.iter().map(|link| link.members.len()).fold(config.nodes.len(), usize::max);
+    if count > NODES_MAX {
+        let reason = format!("{count} nodes are listed, and the limit is {NODES_MAX}");
+        return Err(document.refuse(Kind::Totem, "", reason));
+    }
     if config.totem.transport == Transport::Knet {
         check_knet(config)?;
     }

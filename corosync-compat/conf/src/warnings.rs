@@ -49,7 +49,10 @@ pub(crate) fn warnings(
             warnings.push(format!("this host's address {address} is not in the member list"));
         }
     }
-    warnings.extend(redundancy_warning(document, local));
+    // Knet uses all its links, whatever `rrp_mode` says.
+    if totem.transport != Transport::Knet {
+        warnings.extend(redundancy_warning(document, local));
+    }
     warnings.extend(secauth_warning(document, totem));
     warnings.extend(knet_warnings(totem));
     warnings.extend(document.warnings.iter().cloned());

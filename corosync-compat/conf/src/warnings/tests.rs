@@ -127,3 +127,27 @@ fn an_impossible_knet_mtu_is_ignored_with_a_warning() {
     assert_eq!(config.totem.timing.fixed_knet_mtu(), None);
     assert!(config.warnings.iter().any(|line| line.contains("knet_mtu 70000 is above 65535")));
 }
+
+#[test]
+fn what_pcs_writes_for_knet_causes_no_warning() {
+    let text = with_totem("cluster_uuid: 0123abcd\n rrp_mode: passive").replace("udpu", "knet");
+    assert_eq!(load(text).unwrap().warnings, [""; 0]);
+}
+
+#[test]
+fn a_nodelist_beyond_the_protocols_limit_is_refused() {
+    let refusal = |count: u32| {
+        let node = |id| {
+            format!(
+                "node {{\n nodeid: {id}\n name: n{id}\n ring0_addr: 192.0.{}.{}\n}}\n",
+                2 + id / 256,
+                id % 256
+            )
+        };
+        let nodes = String::from_iter((1..=count).map(node));
+        let text = format!("totem {{\n version: 2\n transport: udpu\n}}\nnodelist {{\n{nodes}}}\n");
+        load(text).err().map(|refused| refused.reason)
+    };
+    assert_eq!(refusal(384), None);
+    assert_eq!(refusal(385).as_deref(), Some("385 nodes are listed, and the limit is 384"));
+}

@@ -17,6 +17,10 @@ Usage: corosync-cfgtool -s [-b] | -n | -a NODEID
 Show the state of this node's links, and control the running corosync daemon.
 ";
 
+/// A reload is repeated each second while the members' files differ, because tools such as Proxmox
+/// reload without waiting for every copy.
+const RELOAD_RETRIES: u32 = 5;
+
 /// The error for an ambiguous abbreviation lists the long names in this order, as upstream does.
 const OPTIONS: &[Opt] = &[
     Opt::new("if", 'i', "Accepted for compatibility; has no effect").takes("LINK"),
@@ -274,8 +278,19 @@ fn print_node(found: &Nodes, status: &NodeStatus) {
 fn reload() -> Result<(), Exit> {
     print("Reloading corosync.conf...\n");
     let mut cfg = open_cfg_named()?;
-    cfg.reload().map_err(|e| {
+    let mut result = cfg.reload();
+    for _ in 0..RELOAD_RETRIES {
+        if result != Err(CsError::TRY_AGAIN) {
+            break;
+        }
+        std::thread::sleep(Duration::from_secs(1));
+        result = cfg.reload();
+    }
+    result.map_err(|e| {
         say(format!("Could not reload configuration. Error {e}\n"));
+        if let Ok(why) = Cmap::open().and_then(|mut map| map.get_text(b"config.reload_error")) {
+            say(format!("{}\n", String::from_utf8_lossy(&why)));
+        }
         Exit::Service(e)
     })?;
     print("Done\n");

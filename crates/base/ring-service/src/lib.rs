@@ -227,6 +227,13 @@ pub enum Output {
         /// 1: it has loaded the new key. 2: it sends with that key.
         phase: u32,
     },
+    /// A member has voted on a reload.
+    Ballot {
+        /// The member.
+        from: Node,
+        /// The encoded ballot.
+        bytes: Vec<u8>,
+    },
     /// The daemon is asked to end in good order.
     Shutdown,
     /// The daemon must end at once.

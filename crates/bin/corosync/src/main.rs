@@ -180,6 +180,7 @@ fn run(
             stored_ring_id: stored(&state.join(membership::ring_id_file(node)))?,
             stored_votes: stored(&state.join(membership::VOTES_FILE))?,
             has_run_no_resource_manager: boot::has_run_no_resource_manager(Path::new("/")),
+            votes_on_reload: true,
             datagram_overhead,
             seed: u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(node.0),
         };
@@ -315,7 +316,10 @@ fn reload(file: &Path, keys: KeyStore, totem: Totem) -> host::ReadConfig {
         skipped_files.iter().for_each(|text| logs.say("CFG", Level::Warning, text));
         // Why it is refused the core says, which judges it again.
         let Ok((config, _)) = reading.config_beside(&totem) else { return Ok(reading.encode()) };
-        let key = protection::key(&config)?.map(|loaded| loaded.key);
+        let loaded = protection::key(&config)?;
+        loaded.iter().flat_map(|it| &it.warning).for_each(|it| logs.say("CFG", Level::Warning, it));
+        let key = loaded.map(|loaded| loaded.key);
+        reading.key_fingerprint = key.as_ref().map_or(0, crypto::Authkey::fingerprint);
         reading.keys_differ = keys.offer(&config, key);
         Ok(reading.encode())
     })

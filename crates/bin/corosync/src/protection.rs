@@ -30,9 +30,8 @@ pub(crate) fn key(config: &Config) -> Result<Option<Loaded>, String> {
     let loaded = match &protection.key {
         None if protection.hash == Hash::None => return Ok(None),
         None => return Err("crypto_hash requires a key: set totem.keyfile or totem.key".into()),
-        Some(KeySource::Inline(bytes)) => {
-            Authkey::from_bytes(bytes).map(|key| Loaded { key, warning: None })
-        }
+        Some(KeySource::Inline(bytes)) => Authkey::from_bytes(bytes)
+            .map(|key| Loaded { warning: key.weakness(Path::new("totem.key")), key }),
         Some(KeySource::File(name)) => {
             let owner = User::from_name(OWNER).ok().flatten().map(|user| user.uid.as_raw());
             Authkey::load(Path::new(name), owner)

@@ -30,7 +30,7 @@ pub(crate) fn read(file: &Path) -> Result<(Reading, Vec<String>), String> {
     }
     skipped.extend(skipped_services);
     let warnings = skipped.iter().map(|why| format!("ignoring {why}")).collect();
-    Ok((Reading { files, host, keys_differ: false }, warnings))
+    Ok((Reading { files, host, keys_differ: false, key_fingerprint: 0 }, warnings))
 }
 
 /// A file's content, or why not in the system's words.

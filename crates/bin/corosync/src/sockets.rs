@@ -29,6 +29,7 @@ pub(crate) fn network(config: &Config) -> host::Network {
     let is_knet = config.totem.transport == Transport::Knet;
     host::Network {
         is_there: Arc::new(move || if is_knet { Ok(()) } else { is_there(address) }),
+        interface: Arc::new(move || interface_of(address).ok().filter(|_| !is_knet)),
         bind: Arc::new(move || bind(&config)),
     }
 }

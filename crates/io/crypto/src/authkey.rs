@@ -1,7 +1,7 @@
 //! The key file, `/etc/corosync/authkey`.
 
 use std::fmt;
-use std::fs::OpenOptions;
+use std::fs::{Metadata, OpenOptions};
 use std::io::{self, Read};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
@@ -33,16 +33,10 @@ impl fmt::Debug for Authkey {
 pub enum KeyError {
     /// The file cannot be read.
     Unreadable(PathBuf, io::Error),
-    /// Somebody who is neither root nor the given user can write it.
-    Writable(PathBuf, u32),
-    /// It belongs to this user ID, which is neither root nor the given user.
-    Owner(PathBuf, u32),
     /// It is no regular file: reading it could wait for ever.
     NoFile(PathBuf),
     /// It is shorter than [`MIN_LEN`]: so many bytes.
     Short(PathBuf, usize),
-    /// All its bytes are the same: it is not a key.
-    Uniform(PathBuf),
 }
 
 impl fmt::Display for KeyError {
@@ -54,18 +48,6 @@ impl fmt::Display for KeyError {
                  corosync-keygen",
                 path.display()
             ),
-            Self::Writable(path, mode) => write!(
-                f,
-                "the key {} can be written by other users (mode {:04o}) and may have been \
-                 replaced; create a new key for all nodes, with mode 0400",
-                path.display(),
-                mode & 0o7777
-            ),
-            Self::Owner(path, uid) => write!(
-                f,
-                "the key {0} belongs to user ID {uid}, who could replace it; run chown root {0}",
-                path.display()
-            ),
             Self::NoFile(path) => write!(f, "the key {} is not a regular file", path.display()),
             Self::Short(path, len) => write!(
                 f,
@@ -73,11 +55,6 @@ impl fmt::Display for KeyError {
                  corosync-keygen",
                 len * 8,
                 MIN_LEN * 8,
-                path.display()
-            ),
-            Self::Uniform(path) => write!(
-                f,
-                "the key {} is one byte repeated; create a key with corosync-keygen",
                 path.display()
             ),
         }
@@ -91,7 +68,7 @@ impl std::error::Error for KeyError {}
 pub struct Loaded {
     /// The key.
     pub key: Authkey,
-    /// A warning with the remedy, when others can read the file.
+    /// A warning with the remedy, if the key is trivial or other users have access to it.
     pub warning: Option<String>,
 }
 
@@ -106,9 +83,6 @@ impl Authkey {
         let bytes = &bytes[..bytes.len().min(MAX_LEN)];
         if bytes.len() < MIN_LEN {
             return Err(KeyError::Short(place.to_path_buf(), bytes.len()));
-        }
-        if bytes.iter().all(|byte| *byte == bytes[0]) {
-            return Err(KeyError::Uniform(place.to_path_buf()));
         }
         Ok(Self { bytes: Zeroizing::new(bytes.to_vec()) })
     }
@@ -125,20 +99,28 @@ impl Authkey {
         if !meta.is_file() {
             return Err(KeyError::NoFile(path.to_path_buf()));
         }
-        if meta.uid() != 0 && Some(meta.uid()) != owner {
-            return Err(KeyError::Owner(path.to_path_buf(), meta.uid()));
-        }
-        let mode = meta.mode();
-        if mode & 0o002 != 0 || (mode & 0o020 != 0 && meta.gid() != 0) {
-            return Err(KeyError::Writable(path.to_path_buf(), mode));
-        }
         // With room to spare: growing would leave copies behind.
         let mut bytes = Zeroizing::new(Vec::with_capacity(2 * MAX_LEN));
         file.take(MAX_LEN as u64).read_to_end(&mut bytes).map_err(unreadable)?;
-        let warning = (mode & 0o004 != 0).then(|| {
-            format!("the key {0} is readable by all users; run chmod 0400 {0}", path.display())
-        });
-        Ok(Loaded { key: Self::judge(path, &bytes)?, warning })
+        let key = Self::judge(path, &bytes)?;
+        let warning = key.weakness(path).or_else(|| exposure(path, &meta, owner));
+        Ok(Loaded { key, warning })
+    }
+
+    /// A warning if the key is trivial. `place` is where it came from.
+    pub fn weakness(&self, place: &Path) -> Option<String> {
+        // A key from corosync.conf ends with a NUL.
+        self.bytes.iter().rev().skip(1).all(|byte| *byte == self.bytes[0]).then(|| {
+            let place = place.display();
+            format!("the key {place} is one byte repeated; create a key with corosync-keygen")
+        })
+    }
+
+    /// A digest by which nodes compare their keys.
+    pub fn fingerprint(&self) -> u64 {
+        let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, &self.bytes);
+        let tag = ring::hmac::sign(&key, b"systole key fingerprint");
+        tag.as_ref().iter().take(8).fold(0, |all, byte| all << 8 | u64::from(*byte))
     }
 
     /// Whether both are the same bytes; takes as long wherever they differ.
@@ -149,6 +131,25 @@ impl Authkey {
 
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.bytes
+    }
+}
+
+/// A warning if users other than root and `owner` can replace or read the key file.
+fn exposure(path: &Path, meta: &Metadata, owner: Option<u32>) -> Option<String> {
+    let (path, uid, mode) = (path.display(), meta.uid(), meta.mode());
+    if mode & 0o002 != 0 || (mode & 0o020 != 0 && meta.gid() != 0) {
+        Some(format!(
+            "the key {path} can be written by other users (mode {:04o}) and may have been \
+             replaced; create a new key for all nodes, with mode 0400",
+            mode & 0o7777
+        ))
+    } else if uid != 0 && Some(uid) != owner {
+        Some(format!(
+            "the key {path} belongs to user ID {uid}, who could replace it; run chown root {path}"
+        ))
+    } else {
+        (mode & 0o004 != 0)
+            .then(|| format!("the key {path} is readable by all users; run chmod 0400 {path}"))
     }
 }
 
@@ -195,15 +196,15 @@ mod tests {
     }
 
     #[test]
-    fn a_readable_key_gets_a_warning_and_a_writable_one_is_refused() {
+    fn an_exposed_or_trivial_key_gets_a_warning() {
         let file = Temp::new("readable", &material(256), 0o644);
         assert!(load(&file).unwrap().warning.unwrap().contains("chmod 0400"));
         for (name, mode) in [("world", 0o602), ("all", 0o666)] {
-            assert!(matches!(
-                load(&Temp::new(name, &material(256), mode)),
-                Err(KeyError::Writable(..))
-            ));
+            let warning = load(&Temp::new(name, &material(256), mode)).unwrap().warning;
+            assert!(warning.unwrap().contains("written by other users"));
         }
+        let uniform = load(&Temp::new("uniform", &[7; 256], 0o400)).unwrap();
+        assert!(uniform.warning.unwrap().contains("one byte repeated"));
     }
 
     #[test]
@@ -211,7 +212,6 @@ mod tests {
         let why = |content: &[u8], name: &str| load(&Temp::new(name, content, 0o400)).unwrap_err();
         assert!(matches!(why(&material(127), "short"), KeyError::Short(_, 127)));
         assert!(matches!(why(&[], "empty"), KeyError::Short(_, 0)));
-        assert!(matches!(why(&[7; 256], "uniform"), KeyError::Uniform(_)));
         let missing = Authkey::load(Path::new("/nonexistent/authkey"), None).unwrap_err();
         assert!(missing.to_string().contains("corosync-keygen"), "{missing}");
         let folder = Authkey::load(&std::env::temp_dir(), None).unwrap_err();
@@ -224,5 +224,8 @@ mod tests {
         let cut = Authkey::from_bytes(&material(MAX_LEN)).unwrap();
         let other = Authkey::from_bytes(&material(MAX_LEN - 1)).unwrap();
         assert!(long.is_same(&cut) && !long.is_same(&other));
+        assert!(
+            long.fingerprint() == cut.fingerprint() && cut.fingerprint() != other.fingerprint()
+        );
     }
 }

@@ -161,6 +161,8 @@ pub struct Config {
 pub struct Network {
     /// Whether it is there now, or why not. Asked on the loop.
     pub is_there: Arc<dyn Fn() -> Result<(), String> + Send + Sync>,
+    /// The number of its interface, if the sockets depend on that.
+    pub interface: Arc<dyn Fn() -> Option<u32> + Send + Sync>,
     /// Binds the sockets, link by link.
     pub bind: Arc<dyn Fn() -> Result<Vec<UdpSocket>, String> + Send + Sync>,
 }

@@ -330,6 +330,15 @@ fn set_option(socket: BorrowedFd<'_>, (level, name): (i32, i32), value: i32) -> 
     check(done).map(drop)
 }
 
+/// Whether no interface has this number. nix's `if_indextoname` does not report that.
+pub(crate) fn is_interface_gone(index: u32) -> bool {
+    let mut name = [0; libc::IF_NAMESIZE];
+    // SAFETY: the buffer has the size that the function requires.
+    let found = unsafe { libc::if_indextoname(index, name.as_mut_ptr()) };
+    let errno = io::Error::last_os_error().raw_os_error();
+    found.is_null() && matches!(errno, Some(libc::ENXIO | libc::ENODEV))
+}
+
 /// Sends rows of datagrams in order by one system call; how many rows the kernel
 /// took. A row goes to one address; if it has more than one datagram, all but
 /// the last have the same length and the last is no longer.

@@ -145,6 +145,7 @@ impl Daemon {
             | Output::Deliver { .. }
             | Output::Synchronized(_)
             | Output::Reload { asker: None, .. }
+            | Output::Ballot { .. }
             | Output::CryptoPhase { .. } => {}
         }
     }

@@ -45,25 +45,39 @@ fn without_a_key_that_can_be_used_nothing_starts() {
         try() { echo "== $1"; $DAEMON -t; echo "test $?"; $DAEMON -f; echo "start $?"; }
         try missing
         random 127 >$key; chmod 400 $key; try short
-        rm $key; head -c 256 /dev/zero >$key; try uniform
-        random 256 >$key; chmod 402 $key; try writable
-        chmod 420 $key; chown root:nogroup $key; try group
-        chown nobody $key; chmod 400 $key; try owner
         rm $key; mkfifo $key; try fifo
         "#,
     );
     for (heading, words) in [
         ("missing", "Could not open /etc/corosync/authkey: No such file"),
         ("short", "Could only read 1016 bits of minimum 1024 bits from /etc/corosync/authkey"),
-        ("uniform", "the key /etc/corosync/authkey is one byte repeated"),
-        ("writable", "can be written by other users (mode 0402)"),
-        ("group", "can be written by other users (mode 0420)"),
-        ("owner", "could replace it; run chown root /etc/corosync/authkey"),
         ("fifo", "is not a regular file"),
     ] {
         let part = part(&text, heading);
         assert!(part.contains(words), "{heading}: {part}");
         assert!(part.contains("test 8\n") && part.contains("start 8\n"), "{heading}: {part}");
+    }
+}
+
+#[test]
+fn a_key_that_upstream_accepts_causes_only_a_warning() {
+    let text = said(
+        r#"protect 'secauth: on'
+        try() { echo "== $1"; : >/run/log; begin; wait_until grep "the key" /run/log; grep "the key" /run/log; end; }
+        head -c 256 /dev/zero >$key; try uniform
+        random 256 >$key; chmod 402 $key; try writable
+        chmod 420 $key; chown root:nogroup $key; try group
+        chown nobody $key; chmod 400 $key; try owner
+        "#,
+    );
+    for (heading, words) in [
+        ("uniform", "the key /etc/corosync/authkey is one byte repeated"),
+        ("writable", "can be written by other users (mode 0402)"),
+        ("group", "can be written by other users (mode 0420)"),
+        ("owner", "could replace it; run chown root /etc/corosync/authkey"),
+    ] {
+        let part = part(&text, heading);
+        assert!(part.contains(words) && !part.contains("start"), "{heading}: {part}");
     }
 }
 

@@ -52,6 +52,7 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
                 .to_owned(),
         ));
         facts.corosync = Some(corosync(&conf, salt));
+        facts.key_warning = key_files.last().and_then(|(_, file)| key_warning(file));
     });
     for (purpose, file) in key_files.iter().filter(|(_, file)| Path::new(file).exists()) {
         match cib::read_at_most(file.as_ref(), 1 << 20).map(Zeroizing::new) {
@@ -71,6 +72,11 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
         .errors
         .extend([conf, cib, sbd].into_iter().filter_map(Result::err).map(|why| why.to_string()));
     facts
+}
+
+fn key_warning(file: &str) -> Option<String> {
+    let owner = nix::unistd::User::from_name("hacluster").ok().flatten();
+    crypto::Authkey::load(file.as_ref(), owner.map(|user| user.uid.as_raw())).ok()?.warning
 }
 
 pub(super) fn corosync(conf: &corosync_conf::Document, salt: u64) -> CorosyncFacts {

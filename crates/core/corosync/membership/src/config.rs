@@ -19,6 +19,8 @@ pub struct Setup {
     pub stored_votes: Option<Vec<u8>>,
     /// Whether Pacemaker has not run on this node since it booted.
     pub has_run_no_resource_manager: bool,
+    /// Whether this node votes on reloads (CONF-22). Earlier releases and their recordings do not.
+    pub votes_on_reload: bool,
     /// Bytes by which protection makes a datagram longer at most.
     pub datagram_overhead: u32,
     /// For random delays.
@@ -43,9 +45,7 @@ impl Setup {
             w.u8(stored.is_some().into()).blob(stored.as_deref().unwrap_or_default());
         }
         // Earlier releases end here.
-        if self.has_run_no_resource_manager {
-            w.u8(1);
-        }
+        w.u8(self.has_run_no_resource_manager.into()).u8(self.votes_on_reload.into());
         w.finish()
     }
 
@@ -65,12 +65,14 @@ impl Setup {
         };
         let (stored_ring_id, stored_votes) = (stored()?, stored()?);
         let has_run_no_resource_manager = r.u8("a flag").is_ok_and(|flag| flag != 0);
+        let votes_on_reload = r.u8("a flag").is_ok_and(|flag| flag != 0);
         r.end()?;
         Ok(Self {
             reading,
             stored_ring_id,
             stored_votes,
             has_run_no_resource_manager,
+            votes_on_reload,
             datagram_overhead,
             seed,
         })

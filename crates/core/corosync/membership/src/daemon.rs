@@ -18,6 +18,7 @@ use crate::config::Setup;
 use crate::fast_failover::FastFailover;
 use crate::kronosnet::Kronosnet;
 use crate::map::Map;
+use crate::reload::Reloads;
 use crate::stats::{Counts, Seen};
 use crate::translate::Routes;
 use crate::{foreign, translate};
@@ -31,6 +32,8 @@ sansio::timers! {
         Downcheck => "downcheck",
         /// What the services had to say before leaving has had its time.
         Leave => "leave",
+        /// A member has not voted on a reload in time.
+        ReloadVote => "reload-vote",
     }
 }
 
@@ -72,10 +75,7 @@ pub struct Membership {
     pub(crate) counts: Counts,
     pub(crate) foreign_log: foreign::ForeignLog,
     pub(crate) resources: Resources,
-    /// Clients that wait for the reload that is under way; Some: one is.
-    pub(crate) reloading: Option<Vec<Conn>>,
-    /// Another reload was asked for meanwhile, by these.
-    pub(crate) reload_again: Option<Vec<Conn>>,
+    pub(crate) reloads: Reloads,
     pub(crate) leaving: bool,
     /// What the log has said last of the network.
     pub(crate) link_is_up: Option<bool>,
@@ -86,7 +86,7 @@ pub struct Membership {
     pub(crate) is_ready: bool,
     /// The ring that was installed last.
     pub(crate) installed: Option<RingId>,
-    timers: TimerTable<Timer>,
+    pub(crate) timers: TimerTable<Timer>,
     last_timer: Option<&'static str>,
     pub(crate) out: VecDeque<Output<NoJob>>,
 }
@@ -140,8 +140,7 @@ impl Membership {
             counts: Counts::default(),
             foreign_log: foreign::ForeignLog::default(),
             resources,
-            reloading: None,
-            reload_again: None,
+            reloads: Reloads::new(setup.votes_on_reload),
             leaving: false,
             link_is_up: None,
             is_applying: false,
@@ -384,6 +383,7 @@ impl Membership {
                 self.watch_links(now);
             }
             Some(Timer::Leave) => self.totem.handle(now, totem::Input::Leave),
+            Some(Timer::ReloadVote) => self.on_vote_timeout(now),
             None => {}
         }
     }

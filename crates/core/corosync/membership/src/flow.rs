@@ -71,6 +71,7 @@ impl Membership {
             }
             totem::Output::Deliver(delivery) => self.deliver(now, &delivery),
             totem::Output::Configuration(configuration) => self.configured(now, configuration),
+            totem::Output::Unlisted { node, named_by } => self.on_unlisted(now, node, named_by),
             totem::Output::Level(level) => {
                 let full = level == QueueLevel::Critical;
                 self.services.handle(now, services::Input::RingFull(full));
@@ -131,6 +132,7 @@ impl Membership {
             self.watch_links(now);
             self.installed = Some(ring);
             self.fast_failover.on_new_ring(now.mono, &members);
+            self.renew_electorate(now, ring.seq, &members);
             self.out.push_back(Output::Observe(Event::View { ring, members }));
         }
         self.services.handle(now, services::Input::Configuration(configuration));
@@ -161,7 +163,8 @@ impl Membership {
             ServiceOutput::Step { step, .. } => self.map_step(now, step),
             ServiceOutput::Deliver { from, bytes, .. } => self.map_message(now, from, &bytes),
             ServiceOutput::Synchronized(_) => self.synchronized(now),
-            ServiceOutput::Reload { asker, .. } => self.reload(asker),
+            ServiceOutput::Reload { asker, .. } => self.on_cluster_reload(now, asker),
+            ServiceOutput::Ballot { from, bytes } => self.on_ballot(now, from, &bytes),
             ServiceOutput::ReopenLogs { asker } => {
                 self.out.push_back(Output::ReopenLogs);
                 let status = Status::Ok;
@@ -233,6 +236,7 @@ impl Membership {
     pub(crate) fn tell_version(&mut self, now: Now, reason: Reason) {
         let mut message = Message::of(&self.map.store, reason);
         self.announce_readiness(&mut message);
+        self.announce_voter(&mut message);
         self.submit(now, Group::Services, Guarantee::Agreed, message.encode());
     }
 
@@ -241,6 +245,7 @@ impl Membership {
             Ok(message) => {
                 self.map.version.received(&mut self.map.store, self.me, from, &message);
                 self.on_readiness(now, from, &message);
+                self.note_voter(from, &message);
             }
             Err(why) => {
                 self.log(

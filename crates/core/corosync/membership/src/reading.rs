@@ -19,6 +19,8 @@ pub struct Reading {
     pub host: Host,
     /// Whether the key that the files name has other bytes than the one in use.
     pub keys_differ: bool,
+    /// A short digest of that key, which the members compare at a reload. 0 without a key.
+    pub key_fingerprint: u64,
 }
 
 /// No text, name or list is longer; a longer one is a damaged record.
@@ -79,6 +81,9 @@ impl Reading {
             texts.iter().for_each(|text| put_text(&mut w, text));
         }
         put_host(&mut w, &self.host);
+        if self.key_fingerprint != 0 {
+            w.u64(self.key_fingerprint);
+        }
         w.finish()
     }
 
@@ -96,8 +101,9 @@ impl Reading {
         let uidgid = list(&mut r, text)?;
         let service = list(&mut r, text)?;
         let host = host(&mut r)?;
+        let key_fingerprint = if r.remaining() > 0 { r.u64("a fingerprint")? } else { 0 };
         r.end()?;
-        Ok(Self { files: Files { main, uidgid, service }, host, keys_differ })
+        Ok(Self { files: Files { main, uidgid, service }, host, keys_differ, key_fingerprint })
     }
 }
 
@@ -202,7 +208,7 @@ mod tests {
             groups: [("haclient".into(), 189)].into(),
             service_manager: Some(ServiceManager { program: "/usr/sbin/service".into() }),
         };
-        Reading { files, host, keys_differ: true }
+        Reading { files, host, keys_differ: true, key_fingerprint: 0 }
     }
 
     #[test]

@@ -22,12 +22,18 @@ fn reading(text: &str) -> Reading {
     let address = "10.0.0.1".parse().unwrap();
     let interface = Interface { address, prefix_len: 24, name: None };
     let host = Host { nodename: "one".into(), interfaces: vec![interface], ..Host::default() };
-    Reading { files: Files::main("corosync.conf", text), host, keys_differ: false }
+    Reading {
+        files: Files::main("corosync.conf", text),
+        host,
+        keys_differ: false,
+        key_fingerprint: 0,
+    }
 }
 
 fn setup(text: &str) -> Setup {
     Setup {
         has_run_no_resource_manager: false,
+        votes_on_reload: true,
         reading: reading(text),
         stored_ring_id: None,
         stored_votes: None,
@@ -276,7 +282,8 @@ fn a_setup_comes_back_and_damage_is_refused() {
     let setup = Setup { stored_votes: Some(vec![1, 0, 0, 0]), ..setup(CONF) };
     let bytes = setup.encode();
     assert_eq!(Setup::decode(&bytes), Ok(setup));
-    for cut in 0..bytes.len() {
+    // Earlier releases do not write the last two flags.
+    for cut in 0..bytes.len() - 2 {
         assert!(Setup::decode(&bytes[..cut]).is_err());
     }
 }

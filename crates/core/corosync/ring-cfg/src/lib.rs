@@ -5,6 +5,7 @@
 //! behaviour: `corosync-cfgtool(8)`, `corosync/cfg.h`, and Corosync 3.1.7 where
 //! these are silent.
 
+pub mod ballot;
 mod message;
 mod requests;
 mod shutdown;
@@ -148,6 +149,7 @@ impl Cfg {
             Ok(Message::Crypto { phase }) => {
                 self.out.push_back(Output::CryptoPhase { node: from, phase });
             }
+            Ok(Message::Ballot(bytes)) => self.out.push_back(Output::Ballot { from, bytes }),
             Err(why) => {
                 self.dropped += 1;
                 self.log(Level::Warning, format!("Dropping a cfg message from {from}: {why}"));

@@ -10,6 +10,8 @@ const KILL_NODE: u16 = 1;
 const SHUTDOWN: u16 = 2;
 const RELOAD: u16 = 3;
 const CRYPTO: u16 = 4;
+/// Systole's own, which is sent only in a ring whose members all know it.
+const BALLOT: u16 = 64;
 
 /// Room for a reason.
 pub(crate) const REASON_MAX: usize = 256;
@@ -38,6 +40,8 @@ pub enum Message {
         /// 1 use the new keys, 2 forget the old ones.
         phase: u32,
     },
+    /// An encoded [`crate::ballot::Ballot`].
+    Ballot(Vec<u8>),
 }
 
 impl Message {
@@ -59,6 +63,7 @@ impl Message {
             SHUTDOWN => Ok(Self::Shutdown),
             RELOAD => Ok(Self::Reload { asker: Conn(view.u64(24, "a client")?) }),
             CRYPTO => Ok(Self::Crypto { phase: view.u32(16, "a phase")? }),
+            BALLOT => Ok(Self::Ballot(view.tail(16, "a ballot")?.to_vec())),
             _ => Err(Malformed { at: 0, wanted: "a known cfg message type" }),
         }
     }
@@ -76,6 +81,7 @@ impl Message {
             Self::Shutdown => layout(SHUTDOWN, 16).finish(),
             Self::Reload { asker } => layout(RELOAD, 32).u32(16, me.0).u64(24, asker.0).finish(),
             Self::Crypto { phase } => layout(CRYPTO, 24).u32(16, *phase).finish(),
+            Self::Ballot(bytes) => layout(BALLOT, 16).then(bytes).finish(),
         }
     }
 }

@@ -12,6 +12,8 @@ pub struct NodeFacts {
     pub corosync: Option<CorosyncFacts>,
     /// A salted fingerprint of each key that it has, by the key's purpose.
     pub keys: BTreeMap<String, String>,
+    /// What is wrong with its Corosync key, with the remedy.
+    pub key_warning: Option<String>,
     /// A digest of each configured agent, or `None` if it is not installed.
     pub agents: BTreeMap<String, Option<String>>,
     /// The file systems that the daemons write to.

@@ -135,6 +135,17 @@ fn compare_files(evidence: &Evidence, report: &mut Report) {
             );
         }
     }
+    for (node, facts) in &evidence.nodes {
+        if let Some((problem, remedy)) =
+            facts.key_warning.as_ref().and_then(|it| it.split_once("; "))
+        {
+            report.warn(
+                "key-exposed",
+                format!("On {node}, {problem}."),
+                &format!("There, {remedy}."),
+            );
+        }
+    }
     for agent in all().flat_map(|facts| facts.agents.keys()).collect::<BTreeSet<_>>() {
         // A missing agent matters only where its resource may run, which is checked with the CIB.
         if let Some(versions) =

@@ -6,6 +6,7 @@
 //! network sees the datagrams; the kernel's path is gone once for the row.
 
 mod bursts;
+mod overflow;
 mod refusals;
 mod socket;
 
@@ -31,6 +32,7 @@ const DATAGRAM_MAX: usize = 65_535;
 const RECEIVED: usize = 4;
 /// How often a link that could not be bound is tried again, while the core sends on it.
 const BIND_RETRY: Duration = Duration::from_secs(1);
+const INTERFACE_CHECK: Duration = Duration::from_millis(200);
 
 /// A datagram with where it came from.
 pub(crate) struct Datagram {
@@ -49,6 +51,9 @@ pub(crate) struct Links {
     network: Option<Network>,
     /// Why there are no sockets now.
     missing: Option<String>,
+    /// The number of the network's interface when the sockets were bound.
+    interface: Option<u32>,
+    next_interface_check: Mono,
     batch: Batch,
     bursts: BurstMeter,
     watches_refusals: bool,
@@ -86,6 +91,8 @@ impl Links {
             unbound,
             binder: None,
             tap: None,
+            interface: network.as_ref().and_then(|network| (network.interface)()),
+            next_interface_check: Mono(0),
             network,
             missing,
             batch,
@@ -157,6 +164,7 @@ impl Links {
                 match bound {
                     Ok(sockets) => {
                         (self.sockets, self.missing) = (sockets, None);
+                        self.interface = (network.interface)();
                         Some((true, String::new()))
                     }
                     // Tried again at the next look.
@@ -237,10 +245,30 @@ impl Links {
         }
     }
 
+    /// Binds again if the interface has been deleted and created again. A multicast membership
+    /// and a link-local address belong to the former interface's number.
+    fn follow_interface(&mut self) {
+        let (Some(index), None) = (self.interface, &self.missing) else { return };
+        let now = crate::clock::mono();
+        if now < self.next_interface_check {
+            return;
+        }
+        self.next_interface_check = now + INTERFACE_CHECK;
+        let is_replaced =
+            |it: &&Network| crate::sys::is_interface_gone(index) && (it.is_there)().is_ok();
+        if self.network.as_ref().filter(is_replaced).is_some() {
+            tracing::info!("Binding again, because the network interface has been replaced");
+            self.sockets.clear();
+            self.missing = Some("the network interface has been replaced".to_owned());
+            self.look();
+        }
+    }
+
     /// Hands what is queued to the kernel, as far as it takes it. The socket for
     /// single nodes is the first, and the last here: a token that overtakes the
     /// messages before it has them asked for again.
     pub(crate) fn flush(&mut self) {
+        self.follow_interface();
         let mut orphaned = Vec::new();
         for (link, socket) in self.sockets.iter_mut().rev() {
             let lost = socket.flush(*link);

@@ -12,6 +12,7 @@ use sansio::edge::Link;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
+use super::overflow::Overflow;
 use super::refusals::RefusalWatch;
 use crate::sys::{self, Batch};
 
@@ -49,6 +50,8 @@ pub(super) struct Socket {
     /// Whether the core probes the MTU, so that a datagram that is too long is no fault.
     probes_mtu: bool,
     link_local: Option<SocketAddrV6>,
+    /// Knet has none, because it sends only pings to a node that does not answer.
+    overflow: Option<Overflow>,
     /// While this is set, each ICMP error also fails the next send or receive, whatever its peer.
     refusals: Option<RefusalWatch>,
 }
@@ -63,6 +66,7 @@ impl Socket {
         };
         Ok(Self {
             link_local,
+            overflow: (!probes_mtu).then_some(Overflow::new(udp.local_addr()?)),
             refusals: None,
             udp: sys::watch(udp.into())?,
             outgoing: BTreeMap::new(),
@@ -123,11 +127,7 @@ impl Socket {
     /// The address of a link-local socket whose interface has been deleted. The socket stays bound
     /// to that interface's number, so it cannot use one that is created again.
     pub(super) fn orphaned_address(&self) -> Option<SocketAddr> {
-        let address = self.link_local?;
-        // nix's `if_indextoname` does not report a missing interface.
-        let interfaces = nix::net::if_::if_nameindex().ok()?;
-        let exists = interfaces.iter().any(|interface| interface.index() == address.scope_id());
-        (!exists).then_some(address.into())
+        self.link_local.filter(|it| sys::is_interface_gone(it.scope_id())).map(SocketAddr::from)
     }
 
     pub(super) fn has_room(&self) -> bool {
@@ -158,13 +158,30 @@ impl Socket {
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                    self.full = self.room();
-                    return lost;
+                    let Some(given_up) = self.divert(counts[0]) else {
+                        self.full = self.room();
+                        return lost;
+                    };
+                    lost += given_up;
                 }
                 Err(error) => lost += self.not_sent(link, counts[0], &error),
             }
         }
         lost
+    }
+
+    /// Sends the first row through its destination's own socket, and returns how many datagrams
+    /// were lost because that is full too. `None` if the row must wait for this socket.
+    fn divert(&mut self, (to, count): (SocketAddr, usize)) -> Option<u64> {
+        let overflow = self.overflow.as_mut().filter(|_| !to.ip().is_multicast())?;
+        let row = self.outgoing.get_mut(&to)?.make_contiguous().get(..count)?;
+        let lost = match overflow.send(self.udp.get_ref(), to, row) {
+            Ok(()) => 0,
+            Err(error) if error.kind() == ErrorKind::WouldBlock => count as u64,
+            Err(_) => return None,
+        };
+        self.drop_first(&to, count);
+        Some(lost)
     }
 
     fn drop_first(&mut self, to: &SocketAddr, count: usize) {

@@ -50,6 +50,7 @@ impl CorosyncConf {
             files: Files::main("/etc/corosync/corosync.conf", self.text()),
             host: Host { nodename: node.to_string(), interfaces, ..Host::default() },
             keys_differ: false,
+            key_fingerprint: 0,
         };
         reading.config().map_err(|why| format!("{node} rejects corosync.conf: {why}"))?;
         Ok(reading)
@@ -63,6 +64,7 @@ impl CorosyncConf {
             stored_ring_id: (boot.read)(&membership::ring_id_file(boot.node)),
             stored_votes: (boot.read)(membership::VOTES_FILE),
             has_run_no_resource_manager: boot.is_runtime_empty,
+            votes_on_reload: true,
             datagram_overhead: 0,
             seed: crate::seed(boot),
         };

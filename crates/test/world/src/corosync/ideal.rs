@@ -183,6 +183,7 @@ impl IdealDaemon {
             ServiceOutput::Quorum(_)
             | ServiceOutput::Step { .. }
             | ServiceOutput::Deliver { .. }
+            | ServiceOutput::Ballot { .. }
             | ServiceOutput::CryptoPhase { .. } => {}
         }
     }

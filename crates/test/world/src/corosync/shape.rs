@@ -202,6 +202,7 @@ impl Shape {
             files: Files::main("/etc/corosync/corosync.conf", text),
             host,
             keys_differ: false,
+            key_fingerprint: (number == configuration::OTHER_KEY).into(),
         }
     }
 }

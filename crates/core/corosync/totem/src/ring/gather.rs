@@ -9,7 +9,7 @@ use sansio::edge::Level;
 
 use super::commit::Commit;
 use super::window::History;
-use super::{ExitReason, Phase, Station, Timer};
+use super::{ExitReason, Output, Phase, Station, Timer};
 use crate::message::{CommitToken, Join, MAX_NODES, Mcast};
 
 /// Why a node gathers.
@@ -99,7 +99,11 @@ impl Gather {
         for timer in Timer::OF_RINGS {
             st.timers.disarm(*timer);
         }
-        st.arm(now, Timer::Consensus, st.timing.consensus_ms);
+        // [TOTEM-15] If only this node has removed a member, each would exclude the other at the
+        // same moment, and the other members would take sides.
+        let has_unlisted = lists.candidates().iter().any(|node| st.is_unlisted(*node));
+        let lead_ms = st.timing.join_ms.saturating_mul(2).min(st.timing.consensus_ms / 4);
+        st.arm(now, Timer::Consensus, st.timing.consensus_ms - u32::from(has_unlisted) * lead_ms);
         st.stats.gather_entered += 1;
         if cause == Cause::ConsensusTimeoutExpired {
             st.stats.continuous_gather += 1;
@@ -260,11 +264,30 @@ impl Gather {
         } else if self.old.members.contains(&join.from) {
             lists.failed.extend(&join.failed_list);
         }
+        self.exclude_unlisted(st, join, &mut lists);
         if lists.procs.len() > MAX_NODES || lists.failed.len() > MAX_NODES {
             st.drop_message("the join message exceeds the limit of 384 nodes");
             return false;
         }
         std::mem::replace(&mut self.lists, lists) != self.lists
+    }
+
+    /// [TOTEM-17] This node cannot exchange messages with a node that its nodelist lacks, so it
+    /// excludes that node at once. Only the members of its last ring accept that.
+    fn exclude_unlisted(&self, st: &mut Station, join: &Join, lists: &mut Lists) {
+        let is_new = |node: &Node| !self.old.members.contains(node);
+        for node in join.proc_list.iter().copied().filter(is_new) {
+            if !st.is_unlisted(node) {
+                continue;
+            }
+            let is_wanted = !join.failed_list.contains(&node);
+            if is_wanted && is_new(&join.from) {
+                lists.failed.insert(join.from);
+            }
+            if lists.failed.insert(node) && is_wanted {
+                st.out.push(Output::Unlisted { node, named_by: join.from });
+            }
+        }
     }
 
     /// The lowest of those who agree forms the ring.
@@ -303,7 +326,8 @@ impl Gather {
         };
         let my_turn = token.members.get(token.filled) == Some(&st.me);
         let ordered = token.members.is_sorted() && members.len() == token.members.len();
-        if !agreed || !my_turn || !ordered || token.ring.seq <= st.ring.seq {
+        let is_listed = !members.iter().any(|node| st.is_unlisted(*node));
+        if !agreed || !my_turn || !ordered || !is_listed || token.ring.seq <= st.ring.seq {
             return Phase::Gather(self);
         }
         if token.members[0] != token.ring.rep || token.filled == 0 {

@@ -18,6 +18,7 @@
 
 mod circulation;
 mod commit;
+mod exclusion;
 mod gather;
 mod operational;
 mod recovery;
@@ -42,6 +43,7 @@ use crate::timing::Timing;
 pub use vocabulary::{Config, ExitReason, Input, Output, Timer, To};
 
 use commit::Commit;
+use exclusion::Exclusions;
 use gather::{Cause, Gather, Lists};
 use operational::Operational;
 use recovery::Recovery;
@@ -175,8 +177,7 @@ impl Totem {
     /// [TOTEM-15] Such a ring loses its token, so that all members time out together.
     fn has_unlisted_member(&self) -> bool {
         let Phase::Operational(operational) = &self.phase else { return false };
-        let mut members = operational.ring.members.iter();
-        members.any(|node| *node != self.st.me && !self.st.listens_to(*node))
+        operational.ring.members.iter().any(|node| self.st.is_unlisted(*node))
     }
 
     fn loop_back(&mut self, now: Mono) {
@@ -233,6 +234,7 @@ impl Totem {
     fn reconfigure(&mut self, timing: Timing, nodes: Option<BTreeSet<Node>>) {
         self.st.timing = timing;
         self.st.nodes = nodes;
+        self.st.exclusions = Exclusions::default();
     }
 
     fn persist_failed(&mut self, id: PersistId, errno: i32) {
@@ -391,6 +393,7 @@ impl Phase {
             return self;
         }
         st.hear_of(join.ring_seq);
+        st.exclusions.on_join(st.me, join);
         match self {
             Phase::Gather(gather) => gather.join(st, now, join),
             Phase::Commit(commit) => commit.join(st, now, join),

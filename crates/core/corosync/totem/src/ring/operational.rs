@@ -92,6 +92,9 @@ impl Operational {
 
     /// Gathers with a node that is in another ring.
     fn gather_with(self, st: &mut Station, now: Mono, from: Node, cause: Cause) -> Phase {
+        if st.exclusions.ignores(now, from) {
+            return Phase::Operational(Box::new(self));
+        }
         let mut lists = Lists::of(&self.ring.members);
         lists.procs.insert(from);
         Gather::enter(st, now, self.ring, lists, cause)
@@ -124,7 +127,7 @@ impl Operational {
     }
 
     fn detect_others(&self, st: &mut Station, now: Mono) {
-        if self.ring.id.rep == st.me {
+        if self.ring.id.rep == st.me && !st.exclusions.is_silent(now) {
             st.stats.memb_merge_detect_tx += 1;
             let detect = MergeDetect { from: st.me, ring: self.ring.id };
             st.send_all(now, detect.encode());

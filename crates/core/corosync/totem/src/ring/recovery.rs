@@ -165,7 +165,7 @@ impl Recovery {
         };
         let done = self.is_complete(&mut token);
         self.circulation.pass(st, now, &token);
-        if done { self.install(st) } else { Phase::Recovery(self) }
+        if done { self.install(st, now) } else { Phase::Recovery(self) }
     }
 
     /// Counts the rotations that show that nobody has anything to send, and
@@ -190,7 +190,10 @@ impl Recovery {
 
     /// Delivers what is left of the old ring, around the transitional
     /// configuration, and then the new one.
-    fn install(self: Box<Self>, st: &mut Station) -> Phase {
+    fn install(self: Box<Self>, st: &mut Station, now: Mono) -> Phase {
+        let mut excluded = &self.lists.procs - &self.members;
+        excluded.retain(|node| self.members == self.old.members && !st.said_goodbye.contains(node));
+        st.note_exclusions(now, excluded);
         let Self { mut old, members, together, mut window, mut circulation, install_seq, .. } =
             *self;
         unwrap_into(st, &window, install_seq, &mut old);

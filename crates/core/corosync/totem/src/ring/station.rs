@@ -10,6 +10,7 @@ use ha_types::{Node, RingId};
 use sansio::edge::Level;
 use sansio::{Mono, Outbox, Rng, TimerTable};
 
+use super::exclusion::Exclusions;
 use super::reserve::{Request, Reserve, STEP};
 use super::{Config, ExitReason, Output, Timer, To};
 use crate::group::{Assembler, Delivery, Group, Lanes, frame_room};
@@ -50,6 +51,7 @@ pub(crate) struct Station {
     pub(crate) reserve: Reserve,
     /// Who has said good-bye since the last membership.
     pub(crate) said_goodbye: BTreeSet<Node>,
+    pub(crate) exclusions: Exclusions,
     /// Whether this node gave up receiving and goes for a ring of its own.
     pub(crate) failed_to_receive: bool,
     pub(crate) lanes: Lanes,
@@ -94,6 +96,7 @@ impl Station {
             seq_seen: seq,
             reserve: Reserve::new(config.node),
             said_goodbye: BTreeSet::new(),
+            exclusions: Exclusions::default(),
             failed_to_receive: false,
             lanes: Lanes::new(room, config.queue_max, config.message_max),
             expects_more: false,
@@ -151,7 +154,7 @@ impl Station {
     /// is busy detects others by their messages alone.
     pub(crate) fn send_ring(&mut self, now: Mono, bytes: Bytes) {
         let merge = Duration::from_millis(self.timing.merge_ms.into());
-        if now - self.heard_by_all_at >= merge {
+        if now - self.heard_by_all_at >= merge && !self.exclusions.is_silent(now) {
             return self.send_all(now, bytes);
         }
         self.push_send(To::Ring, bytes);
@@ -279,6 +282,25 @@ impl Station {
     /// Whether messages of `node` count.
     pub(crate) fn listens_to(&self, node: Node) -> bool {
         self.nodes.as_ref().is_none_or(|nodes| nodes.contains(&node))
+    }
+
+    /// Whether the nodelist lacks another node.
+    pub(crate) fn is_unlisted(&self, node: Node) -> bool {
+        node != self.me && !self.listens_to(node)
+    }
+
+    /// [TOTEM-18] `excluded` has the nodes that have tried in vain to join an unchanged ring.
+    pub(crate) fn note_exclusions(&mut self, now: Mono, excluded: BTreeSet<Node>) {
+        let ids = Vec::from_iter(excluded.iter().map(|node| node.0.to_string())).join(" ");
+        let consensus = Duration::from_millis(self.timing.consensus_ms.into());
+        if let Some(pause) = self.exclusions.on_ring(now, excluded, consensus) {
+            let text = format!(
+                "Cannot form a ring with node(s) {ids}; trying again in {} ms. Check that all \
+                 nodes have the same nodelist and can reach each other",
+                pause.as_millis()
+            );
+            self.log(Level::Warning, text);
+        }
     }
 
     pub(crate) fn exit(&mut self, reason: ExitReason) {

@@ -207,6 +207,13 @@ pub enum Output {
     Deliver(Delivery),
     /// A membership change, in order with the messages.
     Configuration(Configuration),
+    /// Another node wants a ring with a node that is not in this node's nodelist.
+    Unlisted {
+        /// The node that is not listed.
+        node: Node,
+        /// The sender of the join.
+        named_by: Node,
+    },
     /// How full the queue is now.
     Level(QueueLevel),
     /// Say something to the administrator.

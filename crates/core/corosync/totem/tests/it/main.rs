@@ -6,5 +6,6 @@ mod messages;
 #[cfg(debug_assertions)]
 mod mutants;
 mod net;
+mod nodelists;
 mod order;
 mod wire;

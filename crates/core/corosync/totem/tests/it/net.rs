@@ -247,6 +247,7 @@ impl Net {
             }
             Output::Level(level) => peer.max_level = peer.max_level.max(Some(level)),
             Output::Log { text, .. } => peer.logs.push(text),
+            Output::Unlisted { node, .. } => peer.logs.push(format!("{node} is unlisted")),
             Output::Exit(reason) => peer.exit = Some(reason),
         }
     }

@@ -230,7 +230,10 @@ impl Mixed {
                 Output::Deliver(delivery) => ours.take(now, &delivery),
                 Output::Configuration(configuration) => ours.configure(now, &configuration),
                 Output::Log { level, text } if level < Level::Debug => ours.logs.push(text),
-                Output::Log { .. } | Output::Level(_) | Output::Exit(_) => {}
+                Output::Log { .. }
+                | Output::Level(_)
+                | Output::Unlisted { .. }
+                | Output::Exit(_) => {}
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Rings over knet, of Systole's nodes and of both stacks.
 
 mod ring;
+mod uneven;
 
 use lab::NODE_SHARE;
 
@@ -54,24 +55,6 @@ fn a_mixed_ring_runs_with_a_hash_alone() {
 fn our_ring_changes_its_key_and_turns_encryption_off_and_on() {
     let suites = [("nss", "aes256", "sha256"), ("nss", "none", "none"), ("nss", "none", "sha256")];
     change_keys(OURS, &suites);
-}
-
-/// The administrator forgets node 3, and corrects that with another key for all nodes.
-#[test]
-fn a_second_key_change_overtakes_one_that_a_node_has_missed() {
-    let ring = Ring::form(OURS, USUAL);
-    let id = ring.ring_id();
-    for nodes in [&NODES[..2], &NODES] {
-        ring.sh(1, &format!("head -c 256 /dev/urandom >{NODE_SHARE}/key"));
-        for node in nodes {
-            ring.sh(*node, &format!("install -m 400 {NODE_SHARE}/key /etc/corosync/authkey"));
-        }
-        ring.with_traffic(5, || ring.reload(USUAL));
-    }
-    for node in NODES {
-        crate::support::wait_for(ROTATED, ring::TIMEOUT, || ring.logged(node, ROTATED) == 1);
-    }
-    assert_eq!((ring.ring_id(), ring.logged(3, "failed authentication")), (id, 0));
 }
 
 #[test]

@@ -155,6 +155,7 @@ fn draw_links(rng: &mut Rng) -> KnetShape {
 /// Each fault has ended, and its link is up again, before the next begins.
 fn hidden_faults(maker: &mut Maker, knet: &KnetShape) {
     let mut menu = vec![cut_link as Draw, lose_packets, flap, shrink_mtu, change_key];
+    menu.push(change_unevenly);
     menu.extend((maker.nodes.len() > 2).then_some(cut_pair as Draw));
     // A reload adds a link and removes another, so one must be in both configurations.
     menu.extend((knet.links > 1).then_some(shift_links as Draw));
@@ -230,6 +231,17 @@ fn slow_node(maker: &mut Maker, at: u64) {
 
 fn change_key(maker: &mut Maker, at: u64) {
     reload_and_revert(maker, at, configuration::OTHER_KEY);
+}
+
+/// One node has missed a new key or new links, or cannot use its files.
+fn change_unevenly(maker: &mut Maker, at: u64) {
+    let number = maker.rng.pick(&[configuration::OTHER_KEY, configuration::SHIFTED_LINKS]).copied();
+    let own = maker.rng.pick(&[configuration::FIRST, configuration::WRONG]).copied();
+    let odd = maker.node();
+    maker.read_unevenly(at, number.unwrap_or_default(), odd, own.unwrap_or_default());
+    // The phases of a key change time out after 10 s.
+    let end = maker.later(at, 1_000, 15_000);
+    maker.read_again(end, configuration::FIRST);
 }
 
 fn shift_links(maker: &mut Maker, at: u64) {

@@ -41,6 +41,31 @@ impl Maker {
         self.add(end, Fault::Disk(node, DiskWeather::default()));
     }
 
+    /// One node has another file than the others at a reload, and reads it alone too.
+    pub(super) fn reconfigure_unevenly(&mut self, at: u64) {
+        let odd = self.node();
+        let can_shrink = self.nodes.len() >= 4;
+        let own = if can_shrink { configuration::WITHOUT_LAST } else { configuration::WRONG };
+        self.read_unevenly(at, configuration::SLOWER, odd, own);
+        let alone = self.later(at, 2, 2_000);
+        self.add(alone, Fault::Reload(odd));
+        if self.rng.chance(500) {
+            let (again, node) = (self.later(alone, 1, 3_000), self.node());
+            self.add(again, Fault::KillDaemon(node, DAEMON));
+        }
+        let end = self.later(alone, 3_000, 9_000);
+        self.read_again(end, configuration::FIRST);
+    }
+
+    /// A reload for which `odd` has the files `own`, and the other nodes have `number`.
+    pub(super) fn read_unevenly(&mut self, at: u64, number: u32, odd: Node, own: u32) {
+        let asker = self.node();
+        for node in self.nodes.clone() {
+            self.add(at, Fault::Configure(node, if node == odd { own } else { number }));
+        }
+        self.add(at + MILLI, Fault::Order(asker, "reload".into()));
+    }
+
     /// Another configuration, on all nodes or on some, and the order to read it;
     /// later the first one again.
     pub(super) fn reconfigure(&mut self, at: u64) {

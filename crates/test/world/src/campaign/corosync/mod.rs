@@ -256,12 +256,13 @@ const FAULTS: &[&str] = &[
 
 /// The heartbeat is off, no client is a quorum device, nobody but the client that
 /// asks for a shutdown could object to it, a ring that has stopped is gone with
-/// its process, and only with a file of 1.x votes are written again.
+/// its process, only with a file of 1.x votes are written again, and no member takes long to read
+/// its files.
 const UNREACHABLE: &[(&str, &str)] = &[
     ("corosync", "heartbeat"),
     ("corosync", "quorum-device"),
     ("corosync", "cfg-shutdown"),
     ("corosync", "stopped"),
     ("corosync", "rewrite"),
-    ("corosync", "rewrite"),
+    ("corosync", "reload-vote"),
 ];

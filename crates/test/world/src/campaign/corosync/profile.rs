@@ -227,6 +227,7 @@ impl Profile {
                 Maker::slow_local,
                 Maker::all_apart,
                 Maker::reconfigure,
+                Maker::reconfigure_unevenly,
                 Maker::shut_down,
             ],
             Kind::Busy => vec![Maker::weather, Maker::weather, Maker::cut, Maker::slow_local],
