@@ -23,6 +23,7 @@ pub mod number;
 pub mod ocf;
 pub mod options;
 pub mod score;
+pub mod secret;
 pub mod version;
 
 pub use exec_status::ExecStatus;

@@ -181,6 +181,7 @@ fn run(
             stored_votes: stored(&state.join(membership::VOTES_FILE))?,
             has_run_no_resource_manager: boot::has_run_no_resource_manager(Path::new("/")),
             votes_on_reload: true,
+            cluster_uid: protection::cluster_uid(),
             datagram_overhead,
             seed: u64::try_from(now.wall.0).unwrap_or(0) ^ u64::from(node.0),
         };

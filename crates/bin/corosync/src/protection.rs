@@ -32,12 +32,13 @@ pub(crate) fn key(config: &Config) -> Result<Option<Loaded>, String> {
         None => return Err("crypto_hash requires a key: set totem.keyfile or totem.key".into()),
         Some(KeySource::Inline(bytes)) => Authkey::from_bytes(bytes)
             .map(|key| Loaded { warning: key.weakness(Path::new("totem.key")), key }),
-        Some(KeySource::File(name)) => {
-            let owner = User::from_name(OWNER).ok().flatten().map(|user| user.uid.as_raw());
-            Authkey::load(Path::new(name), owner)
-        }
+        Some(KeySource::File(name)) => Authkey::load(Path::new(name), cluster_uid()),
     };
     loaded.map(Some).map_err(|why| why.to_string())
+}
+
+pub(crate) fn cluster_uid() -> Option<u32> {
+    User::from_name(OWNER).ok().flatten().map(|user| user.uid.as_raw())
 }
 
 /// The links of this node under its key.

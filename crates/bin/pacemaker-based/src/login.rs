@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use based::login_check::{ACCEPTED, decode};
+use based::login_check::{ACCEPTED, ADDRESS_VARIABLE, decode};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::prctl;
 use nix::sys::signal::{Signal, kill, killpg};
@@ -98,7 +98,8 @@ fn verify(service: &str) -> Result<(), Refusal> {
     if !group.is_some_and(|group| group.gid == user.gid || group.mem.contains(&user.name)) {
         return Err(Refusal::NotMember);
     }
-    pam_login::check(service, name, password).map_err(Refusal::Pam)
+    let address = std::env::var(ADDRESS_VARIABLE).unwrap_or_default();
+    pam_login::check(service, name, password, &address).map_err(Refusal::Pam)
 }
 
 /// Ends a check that has timed out, or whose daemon has closed the pipe. Otherwise a hung check

@@ -44,6 +44,7 @@ pub(crate) fn core(now: Now, run: &Run, environment: &Environment) -> Result<Mad
     };
     let setup = config.encode();
     let mut core = Based::new(now, config, Arc::new(Machine::default()));
+    core.is_private_parameter = host::secret::is_private;
     if let Some(service) = std::env::var("CIB_pam_service").ok().filter(|name| !name.is_empty()) {
         core = core.with_pam_service(service);
     }

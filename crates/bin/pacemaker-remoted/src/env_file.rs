@@ -1,12 +1,17 @@
 //! The format of `pcmk-init.env`: lines of `NAME=value`, with optional quotes and comments.
 
-/// The assignments in a file. Invalid lines are skipped.
-pub(crate) fn parse(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    text.lines().filter(|line| !line.contains('\0')).filter_map(assignment)
+/// The assignments in a file, and the number of each line that is none. Lines may end with LF, CR
+/// or both.
+pub(crate) fn parse(text: &str) -> impl Iterator<Item = Result<(&str, &str), usize>> {
+    let lines = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
+    let lines = lines.map(str::trim_start).zip(1..);
+    let used = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
+    used.map(|(line, number)| assignment(line).filter(|_| !line.contains('\0')).ok_or(number))
 }
 
 fn assignment(line: &str) -> Option<(&str, &str)> {
-    let (name, rest) = line.trim_start().split_once('=')?;
+    let exported = line.strip_prefix("export").filter(|rest| rest.starts_with([' ', '\t']));
+    let (name, rest) = exported.unwrap_or(line).trim_start().split_once('=')?;
     let is_name = name.starts_with(|c: char| !c.is_ascii_digit())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     let (value, rest) = match rest.chars().next() {
@@ -37,12 +42,18 @@ mod tests {
         let text = "A=1\n  B_2='x y' # note\nC=\"a\\\"b\"\nD=\nE=a\\ b\r\nF=a#b";
         let wanted =
             [("A", "1"), ("B_2", "x y"), ("C", "a\\\"b"), ("D", ""), ("E", "a\\ b"), ("F", "a#b")];
-        assert_eq!(parse(text).collect::<Vec<_>>(), wanted);
+        assert_eq!(parse(text).collect::<Vec<_>>(), wanted.map(Ok));
     }
 
     #[test]
-    fn invalid_lines_are_skipped() {
-        let text = "# A=1\n1A=1\n=1\nA =1\nA='open\nA=x y\nexport A=1\nA=\0\nA\n";
-        assert_eq!(parse(text).count(), 0);
+    fn a_file_from_a_shell_or_another_system_is_read() {
+        let text = "\u{feff}export A=1\rexported=2\r\r";
+        assert_eq!(parse(text).collect::<Vec<_>>(), [Ok(("A", "1")), Ok(("exported", "2"))]);
+    }
+
+    #[test]
+    fn invalid_lines_are_reported() {
+        let text = "# A=1\n1A=1\n=1\nA =1\nA='open\nA=x y\nexport\nA=\0\nA\n";
+        assert_eq!(Vec::from_iter(parse(text)), Vec::from_iter((2..=9).map(Err)));
     }
 }

@@ -71,13 +71,35 @@ fn daemon_command() -> io::Result<Command> {
         Vec::new()
     });
     // The bundle's own settings take precedence, and so does the first of two assignments.
-    for (name, value) in env_file::parse(&String::from_utf8_lossy(&file)) {
-        if std::env::var_os(name).is_none() && !sets(&command, name) {
-            command.env(name, value);
+    for line in env_file::parse(&decode(&file)) {
+        match line {
+            Ok((name, value)) if std::env::var_os(name).is_none() && !sets(&command, name) => {
+                command.env(name, value);
+            }
+            Ok(_) => {}
+            // The line may have a password, so it is not shown.
+            Err(number) => eprintln!(
+                "{DAEMON}: ignoring line {number} of {ENV_FILE}: write NAME=value, and quote a \
+                 value that has spaces"
+            ),
         }
     }
     command.env("PCMK_remote_pid1", "default");
     Ok(command)
+}
+
+/// Editors on Windows may save UTF-16.
+fn decode(bytes: &[u8]) -> String {
+    let pairs = bytes.chunks_exact(2).map(|pair| [pair[0], pair[1]]);
+    match bytes {
+        [0xff, 0xfe, ..] => {
+            String::from_utf16_lossy(&Vec::from_iter(pairs.map(u16::from_le_bytes)))
+        }
+        [0xfe, 0xff, ..] => {
+            String::from_utf16_lossy(&Vec::from_iter(pairs.map(u16::from_be_bytes)))
+        }
+        _ => String::from_utf8_lossy(bytes).into_owned(),
+    }
 }
 
 fn sets(command: &Command, variable: &str) -> bool {

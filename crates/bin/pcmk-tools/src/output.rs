@@ -89,7 +89,8 @@ impl Target {
         let written = match self {
             Self::Standard => {
                 let mut out = std::io::stdout().lock();
-                out.write_all(text.as_bytes()).and_then(|()| out.flush())
+                out.write_all(crate::print::printable(&out, text).as_bytes())
+                    .and_then(|()| out.flush())
             }
             Self::File(file) => file.write_all(text.as_bytes()),
         };

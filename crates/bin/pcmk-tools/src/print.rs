@@ -1,7 +1,11 @@
 //! Standard output and standard error of tools that have but one format.
 
+use std::borrow::Cow;
 use std::io::{Error, ErrorKind, IsTerminal, Write};
 use std::sync::OnceLock;
+
+/// The colours of `cibadmin --show-access`.
+const COLOURS: [&str; 4] = ["\x1b[0m", "\x1b[31m", "\x1b[32m", "\x1b[34m"];
 
 static LOST_OUTPUT: OnceLock<Error> = OnceLock::new();
 static HINT: OnceLock<&'static str> = OnceLock::new();
@@ -13,6 +17,11 @@ pub(crate) const NO_CLUSTER: &str =
 /// Writes to standard output. A closed pipe or terminal is not a failure, but a lack of space
 /// is: see [`lost_output`].
 pub(crate) fn print(text: &str) {
+    print_sequences(&printable(&std::io::stdout(), text));
+}
+
+/// Like [`print()`], for a text that controls the terminal and has no foreign control characters.
+pub(crate) fn print_sequences(text: &str) {
     use ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
     let mut out = std::io::stdout().lock();
     if let Err(why) = out.write_all(text.as_bytes()).and_then(|()| out.flush())
@@ -29,7 +38,35 @@ pub(crate) fn lost_output() -> Option<&'static Error> {
 
 /// Writes to standard error.
 pub(crate) fn print_error(text: &str) {
+    print_error_sequences(&printable(&std::io::stderr(), text));
+}
+
+/// Like [`print_sequences`], for standard error.
+pub(crate) fn print_error_sequences(text: &str) {
     let _ = std::io::stderr().lock().write_all(text.as_bytes());
+}
+
+/// Names, attributes and agents' messages must not control a terminal. Files and pipes get them
+/// unchanged.
+pub(crate) fn printable<'a>(target: &impl IsTerminal, text: &'a str) -> Cow<'a, str> {
+    if text.contains(is_control) && target.is_terminal() {
+        escaped(text).into()
+    } else {
+        text.into()
+    }
+}
+
+fn is_control(letter: char) -> bool {
+    letter.is_control() && !matches!(letter, '\n' | '\t')
+}
+
+fn escaped(text: &str) -> String {
+    let is_colour = |at: usize| COLOURS.iter().any(|colour| text[at..].starts_with(colour));
+    let shown = |(at, letter): (usize, char)| match is_control(letter) && !is_colour(at) {
+        true => format!("\\x{:02x}", u32::from(letter)),
+        false => letter.to_string(),
+    };
+    text.char_indices().map(shown).collect()
 }
 
 /// Records what the user can do about an error. The first hint is kept for [`print_hint`].
@@ -42,5 +79,14 @@ pub(crate) fn hint(text: &'static str) {
 pub(crate) fn print_hint() {
     if let Some(text) = HINT.get().filter(|_| std::io::stderr().is_terminal()) {
         print_error(&format!("{text}\n"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_line_ends_tabs_and_colours_reach_a_terminal() {
+        let text = "a\t\x1b[31mb\n\x1b[2J\r\u{9b}";
+        assert_eq!(super::escaped(text), "a\t\x1b[31mb\n\\x1b[2J\\x0d\\x9b");
     }
 }

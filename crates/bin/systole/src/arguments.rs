@@ -75,6 +75,7 @@ const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
     ("install", Subcommand::Install, &["root", "force", "from"]),
     ("uninstall", Subcommand::Uninstall, &["root"]),
     (peer_query::ANSWER_COMMAND, Subcommand::AnswerPeer, &[]),
+    ("mask-report", Subcommand::MaskReport, &["root"]),
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,6 +91,8 @@ pub(crate) enum Subcommand {
     Uninstall,
     /// Run by pacemakerd.
     AnswerPeer,
+    /// Run by crm_report, with the patterns of its `-p` on standard input.
+    MaskReport,
 }
 
 /// The options of all subcommands. Times are in seconds since the epoch.

@@ -5,6 +5,7 @@ mod arguments;
 mod error;
 mod inspect;
 mod install;
+mod mask_report;
 mod payload;
 mod record;
 mod root;
@@ -60,6 +61,10 @@ fn run(command: Subcommand, args: &Args) -> Result<ExitCode, Box<dyn std::error:
         Subcommand::Check => return Ok(stack::run(|| inspect::check::run(args))?),
         Subcommand::Metrics => web::print_metrics(args)?,
         Subcommand::Web => web::run(args)?,
+        Subcommand::MaskReport => {
+            let directory = args.root.as_deref().ok_or("mask-report needs --root")?;
+            mask_report::run(directory, &std::io::read_to_string(std::io::stdin())?)?;
+        }
         Subcommand::AnswerPeer => stack::run(inspect::questions::answer_stdin)?,
     }
     Ok(ExitCode::SUCCESS)

@@ -33,6 +33,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use crate::launch::{self, Baseline, Image, Part, Process};
 use crate::leftovers::{Book, Slot};
 use crate::pipes::{Capture, feed};
+use crate::secret::Masker;
 use crate::starters::Starters;
 use crate::sys;
 use crate::variables::Variables;
@@ -296,6 +297,7 @@ struct Started {
     slot: Option<Slot>,
     /// Secrets that it reads behind its input.
     secrets: Vec<u8>,
+    masker: Masker,
 }
 
 /// Why there is no child.
@@ -323,9 +325,10 @@ fn start(spawn: Spawn, env: Variables, ground: Ground) -> io::Result<Starting> {
 fn fork(spawn: Spawn, env: &Variables, ground: &Ground) -> Result<Started, Refused> {
     let mut env: BTreeMap<OsString, OsString> =
         env.pairs().map(|(name, value)| (name.into(), value.into())).collect();
-    let mut secrets = Vec::new();
+    let (mut secrets, mut masker) = (Vec::new(), crate::secret::of_child(&env, &spawn.stdin));
     for secret in &spawn.care.secrets {
         let value = crate::secret::read(&secret.file).map_err(Refused::NoSecret)?;
+        masker.add_value(&value);
         if spawn.care.secrets_in_input {
             secrets.extend([secret.variable.as_bytes(), b"=", &value, b"\n"].concat());
         } else {
@@ -338,7 +341,7 @@ fn fork(spawn: Spawn, env: &Variables, ground: &Ground) -> Result<Started, Refus
     let slot = named.and_then(|(name, book)| book.reserve(name));
     let part = Part { user: spawn.care.user, place: slot.as_ref().map(Slot::place) };
     let process = launch::launch(&image, ground.baseline, part).map_err(Refused::System)?;
-    Ok(Started { process, slot, secrets })
+    Ok(Started { process, slot, secrets, masker })
 }
 
 /// A child that is not there yet and already not wanted: it is killed when it comes.
@@ -403,6 +406,7 @@ struct Running {
     stdout: Capture,
     stderr: Capture,
     manner: Manner,
+    masker: Masker,
 }
 
 /// How the end came about.
@@ -417,9 +421,9 @@ impl Running {
     fn new(mut started: Started, stdin: Vec<u8>, manner: Manner) -> io::Result<Self> {
         match Self::open(&mut started.process, &manner) {
             Ok((ended, sender, stdout, stderr)) => {
-                let Started { process, slot, secrets } = started;
+                let Started { process, slot, secrets, masker } = started;
                 let stdin = sender.map(|sender| (sender, [stdin, secrets].concat()));
-                Ok(Self { process, slot, ended, stdin, stdout, stderr, manner })
+                Ok(Self { process, slot, ended, stdin, stdout, stderr, manner, masker })
             }
             Err(error) => {
                 kill_and_reap(started);
@@ -511,6 +515,11 @@ impl Running {
         drop(self.slot.take());
         self.stdout.drain();
         self.stderr.drain();
+        self.stderr.kept = self.masker.mask_known(&self.stderr.kept);
+        // The output of a success may be metadata or a list of targets, which must stay whole.
+        if !status.as_ref().is_ok_and(ExitStatus::success) {
+            self.stdout.kept = self.masker.mask_known(&self.stdout.kept);
+        }
         self.report_stderr();
         let (pid, stdout) = (self.process.id(), self.stdout.kept);
         let said = Said { pid, stdout, stderr: self.stderr.kept };

@@ -3,11 +3,23 @@
 //!
 //! Source: `lib/common/cib_secrets.c` of Pacemaker 2.1.9.
 
+mod child;
+mod private;
+
 use std::fmt::Write;
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
 use md5::{Digest, Md5};
+
+pub(crate) use self::child::of_child;
+pub use self::private::is_private;
+
+pub(crate) type Masker = pcmk_types::secret::Masker<fn(&str) -> bool>;
+
+pub(crate) fn masker() -> Masker {
+    Masker::new(is_private)
+}
 
 /// The size limit of a value, in bytes. Linux limits an environment variable to 128 KiB.
 const VALUE_MAX: usize = 64 << 10;

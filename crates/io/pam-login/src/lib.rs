@@ -45,12 +45,13 @@ impl fmt::Display for LoginError {
 impl std::error::Error for LoginError {}
 
 /// Runs the `auth` and `account` stacks of a PAM service. An account without a password is refused.
+/// `address` becomes `PAM_RHOST`, which pam_access checks and other modules log.
 ///
 /// # Errors
 /// The login is refused, or PAM is unusable.
-pub fn check(service: &str, user: &str, password: &str) -> Result<(), LoginError> {
+pub fn check(service: &str, user: &str, password: &str, address: &str) -> Result<(), LoginError> {
     let c_string = |text: &str| CString::new(text).map_err(|_| LoginError::Nul);
-    sys::check(&c_string(service)?, &c_string(user)?, &c_string(password)?)
+    sys::check(&c_string(service)?, &c_string(user)?, &c_string(password)?, &c_string(address)?)
 }
 
 #[cfg(test)]
@@ -59,7 +60,7 @@ mod tests {
 
     #[test]
     fn a_nul_cannot_shorten_a_name_or_a_password() {
-        assert_eq!(check("login", "root\0x", "secret"), Err(LoginError::Nul));
-        assert_eq!(check("login", "alice", "secret\0x"), Err(LoginError::Nul));
+        assert_eq!(check("login", "root\0x", "secret", "::1"), Err(LoginError::Nul));
+        assert_eq!(check("login", "alice", "secret\0x", "::1"), Err(LoginError::Nul));
     }
 }

@@ -15,6 +15,7 @@ const SUCCESS: c_int = 0;
 const BUF_ERR: c_int = 5;
 const CONV_ERR: c_int = 19;
 const ITEM_USER: c_int = 2;
+const ITEM_RHOST: c_int = 4;
 const PROMPT_ECHO_OFF: c_int = 1;
 const PROMPT_ECHO_ON: c_int = 2;
 const MAX_MESSAGES: usize = 32;
@@ -46,6 +47,7 @@ type Start =
     unsafe extern "C" fn(*const c_char, *const c_char, *const Conversation, *mut Handle) -> c_int;
 type Step = unsafe extern "C" fn(Handle, c_int) -> c_int;
 type GetItem = unsafe extern "C" fn(Handle, c_int, *mut *const c_void) -> c_int;
+type SetItem = unsafe extern "C" fn(Handle, c_int, *const c_void) -> c_int;
 type Describe = unsafe extern "C" fn(Handle, c_int) -> *const c_char;
 
 struct Library {
@@ -54,6 +56,7 @@ struct Library {
     acct_mgmt: Step,
     end: Step,
     get_item: GetItem,
+    set_item: SetItem,
     strerror: Describe,
 }
 
@@ -74,7 +77,12 @@ pub fn silence_output() -> io::Result<File> {
     Ok(original.into())
 }
 
-pub(crate) fn check(service: &CStr, user: &CStr, password: &CStr) -> Result<(), LoginError> {
+pub(crate) fn check(
+    service: &CStr,
+    user: &CStr,
+    password: &CStr,
+    address: &CStr,
+) -> Result<(), LoginError> {
     let library = load()?;
     let conversation = Conversation { respond, password: password.as_ptr() };
     let mut handle = null_mut();
@@ -89,6 +97,11 @@ pub(crate) fn check(service: &CStr, user: &CStr, password: &CStr) -> Result<(), 
             &raw mut handle,
         );
         if code != SUCCESS {
+            return Err(LoginError::Start(describe(code)));
+        }
+        code = (library.set_item)(handle, ITEM_RHOST, address.as_ptr().cast());
+        if code != SUCCESS {
+            (library.end)(handle, code);
             return Err(LoginError::Start(describe(code)));
         }
         let mut run = |step: Step| {
@@ -124,6 +137,7 @@ fn load() -> Result<Library, LoginError> {
             acct_mgmt: transmute::<Handle, Step>(symbol(c"pam_acct_mgmt")?),
             end: transmute::<Handle, Step>(symbol(c"pam_end")?),
             get_item: transmute::<Handle, GetItem>(symbol(c"pam_get_item")?),
+            set_item: transmute::<Handle, SetItem>(symbol(c"pam_set_item")?),
             strerror: transmute::<Handle, Describe>(symbol(c"pam_strerror")?),
         })
     }

@@ -7,18 +7,18 @@ use crate::{Kind, NodeRef};
 const MASK: &str = "*****";
 
 /// Formats patchsets of format 2.
-#[derive(Clone, Copy, Debug)]
-pub struct Describer {
+#[derive(Clone, Copy)]
+pub struct Describer<'a> {
     /// The content of a new element is cut short once there are more lines than this.
     pub max_lines: usize,
     /// Whether an attribute value or a comment is replaced by `*****`. The first argument is the
     /// parameter's name if the text is the `value` of a name-value pair.
-    pub is_secret: fn(Option<&str>, &str) -> bool,
+    pub is_secret: &'a dyn Fn(Option<&str>, &str) -> bool,
 }
 
-impl Describer {
+impl Describer<'_> {
     /// Shows everything.
-    pub const COMPLETE: Self = Self { max_lines: usize::MAX, is_secret: |_, _| false };
+    pub const COMPLETE: Self = Self { max_lines: usize::MAX, is_secret: &|_, _| false };
 
     /// The two lines with the old and the new version. There are none if the patchset has no
     /// versions.

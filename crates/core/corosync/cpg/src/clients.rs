@@ -31,6 +31,8 @@ pub(crate) struct Client {
     pub(crate) group: Option<Name>,
     pub(crate) pid: u32,
     pub(crate) flags: u32,
+    /// Whether its user may not join Pacemaker's groups.
+    pub(crate) is_restricted: bool,
     pub(crate) told_ring: bool,
     /// It has said good-bye: it is told nothing, but its end is still announced.
     pub(crate) finalized: bool,
@@ -48,6 +50,7 @@ impl Client {
             group: None,
             pid: 0,
             flags: 0,
+            is_restricted: false,
             told_ring: false,
             finalized: false,
             changes: 0,
@@ -182,6 +185,13 @@ impl Cpg {
     /// A client has connected.
     pub fn accepted(&mut self, conn: Conn) {
         self.clients.insert(conn, Client::new());
+    }
+
+    /// [CPG-13] Keeps a client out of Pacemaker's groups, whose messages bypass the CIB's ACLs.
+    pub fn restrict(&mut self, conn: Conn) {
+        if let Some(client) = self.clients.get_mut(&conn) {
+            client.is_restricted = true;
+        }
     }
 
     /// A client has gone; its group is told that the process is down [CPG-6].

@@ -42,6 +42,9 @@ const FIRST_PART: u32 = 1;
 /// More open iterations of one client are a mistake of it.
 const ITERATIONS_MAX: usize = 256;
 
+const PACEMAKER_GROUPS: [&str; 7] =
+    ["attrd", "cib", "crmd", "pacemakerd", "stonith-ng", "systole-query", ring_service::IDLE_GROUP];
+
 /// How many requests there are; higher ids do not exist.
 pub const ALL_GROUPS_REQUESTS: i32 = 13;
 
@@ -106,6 +109,16 @@ impl Cpg {
     /// The same process is in the same group only once, also while its leave
     /// is under way.
     fn try_join(&mut self, conn: Conn, group: Name, pid: u32, flags: u32) -> Status {
+        let name = group.bytes().strip_suffix(b"\0").unwrap_or(group.bytes());
+        if self.clients.get(&conn).is_some_and(|client| client.is_restricted)
+            && PACEMAKER_GROUPS.iter().any(|reserved| reserved.as_bytes() == name)
+        {
+            let text = format!(
+                "Refusing process {pid} in group {group}, which is only for root and hacluster"
+            );
+            self.log(Level::Warning, text);
+            return Status::Access;
+        }
         let mut open = self.clients.values().filter(|client| !client.finalized);
         if open.any(|client| client.pid == pid && client.is_in(&group)) {
             return Status::Exist;

@@ -21,6 +21,8 @@ pub struct Setup {
     pub has_run_no_resource_manager: bool,
     /// Whether this node votes on reloads (CONF-22). Earlier releases and their recordings do not.
     pub votes_on_reload: bool,
+    /// The user ID of `hacluster`, if that user exists.
+    pub cluster_uid: Option<u32>,
     /// Bytes by which protection makes a datagram longer at most.
     pub datagram_overhead: u32,
     /// For random delays.
@@ -46,6 +48,9 @@ impl Setup {
         }
         // Earlier releases end here.
         w.u8(self.has_run_no_resource_manager.into()).u8(self.votes_on_reload.into());
+        if let Some(uid) = self.cluster_uid {
+            w.u32(uid);
+        }
         w.finish()
     }
 
@@ -66,6 +71,7 @@ impl Setup {
         let (stored_ring_id, stored_votes) = (stored()?, stored()?);
         let has_run_no_resource_manager = r.u8("a flag").is_ok_and(|flag| flag != 0);
         let votes_on_reload = r.u8("a flag").is_ok_and(|flag| flag != 0);
+        let cluster_uid = r.u32("a user ID").ok();
         r.end()?;
         Ok(Self {
             reading,
@@ -73,6 +79,7 @@ impl Setup {
             stored_votes,
             has_run_no_resource_manager,
             votes_on_reload,
+            cluster_uid,
             datagram_overhead,
             seed,
         })

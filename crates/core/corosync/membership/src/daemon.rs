@@ -76,6 +76,7 @@ pub struct Membership {
     pub(crate) foreign_log: foreign::ForeignLog,
     pub(crate) resources: Resources,
     pub(crate) reloads: Reloads,
+    cluster_uid: Option<u32>,
     pub(crate) leaving: bool,
     /// What the log has said last of the network.
     pub(crate) link_is_up: Option<bool>,
@@ -141,6 +142,7 @@ impl Membership {
             foreign_log: foreign::ForeignLog::default(),
             resources,
             reloads: Reloads::new(setup.votes_on_reload),
+            cluster_uid: setup.cluster_uid,
             leaving: false,
             link_is_up: None,
             is_applying: false,
@@ -401,6 +403,9 @@ impl Core for Membership {
             Input::Datagram { from, bytes, .. } => self.datagram(now, from.ip(), bytes),
             Input::Accepted { conn, service, peer } => {
                 self.accepted(now, conn, &service, peer.pid);
+                if self.cluster_uid.is_some_and(|uid| ![0, uid].contains(&peer.uid)) {
+                    self.services.restrict(conn);
+                }
             }
             Input::Named { conn, process } => {
                 self.counts.named(conn, process);

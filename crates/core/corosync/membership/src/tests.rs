@@ -34,6 +34,7 @@ fn setup(text: &str) -> Setup {
     Setup {
         has_run_no_resource_manager: false,
         votes_on_reload: true,
+        cluster_uid: None,
         reading: reading(text),
         stored_ring_id: None,
         stored_votes: None,

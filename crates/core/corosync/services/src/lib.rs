@@ -135,6 +135,11 @@ impl Services {
         &self.cpg
     }
 
+    /// Keeps a client out of Pacemaker's process groups.
+    pub fn restrict(&mut self, conn: Conn) {
+        self.cpg.restrict(conn);
+    }
+
     /// The votes, if anybody counts them.
     pub fn votes(&self) -> Option<&VoteQuorum> {
         self.votes.as_ref()

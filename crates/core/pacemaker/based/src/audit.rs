@@ -1,15 +1,17 @@
 //! Logs configuration changes as diffs, in upstream's format and with secrets masked [BASED-21].
 
-use cib::is_secret;
 use ha_xml::NodeRef;
 use ha_xml::patchset::Describer;
+use pcmk_types::secret::is_secret;
 
 /// The most lines that are logged for one change.
 pub(crate) const MAX_LINES: usize = 10_000;
 
 /// The log lines for a patchset of format 2, without its changes to the status section.
-pub(crate) fn diff_lines(patch: NodeRef<'_>) -> Vec<String> {
-    let describer = Describer { max_lines: MAX_LINES, is_secret };
+pub(crate) fn diff_lines(patch: NodeRef<'_>, is_private: fn(&str) -> bool) -> Vec<String> {
+    let is_masked =
+        |name: Option<&str>, value: &str| is_secret(name, value) || name.is_some_and(is_private);
+    let describer = Describer { max_lines: MAX_LINES, is_secret: &is_masked };
     let mut lines = Describer::header(patch);
     for change in patch.elements().filter(|element| element.is("change")) {
         let is_status = change.attr("path").is_some_and(|path| path.starts_with("/cib/status"))
@@ -39,7 +41,7 @@ mod tests {
             Document::parse(text.as_bytes()).expect("XML")
         };
         let patch = patchset::diff(&cib(1, old), &cib(2, new), AttrOrder::Ignored);
-        diff_lines(patch.expect("they differ").root())
+        diff_lines(patch.expect("they differ").root(), |name| name == "pin")
     }
 
     #[test]
@@ -75,6 +77,7 @@ mod tests {
             ("extra", "--user hunter2", false),
             ("url", "https://a:hunter2@example.org/", true),
             ("options", "user=hunter2,ro", false),
+            ("pin", "hunter2", true),
             ("ip", "hunter2", false),
         ] {
             let pair =

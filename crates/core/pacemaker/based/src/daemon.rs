@@ -63,6 +63,8 @@ pub struct Based {
     pub(crate) cluster: Option<Cluster>,
     pub(crate) clients: Clients,
     pub(crate) users: Arc<dyn Users>,
+    /// Whether an agent marks a parameter as private. It affects only the text of log lines.
+    pub is_private_parameter: fn(&str) -> bool,
     pub(crate) sessions: BTreeMap<Conn, Session>,
     pub(crate) remote: Remote,
     /// This node's name; empty until it is known.
@@ -106,6 +108,7 @@ impl Based {
             cluster: config.cluster.map(Cluster::new),
             clients: Clients::new(config.codec, config.cluster_uid, config.seed),
             users,
+            is_private_parameter: |_| false,
             sessions: BTreeMap::new(),
             remote: Remote::new(),
             own: String::new(),

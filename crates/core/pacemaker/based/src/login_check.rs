@@ -1,7 +1,7 @@
 //! The exchange with the process that checks a remote login.
 //!
-//! The daemon executes its own program with [`ARGUMENT`] and the name of the PAM service, and
-//! writes the user, a NUL and the password to its standard input. The process prints [`ACCEPTED`]
+//! The daemon executes its own program with [`ARGUMENT`] and the name of the PAM service. It puts the
+//! client's address in [`ADDRESS_VARIABLE`], and writes the user, a NUL and the password to its standard input. The process prints [`ACCEPTED`]
 //! and exits with 0, or prints the reason for a refusal. Unlike a thread, a process can be killed
 //! when a PAM module hangs, and a module that crashes cannot take the daemon with it.
 
@@ -12,6 +12,9 @@ use sansio::mutant;
 
 /// The first argument of the process.
 pub const ARGUMENT: &str = "--check-remote-login";
+
+/// The environment variable with the client's IP address.
+pub const ADDRESS_VARIABLE: &str = "SYSTOLE_CLIENT_ADDRESS";
 
 /// The whole output of the process if the login is valid.
 pub const ACCEPTED: &str = "accepted";
@@ -29,12 +32,18 @@ pub(crate) fn encode(user: &str, password: &str) -> Vec<u8> {
     format!("{user}\0{password}").into_bytes()
 }
 
-pub(crate) fn spawn(child: Child, service: &str, stdin: Vec<u8>, timeout: Duration) -> Spawn {
+pub(crate) fn spawn(
+    child: Child,
+    service: &str,
+    address: &str,
+    stdin: Vec<u8>,
+    timeout: Duration,
+) -> Spawn {
     Spawn {
         child,
         program: PROGRAM.into(),
         args: vec![ARGUMENT.into(), service.into()],
-        env: Vec::new(),
+        env: vec![(ADDRESS_VARIABLE.into(), address.into())],
         stdin,
         timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
         stdout_max: 1024,

@@ -328,8 +328,8 @@ impl Based {
                 self.warn_about_unserved_settings();
             }
             if outcome.configuration_changed && outcome.changed {
-                let patch = outcome.patch.iter();
-                for line in patch.flat_map(|patch| crate::audit::diff_lines(patch.root())) {
+                let (patch, is_private) = (outcome.patch.iter(), self.is_private_parameter);
+                for line in patch.flat_map(|it| crate::audit::diff_lines(it.root(), is_private)) {
                     self.log(Level::Info, line);
                 }
                 self.configuration_changed(now, before.cib, outcome.patch);

@@ -43,7 +43,6 @@ mod editor;
 mod operations;
 mod schemas;
 mod score;
-mod secret;
 mod section;
 mod transaction;
 mod validity;
@@ -54,7 +53,6 @@ pub use document::Cib;
 pub use ha_xml::patchset::Version;
 pub use schemas::{initial_feature_set, newest_schema, too_new, usable_schema};
 pub use score::expand_itself as increment_from_zero;
-pub use secret::is_secret;
 
 #[cfg(test)]
 mod tests;

@@ -31,6 +31,8 @@ pub(crate) struct Nodes {
     is_quorate: bool,
     has_been_quorate: bool,
     has_kept_quorum: bool,
+    /// Until when further nodes are expected, after the partition has gained quorum.
+    arrivals_until: Mono,
     /// Unit tests have no Corosync, and read the messages to peers from here.
     #[cfg(test)]
     pub(crate) sent: Vec<(Destination, String)>,
@@ -46,6 +48,7 @@ impl Nodes {
             is_quorate: false,
             has_been_quorate: false,
             has_kept_quorum: false,
+            arrivals_until: Mono(0),
             #[cfg(test)]
             sent: Vec::new(),
         }
@@ -122,6 +125,21 @@ impl Nodes {
         self.is_quorate = is_quorate;
         self.has_been_quorate |= is_quorate;
         self.has_kept_quorum &= is_quorate;
+    }
+
+    pub(crate) fn expect_arrivals(&mut self, until: Mono) {
+        self.arrivals_until = until;
+    }
+
+    /// [CTRL-36] [CTRL-71] Until when the scheduler waits for nodes that it would otherwise fence.
+    pub(crate) fn arrival_deadline(&self, now: Mono) -> Option<Mono> {
+        let is_missing = |peer: &Peer| {
+            let is_down = |node: Node| self.roster.get(node.0).expected == Some(Expected::Down);
+            peer.state != Some(Presence::Member) && !peer.node.is_some_and(is_down)
+        };
+        let is_expected =
+            self.is_quorate && now < self.arrivals_until && self.iter().any(is_missing);
+        self.roster.respawn_deadline(now).max(is_expected.then_some(self.arrivals_until))
     }
 
     /// Whether this node has had quorum ever since its last join.

@@ -340,7 +340,7 @@ impl Group {
         match Message::decode(bytes, from.node, from.pid, local) {
             Ok(None) => {}
             Ok(Some(mut received)) => {
-                let key = peers.get(from.node.0, received.name.as_deref());
+                let key = peers.sender(from.node.0, received.name.as_deref());
                 if received.name.is_none() {
                     received.name = peers.peer(key).and_then(|peer| peer.name.clone());
                 }

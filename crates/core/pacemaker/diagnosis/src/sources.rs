@@ -261,7 +261,7 @@ fn start_tag(element: NodeRef<'_>) -> String {
         if element.is("cib") { name == "have-quorum" } else { !OMITTED.contains(&name) }
     };
     let attrs = element.attrs().filter(|attr| is_shown(attr.name)).map(|attr| {
-        let is_secret = attr.name == "value" && cib::is_secret(setting, attr.value);
+        let is_secret = attr.name == "value" && pcmk_types::secret::is_secret(setting, attr.value);
         format!(" {}=\"{}\"", attr.name, if is_secret { MASK } else { attr.value })
     });
     format!("<{}{}/>", element.name(), attrs.collect::<String>())

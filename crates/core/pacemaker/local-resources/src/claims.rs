@@ -48,9 +48,9 @@ impl LocalResources {
         self.log(Level::Info, "Connection to the executor established".to_owned());
     }
 
-    /// Whether the executor keeps claims, and has none.
-    pub fn is_known_empty(&self) -> bool {
-        self.executor_keeps_claims && self.claims.iter().next().is_none()
+    /// Whether the executor keeps claims and has none, or has started together with the controller.
+    pub fn is_empty_or_new(&self) -> bool {
+        self.executor_keeps_claims && (self.executor_is_new || self.claims.iter().next().is_none())
     }
 
     /// Takes the claims of a remote node. Its previous host may have reported their notifications.

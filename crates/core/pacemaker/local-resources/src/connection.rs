@@ -162,7 +162,7 @@ impl LocalResources {
         }
         self.finish_late(now, |_| true);
         self.active.retain(|_, active| !active.is_known);
-        self.end_conversation(now, true);
+        self.end_conversation(now, |_| true);
     }
 
     /// Whether nothing would be lost if this were dropped.

@@ -23,6 +23,9 @@ use crate::op::{Agent, Op, Parameters};
 use crate::output::Output;
 use crate::results::Late;
 
+/// An executor of at most this uptime was started by the same pacemakerd as the controller.
+const NEW_EXECUTOR_S: u32 = 5;
+
 /// The node that an executor is on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Node {
@@ -144,6 +147,7 @@ pub struct LocalResources {
     pub(crate) reported_notifications: BTreeMap<(String, String), String>,
     /// Upstream's executor keeps no claims.
     pub(crate) executor_keeps_claims: bool,
+    pub(crate) executor_is_new: bool,
     /// What waits for an action under way to end.
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) metadata: Cache,
@@ -189,6 +193,7 @@ impl LocalResources {
             arrivals: BTreeMap::new(),
             reported_notifications: BTreeMap::new(),
             executor_keeps_claims: false,
+            executor_is_new: false,
             deletions: Vec::new(),
             metadata: Cache::default(),
             questions: Questions::default(),
@@ -228,14 +233,18 @@ impl LocalResources {
         self.link.state == State::Ready
     }
 
-    /// The connection has ended. What was under way has failed, unless the node
-    /// shuts down, and the executor ends recurring actions itself.
+    /// The local executor is gone. Its pending actions have failed, unless the node is shutting
+    /// down. [LRM-18] A monitor has not, because the next controller probes each claim.
     pub fn disconnected(&mut self, now: Now, why: &str) {
         self.log(Level::Warning, format!("Lost connection to the executor: {why}"));
-        self.end_conversation(now, !self.standing.is_leaving);
+        let is_leaving = self.standing.is_leaving;
+        let spares_monitors = self.executor_keeps_claims;
+        self.end_conversation(now, |op| {
+            !is_leaving && !(spares_monitors && op.action == "monitor")
+        });
     }
 
-    pub(crate) fn end_conversation(&mut self, now: Now, fails_pending: bool) {
+    pub(crate) fn end_conversation(&mut self, now: Now, fails: impl Fn(&Op) -> bool) {
         let asked = self.link.close();
         self.finish_late(now, |_| true);
         let registered = std::mem::take(&mut self.registered);
@@ -250,14 +259,12 @@ impl LocalResources {
         }
         let active = std::mem::take(&mut self.active);
         ops.extend(active.into_values().map(|active| (active.op.clone(), Some(active))));
-        if fails_pending {
-            for (op, active) in ops {
-                let agent = match registered.get(&op.rsc) {
-                    Some(Registration::As(agent)) => Some(agent.clone()),
-                    Some(Registration::Asked | Registration::Absent) | None => None,
-                };
-                self.fail_pending(now, op, agent, active);
-            }
+        for (op, active) in ops.into_iter().filter(|(op, _)| fails(op)) {
+            let agent = match registered.get(&op.rsc) {
+                Some(Registration::As(agent)) => Some(agent.clone()),
+                Some(Registration::Asked | Registration::Absent) | None => None,
+            };
+            self.fail_pending(now, op, agent, active);
         }
         for deletion in std::mem::take(&mut self.deletions) {
             self.deleted(now, deletion, NOT_CONNECTED);
@@ -282,7 +289,7 @@ impl LocalResources {
         };
         let rc = Reply(doc.root()).rc().unwrap_or(NO_MESSAGE);
         match asked {
-            Asked::SignOn => self.signed_on(rc, doc.root().attr(HAS_CLAIMS)),
+            Asked::SignOn => self.signed_on(rc, doc.root()),
             Asked::Claims => self.on_claims(doc.root()),
             Asked::Info(rsc) => self.informed(now, &rsc, rc, doc.root()),
             Asked::Register(rsc) => self.was_registered(&rsc, rc),
@@ -297,8 +304,11 @@ impl LocalResources {
         }
     }
 
-    fn signed_on(&mut self, rc: i32, has_claims: Option<&str>) {
+    fn signed_on(&mut self, rc: i32, reply: ha_xml::NodeRef<'_>) {
+        let has_claims = reply.attr(HAS_CLAIMS);
         self.executor_keeps_claims = has_claims.is_some();
+        let uptime_s = reply.attr("uptime").and_then(|text| text.parse::<u32>().ok());
+        self.executor_is_new = uptime_s.is_some_and(|uptime_s| uptime_s <= NEW_EXECUTOR_S);
         if rc == 0 && has_claims == Some("true") {
             return self.link.claims(&mut self.out, "");
         } else if rc == 0 {

@@ -18,6 +18,7 @@ use crate::calculation::{self, Calculation, Outcome};
 use crate::config::Config;
 use crate::reply::{Reply, Verdict};
 use crate::save_queue::{Content, InputFile, SaveQueue, SaveStep};
+use crate::series::is_confidential;
 use crate::{Compression, InputEncoder, JobResult, SERVICE, SchedulerJob, Series, compression};
 
 /// Worst case of one handler: the log of one calculation, which is bounded.
@@ -264,8 +265,9 @@ impl Schedulerd {
         }
         (self.before, self.said) = (seen, said);
         if let Some((series, max, bytes)) = keep {
+            let is_confidential = calculation::input(request.root()).is_some_and(is_confidential);
             let large = Content::Uncompressed(Compression { request, date, encode: self.encode });
-            self.save(series, max, bytes.map_or(large, Content::Compressed));
+            self.save(series, max, is_confidential, bytes.map_or(large, Content::Compressed));
         }
         if let Some(reply) = reply {
             self.tell(conn, &reply);
@@ -291,7 +293,7 @@ impl Schedulerd {
             .map(|cib| Document::from_node(cib).to_text(Form::FORMATTED));
         let file = keep.map(|text| {
             let content = Content::Compressed(compression::compressed(text.as_bytes()));
-            Series::Error.path(self.save(Series::Error, Series::Error.default_max(), content))
+            Series::Error.path(self.save(Series::Error, Series::Error.default_max(), true, content))
         });
         self.before = None;
         let verdict = Verdict { file, errors: true, ..Verdict::default() };
@@ -322,11 +324,11 @@ impl Schedulerd {
     }
 
     /// Returns the number of the input in a series of `max` files.
-    fn save(&mut self, series: Series, max: i32, content: Content) -> u32 {
+    fn save(&mut self, series: Series, max: i32, is_confidential: bool, content: Content) -> u32 {
         let number = self.next[series.at()];
         let next = Series::next(number, max);
         self.next[series.at()] = next;
-        self.unsaved.push(InputFile { series, number, next }, content);
+        self.unsaved.push(InputFile { series, number, next, is_confidential }, content);
         self.continue_saving();
         number
     }

@@ -1,5 +1,4 @@
-//! What the flight recorder keeps: all inputs. A CIB may hold what only the cluster may
-//! know; so may its recordings, which lie among the cluster's own files.
+//! How the flight recorder stores the scheduler's inputs.
 
 use sansio::edge::{self, Input, Level, Output};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};

@@ -21,6 +21,7 @@ pub(crate) struct InputFile {
     pub(crate) number: u32,
     /// The number of the series' next file.
     pub(crate) next: u32,
+    pub(crate) is_confidential: bool,
 }
 
 #[derive(Debug)]
@@ -59,7 +60,12 @@ impl SaveQueue {
         let (file, content) = self.inputs.pop_front()?;
         let (id, step) = match content {
             Content::Compressed(bytes) => {
-                return Some(SaveStep::Write(file.series.keep(file.number, file.next, bytes)));
+                return Some(SaveStep::Write(file.series.keep(
+                    file.number,
+                    file.next,
+                    file.is_confidential,
+                    bytes,
+                )));
             }
             Content::Compressing(id) => (id, None),
             Content::Uncompressed(job) => {

@@ -1,12 +1,17 @@
 //! Saved inputs: three series of numbered files.
 
+use ha_xml::NodeRef;
+use pcmk_types::boolean::is_true;
 use pcmk_types::options::{OptionSpec, cluster};
+use pcmk_types::secret::is_secret;
 use sansio::edge::FileStep;
 
 use crate::FOLDER;
 
 /// Modes of the files, as Debian's daemon makes them.
 const MODE: u32 = 0o640;
+/// Members of `haclient` cannot read such a file.
+const CONFIDENTIAL_MODE: u32 = 0o600;
 /// More digits than a number has; what is longer is no number.
 const LAST_MAX: u64 = 64;
 
@@ -97,9 +102,16 @@ impl Series {
     }
 
     /// The steps that keep an input under its number, and note the next.
-    pub(crate) fn keep(self, number: u32, next: u32, bytes: Vec<u8>) -> Vec<FileStep> {
+    pub(crate) fn keep(
+        self,
+        number: u32,
+        next: u32,
+        is_confidential: bool,
+        bytes: Vec<u8>,
+    ) -> Vec<FileStep> {
+        let mode = if is_confidential { CONFIDENTIAL_MODE } else { MODE };
         vec![
-            FileStep::Create { name: self.file(number), mode: MODE, bytes },
+            FileStep::Create { name: self.file(number), mode, bytes },
             FileStep::Create {
                 name: self.last(),
                 mode: MODE,
@@ -109,9 +121,29 @@ impl Series {
     }
 }
 
+/// [SCHEDD-11] Whether ACLs may deny a user what the input shows, now or once they are enabled.
+pub(crate) fn is_confidential(cib: NodeRef<'_>) -> bool {
+    cib.child("configuration").into_iter().flat_map(NodeRef::descendants).any(|pair| {
+        let (name, Some(value)) = (pair.attr("name"), pair.attr("value")) else { return false };
+        name == Some(cluster::ENABLE_ACL.name()) && is_true(value) || is_secret(name, value)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_input_with_acls_or_a_secret_is_confidential() {
+        let is_so = |(name, value)| {
+            let text = format!(
+                "<cib><configuration><nvpair name='{name}' value='{value}'/></configuration></cib>"
+            );
+            is_confidential(ha_xml::Document::parse(text.as_bytes()).expect("XML").root())
+        };
+        let pairs = [("enable-acl", "on"), ("passwd", "x"), ("enable-acl", "false"), ("ip", "x")];
+        assert_eq!(pairs.map(is_so), [true, true, false, false]);
+    }
 
     #[test]
     fn numbers_begin_anew_at_the_limit() {

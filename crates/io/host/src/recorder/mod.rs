@@ -9,6 +9,7 @@
 
 mod digest;
 pub mod format;
+mod redaction;
 mod ring;
 mod writer;
 
@@ -26,7 +27,7 @@ use writer::{Shared, Tag};
 
 /// The environment variable that sets [`Config::bulk_max`].
 pub(crate) const INPUT_LIMIT_VARIABLE: &str = "SYSTOLE_RECORDING_MAX_INPUT";
-/// The default is small because long inputs are mostly whole CIBs, which can contain passwords.
+/// Longer inputs are mostly whole CIBs, which would soon fill the segments.
 pub(crate) const INPUT_LIMIT_DEFAULT: usize = 16 << 10;
 /// An input must leave room for others in the ring and in a segment.
 const INPUT_LIMIT_MAX: usize = 1 << 20;
@@ -89,6 +90,7 @@ pub(crate) struct Recorder {
     shared: Arc<Shared>,
     thread: std::thread::Thread,
     secrets: Secrets,
+    masker: crate::secret::Masker,
     state: State,
     /// Bytes of records in this segment.
     written: usize,
@@ -117,10 +119,12 @@ impl Recorder {
     /// Starts the thread; `header` says who records.
     pub(crate) fn start(
         config: Config,
-        header: Header,
+        mut header: Header,
         storage: Box<dyn Storage>,
         total_lost: Arc<AtomicU64>,
     ) -> std::io::Result<Self> {
+        let mut masker = crate::secret::masker();
+        masker.overwrite(&mut header.setup);
         let (producer, consumer) = ring::ring(config.ring_bytes);
         let shared = Arc::new(Shared::default());
         let theirs = shared.clone();
@@ -133,6 +137,7 @@ impl Recorder {
             shared,
             thread: thread.thread().clone(),
             secrets: Secrets::default(),
+            masker,
             state: State::Fresh,
             written: 0,
             adrift: false,
@@ -158,12 +163,16 @@ impl Recorder {
         }
         let replacements = self.secrets.replacements();
         let record = C::redact(input, &mut self.secrets);
-        let redacted = self.secrets.replacements() != replacements;
+        let mut redacted = self.secrets.replacements() != replacements;
         let (mut body, mut elided) = (record.body, record.elided);
         if body.len() > self.config.bulk_max {
             elided = Some(Elided::of(&body));
             body.clear();
+        } else if redaction::may_hide_secret(&mut self.masker, &body) {
+            elided = Some(Elided { len: body.len() as u64, hash: 0 });
+            body.clear();
         }
+        redacted |= self.masker.overwrite(&mut body);
         let elided = elided.map(|e| format::Elided { len: e.len, hash: e.hash });
         let (number, at) = (self.number, Some(time(now)));
         let kind = record.kind.to_string();

@@ -65,6 +65,7 @@ impl CorosyncConf {
             stored_votes: (boot.read)(membership::VOTES_FILE),
             has_run_no_resource_manager: boot.is_runtime_empty,
             votes_on_reload: true,
+            cluster_uid: None,
             datagram_overhead: 0,
             seed: crate::seed(boot),
         };

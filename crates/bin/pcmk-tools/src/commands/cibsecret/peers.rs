@@ -161,7 +161,7 @@ fn live_peers(console: &Console) -> Result<Option<Live>, Failed> {
     }
     if live.is_empty() {
         console.info("no other nodes live");
-        return if console.is_script { Err(Failed::Status(1)) } else { Ok(None) };
+        return Ok(None);
     }
     let shown = format!("{before}{}", listed(&live));
     Ok(Some(Live { nodes: live, shown }))

@@ -9,7 +9,7 @@ mod typed;
 use status::Sections;
 
 use super::options::Settings;
-use crate::print::print;
+use crate::print::print_sequences;
 use screen::{lines, screenful};
 use typed::{Key, typed};
 
@@ -56,7 +56,7 @@ impl Console {
             )
         })?;
         let keys = terminal::Keys::take().ok();
-        print(ENTER);
+        print_sequences(ENTER);
         let has = |sections| settings.sections.any(sections);
         let fencing = match () {
             () if settings.sections.all(Sections::FENCING) => 3,
@@ -84,17 +84,17 @@ impl Console {
     pub(super) fn draw(&mut self) {
         let (columns, rows) = terminal::size().unwrap_or(SIZE);
         let lines = lines(self.help.as_ref().unwrap_or(&self.text), columns);
-        print(&screenful(&lines, &mut self.top, columns, rows));
+        print_sequences(&screenful(&lines, &mut self.top, columns, rows));
     }
 
     /// Gives the terminal back to whoever had it, stops this process, and takes the terminal
     /// again when it goes on.
     pub(super) fn pause(&mut self) {
         let had_keys = self.keys.take().is_some();
-        print(LEAVE);
+        print_sequences(LEAVE);
         let _ = nix::sys::signal::raise(nix::sys::signal::Signal::SIGSTOP);
         self.keys = had_keys.then(|| terminal::Keys::take().ok()).flatten();
-        print(ENTER);
+        print_sequences(ENTER);
         self.draw();
     }
 
@@ -211,6 +211,6 @@ impl Console {
 
 impl Drop for Console {
     fn drop(&mut self) {
-        print(LEAVE);
+        print_sequences(LEAVE);
     }
 }

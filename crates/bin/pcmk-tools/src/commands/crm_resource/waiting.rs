@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
-use crate::print::print_error;
+use crate::print::print_error_sequences;
 
 /// Between two looks: longer where they cost much, up to the reference's pause.
 const SHORTEST: Duration = Duration::from_millis(250);
@@ -38,11 +38,14 @@ impl Waiting {
     pub(super) fn pause(&mut self, left: &[String]) {
         let is_shown = self.is_watched && self.begun.elapsed() >= SILENCE && !left.is_empty();
         if is_shown {
-            print_error(&format!("{NO_WRAP}{}{WRAP}", progress(self.begun.elapsed(), left)));
+            print_error_sequences(&format!(
+                "{NO_WRAP}{}{WRAP}",
+                progress(self.begun.elapsed(), left)
+            ));
         }
         std::thread::sleep((self.woken.elapsed() * LOOKS_IN_A_PAUSE).clamp(SHORTEST, LONGEST));
         if is_shown {
-            print_error(CLEAR);
+            print_error_sequences(CLEAR);
         }
         self.woken = Instant::now();
     }

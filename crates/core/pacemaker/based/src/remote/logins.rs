@@ -88,7 +88,7 @@ impl Logins {
         self.last_child += 1;
         let child = Child(self.last_child);
         self.checks.insert(child, Check { conn: *conn, address: pending.address.clone() });
-        Some(login_check::spawn(child, service, credentials, CHECK_TIMEOUT))
+        Some(login_check::spawn(child, service, &pending.address, credentials, CHECK_TIMEOUT))
     }
 
     /// Ends a check, and returns its connection and that connection's address.

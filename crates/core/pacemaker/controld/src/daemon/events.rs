@@ -161,6 +161,7 @@ impl Controller {
             Purpose::SchedulerInput => self.scheduler().on_input(reply),
             Purpose::CrashInput => self.scheduler().on_crash_input(reply),
             Purpose::ExpectedStates => self.dc_join().on_expected_states(reply),
+            Purpose::JoinedNodes => self.dc_join().on_joined_nodes(reply),
             Purpose::Sync(from) => {
                 let restart = self.dc_join().on_synced(&from, reply);
                 self.restart_round_if(restart.as_ref());
@@ -320,7 +321,7 @@ impl Controller {
             return;
         }
         self.startup = Startup::Complete;
-        if self.executors.local().is_some_and(|local| local.is_known_empty()) {
+        if self.executors.local().is_some_and(|local| local.is_empty_or_new()) {
             self.fencing.note_empty_node(&self.rt);
         }
         let text = "Pacemaker controller successfully started and accepting connections";

@@ -101,7 +101,7 @@ impl Controller {
                 self.fsm.unset_dc(&mut self.rt);
             }
             State::Election => self.fsm.unset_dc(rt),
-            State::Integration => rt.arm(Timer::Integration, options.integration_timeout),
+            State::Integration => self.dc_join().arm_integration(),
             State::Finalizing(_) => rt.arm(Timer::Finalization, options.finalization_timeout),
             State::Member => {
                 self.fencing.clear_unrecorded();

@@ -16,11 +16,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cib::CallOptions;
+use cib_status::NodeState;
 use ha_xml::{Document, NodeRef};
 use messages::{Peer, State as Presence};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
-use sansio::mutant;
+use sansio::{Mono, mutant};
 
 use self::admission::Admission;
 pub(crate) use self::finalize::RestartRound;
@@ -37,12 +38,16 @@ use crate::runtime::{Runtime, Timer};
 
 /// How long a fenced node has to answer its offer. Later it joins in a round of its own.
 const FENCED_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the round waits for a node that has not joined before.
+const NEWCOMER_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 pub(crate) struct JoinRound {
     id: i32,
     admission: Admission,
     tickets: TicketSources,
+    /// The end of `join-integration-timeout`.
+    deadline: Mono,
     /// Nodes that got an offer although they were fenced.
     fenced: Vec<u32>,
     /// By node name: a history that waits for the CIB query with this call ID.
@@ -229,8 +234,37 @@ impl DcJoin<'_> {
         self.check();
     }
 
+    pub(crate) fn arm_integration(&mut self) {
+        let timeout = self.options.integration_timeout;
+        self.round.deadline = self.rt.now().mono + timeout;
+        self.rt.arm(Timer::Integration, timeout.min(NEWCOMER_TIMEOUT));
+    }
+
+    /// [CTRL-12] No action begins during a join, so only a node that has been a working member
+    /// gets the full timeout. Leaving that one out would get it fenced.
+    pub(crate) fn on_joined_nodes(&mut self, reply: &CibReply) {
+        let roster = self.nodes.roster();
+        if *self.fsm.state() != State::Integration || roster.count(JoinPhase::Integrated) == 0 {
+            return;
+        }
+        let Some(status) = reply.output().filter(|_| reply.is_ok()) else { return };
+        let has_joined = |node: &u32| {
+            let state = status.child_with_id("node_state", &node.to_string()).map(NodeState);
+            state.is_some_and(|it| it.join() == Some("member") && it.expected() == Some("member"))
+        };
+        let mut silent = roster.in_phase(JoinPhase::Welcomed);
+        silent.retain(|node| !has_joined(node));
+        self.continue_without(silent);
+        self.check();
+    }
+
     /// The round continues with the nodes that have answered.
     pub(crate) fn on_integration_timeout(&mut self) {
+        let left = self.round.deadline.since(self.rt.now().mono);
+        if !left.is_zero() {
+            self.cib.send(self.rt, CibRequest::query("status"), Purpose::JoinedNodes);
+            return self.rt.arm(Timer::Integration, left.min(NEWCOMER_TIMEOUT));
+        }
         if self.nodes.roster().count(JoinPhase::Integrated) == 0 {
             return self.fsm.raise(Signal::Elect("no node responded to the join offer".to_owned()));
         }

@@ -66,7 +66,7 @@ impl Scheduler<'_> {
         if !self.link.is_ready() {
             return self.connect();
         }
-        if let Some(deadline) = self.nodes.roster().respawn_deadline(self.rt.now().mono) {
+        if let Some(deadline) = self.nodes.arrival_deadline(self.rt.now().mono) {
             return self.rt.arm_at(Timer::Respawn, deadline);
         }
         if is_settled && self.rt.deadline(Timer::TransitionDelay).is_none() {

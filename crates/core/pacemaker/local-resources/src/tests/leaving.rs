@@ -95,6 +95,20 @@ fn what_was_under_way_has_failed_when_the_executor_is_gone() {
     assert!(bench.heard().join("\n").contains("8:1 exit-reason=Not connected"));
 }
 
+/// [LRM-18]
+#[test]
+fn a_monitor_fails_with_its_executor_only_if_that_keeps_no_claims() {
+    for keeps_claims in [true, false] {
+        let mut bench = Bench::new().running();
+        bench.ours.executor_keeps_claims = keeps_claims;
+        bench.order("monitor", "CRM_meta_interval='10000'");
+        bench.ends(0);
+        bench.heard();
+        bench.ours.disconnected(bench.now, "killed");
+        assert_eq!(bench.heard().join("\n").contains("web_last_failure_0"), !keeps_claims);
+    }
+}
+
 #[test]
 fn a_node_that_leaves_waits_for_actions_and_not_for_monitors() {
     let mut bench = Bench::new().running();

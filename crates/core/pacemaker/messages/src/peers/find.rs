@@ -43,6 +43,19 @@ impl Peers {
         key
     }
 
+    /// [MSG-8] The entry of a message's sender. A node accepts messages only under the name that
+    /// it uses itself, so that name replaces an earlier one.
+    pub fn sender(&mut self, node: u32, name: Option<&str>) -> PeerKey {
+        let known = self.key_where(|peer| peer.number() == node && peer.name.is_some());
+        let is_new = |name: &&str| self.key_where(|peer| peer.is_named(name)).is_none();
+        if let Some((key, name)) = known.zip(name.filter(is_new)) {
+            let text = format!("Node {node} was {} and is now {name}", self.entries[&key].label());
+            self.log(Level::Notice, text);
+            self.rename(key, name);
+        }
+        self.get(node, name)
+    }
+
     /// Adds what is known now.
     fn complete(&mut self, key: PeerKey, node: u32, name: Option<&str>) {
         let Some(peer) = self.entries.get_mut(&key) else { return };

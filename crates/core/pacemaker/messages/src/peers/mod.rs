@@ -253,7 +253,9 @@ impl Peers {
             {
                 return Err(format!("Nodes {} and {} share the same name '{name}'", other, node.0));
             }
-            self.get(node.0, name.as_deref());
+            // A node keeps its name until it sends under the new one.
+            let is_named = self.iter().any(|(_, it)| it.node == Some(*node) && it.name.is_some());
+            self.get(node.0, name.as_deref().filter(|_| !is_named));
         }
         Ok(())
     }

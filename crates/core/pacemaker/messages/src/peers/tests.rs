@@ -172,6 +172,19 @@ fn another_name_for_a_number_is_reported_and_not_taken_over() {
 }
 
 #[test]
+fn a_node_is_renamed_by_its_own_message_and_not_by_the_node_list() {
+    let mut peers = two(true);
+    let name =
+        |peers: &mut Peers| peers.find(2, None).and_then(|key| peers.peer(key)?.name.clone());
+    peers.set_nodelist(&[(Node(2), Some("m2".into()))]).expect("unique names");
+    assert_eq!((name(&mut peers).as_deref(), events(&mut peers)), (Some("n2"), Vec::new()));
+    peers.sender(2, Some("n1"));
+    assert_eq!(name(&mut peers).as_deref(), Some("n2"), "that name is taken");
+    peers.sender(2, Some("m2"));
+    assert_eq!(name(&mut peers).as_deref(), Some("m2"));
+}
+
+#[test]
 fn names_come_from_the_node_list() {
     let named = |name, address| name_from_nodelist(name, address);
     assert_eq!(named(Some("n1"), Some("10.0.0.1")).as_deref(), Some("n1"));

@@ -94,6 +94,8 @@ impl Plan {
         } else {
             on(format!("{prefix}{}", action.task))
         };
+        // A node's name can have any character.
+        let name = name.replace('\\', "\\\\").replace('"', "\\\"").replace(char::is_control, " ");
         if numbers { format!("{name} ({})", at.number()) } else { name }
     }
 }

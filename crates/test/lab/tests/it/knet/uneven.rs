@@ -10,7 +10,7 @@ const KEY: &str = "/etc/corosync/authkey";
 
 #[test]
 fn a_change_that_one_member_lacks_or_refuses_reaches_no_member() {
-    let ring = Ring::form(OURS, USUAL);
+    let ring = Ring::form(&format!("{OURS},all:tools=ours"), USUAL);
     let id = ring.ring_id();
     ring.sh(1, &format!("head -c 256 /dev/urandom >{NODE_SHARE}/key"));
     let install = format!("install -m 400 {NODE_SHARE}/key {KEY}");

@@ -82,7 +82,7 @@ fn a_fencing_takes_no_time_from_others_that_join() {
     kit.silent.extend([2, 3]);
     kit.is_elected();
     kit.event("stonith-ng", &notice("n2", 0));
-    kit.pass(10);
+    kit.pass(9);
     assert_eq!((kit.join_of(2), kit.join_of(3)), (JoinPhase::None, JoinPhase::Welcomed));
 }
 

@@ -486,7 +486,8 @@ impl Kit {
 
     fn answer_cib(&mut self, conn: Conn, text: &str) {
         let call = attr(text, "cib_callid").expect("a request has one");
-        let whole = CIB.replace("<status/>", &format!("<status>{}</status>", self.states));
+        let status = format!("<status>{}</status>", self.states);
+        let whole = CIB.replace("<status/>", &status);
         let whole = whole.replace("<nodes/>", &format!("<nodes/>{}", self.configuration));
         let data = match attr(text, "cib_op").as_deref() {
             Some("cib_query") if text.contains("crm_config") => "<crm_config/>",
@@ -494,6 +495,7 @@ impl Kit {
             Some("cib_query") if text.contains("@in_ccm") => &*self.states,
             Some("cib_query") if text.contains("/lrm_resource[") => &*self.shown_history,
             Some("cib_query") if text.contains("/tickets") => self.tickets,
+            Some("cib_query") if text.contains("cib_section=\"status\"") => &status,
             Some("cib_query") => &whole,
             _ => "",
         };

@@ -324,3 +324,33 @@ fn both_entries_of_a_probe_allow_a_reload() {
         assert_eq!(input.matches("op-force-restart=\" root \"").count(), digests);
     }
 }
+
+/// [CTRL-71]
+#[test]
+fn the_scheduler_waits_for_an_absent_node_after_quorum_is_gained() {
+    let mut kit = Kit::decides();
+    kit.goes(3);
+    kit.core.on_view(false, 8);
+    kit.pass(60);
+    let inputs = |kit: &Kit| kit.count("pengine", &["pe_calc"]);
+    let before = inputs(&kit);
+    kit.core.on_view(true, 12);
+    kit.core.fsm.raise(crate::fsm::Signal::Calculate("a join"));
+    kit.pass(4);
+    assert_eq!(inputs(&kit), before);
+    kit.pass(2);
+    assert!(inputs(&kit) > before);
+}
+
+/// [CTRL-12]
+#[test]
+fn only_a_former_member_gets_the_full_integration_timeout() {
+    for (join, waits) in [("down", false), ("member", true)] {
+        let mut kit = Kit::new();
+        kit.states = format!("<node_state id='2' uname='n2' join='{join}' expected='member'/>");
+        kit.silent.insert(2);
+        kit.is_elected();
+        kit.pass(11);
+        assert_eq!(kit.state() == State::Integration, waits, "{join}");
+    }
+}

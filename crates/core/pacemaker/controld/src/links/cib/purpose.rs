@@ -20,6 +20,8 @@ pub(crate) enum Purpose {
     CrashInput,
     /// Query what the previous DC expected of each node.
     ExpectedStates,
+    /// Query which of the nodes that have not answered their join offer were members before.
+    JoinedNodes,
     /// Query the ticket states that must replace those of this node before its CIB is sent.
     Tickets(String),
     /// Send the CIB of this node to all nodes.
@@ -53,6 +55,7 @@ impl Purpose {
             | Self::Options
             | Self::Generation(_)
             | Self::Standby
+            | Self::JoinedNodes
             | Self::OwnHistory { .. }
             | Self::SchedulerInput
             | Self::CrashInput
@@ -77,6 +80,7 @@ impl fmt::Display for Purpose {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::FeatureSet => f.write_str("Query of the feature set"),
+            Self::JoinedNodes => f.write_str("Query of the joined nodes"),
             Self::Options => f.write_str("Query of the cluster options"),
             Self::NodesForRaise => f.write_str("Query of the nodes before raising the feature set"),
             Self::RaiseFeatureSet => f.write_str("Update of the feature set"),

@@ -1,0 +1,83 @@
+//! The one definition of a secret, for logs, recordings, reports and explanations.
+//!
+//! A value is secret if its parameter's name suggests that, if an agent marks the parameter as
+//! private, or if the value has credentials inside.
+
+mod markup;
+mod masker;
+
+use std::ops::Range;
+
+pub use self::masker::Masker;
+
+/// What is shown in place of a secret.
+pub const MASK: &str = "*****";
+
+/// A name that contains one of these names a secret wherever it appears.
+const CERTAIN_PARTS: [&str; 5] = ["passw", "passphrase", "passcode", "secret", "credential"];
+/// So does a name with a word that ends in one of these.
+const CERTAIN_ENDINGS: [&str; 2] = ["pswd", "psk"];
+/// These count only in parameters. Protocols and logs have other keys and tokens.
+const LIKELY_PARTS: [&str; 2] = ["token", "community"];
+const LIKELY_ENDINGS: [&str; 4] = ["pass", "pw", "pwd", "key"];
+
+/// Whether the name of a parameter, or its value, suggests a secret.
+pub fn is_secret(parameter: Option<&str>, value: &str) -> bool {
+    parameter.is_some_and(names_secret) || !credentials(value.as_bytes(), names_secret).is_empty()
+}
+
+fn names_secret(name: &str) -> bool {
+    is_certain(name) || has_any(name, &LIKELY_PARTS, &LIKELY_ENDINGS)
+}
+
+fn is_certain(name: &str) -> bool {
+    has_any(name, &CERTAIN_PARTS, &CERTAIN_ENDINGS)
+}
+
+fn has_any(name: &str, parts: &[&str], endings: &[&str]) -> bool {
+    let name = name.to_ascii_lowercase();
+    let mut words = name.split(|c: char| !c.is_ascii_alphabetic());
+    parts.iter().any(|part| name.contains(part))
+        || words.any(|word| endings.iter().any(|ending| word.ends_with(ending)))
+}
+
+/// The place of each `x` in `password=x`, `--password x` and `https://user:x@host`.
+fn credentials(text: &[u8], is_named: impl Fn(&str) -> bool) -> Vec<Range<usize>> {
+    let value_from = |start: usize| match text.get(start) {
+        Some(quote @ (b'"' | b'\'')) => run(text, start + 1, |byte| byte != *quote && byte >= b' '),
+        _ => run(text, start, |byte| byte > b' ' && !b",;&\"'<>".contains(&byte)),
+    };
+    let mut found = Vec::new();
+    for (at, byte) in text.iter().enumerate() {
+        let is_option = || name_before(text, at).starts_with("--");
+        if (*byte == b'=' || *byte == b' ' && is_option()) && is_named(name_before(text, at)) {
+            found.push(value_from(at + 1));
+        } else if text[at..].starts_with(b"://") {
+            let authority = run(text, at + 3, |byte| byte > b' ' && !b"/\"'<".contains(&byte));
+            let inside = &text[authority.clone()];
+            let colon = inside.iter().position(|byte| *byte == b':');
+            let both = colon.zip(inside.iter().rposition(|byte| *byte == b'@'));
+            found.extend(
+                both.map(|(colon, end)| authority.start + colon + 1..authority.start + end),
+            );
+        }
+    }
+    found.retain(|range| !range.is_empty());
+    found
+}
+
+/// The bytes from `start` on that all pass the test.
+fn run(text: &[u8], start: usize, test: impl Fn(u8) -> bool) -> Range<usize> {
+    let rest = text.get(start..).unwrap_or_default();
+    start..start + rest.iter().take_while(|byte| test(**byte)).count()
+}
+
+fn is_name_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-'
+}
+
+/// The name that ends at `end`, up to a length that keeps a scan linear.
+fn name_before(text: &[u8], end: usize) -> &str {
+    let len = text[..end].iter().rev().take(128).take_while(|byte| is_name_byte(**byte)).count();
+    std::str::from_utf8(&text[end - len..end]).unwrap_or_default()
+}

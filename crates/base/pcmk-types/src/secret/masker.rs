@@ -1,0 +1,252 @@
+//! Masks secrets in text, and remembers them so that it also finds them without their names.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use super::markup::{Tag, tags};
+use super::{MASK, credentials, is_certain, is_secret, names_secret, run};
+
+/// Shorter values, such as the 1 of `use_key=1`, would match all over the text.
+const LEN_MIN: usize = 4;
+/// Bounds the time for a search. Further secrets are still masked beside their names.
+const VALUES_MAX: usize = 4096;
+const ENTITIES: [(&str, &str); 5] =
+    [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")];
+
+/// See the module's header. `P` says whether an agent marks a parameter as private.
+#[derive(Clone)]
+pub struct Masker<P> {
+    is_private: P,
+    values: BTreeSet<Vec<u8>>,
+    /// The names that the history's `op-secure-params` has listed.
+    listed: BTreeSet<String>,
+}
+
+impl<P: Fn(&str) -> bool> Masker<P> {
+    /// A masker that knows no value yet.
+    pub fn new(is_private: P) -> Self {
+        Self { is_private, values: BTreeSet::new(), listed: BTreeSet::new() }
+    }
+
+    /// Whether it knows a value.
+    pub fn knows_any(&self) -> bool {
+        !self.values.is_empty()
+    }
+
+    /// Remembers a value that is secret whatever its name.
+    pub fn add_value(&mut self, value: &[u8]) {
+        if value.len() >= LEN_MIN && self.values.len() < VALUES_MAX && !is_placeholder(value) {
+            let text = String::from_utf8_lossy(value).into_owned();
+            let plain = ENTITIES.iter().fold(text, |text, (entity, it)| text.replace(entity, it));
+            self.values.extend([value.to_vec(), plain.into_bytes()]);
+        }
+    }
+
+    /// Remembers a parameter's value, or the credentials in it. Returns whether it is secret.
+    pub fn add_parameter(&mut self, name: &str, value: &[u8]) -> bool {
+        let is_named = names_secret(name) || self.is_marked(name);
+        let inside = credentials(value, names_secret);
+        inside.iter().for_each(|range| self.add_value(&value[range.clone()]));
+        if is_named {
+            self.add_value(value);
+        }
+        (is_named || !inside.is_empty()) && !is_placeholder(value)
+    }
+
+    /// Remembers the values of lines such as `key: x` and `PASSWORD=x` in a configuration file.
+    pub fn learn_settings(&mut self, text: &[u8]) {
+        for line in String::from_utf8_lossy(text).lines() {
+            let Some((name, value)) = line.split_once([':', '=']) else { continue };
+            let name = name.trim().trim_start_matches("export ");
+            if name == "key" || is_certain(name) || self.is_marked(name) {
+                self.add_value(value.trim().trim_matches(['"', '\'']).as_bytes());
+            }
+        }
+    }
+
+    /// Remembers the secrets in XML, and returns their places.
+    pub fn learn(&mut self, text: &[u8]) -> Vec<Range<usize>> {
+        let tags = tags(text);
+        for list in tags.iter().filter_map(|tag| tag.value(&["op-secure-params"])) {
+            let list = String::from_utf8_lossy(&text[list]);
+            // Pacemaker lists `user` for every agent that marks nothing.
+            let names = list.split_whitespace().filter(|name| *name != "user");
+            let room = VALUES_MAX.saturating_sub(self.listed.len());
+            self.listed.extend(names.take(room).map(str::to_owned));
+        }
+        tags.iter().flat_map(|tag| self.learn_tag(text, tag)).collect()
+    }
+
+    /// Replaces each secret with [`MASK`].
+    pub fn mask(&mut self, text: &[u8]) -> Vec<u8> {
+        let places = self.find(text);
+        replace(text, places)
+    }
+
+    /// Replaces only the remembered values.
+    pub fn mask_known(&self, text: &[u8]) -> Vec<u8> {
+        replace(text, self.occurrences(text))
+    }
+
+    /// Overwrites each secret without changing any length. Returns whether there was one.
+    pub fn overwrite(&mut self, text: &mut [u8]) -> bool {
+        let places = self.find(text);
+        places.iter().for_each(|place| text[place.clone()].fill(b'*'));
+        !places.is_empty()
+    }
+
+    fn find(&mut self, text: &[u8]) -> Vec<Range<usize>> {
+        let mut places = self.learn(text);
+        places.extend(credentials(text, is_certain));
+        places.extend(self.logged_changes(text));
+        places.extend(self.occurrences(text));
+        places.retain(|place| !place.is_empty() && !is_placeholder(&text[place.clone()]));
+        places
+    }
+
+    fn is_marked(&self, name: &str) -> bool {
+        self.listed.contains(name) || (self.is_private)(name)
+    }
+
+    fn learn_tag(&mut self, text: &[u8], tag: &Tag<'_>) -> Vec<Range<usize>> {
+        // A datagram may begin in the middle of a tag.
+        let is_cut = tag.name.is_none() && self.knows_any();
+        let mut places = Vec::new();
+        for (attribute, place) in &tag.attributes {
+            let value = &text[place.clone()];
+            let is_found = match (*attribute, tag.value(&["name", "attr_name"])) {
+                ("value" | "attr_value", Some(name)) => {
+                    self.add_parameter(&String::from_utf8_lossy(&text[name]), value)
+                }
+                // A request can change a value by its ID alone.
+                ("value", None) => tag.is("nvpair") || is_cut,
+                (name, _) if tag.is("attributes") && !name.starts_with("CRM_meta_") => {
+                    self.add_parameter(name, value)
+                }
+                (name, _) => {
+                    is_cut && (is_secret(Some(name), "") || name.is_empty() || self.is_marked(name))
+                }
+            };
+            places.extend(is_found.then(|| place.clone()));
+        }
+        places
+    }
+
+    /// Upstream logs a change as `nvpair[@id='db-passwd']:  @value=x`.
+    fn logged_changes(&self, text: &[u8]) -> Vec<Range<usize>> {
+        const START: &[u8] = b"nvpair[@id='";
+        let change = |at: usize| {
+            let id = run(text, at + START.len(), |byte| byte != b'\'' && byte >= b' ');
+            let line = run(text, id.end, |byte| byte >= b' ');
+            let id = String::from_utf8_lossy(&text[id]);
+            let value = starts(&text[line.clone()], b"@value=").next()?;
+            let is_named = names_secret(&id) || id.rsplit('-').take(1).any(|it| self.is_marked(it));
+            is_named.then_some(line.start + value + b"@value=".len()..line.end)
+        };
+        starts(text, START).filter_map(change).collect()
+    }
+
+    fn occurrences(&self, text: &[u8]) -> Vec<Range<usize>> {
+        let mut places = Vec::new();
+        for value in &self.values {
+            // A password such as "cluster" must not match within other words.
+            let is_word = value.len() < 8 || value.iter().all(u8::is_ascii_lowercase);
+            let is_inside = |at: usize| {
+                let beside = [at.checked_sub(1), Some(at + value.len())].into_iter().flatten();
+                beside.filter_map(|at| text.get(at)).any(|it| super::is_name_byte(*it))
+            };
+            let found = starts(text, value).filter(|at| !(is_word && is_inside(*at)));
+            places.extend(found.map(|at| at..at + value.len()));
+        }
+        places
+    }
+}
+
+fn starts<'a>(text: &'a [u8], part: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
+    let is_part = move |window: &[u8]| window[0] == part[0] && window == part;
+    text.windows(part.len()).enumerate().filter(move |(_, it)| is_part(it)).map(|(at, _)| at)
+}
+
+/// A mask, the marker of `cibsecret`, or a numbered placeholder of the fencer's recording.
+fn is_placeholder(value: &[u8]) -> bool {
+    let number = value.strip_prefix(b"secret-").filter(|it| (1..6).contains(&it.len()));
+    value == b"lrm://"
+        || value.iter().all(|byte| *byte == b'*')
+        || number.is_some_and(|it| it.iter().all(u8::is_ascii_digit))
+}
+
+fn replace(text: &[u8], mut places: Vec<Range<usize>>) -> Vec<u8> {
+    places.sort_by_key(|place| place.start);
+    let (mut masked, mut end) = (Vec::with_capacity(text.len()), None);
+    for place in places {
+        if end.is_none_or(|end| place.start > end) {
+            masked.extend_from_slice(&text[end.unwrap_or(0)..place.start]);
+            masked.extend_from_slice(MASK.as_bytes());
+        }
+        end = end.max(Some(place.end));
+    }
+    masked.extend_from_slice(&text[end.unwrap_or(0)..]);
+    masked
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn masked(texts: &[&str]) -> String {
+        let mut masker = Masker::new(|name: &str| name == "pin");
+        let mut last = Vec::new();
+        texts.iter().for_each(|text| last = masker.mask(text.as_bytes()));
+        String::from_utf8(last).expect("UTF-8")
+    }
+
+    #[test]
+    fn a_secret_is_masked_beside_its_name() {
+        for text in [
+            "<nvpair id='a' name='monitor_password' value='@'/>",
+            "<nvpair value=\"@\" name=\"pin\"/>",
+            "<nvpair id='a' value='@'/>",
+            "<attributes CRM_meta_notify_key_type='pre' ip='10.0.0.1' api_key=\"@\"/>",
+            "<op attr_name='db_token' attr_value='@'/>",
+            "<a op-secure-params=' user code '/><nvpair name='code' value='@'/>",
+            "mount -o user=a,password=@,ro; db --password @ ftp://a:@/",
+            "+  /cib/nvpair[@id='db-pin']:  @value=@",
+        ] {
+            let fill = |with: &str| {
+                let text = text.replace("[@id", "[#id").replace(" @value", " #value");
+                text.replace('@', with)
+                    .replace('#', "@")
+                    .replace(&format!("a:{with}/"), &format!("a:{with}@host/"))
+            };
+            assert_eq!(masked(&[&fill("x1")]), fill(MASK));
+        }
+    }
+
+    #[test]
+    fn a_secret_is_recognized_later_without_its_name() {
+        let cib = "<nvpair name='passwd' value='a&amp;b-123'/><nvpair name='pin' value='cluster'/>\
+                   <nvpair name='options' value='ro,pass=Tr0ub4dor'/>";
+        let said = "a&b-123 failed: -pTr0ub4dor, cluster, clusters";
+        assert_eq!(masked(&[cib, said]), "***** failed: -p*****, *****, clusters");
+        assert_eq!(masked(&[cib, "wd\" value=\"new\"/>"]), "wd\" value=\"*****\"/>");
+    }
+
+    #[test]
+    fn other_values_stay() {
+        let text = "<lrm_rsc_op transition-key='1:2:0' operation_key='a_start_0'/> key=a_start_0 \
+                    <nvpair name='passwd' value='lrm://'/><nvpair name='user' value='alice'/>\n\
+                    token: 3000 https://host:80/a@b";
+        assert_eq!(masked(&[text]), text);
+    }
+
+    #[test]
+    fn no_part_of_a_text_causes_a_panic() {
+        let text = b"<a password='x\" value=\"\xff ://:@ --passwd nvpair[@id='pw'] @value=<=\"";
+        let mut masker = Masker::new(|_: &str| false);
+        for (start, end) in (0..text.len()).flat_map(|a| (a..=text.len()).map(move |b| (a, b))) {
+            let mut part = text[start..end].to_vec();
+            let is_changed = masker.mask(&part) != part;
+            assert_eq!(masker.overwrite(&mut part), is_changed);
+        }
+    }
+}
