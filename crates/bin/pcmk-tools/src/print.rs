@@ -3,11 +3,13 @@
 use std::borrow::Cow;
 use std::io::{Error, ErrorKind, IsTerminal, Write};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The colours of `cibadmin --show-access`.
 const COLOURS: [&str; 4] = ["\x1b[0m", "\x1b[31m", "\x1b[32m", "\x1b[34m"];
 
 static LOST_OUTPUT: OnceLock<Error> = OnceLock::new();
+static HAS_PRINTED_ERROR: AtomicBool = AtomicBool::new(false);
 static HINT: OnceLock<&'static str> = OnceLock::new();
 
 /// The hint for a tool that cannot reach the local daemons.
@@ -38,7 +40,12 @@ pub(crate) fn lost_output() -> Option<&'static Error> {
 
 /// Writes to standard error.
 pub(crate) fn print_error(text: &str) {
+    HAS_PRINTED_ERROR.store(true, Ordering::Relaxed);
     print_error_sequences(&printable(&std::io::stderr(), text));
+}
+
+pub(crate) fn has_printed_error() -> bool {
+    HAS_PRINTED_ERROR.load(Ordering::Relaxed)
 }
 
 /// Like [`print_sequences`], for standard error.

@@ -25,6 +25,10 @@ pub struct Extended;
 impl Patterns for Extended {
     fn captures(&self, pattern: &str, names: &[&str]) -> Result<Vec<Option<Groups>>, String> {
         let regex = Regex::new(pattern, false)?;
+        let most = limits::MOST_TEXT_WITH_REFERENCE;
+        if regex.has_reference && names.iter().any(|name| name.len() > most) {
+            return Err(format!("a back-reference cannot be matched in more than {most} bytes"));
+        }
         Ok(names.iter().map(|name| regex.captures(name)).collect())
     }
 }
@@ -32,6 +36,7 @@ impl Patterns for Extended {
 /// An expression, ready to be matched.
 pub struct Regex {
     compiled: Box<regex_t>,
+    has_reference: bool,
 }
 
 impl Regex {
@@ -40,7 +45,7 @@ impl Regex {
     /// # Errors
     /// What is wrong with it, in the C library's words.
     pub fn new(pattern: &str, ignore_case: bool) -> Result<Self, String> {
-        limits::check(pattern)?;
+        let has_reference = limits::check(pattern)?;
         let text = CString::new(pattern).map_err(|_| "contains a NUL byte".to_owned())?;
         let flags = REG_EXTENDED | if ignore_case { REG_ICASE } else { 0 };
         let mut compiled: Box<MaybeUninit<regex_t>> = Box::new(MaybeUninit::zeroed());
@@ -50,7 +55,7 @@ impl Regex {
             return Err(why(code, &compiled));
         }
         // SAFETY: regcomp() succeeded, so all of it was written.
-        Ok(Self { compiled: unsafe { compiled.assume_init() } })
+        Ok(Self { compiled: unsafe { compiled.assume_init() }, has_reference })
     }
 
     /// Whether it matches anywhere in the text. One with a zero byte ends there,
@@ -129,6 +134,9 @@ mod tests {
         assert_eq!(found[0].as_ref().unwrap()[..3], [Some(0..5), Some(0..5), None]);
         assert_eq!(found[1], None);
         assert!(Extended.captures("(", &[]).is_err());
+        assert!(
+            Extended.captures(r"(a)\1", &[&"a".repeat(129)]).is_err_and(|why| why.contains("128"))
+        );
     }
 
     #[test]

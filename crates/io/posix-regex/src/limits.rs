@@ -11,22 +11,29 @@ const MOST_OPERATORS: usize = 4096;
 const MOST_DEPTH: usize = 256;
 /// The most items that expanding the repetitions may add.
 const MOST_COPIES: usize = 4096;
+/// The matcher tries every way to split a text for a back-reference. So a pattern may have only
+/// one, with so many repetitions, and is matched against texts of at most so many bytes.
+const MOST_REPETITIONS_WITH_REFERENCE: usize = 4;
+pub(crate) const MOST_TEXT_WITH_REFERENCE: usize = 128;
 
-/// Checks a pattern against the limits. Syntax errors are left to the C library.
+/// Checks a pattern against the limits. Syntax errors are left to the C library. Returns whether
+/// the pattern has a back-reference.
 ///
 /// # Errors
 /// The limit that the pattern exceeds.
-pub(crate) fn check(pattern: &str) -> Result<(), String> {
+pub(crate) fn check(pattern: &str) -> Result<bool, String> {
     if pattern.len() > MOST_BYTES {
         return Err(format!("longer than {MOST_BYTES} bytes"));
     }
     // `size` counts items after expansion, and `operand` is where the last operand began.
     let (mut size, mut operand, mut copies, mut operators) = (0_usize, 0, 0_usize, 0);
-    let mut groups = Vec::new();
+    let (mut groups, mut references, mut repetitions) = (Vec::new(), 0, 0_usize);
     let mut rest = pattern.as_bytes();
     while let Some((byte, tail)) = rest.split_first() {
         rest = tail;
         operators += usize::from(b"(|?*+{".contains(byte));
+        repetitions += usize::from(b"?*+{".contains(byte));
+        references += usize::from(matches!((byte, tail), (b'\\', [b'1'..=b'9', ..])));
         match byte {
             b'(' => groups.push(size),
             b')' => operand = groups.pop().unwrap_or(size),
@@ -57,7 +64,13 @@ pub(crate) fn check(pattern: &str) -> Result<(), String> {
     if operators > MOST_OPERATORS {
         return Err(format!("more than {MOST_OPERATORS} operators"));
     }
-    Ok(())
+    if references > 1 || references == 1 && repetitions + copies > MOST_REPETITIONS_WITH_REFERENCE {
+        return Err(format!(
+            "more than 1 back-reference, or one with more than {MOST_REPETITIONS_WITH_REFERENCE} \
+             repetitions"
+        ));
+    }
+    Ok(references > 0)
 }
 
 /// Consumes the rest of `{m,n}` and returns how many copies of the operand it needs.
@@ -92,9 +105,10 @@ mod tests {
 
     #[test]
     fn consecutive_repetitions_and_long_lists_are_accepted() {
-        assert_eq!(check("^[a-z]{1,63}-[[:alnum:](]{1,63}-[0-9]{1,4}$"), Ok(()));
+        assert_eq!(check("^[a-z]{1,63}-[[:alnum:](]{1,63}-[0-9]{1,4}$"), Ok(false));
+        assert_eq!(check(r"^([a-z]+)-.*-\1$"), Ok(true));
         let names: Vec<String> = (0..1000).map(|number| format!("service{number}")).collect();
-        assert_eq!(check(&format!("^({})$", names.join("|"))), Ok(()));
+        assert_eq!(check(&format!("^({})$", names.join("|"))), Ok(false));
     }
 
     #[test]
@@ -104,6 +118,8 @@ mod tests {
             ("a?".repeat(5000), "4096 operators"),
             ("(".repeat(300), "256 deep"),
             ("(a{200}[)]){200}".to_owned(), "4096 items"),
+            (r"(a*)(a*)\1\2b".to_owned(), "1 back-reference"),
+            (r"(a*)*a*a*a*\1b".to_owned(), "4 repetitions"),
             ("a{200}{200}".to_owned(), "4096 items"),
             (format!("{}a{}", "(".repeat(30), ")+".repeat(30)), "4096 items"),
         ] {

@@ -107,10 +107,14 @@ impl Systemd {
         let text = |values: Vec<Value>| values.first().and_then(Value::text).map(str::to_owned);
         let job = job.get().await?;
         let job = job.first().and_then(|pair| pair.list().first()?.number());
+        let mut active = text(active.get().await?).unwrap_or_default();
+        if active == "failed" && kind.is_some() && is_still_ending(&bus, unit, &path).await? {
+            active = "deactivating".to_owned();
+        }
         Ok(UnitState {
             load: text(load.get().await?).unwrap_or_default(),
             has_job: job.is_some_and(|number| number != 0),
-            active: text(active.get().await?).unwrap_or_default(),
+            active,
             description: text(description.get().await?).unwrap_or_default(),
             kind: match kind {
                 Some(kind) => text(kind.get().await?).unwrap_or_default(),
@@ -152,6 +156,28 @@ impl Systemd {
         load(&bus, unit).await?;
         order(&bus, "RestartUnit", unit).await
     }
+}
+
+/// [EXE-14] Whether systemd has given up on processes of a failed service that its stop should
+/// have ended. With `KillMode=process` or `none`, some may be meant to stay.
+async fn is_still_ending(bus: &Connection, unit: &str, path: &str) -> Result<bool, Failed> {
+    let processes = match bus.call(&manager("GetUnitProcesses", &[unit])).await {
+        // systemd may have unloaded the unit meanwhile.
+        Err(Failed::Said { name, .. }) if !is_away(&name) => return Ok(false),
+        answered => answered?,
+    };
+    if processes.first().is_none_or(|all| all.list().is_empty()) {
+        return Ok(false);
+    }
+    let mode = property(bus, path, SERVICE, "KillMode").await?.get().await?;
+    let result = property(bus, path, SERVICE, "Result").await?.get().await?;
+    let kills = property(bus, path, SERVICE, "SendSIGKILL").await?.get().await?;
+    let has_timed_out = result.first().and_then(Value::text) == Some("timeout");
+    Ok(match mode.first().and_then(Value::text) {
+        Some("process") => has_timed_out && kills.first().and_then(Value::number) == Some(0),
+        Some("none") => has_timed_out,
+        _ => true,
+    })
 }
 
 /// Gives an order in place of those that wait for the unit.

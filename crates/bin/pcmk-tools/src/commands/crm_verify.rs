@@ -11,6 +11,7 @@
 //! does not fail the check, because crmsh commits nothing while `crm_verify` fails.
 
 use std::collections::BTreeSet;
+use std::io::IsTerminal;
 
 use ha_xml::{Document, Form};
 use pcmk_types::FeatureSet;
@@ -25,7 +26,7 @@ use crate::cib_source;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool};
 use crate::input::Origin;
 use crate::output::Output;
-use crate::print::print_error;
+use crate::print::{has_printed_error, print, print_error};
 use crate::reports::tell_one;
 use crate::schemas::{self, Verdict};
 
@@ -133,7 +134,10 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     let quiet = started.given.has("quiet");
     let feature_set = FeatureSet::parse_or_zero(cib.root().attr("crm_feature_set"));
     let is_bare = feature_set.has_tools_of_3_0_0();
-    let findings = &mut Findings { output: &mut started.output, verbosity, quiet, is_bare };
+    let is_piped = started.given.has("xml-pipe") && !std::io::stderr().is_terminal();
+    let deferred = (is_piped && !started.output.is_xml()).then(Vec::new);
+    let findings =
+        &mut Findings { output: &mut started.output, verbosity, quiet, is_bare, deferred };
     let is_valid = judge(&cib, file, findings);
     let is_usable = is_valid && can_be_used(&mut cib, findings);
     let found = if is_usable { schedule(&cib, without_status, findings) } else { Found::Errors };
@@ -141,6 +145,7 @@ fn verify(started: &mut Started) -> Result<(), Failure> {
     if !is_valid || (found == Found::Errors && findings.output.is_xml()) {
         findings.error("main", "CIB did not pass schema validation".into());
     }
+    findings.print_deferred();
     summarize(found, feature_set, started)
 }
 
@@ -177,9 +182,20 @@ struct Findings<'a> {
     quiet: bool,
     /// Pacemaker 3 prints a finding without its source function or element.
     is_bare: bool,
+    /// The tolerated warnings, if they are printed at the end.
+    deferred: Option<Vec<String>>,
 }
 
 impl Findings<'_> {
+    /// crmsh pipes the CIB, and shows each line of stderr after the first as an error. So the
+    /// warnings share one line, which goes to stdout if it would not be the first.
+    fn print_deferred(&mut self) {
+        if let Some(texts) = self.deferred.take().filter(|texts| !texts.is_empty()) {
+            let line = format!("warning: {}\n", texts.join("; "));
+            if has_printed_error() { print(&line) } else { print_error(&line) }
+        }
+    }
+
     fn say(&mut self, text: &str) {
         match self.output.is_xml() {
             true => self.output.error(text),
@@ -201,6 +217,8 @@ impl Findings<'_> {
             if !is_finding {
                 // The rest is log output, which goes to stderr in every format.
                 tell_one(&report, self.verbosity);
+            } else if let Some(deferred) = self.deferred.as_mut().filter(|_| *tolerated) {
+                deferred.extend(is_wanted.then(|| text.clone()));
             } else if self.output.is_xml() || (is_wanted && self.is_bare) {
                 self.say(&format!("{severity}: {text}"));
             } else if is_wanted {

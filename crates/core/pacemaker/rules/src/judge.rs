@@ -52,6 +52,8 @@ pub fn date_expression(
 /// and how deep; so that rules which refer to themselves come to an end.
 const MAX_STEPS: u32 = 100_000;
 const MAX_DEPTH: u32 = 200;
+/// The end of the complaint about a rule that exceeds them.
+pub const OVER_LIMIT: &str = "it has too many conditions or refers to itself (the limits are 100000 conditions and 200 levels)";
 
 struct Judge<'f> {
     facts: &'f Facts<'f>,
@@ -120,10 +122,8 @@ impl Judge<'_> {
     fn condition(&mut self, condition: NodeRef<'_>, rule: &str, depth: u32) -> ReturnCode {
         self.steps = self.steps.saturating_sub(1);
         if self.steps == 0 || depth > MAX_DEPTH {
-            self.findings.error(format!(
-                "Treating rule {rule} as not passing because it has too many conditions or \
-                 refers to itself"
-            ));
+            self.findings
+                .error(format!("Treating rule {rule} as not passing because {OVER_LIMIT}"));
             return ReturnCode::UNPACK_ERROR;
         }
         match condition.name() {

@@ -48,7 +48,7 @@ mod value;
 pub use check::{Refused, in_effect};
 pub use facts::{Facts, Match, Values};
 pub use findings::{Complaint, Findings, Severity};
-pub use judge::{date_expression, evaluate, evaluate_all, judge};
+pub use judge::{OVER_LIMIT, date_expression, evaluate, evaluate_all, judge};
 pub use patterns::{Groups, Patterns};
 pub use reference::resolve;
 pub use sets::{Sets, Table};

@@ -305,9 +305,10 @@ impl Reports {
                 rules::Severity::Error => Kind::ConfigError,
                 rules::Severity::Warning => Kind::ConfigWarning,
             };
-            // Pacemaker 2.1.5 accepts every rule that the schema allows.
-            let text = complaint.text.clone();
-            self.push(Report { kind, place: "pcmk_evaluate_rule", text, tolerated: true });
+            // Pacemaker 2.1.5 accepts every rule that the schema allows, but it has no limits.
+            let (text, tolerated) =
+                (complaint.text.clone(), !complaint.text.ends_with(rules::OVER_LIMIT));
+            self.push(Report { kind, place: "pcmk_evaluate_rule", text, tolerated });
         }
     }
 

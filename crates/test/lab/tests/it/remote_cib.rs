@@ -20,7 +20,7 @@ const CLIENT: &str =
 const PAM_SERVICE: &str = r#"
 printf '%s\n' '#!/bin/sh' 'password=$(tr -d "\0")' '[ "$password" = hang ] && exec sleep 1000' 'echo "$password"; echo "$password" >&2' '[ "$password" = open-sesame ]' >/etc/check-password
 chmod 755 /etc/check-password
-printf '%s\n' 'auth required pam_exec.so expose_authtok stdout /etc/check-password' 'account required pam_succeed_if.so user != expired' >/etc/pam.d/cib
+printf '%s\n' 'auth required pam_exec.so expose_authtok stdout /etc/check-password' 'account required pam_succeed_if.so user != expired rhost =~ *[.:]*' >/etc/pam.d/cib
 echo CIB_pam_service=cib >>/etc/default/pacemaker
 useradd -M -G haclient alice; useradd -M -G haclient expired; useradd -M outsider
 "#;

@@ -153,3 +153,26 @@ fn full_units_pass_two_hundred_simultaneous_monitors() {
     let heard = talk(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
     assert_eq!(heard.matches("exec_op_status=\"0\" exec_rc=\"0\"").count(), COUNT, "{heard}");
 }
+
+/// systemd gives up on the process, and calls the unit failed.
+#[test]
+fn full_unit_whose_process_survives_its_stop_is_not_stopped() {
+    let client =
+        Subprocess::new(|execd| play(execd, &Path::new(lab::NODE_SHARE).join("stubborn.talk")));
+    require(Kind::Full);
+    let _machine = lab::layout::MachineLock::acquire().unwrap();
+    let lab = nodes();
+    let unit = "[Service]\nExecStart=/usr/bin/env --ignore-signal=TERM sleep 1000\n\
+                TimeoutStopSec=1\nSendSIGKILL=no\n";
+    let script = format!(
+        "do cp {}/stubborn.service /etc/systemd/system; systemctl start dbus stubborn\n\
+         register u systemd:stubborn\nawait 1\nexec u stop timeout=5000\nawait 1\n\
+         do pkill -KILL -xf 'sleep 1000'\nexec u stop\nawait 1\n",
+        lab::NODE_SHARE
+    );
+    std::fs::write(lab.dir().share().join("stubborn.service"), unit).unwrap();
+    std::fs::write(lab.dir().share().join("stubborn.talk"), script).unwrap();
+    let heard = talk(&client, &lab, 2, &format!("{}/execd", lab::NODE_SHARE));
+    let results = heard.split("exec_op_status=\"").skip(1).map(|rest| &rest[..1]);
+    assert_eq!(Vec::from_iter(results), ["2", "0"], "a timeout, then a success: {heard}");
+}

@@ -11,6 +11,7 @@ const AREAS: &[(&str, &[&str])] = &[
     ("harness", &["cleanup::", "faults::", "host_mounts::", "mix::", "scenarios::", "miniature"]),
     ("inspection", &["inspect::", "diagnosis", "queries::"]),
     ("libvirt", &["libvirt::"]),
+    ("routine", &["routine::", "secrets::"]),
     (
         "membership",
         &[

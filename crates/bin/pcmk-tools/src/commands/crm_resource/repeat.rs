@@ -237,9 +237,28 @@ impl Restart<'_> {
         ids
     }
 
+    /// The started instances inside a bundle. The bundle itself is active with its first container.
+    fn bundled_services(&self) -> usize {
+        let cluster = &self.scene.cluster;
+        let bundle = cluster.outermost(self.rsc);
+        let has_started = |rsc: &RscIdx| {
+            let resource = &cluster[*rsc];
+            resource.kind() == Kind::Primitive
+                && !resource.running_on.is_empty()
+                && resource.pending_task.as_deref() != Some("start")
+        };
+        let is_bundle = cluster[bundle].kind() == Kind::Bundle;
+        let (mut open, mut count) = (Vec::from_iter(is_bundle.then_some(bundle)), 0);
+        while let Some(rsc) = open.pop() {
+            count += usize::from(has_started(&rsc));
+            open.extend(&cluster[rsc].children);
+        }
+        count
+    }
+
     fn run(&mut self) -> Result<ExitCode, End> {
         let host = self.host.clone();
-        let before = self.active(host.as_deref());
+        let (before, services) = (self.active(host.as_deref()), self.bundled_services());
         if let Err(code) = self.stop() {
             let (id, text, number) = (&self.id, code.text(), code.0);
             let text = format!("Could not set target-role for {id}: {text} ({number})");
@@ -257,7 +276,7 @@ impl Restart<'_> {
             self.output.error(&text);
             return Err(refused(code));
         }
-        self.wait_for_starts(&before).map_err(refused)?;
+        self.wait_for_starts(&before, services).map_err(refused)?;
         Ok(ExitCode::OK)
     }
 
@@ -328,7 +347,7 @@ impl Restart<'_> {
         })
     }
 
-    fn wait_for_starts(&mut self, before: &[String]) -> Result<(), ReturnCode> {
+    fn wait_for_starts(&mut self, before: &[String], services: usize) -> Result<(), ReturnCode> {
         let host = self.host.clone();
         let left = without(before, &self.active(host.as_deref()));
         self.output.info(&format!("Waiting for {} resources to start again:", left.len()));
@@ -343,6 +362,7 @@ impl Restart<'_> {
             let cluster = &restart.scene.cluster;
             let is_back = !restart.by_ban
                 || is_on(cluster, cluster.uber_parent(restart.rsc), host.as_deref());
+            let is_back = is_back && restart.bundled_services() >= services;
             Ok(if left.is_empty() && !is_back { vec![restart.id.clone()] } else { left })
         })
     }

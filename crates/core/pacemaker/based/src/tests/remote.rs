@@ -279,7 +279,9 @@ fn the_password_goes_only_to_the_input_of_the_check() {
             kit.incoming(0, "192.0.2.1");
             kit.input(input);
             if let Some(spawn) = kit.spawned() {
-                assert!(spawn.stdin.starts_with(b"alice\0") && spawn.env.is_empty());
+                assert!(spawn.stdin.starts_with(b"alice\0"));
+                let names = Vec::from_iter(spawn.env.iter().map(|(name, _)| name));
+                assert_eq!(names, [login_check::ADDRESS_VARIABLE]);
                 assert_eq!(spawn.args, [login_check::ARGUMENT, "login"]);
             }
             let summary = |output| kit.based.summarize(output).unwrap_or(format!("{output:?}"));
