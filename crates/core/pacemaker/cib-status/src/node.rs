@@ -26,6 +26,9 @@ pub fn histories(cib: NodeRef<'_>) -> impl Iterator<Item = History<'_>> {
 }
 
 impl<'a> NodeState<'a> {
+    /// Systole's attribute for [`Self::has_shut_down`].
+    pub const SHUT_DOWN: &'static str = "node_shut_down";
+
     /// The number of a cluster node, or the name of a remote node.
     pub fn id(self) -> &'a str {
         self.0.xml_id().unwrap_or_default()
@@ -70,6 +73,11 @@ impl<'a> NodeState<'a> {
     /// happened since the cluster started.
     pub fn is_fenced(self) -> Option<bool> {
         self.0.attr("node_fenced").map(|time| time != "0")
+    }
+
+    /// Whether a remote node has asked for the stop of its connection, and has not answered since.
+    pub fn has_shut_down(self) -> bool {
+        self.0.attr(Self::SHUT_DOWN).is_some_and(is_true)
     }
 
     /// Whether a remote node's host has been told that the node is in maintenance mode.

@@ -45,6 +45,8 @@ pub enum Held {
     Promotion,
     /// The fencing of the hold's node.
     Fencing,
+    /// The assignment of the connection to the hold's node, so that no action waits for it.
+    Connection,
 }
 
 /// Primitives, by their IDs without instance numbers.
@@ -73,6 +75,7 @@ impl Held {
             Self::Start => "start",
             Self::Promotion => "promote",
             Self::Fencing => "stonith",
+            Self::Connection => "connect",
         }
     }
 }
@@ -98,7 +101,7 @@ impl Hold {
     }
 
     fn read(element: NodeRef<'_>) -> Option<Self> {
-        let mut kinds = [Held::Start, Held::Promotion, Held::Fencing].into_iter();
+        let mut kinds = [Held::Start, Held::Promotion, Held::Fencing, Held::Connection].into_iter();
         let text = |name| element.attr(name).map(str::to_owned);
         let only = element.attr("resources").map(words).map(Selection::Only);
         Some(Self {

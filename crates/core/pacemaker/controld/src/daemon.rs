@@ -39,6 +39,7 @@ use crate::options::Options;
 use crate::probe_queue::QueuedProbes;
 use crate::reconcile;
 use crate::remote::RemoteNodes;
+use crate::remote::watch::Absences;
 use crate::runtime::{LinkId, Runtime, Timer};
 use crate::shutdown::{self, Shutdown};
 use crate::watchdog::WatchdogCheck;
@@ -64,6 +65,7 @@ pub struct Controller {
     executors: Executors,
     probes: QueuedProbes,
     remotes: RemoteNodes,
+    absences: Absences,
 
     startup: Startup,
     election: DcElection,
@@ -124,6 +126,7 @@ impl Controller {
             throttle: Throttle::new(config.action_limit),
             crash_report: CrashReport::default(),
             planner: Planner::default(),
+            absences: Absences::default(),
             feature_set_raise: FeatureSetRaise::default(),
             last_timer: None,
         };
@@ -150,11 +153,11 @@ impl Controller {
             }
             Input::Frame { conn, frame } => self.on_connection(conn, LinkInput::Frame(&frame)),
             Input::Closed { conn, why } => self.on_connection(conn, LinkInput::Closed(&why)),
-            Input::DialFailed { conn, error, why } => {
-                if let Some(LinkId::Remote(node)) = rt.link_of(conn) {
-                    self.remote().on_dial_failed(&node, error, &why);
-                }
-            }
+            Input::DialFailed { conn, error, why } => match rt.link_of(conn) {
+                Some(LinkId::Remote(node)) => self.remote().on_dial_failed(&node, error, &why),
+                Some(LinkId::RemoteCheck(_)) => rt.close(conn, "the remote node is still down"),
+                _ => {}
+            },
             Input::Blocked(conn) => match rt.link_of(conn) {
                 // The proxy's own flow control bounds what waits for a remote node.
                 Some(LinkId::Remote(_)) => {}
@@ -190,6 +193,10 @@ impl Controller {
             }
             LinkId::Remote(node) => {
                 self.on_remote_stream(&node, input);
+                None
+            }
+            LinkId::RemoteCheck(node) => {
+                self.remote_watch().on_connected(conn, &node);
                 None
             }
             LinkId::Proxy { node, session } => {
@@ -239,6 +246,7 @@ impl Controller {
             Timer::WatchdogQuery => self.watchdog.query(rt, &self.options, &mut self.fencer),
             Timer::FenceHistory => self.fencer.sync_history(rt),
             Timer::Reconcile => self.reconciler().on_timer(),
+            Timer::RemoteCheck => self.remote_watch().on_timer(),
             Timer::Exit => shutdown::on_timeout(rt),
         }
     }

@@ -12,6 +12,7 @@ mod connection;
 mod proxy;
 pub(crate) mod status;
 mod stream;
+pub(crate) mod watch;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,6 +52,8 @@ struct RemoteNode {
     sessions: Sessions,
     /// The node is shutting down because it has failed the check of its watchdog.
     lacks_watchdog: bool,
+    /// The node's request for a shutdown was acknowledged.
+    is_shutting_down: bool,
 }
 
 impl RemoteNode {
@@ -312,7 +315,8 @@ impl Remote<'_> {
     /// After an acknowledgement, the remote executor runs until its connection is stopped.
     fn on_shutdown_request(&mut self, key: &str) {
         let RemoteStatus { rt, attrd, .. } = &mut self.status;
-        let Some(RemoteNode { name, stream: Some(stream), .. }) = self.state.by_key.get_mut(key)
+        let Some(RemoteNode { name, stream: Some(stream), is_shutting_down, .. }) =
+            self.state.by_key.get_mut(key)
         else {
             return;
         };
@@ -323,6 +327,7 @@ impl Remote<'_> {
         } else {
             let time = rt.epoch_s().to_string();
             attrd.set_on(rt, name, true, "shutdown", Some(&time));
+            *is_shutting_down = true;
             "shutdown_ack"
         };
         stream.answer_shutdown(rt, answer);
@@ -377,6 +382,7 @@ impl Remote<'_> {
                 Effect::Dial { server, port, timeout } => {
                     let host = server.unwrap_or_else(|| name.clone());
                     let port = port.unwrap_or_else(|| status.rt.machine().remote_port());
+                    node.is_shutting_down = false;
                     node.stream = Some(Stream::dial(status.rt, key, host, port, timeout));
                 }
                 Effect::Poke => node.stream.iter_mut().for_each(|stream| stream.poke(status.rt)),
@@ -406,7 +412,9 @@ impl Remote<'_> {
                     resources.into_iter().for_each(|all| all.write_claims(now));
                 }
                 Effect::Reprobe => status.force_probes(name),
-                Effect::NodeDown => status.node_down(name),
+                Effect::NodeDown => {
+                    status.node_down(name, std::mem::take(&mut node.is_shutting_down))
+                }
                 Effect::Report(call, result) => {
                     if let Some(local) = executors.local() {
                         local.connection_result(now, name, call, result);

@@ -68,6 +68,8 @@ sansio::timers! {
         FenceHistory => "history",
         /// Compare the histories in the CIB with what this controller knows.
         Reconcile => "reconcile",
+        /// Check whether the remote nodes that are down accept connections.
+        RemoteCheck => "remote-check",
         /// The last steps of a shutdown timed out.
         Exit => "exit",
     }
@@ -84,6 +86,8 @@ pub(crate) enum LinkId {
     Executor,
     /// The stream to the remote node with this key.
     Remote(String),
+    /// A connection that only checks the port of the remote node with this name.
+    RemoteCheck(String),
     /// A connection to a local daemon on behalf of a remote node's client.
     Proxy {
         node: String,
@@ -190,16 +194,16 @@ impl Runtime {
         conn
     }
 
-    /// Opens a stream to a remote node, which the cluster's key protects.
+    /// Opens a stream to a remote node.
     pub(crate) fn dial(
         &mut self,
         link: LinkId,
-        host: String,
-        port: u16,
+        (host, port): (String, u16),
+        security: Security,
         timeout: Duration,
     ) -> Conn {
         let conn = self.add_connection(link);
-        self.push(Output::Dial { conn, host, port, security: Security::Psk, timeout });
+        self.push(Output::Dial { conn, host, port, security, timeout });
         conn
     }
 

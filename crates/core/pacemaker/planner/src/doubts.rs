@@ -6,6 +6,7 @@ use cib_status::{Held, Hold, Selection, Verdict};
 use ha_xml::Document;
 use sched_model::View;
 
+use crate::absences::{self, Absence};
 use crate::reach::{Constraints, Permitted};
 use crate::remotes::Remotes;
 use crate::{guests, members};
@@ -15,6 +16,7 @@ use crate::{guests, members};
 pub struct Doubts {
     verdict: Verdict,
     remotes: Remotes,
+    absences: Vec<Absence>,
     /// For each guest node, the resource that contains it.
     containers: BTreeMap<String, String>,
     /// The resources with a pending `migrate_to`.
@@ -39,8 +41,10 @@ impl Doubts {
         let remotes = Remotes::read(cib.root(), unseen, &mut banned_from);
         permitted.retain(|node| remotes.has_no_host(node));
         verdict.holds.extend(remotes.holds(members::unprobed(cib.root())));
+        let absences = absences::find(cib.root(), &remotes);
+        verdict.holds.extend(absences.iter().filter_map(Absence::hold));
         let departing = crate::migrations::pending_departures(cib);
-        Self { verdict, remotes, containers: guests::containers(cib.root()), departing }
+        Self { verdict, remotes, absences, containers: guests::containers(cib.root()), departing }
     }
 
     /// [REM-17] Keeps this partition from taking over nodes that another one may be managing.
@@ -66,6 +70,11 @@ impl Doubts {
     /// The actions that must wait.
     pub fn holds(&self) -> &[Hold] {
         &self.verdict.holds
+    }
+
+    /// The remote nodes that the DC must check until they accept connections.
+    pub fn absences(&self) -> &[Absence] {
+        &self.absences
     }
 
     /// For connected remote nodes, the unprobed resources that may be exempt from probes.

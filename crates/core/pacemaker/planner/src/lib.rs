@@ -5,6 +5,7 @@
 //! blocks the held actions, so that every tool can name their reasons. [`Guard`] is a second
 //! barrier, for the DC's dispatch. `docs/spec/planner.md` has the requirements.
 
+mod absences;
 mod corrections;
 mod doubts;
 mod expiry;
@@ -33,6 +34,7 @@ use sched_model::options::Options;
 use sched_model::role::NoQuorum;
 use sched_model::rules::Facts;
 
+pub use self::absences::Absence;
 pub use self::doubts::Doubts;
 pub use self::guard::{Guard, Holder};
 pub use self::status::{carried_claim, is_lost, may_be_active};

@@ -238,6 +238,10 @@ impl World {
                 self.set_state(id, SERVER, state);
                 self.send_segment(id, SERVER, Segment::ServerHello);
             }
+            // The kernel accepts the connection. The server resets it when no handshake follows.
+            Some(_) if security == Security::Clear => {
+                self.send_segment(id, SERVER, Segment::ServerHello);
+            }
             Some(_) => self.refuse(id, REJECTED),
             None => self.refuse(id, REFUSED),
         }

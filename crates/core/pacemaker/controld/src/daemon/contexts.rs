@@ -13,6 +13,7 @@ use crate::probe_queue::ProbeQueue;
 use crate::reconcile::Reconciler;
 use crate::remote::Remote;
 use crate::remote::status::RemoteStatus;
+use crate::remote::watch::Watch;
 
 impl Controller {
     pub(super) fn membership(&mut self) -> Membership<'_> {
@@ -43,6 +44,7 @@ impl Controller {
             planner,
             fencing,
             watchdog,
+            absences,
             ..
         } = self;
         Scheduler {
@@ -56,6 +58,7 @@ impl Controller {
             planner,
             fencing,
             watchdog,
+            absences,
         }
     }
 
@@ -93,6 +96,11 @@ impl Controller {
     pub(super) fn remote_status(&mut self) -> RemoteStatus<'_> {
         let Self { rt, fsm, options, nodes, cib, attrd, .. } = self;
         RemoteStatus { rt, fsm, options, nodes, cib, attrd }
+    }
+
+    pub(super) fn remote_watch(&mut self) -> Watch<'_> {
+        let Self { absences: state, rt, fsm, nodes, cib, transition, .. } = self;
+        Watch { state, rt, fsm, nodes, cib, transition }
     }
 
     pub(super) fn abort(&mut self, abort: Abort<'_>) {

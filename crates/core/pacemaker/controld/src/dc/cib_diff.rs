@@ -128,6 +128,11 @@ impl<'a> Change<'a> {
         self.steps.id_of("node_state")
     }
 
+    /// The ID of the `<lrm_resource>` that the change is in.
+    pub(crate) fn resource_id(&self) -> Option<&'a str> {
+        self.steps.id_of("lrm_resource")
+    }
+
     pub(crate) fn is_deletion(&self) -> bool {
         self.operation == "delete"
     }

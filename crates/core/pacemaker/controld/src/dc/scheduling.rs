@@ -20,6 +20,7 @@ use crate::nodes::Nodes;
 use crate::nodes::status::write_down;
 use crate::options::Options;
 use crate::remote::status::remote_nodes_in;
+use crate::remote::watch::Absences;
 use crate::runtime::{Exit, Runtime, Timer};
 use crate::watchdog::WatchdogCheck;
 
@@ -47,6 +48,7 @@ pub(crate) struct Scheduler<'a> {
     pub(crate) planner: &'a mut Planner,
     pub(crate) fencing: &'a mut FencingState,
     pub(crate) watchdog: &'a mut WatchdogCheck,
+    pub(crate) absences: &'a mut Absences,
 }
 
 impl Scheduler<'_> {
@@ -109,6 +111,7 @@ impl Scheduler<'_> {
             ..sched_model::View::default()
         };
         let input = self.planner.prepare(observed.cib, view);
+        self.absences.update(self.rt, cib, input.doubts.absences());
         self.transition.set_knowledge(input.doubts, input.guard, input.has_claims);
         let header = Header { to: system::SCHEDULER, ..Header::to_controllers("pe_calc") };
         let request = CrmMessage::request(self.rt, self.fsm, header).with_data(input.cib.root());

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use cib_status::NodeState;
 use ha_xml::{Document, NodeRef};
 use messages::{RemoteNode, State as Presence};
 use pcmk_types::boolean::is_true;
@@ -74,7 +75,7 @@ impl RemoteStatus<'_> {
     }
 
     /// [REM-6] The connection has stopped. That stops no resource, so the history stays.
-    pub(super) fn node_down(&mut self, name: &str) {
+    pub(super) fn node_down(&mut self, name: &str, has_shut_down: bool) {
         self.delete_attributes(name);
         if mutant::active("REM-6/remove") {
             self.delete_history(name);
@@ -83,6 +84,9 @@ impl RemoteStatus<'_> {
         if mutant::active("REM-6/weaken") {
             set_root(&mut state, "node_fenced", "1");
         }
+        if has_shut_down {
+            set_root(&mut state, NodeState::SHUT_DOWN, "1");
+        }
         self.write(name, &state);
     }
 
@@ -90,7 +94,7 @@ impl RemoteStatus<'_> {
     pub(crate) fn guest_fenced(&mut self, name: &str) {
         if is_valid_name(self.nodes, name) {
             self.delete_history(name);
-            self.node_down(name);
+            self.node_down(name, false);
         }
     }
 

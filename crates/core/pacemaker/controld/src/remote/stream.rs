@@ -9,7 +9,7 @@ use ha_xml::{Document, Form, NodeRef, ParseError};
 use pcmk_proto::executor::{HAS_CLAIMS, WANTS_CLAIMS};
 use pcmk_types::codes::LegacyCode;
 use sansio::Mono;
-use sansio::edge::{Conn, Frame, Output};
+use sansio::edge::{Conn, Frame, Output, Security};
 
 use super::backlog::{Backlog, Forward, is_after};
 use crate::runtime::{LinkId, Runtime};
@@ -88,7 +88,7 @@ impl Stream {
         port: u16,
         timeout: Duration,
     ) -> Self {
-        let conn = rt.dial(LinkId::Remote(key.to_owned()), host, port, timeout);
+        let conn = rt.dial(LinkId::Remote(key.to_owned()), (host, port), Security::Psk, timeout);
         let (awaited, backlog) = (BTreeMap::new(), Backlog::default());
         Self {
             conn,

@@ -2,7 +2,7 @@
 
 use cib_status::{Held, Hold, Selection};
 use sched_model::reasons::Cause;
-use sched_model::{ActionFlags, ActionIdx, NodeIdx, RscFlags, RscIdx};
+use sched_model::{ActionFlags, ActionIdx, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::plan::Plan;
 
@@ -23,12 +23,24 @@ impl Plan {
     }
 
     pub(crate) fn hold_cause(&self, at: ActionIdx) -> Option<Cause> {
-        let hold = &self.verdict.holds[*self.held_actions.get(&at)?];
+        Some(self.cause_of(&self.verdict.holds[*self.held_actions.get(&at)?]))
+    }
+
+    /// [REM-28] Why a stopped connection, which the configuration would start, gets no node.
+    pub(crate) fn connection_hold(&self, rsc: RscIdx) -> Option<Cause> {
+        let resource = &self[rsc];
+        let is_wanted = resource.running_on.is_empty() && resource.next_role != Role::Stopped;
+        let mut holds = self.verdict.holds.iter().filter(|_| is_wanted);
+        let hold = holds.find(|hold| hold.covers(Held::Connection.task(), &resource.id))?;
+        Some(self.cause_of(hold))
+    }
+
+    fn cause_of(&self, hold: &Hold) -> Cause {
         let cause = Cause::new("hold", &*hold.reason).with_remedy(&*hold.remedy);
-        Some(match self.node_named(&hold.node) {
+        match self.node_named(&hold.node) {
             Some(node) => cause.at(self, node),
             None => cause,
-        })
+        }
     }
 
     pub(super) fn apply_holds(&mut self) {

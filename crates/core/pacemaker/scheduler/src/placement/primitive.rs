@@ -47,6 +47,10 @@ impl Plan {
             self.because(causes::stop_all);
             self.refuse(rsc);
             self.assign_to(rsc, None, true, stop_if_fail);
+        } else if let Some(cause) = self.connection_hold(rsc) {
+            self.because(|_| cause);
+            self.refuse(rsc);
+            self.assign_to(rsc, None, true, stop_if_fail);
         } else {
             self.assign_best(rsc, prefer, stop_if_fail);
         }

@@ -3,6 +3,7 @@
 mod fencing;
 mod proxy;
 mod reconnects;
+mod watch;
 
 use ha_xml::Document;
 use sansio::edge::{DialError, Frame, Input};

@@ -1,6 +1,6 @@
 //! Applies the changes of a CIB patch to the transition: each is a result or a reason to abort.
 
-use cib_status::OwedNotification;
+use cib_status::{NodeState, OwedNotification};
 use ha_xml::NodeRef;
 
 use super::Results;
@@ -38,6 +38,7 @@ impl Results<'_> {
                     self.abort(Abort::restart("Resource operation removal").by(key));
                 }
             }
+            ChangeKind::HistoryDeleted if self.is_planned_deletion(change) => {}
             ChangeKind::HistoryDeleted => self.abort_unless_down(change, "Resource state removal"),
             ChangeKind::NodeStateDeleted => self.abort_unless_down(change, "Node state removal"),
             ChangeKind::Element(element) => self.on_element(element, path, node_id),
@@ -71,6 +72,10 @@ impl Results<'_> {
     }
 
     fn on_node_state(&mut self, state: NodeRef<'_>) {
+        // [REM-28] The next scheduler input makes the DC check the node.
+        if NodeState(state).has_shut_down() && !NodeState(state).is_member() {
+            self.abort(Abort::restart("Remote node shut down").by(state.xml_id()));
+        }
         if let Some(list) = state.child("lrm").and_then(|lrm| lrm.child("lrm_resources")) {
             self.on_resources(list, state.xml_id());
         }
@@ -89,6 +94,11 @@ impl Results<'_> {
         if resource.attr("shutdown-lock") == Some("0") {
             self.abort(Abort::restart("Shutdown lock cleared").by(resource.xml_id()));
         }
+    }
+
+    fn is_planned_deletion(&self, change: &Change<'_>) -> bool {
+        let ids = change.resource_id().zip(change.node_id());
+        ids.is_some_and(|(resource, node)| self.transition.deletes_history(resource, node))
     }
 
     /// A deletion is expected for a node that the transition fences or shuts down.

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use transition::{Action, ActionIx, Walk};
 
-use super::Transition;
 use super::gate::{clone_name, is_connection, is_unfencing, router, taken_over};
+use super::{Execution, Transition};
 
 /// The bounds of [`GraphIndex::probing_after_abort`], in milliseconds.
 const PROBING_MS: (u64, u64) = (5_000, 20_000);
@@ -42,12 +42,26 @@ pub(super) struct GraphIndex {
     pub(super) downing: ActionTable,
     /// By operation key.
     pub(super) cancellations: ActionTable,
+    /// The `delete` actions of the resources that the graph does not start, by resource.
+    deletions: ActionTable,
     /// The actions that recover or move a resource. Completed ones are dropped from the end.
     recovery: Vec<ActionIx>,
     probe_count: u64,
 }
 
 impl Transition {
+    /// [CTRL-72] Whether this unfinished transition has asked the node with this ID to delete the
+    /// history of a resource that it does not start again.
+    pub(crate) fn deletes_history(&self, resource: &str, node_id: &str) -> bool {
+        let execution = self.current.as_ref().filter(|_| !self.is_complete());
+        execution.is_some_and(|Execution { walk, index, .. }| {
+            let is_there =
+                |at| walk.action(at).header.node.as_ref().is_some_and(|it| *it.uuid == *node_id);
+            let is_initiated = |at| walk.is_under_way(at) || walk.is_confirmed(at);
+            index.deletions.get(resource).any(|at| is_there(at) && is_initiated(at))
+        })
+    }
+
     /// The `migrate_from` that follows an action, if that is a `migrate_to`. One that repeats a
     /// pending migration may have other parameters than the service that is on its way.
     pub(crate) fn arrival_of(&self, action: &Action) -> Option<ActionIx> {
@@ -59,7 +73,7 @@ impl Transition {
 
 impl GraphIndex {
     pub(super) fn new(walk: &Walk) -> Self {
-        let mut tables = Self::default();
+        let (mut tables, mut started) = (Self::default(), Vec::new());
         for (index, action) in walk.actions() {
             if action.is_probe() {
                 tables.probe_count += 1;
@@ -78,10 +92,19 @@ impl GraphIndex {
                 tables.connecting.extend(action.resource.iter().map(|it| it.id.to_string()));
             } else if action.header.operation.eq_ignore_ascii_case("cancel") {
                 tables.cancellations.add(action.header.key.to_string(), index);
+            } else if let Some(resource) = &action.resource {
+                match &*action.header.operation {
+                    "delete" => tables.deletions.add(resource.id.to_string(), index),
+                    "start" => started.push(&*resource.id),
+                    _ => {}
+                }
             }
             for node in &action.downed {
                 tables.downing.add(node.to_string(), index);
             }
+        }
+        for resource in started {
+            tables.deletions.0.remove(resource);
         }
         tables.recovery = tables.find_recovery(walk);
         tables

@@ -1,0 +1,182 @@
+//! [REM-28] Remote nodes that are connected again only once their port accepts connections.
+
+use std::collections::BTreeSet;
+
+use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
+use ha_xml::NodeRef;
+use pcmk_types::ocf;
+
+use crate::remotes::Remotes;
+use crate::status::{is_running, may_be_active};
+
+/// A remote node that is down, and whose connection no graph would start.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Absence {
+    /// The node's name.
+    pub node: String,
+    /// The address or host name of its remote executor.
+    pub server: String,
+    /// `None` for the default.
+    pub port: Option<u16>,
+    /// Whether the connection is held because the node has shut down cleanly.
+    pub has_shut_down: bool,
+    /// The cluster nodes on which a start of the connection has failed.
+    pub failed_hosts: Vec<String>,
+}
+
+impl Absence {
+    pub(crate) fn hold(&self) -> Option<Hold> {
+        let Self { node, server, .. } = self;
+        self.has_shut_down.then(|| Hold {
+            held: Held::Connection,
+            resources: Selection::Only(BTreeSet::from([node.clone()])),
+            node: node.clone(),
+            reason: format!(
+                "the remote node has shut down, and {server} accepts no connection yet"
+            ),
+            remedy: format!(
+                "Start pacemaker_remote on {node}. The cluster then connects by itself."
+            ),
+        })
+    }
+}
+
+pub(crate) fn find(cib: NodeRef<'_>, remotes: &Remotes) -> Vec<Absence> {
+    let down = nodes(cib).filter(|node| node.is_remote() && !node.is_member());
+    down.filter_map(|node| absence_of(cib, node, remotes)).collect()
+}
+
+fn absence_of(cib: NodeRef<'_>, node: NodeState<'_>, remotes: &Remotes) -> Option<Absence> {
+    let configuration = cib.child("configuration")?;
+    let mut resources = configuration.child("resources")?.descendants().map(History);
+    let primitive = resources.find(|it| it.is_connection() && it.id() == node.id())?.0;
+    let connections: Vec<_> = cluster_nodes(cib).filter_map(|it| it.history(node.id())).collect();
+    if connections.iter().copied().any(is_running) {
+        return None;
+    }
+    let parameters = Parameters::of(primitive)?;
+    let is_empty = !remotes.has_no_host(node.id()) && !node.histories().any(may_be_active);
+    let has_shut_down = node.has_shut_down() && is_empty;
+    // The scheduler retries after `reconnect_interval`, and `on-fail` may ask for no retry.
+    let is_retried = parameters.get("reconnect_interval").is_none_or(is_zero)
+        && !configuration.child("op_defaults").into_iter().chain([primitive]).any(forbids_retry);
+    let failed = connections.into_iter().filter(|it| is_retried && has_failed_start(*it));
+    let failed_hosts: Vec<_> = failed.filter_map(|it| Some(it.node()?.name().to_owned())).collect();
+    let server = parameters.get("addr").or(parameters.get("server")).unwrap_or(node.id());
+    let port =
+        parameters.get("port").and_then(|port| port.trim().parse().ok()).filter(|it| *it > 0);
+    (has_shut_down || !failed_hosts.is_empty()).then(|| Absence {
+        node: node.id().to_owned(),
+        server: server.to_owned(),
+        port,
+        has_shut_down,
+        failed_hosts,
+    })
+}
+
+fn is_zero(interval: &str) -> bool {
+    interval.trim().trim_end_matches(char::is_alphabetic).parse() == Ok(0_u32)
+}
+
+/// A rejected key does not count. The node accepts connections all the time then.
+fn has_failed_start(connection: History<'_>) -> bool {
+    connection.last_failure().is_some_and(|failure| {
+        failure.task() == "start" && failure.rc() != Some(ocf::INVALID_PARAM)
+    })
+}
+
+fn forbids_retry(parent: NodeRef<'_>) -> bool {
+    parent.descendants().filter(|element| element.is_element()).any(|element| {
+        let pair = element.attr("value").filter(|_| element.attr("name") == Some("on-fail"));
+        matches!(element.attr("on-fail").or(pair), Some("block" | "stop"))
+    })
+}
+
+/// The parameters of a connection, if they are the same on all nodes and at all times.
+struct Parameters<'a>(Vec<(&'a str, &'a str)>);
+
+impl<'a> Parameters<'a> {
+    fn of(primitive: NodeRef<'a>) -> Option<Self> {
+        let mut found = Self(Vec::new());
+        for set in primitive.elements().filter(|set| set.is("instance_attributes")) {
+            set.xml_id()?;
+            for pair in set.elements() {
+                let (name, value) = pair.attr("name").zip(pair.attr("value"))?;
+                if value == "lrm://" || found.get(name).is_some_and(|other| other != value) {
+                    return None;
+                }
+                found.0.push((name, value));
+            }
+        }
+        Some(found)
+    }
+
+    fn get(&self, name: &str) -> Option<&'a str> {
+        self.0.iter().find(|(other, _)| *other == name).map(|(_, value)| *value)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Doubts;
+
+    const SERVER: &str = "<nvpair id='s' name='server' value='192.0.2.7'/>";
+    const STOPPED: &str = "<lrm_rsc_op id='far_last_0' operation='stop' interval='0' rc-code='0'/>";
+
+    fn doubts(pairs: &str, connection: &str, state: &str, entries: &str) -> Doubts {
+        let history = |id: &str, entries: &str| {
+            format!(
+                "<lrm><lrm_resources><lrm_resource id='{id}'>{entries}</lrm_resource></lrm_resources></lrm>"
+            )
+        };
+        let cib = format!(
+            "<cib><configuration><resources><primitive id='far' provider='pacemaker' type='remote'>\
+             <instance_attributes id='i'>{pairs}</instance_attributes></primitive></resources>\
+             </configuration><status><node_state id='2' uname='n2' in_ccm='5' crmd='5'>{}\
+             </node_state><node_state id='far' remote_node='true' {state}>{}</node_state></status></cib>",
+            history("far", connection),
+            history("db", entries),
+        );
+        Doubts::of(&ha_xml::Document::parse(cib.as_bytes()).expect("XML"))
+    }
+
+    #[test]
+    fn a_connection_is_held_only_after_a_shutdown_that_left_nothing_active() {
+        let (stopped, started) = (STOPPED.replace("far", "db"), STOPPED.replace("stop", "start"));
+        let (down, rule) = ("in_ccm='0' node_shut_down='1'", format!("<rule id='r'/>{SERVER}"));
+        for (pairs, connection, state, entries, is_held) in [
+            (SERVER, STOPPED, down, &stopped, true),
+            (SERVER, STOPPED, down, &started, false),
+            (SERVER, &started, down, &stopped, false),
+            (SERVER, STOPPED, "in_ccm='0' node_shut_down='0'", &stopped, false),
+            (SERVER, STOPPED, "in_ccm='5' node_shut_down='1'", &stopped, false),
+            (&rule, STOPPED, down, &stopped, false),
+        ] {
+            let doubts = doubts(pairs, connection, state, entries);
+            let has_hold = doubts.holds().iter().any(|hold| hold.covers("connect", "far"));
+            let servers: Vec<_> = doubts.absences().iter().map(|it| it.server.as_str()).collect();
+            let expected = Vec::from_iter(is_held.then_some("192.0.2.7"));
+            assert_eq!((has_hold, servers), (is_held, expected), "{pairs} {connection} {state}");
+        }
+    }
+
+    #[test]
+    fn failed_starts_are_watched_unless_the_scheduler_retries_or_the_key_is_wrong() {
+        let interval = |it| format!("<nvpair id='r' name='reconnect_interval' value='{it}'/>");
+        for (pairs, task, rc, expected) in [
+            (String::new(), "start", 1, &["n2"][..]),
+            (interval("0s"), "start", 1, &["n2"]),
+            (interval("60s"), "start", 1, &[]),
+            (String::new(), "start", 2, &[]),
+            (String::new(), "monitor", 1, &[]),
+        ] {
+            let entries = format!(
+                "<lrm_rsc_op id='far_last_failure_0' operation='{task}' interval='0' \
+                 rc-code='{rc}'/>{STOPPED}"
+            );
+            let doubts = doubts(&pairs, &entries, "in_ccm='0' node_fenced='9'", "");
+            let hosts: Vec<_> = doubts.absences().iter().flat_map(|it| &it.failed_hosts).collect();
+            assert_eq!(hosts, expected, "{pairs} {task} {rc}");
+        }
+    }
+}
