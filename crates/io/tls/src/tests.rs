@@ -206,3 +206,10 @@ fn settings_follow_upstream() {
     let sizes = [bits("", "x"), bits("3072", "0"), bits("0", "1024"), bits("1536", "1024")];
     assert_eq!(sizes, [2048, 3072, 1024, 2048]);
 }
+
+#[test]
+fn a_key_file_is_limited() {
+    let read = |len| crate::key::read(&KeyFile::new(&vec![7; len]).0).map(|key| key.len());
+    assert_eq!(read(1 << 20).ok(), Some(1 << 20));
+    assert!(read((1 << 20) + 1).is_err_and(|error| error.to_string().contains("1 MiB")));
+}

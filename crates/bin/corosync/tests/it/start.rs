@@ -182,3 +182,13 @@ fn the_configuration_and_the_pid_file_may_be_relative_paths() {
     let text = crate::node::printed(&before_start(OURS, session));
     assert!(text.ends_with("Done\n"), "{text}");
 }
+
+#[test]
+fn a_file_of_more_than_1_mib_is_refused() {
+    let session = r#"
+        yes '# comment' | head -c 1048576 >>/etc/corosync/corosync.conf
+        "$DAEMON" -t 2>&1; echo "status $?"
+    "#;
+    let text = String::from_utf8_lossy(&before_start(OURS, session).stdout).into_owned();
+    assert!(text.contains("limit of 1048576 bytes") && text.contains("status 8"), "{text}");
+}

@@ -21,6 +21,7 @@ mod help;
 mod iso8601;
 mod journal;
 mod large_groups;
+mod limits;
 mod live;
 mod pacemaker3;
 mod restart;

@@ -4,6 +4,7 @@
 mod access;
 mod cluster;
 mod erasure;
+mod limits;
 mod logs;
 mod requests;
 mod restarts;

@@ -42,6 +42,8 @@ pub(crate) struct Writes {
     calls: BTreeMap<i32, BTreeSet<String>>,
     /// Attribute and node of what is being deleted.
     deleting: Vec<(String, String)>,
+    /// Whether an attribute may be waiting for a node's ID. It saves a scan of all attributes.
+    may_lack_ids: bool,
 }
 
 impl Writes {
@@ -221,11 +223,13 @@ impl Attrs {
 
     /// More is known of the nodes: perhaps the ids that were missing.
     pub(crate) fn write_homeless(&mut self, now: Now) {
-        if !self.writer.is_us() {
+        if !self.writer.is_us() || !self.writes.may_lack_ids {
             return;
         }
         let homeless = self.table.attributes.iter().filter(|(_, attribute)| attribute.homeless);
-        for name in homeless.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+        let names: Vec<_> = homeless.map(|(name, _)| name.clone()).collect();
+        self.writes.may_lack_ids = !names.is_empty();
+        for name in names {
             self.write(now, &name);
         }
     }
@@ -314,6 +318,7 @@ impl Attrs {
     fn has_no_home(&mut self, name: &str, value: &Value) {
         if let Some(attribute) = self.table.attributes.get_mut(name) {
             attribute.homeless = true;
+            self.writes.may_lack_ids = true;
         }
         let text = format!(
             "Cannot update {name}[{}]='{}' now because node's UUID is unknown (will retry if learned)",

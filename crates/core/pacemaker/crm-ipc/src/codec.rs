@@ -286,6 +286,12 @@ mod tests {
     use super::*;
     use sansio::Rng;
 
+    #[test]
+    fn a_message_of_128_mib_is_refused() {
+        let frame = uncompressed(Channel::Request, 1, Flags::NONE, &vec![0; 128 << 20]);
+        assert!(matches!(frame, Err(IpcError::AboveLimit)));
+    }
+
     fn codec() -> Codec {
         Codec::default()
     }

@@ -11,7 +11,7 @@ use crate::support::{light, tree, wait_for};
 fn no_secret_leaves_the_cib() {
     let mut spec = Spec::new(1);
     (spec.mix, spec.dist) = (Mix::parse("ours").unwrap(), Some(tree()));
-    let key = String::from_iter((0..40).map(|number| format!("-{number}")));
+    let key = String::from_iter((0..50).map(|number| format!("-{number}")));
     spec.corosync.push(("totem.key".into(), format!("canary-cluster{key}")));
     let (lab, _machine) = light(spec);
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/routine/secrets.sh");

@@ -75,6 +75,10 @@ pub(super) struct World {
     pub(super) refusing: bool,
     /// Names come after their nodes, as where corosync.conf has none.
     pub(super) nameless: bool,
+    /// The CIB manager answers no request.
+    pub(super) is_cib_stalled: bool,
+    /// Neither does the executor.
+    pub(super) is_executor_stalled: bool,
 }
 
 impl World {
@@ -94,6 +98,8 @@ impl World {
             lives: 0,
             refusing: false,
             nameless: false,
+            is_cib_stalled: false,
+            is_executor_stalled: false,
         };
         for node in nodes {
             world.start(node);
@@ -384,6 +390,9 @@ impl World {
     }
 
     fn ask_executor(&mut self, node: u32, conn: Conn, frame: &Frame) {
+        if self.is_executor_stalled {
+            return;
+        }
         let read = Codec::default().read(frame).expect("readable");
         let text = String::from_utf8(read.text).expect("UTF-8");
         self.members.get_mut(&node).expect("running").to_executor.push(text);
@@ -398,6 +407,7 @@ impl World {
         let answer = match (root.name(), root.attr("cib_op")) {
             ("cib-callback", _) => r#"<ack status="0"/>"#.to_owned(),
             (_, Some("register")) => r#"<x cib_op="register" cib_clientid="tok"/>"#.to_owned(),
+            _ if self.is_cib_stalled => return,
             _ => {
                 let answer = self.perform(self.place(node), root);
                 return self.cib_says(node, Channel::Event, 0, &answer);

@@ -369,3 +369,42 @@ fn the_mutants_of_an_overlap_are_found() {
         assert_eq!(offs, 1, "{name}");
     }
 }
+
+#[test]
+fn registered_devices_are_limited() {
+    let mut bench = Bench::new();
+    let mut register = |number| {
+        let device =
+            format!("<st_device_id id='d{number}' agent='fence_a'><attributes/></st_device_id>");
+        bench.request("st_device_register", "", &device).is_ok()
+    };
+    assert_eq!((0..=10_000).position(|number| !register(number)), Some(10_000));
+}
+
+#[test]
+fn pending_operations_are_limited() {
+    let mut bench = Bench::new();
+    let client = Client { id: "other".into(), name: "admin".into(), privileged: true };
+    for number in 0..1000 {
+        let text = format!(
+            "<stonith_command st_op='st_fence' st_callid='{number}' st_callopt='0'><st_calldata>\
+             <fence st_target='x{number}' st_device_action='off'/></st_calldata></stonith_command>"
+        );
+        bench.engine.client(bench.now, &client, &Message::parse(text.as_bytes()).expect("XML"));
+        // No query is answered.
+        while bench.engine.poll().is_some() {}
+    }
+    let verdict = bench.fence("n3", "off", "");
+    assert!(format!("{verdict:?}").contains("Too many operations"), "{verdict:?}");
+}
+
+#[test]
+fn the_history_is_limited() {
+    let mut bench = Bench::new();
+    bench.register("d", "fence_a", "");
+    let mut fence = |_| {
+        assert!(bench.fence("n3", "off", "").is_ok());
+        bench.engine.operations.len()
+    };
+    assert!((500..=501).contains(&(0..600).map(&mut fence).max().expect("operations")));
+}

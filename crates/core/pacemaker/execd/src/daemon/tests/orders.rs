@@ -209,6 +209,16 @@ fn a_result_that_is_too_long_is_told_without_its_output() {
 }
 
 #[test]
+fn resources_are_limited() {
+    let mut bench = Bench::new();
+    let mut register = |number| {
+        bench.outputs.clear();
+        bench.register(&format!("d{number}"), "ocf", "Dummy")
+    };
+    assert_eq!((0..=50_000).position(|number| register(number) != 0), Some(50_000));
+}
+
+#[test]
 fn queues_are_bounded() {
     let mut bench = Bench::new();
     bench.register("d", "ocf", "Dummy");
