@@ -23,7 +23,36 @@ const LIKELY_ENDINGS: [&str; 4] = ["pass", "pw", "pwd", "key"];
 
 /// Whether the name of a parameter, or its value, suggests a secret.
 pub fn is_secret(parameter: Option<&str>, value: &str) -> bool {
-    parameter.is_some_and(names_secret) || !credentials(value.as_bytes(), names_secret).is_empty()
+    parameter.is_some_and(names_secret)
+        || !credentials(value.as_bytes(), names_secret).is_empty()
+        || suggests_credentials(value)
+}
+
+/// What a log may show of a value.
+pub fn shown<'a>(parameter: Option<&str>, value: &'a str) -> &'a str {
+    if is_secret(parameter, value) { MASK } else { value }
+}
+
+/// Whether a value has credentials whose extent is unclear: `"password": "x"`, `password = x`,
+/// `Authorization: x`, Samba's `username=name%x`, or a URL whose password has a slash.
+fn suggests_credentials(value: &str) -> bool {
+    let is_assignment = |(at, _): (usize, &str)| {
+        let before = value[..at].trim_end_matches([' ', '"', '\'']).trim_end_matches("&quot;");
+        let name = name_before(before.as_bytes(), before.len());
+        let word = run(value.as_bytes(), at + 1, |byte| byte > b' ' && byte != b',');
+        let has_percent = || name.ends_with("username") && value[word.clone()].contains('%');
+        at + 1 < value.len()
+            && (names_secret(name) || name.eq_ignore_ascii_case("authorization") || has_percent())
+    };
+    let has_login = |url: &str| {
+        let login = url.split_once(':').filter(|(user, _)| !user.contains('/'));
+        login.is_some_and(|(_, rest)| rest.contains('@'))
+    };
+    value.match_indices([':', '=']).any(is_assignment)
+        || value
+            .split_whitespace()
+            .filter_map(|word| word.split_once("://"))
+            .any(|it| has_login(it.1))
 }
 
 fn names_secret(name: &str) -> bool {

@@ -47,10 +47,12 @@ impl<P: Fn(&str) -> bool> Masker<P> {
         let is_named = names_secret(name) || self.is_marked(name);
         let inside = credentials(value, names_secret);
         inside.iter().for_each(|range| self.add_value(&value[range.clone()]));
-        if is_named {
+        let is_whole =
+            is_named || inside.is_empty() && is_secret(None, &String::from_utf8_lossy(value));
+        if is_whole {
             self.add_value(value);
         }
-        (is_named || !inside.is_empty()) && !is_placeholder(value)
+        (is_whole || !inside.is_empty()) && !is_placeholder(value)
     }
 
     /// Remembers the values of lines such as `key: x` and `PASSWORD=x` in a configuration file.
@@ -118,6 +120,9 @@ impl<P: Fn(&str) -> bool> Masker<P> {
                 ("value" | "attr_value", Some(name)) => {
                     self.add_parameter(&String::from_utf8_lossy(&text[name]), value)
                 }
+                ("value", None) if tag.is("recipient") => self.add_parameter("", value),
+                // The command line of a bundle's container.
+                ("options" | "run-command", _) => self.add_parameter("", value),
                 // A request can change a value by its ID alone.
                 ("value", None) => tag.is("nvpair") || is_cut,
                 (name, _) if tag.is("attributes") && !name.starts_with("CRM_meta_") => {
@@ -220,6 +225,24 @@ mod tests {
             };
             assert_eq!(masked(&[&fill("x1")]), fill(MASK));
         }
+    }
+
+    #[test]
+    fn a_value_with_credentials_in_another_form_is_masked_as_a_whole() {
+        let pair = |value: &str| format!("<nvpair name='a' value='{value}'/>");
+        for value in [
+            "{&quot;password&quot;: &quot;x1&quot;}",
+            "host=a password = x1",
+            "Authorization: Bearer x1",
+            "postgres://u:a/x1@db",
+            "ro,username=a%x1",
+        ] {
+            assert_eq!(masked(&[&pair(value)]), pair(MASK));
+        }
+        for value in ["http://host:80/a", "username=a,size=5%", "fe80::1", "host:/export"] {
+            assert_eq!(masked(&[&pair(value)]), pair(value));
+        }
+        assert!(!masked(&["<podman options='-e API_TOKEN=x1'/>"]).contains("x1"));
     }
 
     #[test]

@@ -9,6 +9,9 @@ use wire::{Malformed, Reader, Writer};
 /// The longest reason that a ballot carries.
 const REASON_MAX: usize = 1024;
 
+/// What the members must share beside their nodes, links and key.
+pub const SETTINGS: [&str; 3] = ["addresses", "votes", "token timeouts"];
+
 /// Identifies a reload: the ring's sequence, and the number of the request in that ring.
 pub type Round = (u64, u32);
 
@@ -47,6 +50,10 @@ pub struct Proposal {
     pub links: u8,
     /// A fingerprint of the key, the cipher and the hash.
     pub protection: u64,
+    /// For each of [`SETTINGS`], whether it changes, and a fingerprint of its new values.
+    pub settings: [(bool, u64); SETTINGS.len()],
+    /// Whether the reload was requested on this member.
+    pub has_asked: bool,
 }
 
 /// Why a reload is not applied everywhere.
@@ -54,8 +61,8 @@ pub struct Proposal {
 pub enum Objection {
     /// A member cannot apply its files.
     Refused(Node, String),
-    /// These members have another nodelist or other links than the first node.
-    OtherTopology(Node, Vec<Node>),
+    /// These members have other values than the first node for the settings with this name.
+    OtherSettings(&'static str, Node, Vec<Node>),
     /// These members have another key, cipher or hash than the first node.
     OtherProtection(Node, Vec<Node>),
     /// These members have not answered.
@@ -87,11 +94,15 @@ impl Outcome {
                 _ => None,
             })
         };
-        // A node that the change removes has no say, because it may never get the new file.
-        let is_removed = |node: &Node| {
+        // A node that the change removes has no say, because it may never get the new file. But
+        // a majority that keeps running could stay quorate, and the requester's file is wanted.
+        let is_dropped = |node: &Node| {
             let mut changes = proposals().filter(|(_, it)| it.changes_topology).peekable();
             changes.peek().is_some() && changes.all(|(_, it)| !it.nodes.contains(node))
         };
+        let drops_majority = members.iter().filter(|it| is_dropped(it)).count() * 2 > members.len();
+        let has_asked = |node: &Node| proposals().any(|(other, it)| other == *node && it.has_asked);
+        let is_removed = |node: &Node| is_dropped(node) && !drops_majority && !has_asked(node);
         if !members.iter().all(|node| answers.contains_key(node)) {
             return None;
         }
@@ -106,17 +117,24 @@ impl Outcome {
             let is_applied = !counted().any(|(_, it)| it.changes_cluster);
             return Some(Self { is_applied, objection: refusal });
         }
-        let differing = |changes: fn(&Proposal) -> bool, same: fn(&Proposal, &Proposal) -> bool| {
+        let differing = |changes: &dyn Fn(&Proposal) -> bool,
+                         same: &dyn Fn(&Proposal, &Proposal) -> bool| {
             let (first, model) = counted().find(|(_, it)| changes(it))?;
             let others = counted().filter(|(_, it)| !same(model, it)).map(|(node, _)| node);
             Some((first, Vec::from_iter(others))).filter(|(_, others)| !others.is_empty())
         };
-        let protection = differing(|it| it.changes_protection, |a, b| a.protection == b.protection)
-            .map(|(first, others)| Objection::OtherProtection(first, others));
-        let topology =
-            differing(|it| it.changes_topology, |a, b| (&a.nodes, a.links) == (&b.nodes, b.links))
-                .map(|(first, others)| Objection::OtherTopology(first, others));
-        let objection = protection.or(topology);
+        let protection =
+            differing(&|it| it.changes_protection, &|a, b| a.protection == b.protection)
+                .map(|(first, others)| Objection::OtherProtection(first, others));
+        let topology = differing(&|it| it.changes_topology, &|a, b| {
+            (&a.nodes, a.links) == (&b.nodes, b.links)
+        })
+        .map(|(first, others)| Objection::OtherSettings("nodes or links", first, others));
+        let settings = SETTINGS.iter().enumerate().find_map(|(at, name)| {
+            differing(&|it| it.settings[at].0, &|a, b| a.settings[at].1 == b.settings[at].1)
+                .map(|(first, others)| Objection::OtherSettings(name, first, others))
+        });
+        let objection = protection.or(topology).or(settings);
         Some(Self { is_applied: objection.is_none(), objection })
     }
 }
@@ -128,9 +146,9 @@ impl fmt::Display for Objection {
         };
         match self {
             Self::Refused(node, why) => write!(f, "node {} refuses its files: {why}", node.0),
-            Self::OtherTopology(first, others) => write!(
+            Self::OtherSettings(name, first, others) => write!(
                 f,
-                "the nodes or links in corosync.conf on {} differ from those on node {}. Copy the \
+                "the {name} in corosync.conf on {} differ from those on node {}. Copy the \
                  file to all nodes, then reload again",
                 list(others),
                 first.0
@@ -163,6 +181,10 @@ impl Ballot {
                 w.u8(it.changes_protection.into()).u8(it.links).u64(it.protection);
                 w.u32(u32::try_from(it.nodes.len()).unwrap_or(u32::MAX));
                 it.nodes.iter().for_each(|node| _ = w.u32(node.0));
+                for (changes, fingerprint) in it.settings {
+                    w.u8(changes.into()).u64(fingerprint);
+                }
+                w.u8(it.has_asked.into());
             }
             Answer::Refused(why) => {
                 let fits = |(at, letter): &(usize, char)| at + letter.len_utf8() <= REASON_MAX;
@@ -191,6 +213,8 @@ impl Ballot {
                 nodes: (0..r.u32("a count")?)
                     .map(|_| r.u32("a node").map(Node))
                     .collect::<Result<_, _>>()?,
+                settings: [setting(&mut r)?, setting(&mut r)?, setting(&mut r)?],
+                has_asked: r.u8("a flag")? != 0,
             }),
             1 => Answer::Refused(r.text(REASON_MAX, "a reason")?.to_owned()),
             2 => Answer::TimedOut,
@@ -198,6 +222,10 @@ impl Ballot {
         };
         Ok(Self { round, answer })
     }
+}
+
+fn setting(r: &mut Reader<'_>) -> Result<(bool, u64), Malformed> {
+    Ok((r.u8("a flag")? != 0, r.u64("a fingerprint")?))
 }
 
 #[cfg(test)]
@@ -248,6 +276,24 @@ mod tests {
         for second in [ready(&[1, 2], |_| ()), Answer::Refused("not listed".into())] {
             assert_eq!(outcome(ready(&[1], new_list), second), (true, String::new()));
         }
+    }
+
+    #[test]
+    fn one_file_removes_neither_the_requester_nor_a_majority() {
+        assert!(!outcome(ready(&[1], new_list), ready(&[1, 2], |it| it.has_asked = true)).0);
+        let old = || ready(&[1, 2, 3], |_| ());
+        let answers =
+            BTreeMap::from([(Node(1), ready(&[1], new_list)), (Node(2), old()), (Node(3), old())]);
+        let outcome = Outcome::of(&answers.keys().copied().collect(), &answers);
+        assert!(outcome.is_some_and(|it| !it.is_applied));
+    }
+
+    #[test]
+    fn a_setting_is_compared_only_if_it_changes() {
+        let other = |edit| outcome(ready(&[1, 2], edit), ready(&[1, 2], |_| ()));
+        assert_eq!(other(|it| it.settings[1] = (false, 5)), (true, String::new()));
+        let (is_applied, said) = other(|it| it.settings[1] = (true, 5));
+        assert!(!is_applied && said.starts_with("the votes in corosync.conf on node 2"), "{said}");
     }
 
     #[test]

@@ -92,7 +92,8 @@ impl Order {
     pub fn log_line(&self, event: &Event<'_>) -> String {
         let recipient = self.variables.iter().find(|(name, _)| name == "CRM_alert_recipient");
         let recipient = recipient.map(|(_, value)| value.as_str()).filter(|v| !v.is_empty());
-        let (kind, to) = (event.kind(), recipient.unwrap_or("(null)"));
+        let (kind, to) =
+            (event.kind(), recipient.map_or("(null)", |it| pcmk_types::secret::shown(None, it)));
         format!("Sending {kind} alert via {} to {to}", self.id)
     }
 }

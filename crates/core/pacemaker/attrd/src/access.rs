@@ -12,6 +12,7 @@ use cib::{CallOptions, Operation};
 use crm_ipc::Text;
 use pcmk_proto::cib::session::Call;
 use pcmk_types::codes::{ExitCode, LegacyCode};
+use pcmk_types::secret::is_secret;
 use sansio::Now;
 use sansio::edge::{Conn, Level};
 
@@ -54,6 +55,11 @@ impl Attrs {
             Some("update" | "update-both" | "update-delay") => self.update_targets(&mut message),
             Some("clear-failure") => self.failure_targets(&message),
             Some("peer-remove") => self.removal_targets(&message),
+            // Only a user who may change a secret may read it here.
+            Some("query") if self.has_secret(message.attr("attr_name").unwrap_or_default()) => {
+                let name = message.attr("attr_name").map(str::to_owned);
+                self.existing_values(name.iter(), None)
+            }
             _ => return self.request(now, conn, text, message),
         };
         if targets.is_empty() {
@@ -110,7 +116,7 @@ impl Attrs {
     }
 
     fn deny(&mut self, conn: Conn, request: &Text, user: &str, why: &str, status: ExitCode) {
-        let text = format!("Refused a request from user {user} to change node attributes: {why}");
+        let text = format!("Refused a request from user {user} to access node attributes: {why}");
         self.log(Level::Warning, text);
         self.acknowledge(conn, request, status);
     }
@@ -127,6 +133,11 @@ impl Attrs {
             self.log(Level::Warning, format!("Ignoring attribute update: {why}"));
         }
         message.updates().into_iter().flatten().collect()
+    }
+
+    fn has_secret(&self, name: &str) -> bool {
+        let values = self.table.get(name).into_iter().flat_map(|it| it.values.values());
+        values.filter_map(|it| it.current.as_deref()).any(|it| is_secret(Some(name), it))
     }
 
     /// The values that `clear-failure` deletes.

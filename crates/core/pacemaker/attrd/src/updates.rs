@@ -169,11 +169,11 @@ impl Attrs {
             ms => pcmk_types::interval::readable_interval(ms),
         };
         let set_type = self.table.get(&update.name).map(|a| a.set_type).unwrap_or_default().name();
+        let [was, value] = [was, update.value.as_deref()]
+            .map(|it| it.map_or("(unset)", |it| pcmk_types::secret::shown(Some(&update.name), it)));
         let text = format!(
-            "Setting {}[{host}] in {set_type}: {} -> {} | from {from} with {delay} write delay",
+            "Setting {}[{host}] in {set_type}: {was} -> {value} | from {from} with {delay} write delay",
             update.name,
-            was.unwrap_or("(unset)"),
-            update.value.as_deref().unwrap_or("(unset)"),
         );
         self.log(Level::Notice, text);
     }

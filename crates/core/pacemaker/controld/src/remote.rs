@@ -413,7 +413,7 @@ impl Remote<'_> {
                 }
                 Effect::Reprobe => status.force_probes(name),
                 Effect::NodeDown => {
-                    status.node_down(name, std::mem::take(&mut node.is_shutting_down))
+                    status.node_down(name, std::mem::take(&mut node.is_shutting_down));
                 }
                 Effect::Report(call, result) => {
                     if let Some(local) = executors.local() {

@@ -239,9 +239,7 @@ impl LocalResources {
         self.log(Level::Warning, format!("Lost connection to the executor: {why}"));
         let is_leaving = self.standing.is_leaving;
         let spares_monitors = self.executor_keeps_claims;
-        self.end_conversation(now, |op| {
-            !is_leaving && !(spares_monitors && op.action == "monitor")
-        });
+        self.end_conversation(now, |op| !(is_leaving || spares_monitors && op.action == "monitor"));
     }
 
     pub(crate) fn end_conversation(&mut self, now: Now, fails: impl Fn(&Op) -> bool) {

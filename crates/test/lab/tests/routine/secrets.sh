@@ -73,8 +73,9 @@ search)
         (set -f; $command 2>&1 || true) | find_in "$command"
     done
     runuser -u norole -- sh -c 'PATH=$PATH:/usr/sbin; cibadmin -Q; crm_mon -1 -A; systole why app
-        attrd_updater -Q -n session_token; bzcat /var/lib/pacemaker/pengine/*.bz2
-        grep -ra canary /var/lib/pacemaker /run /tmp/recordings /dev/shm' 2>&1 | find_in "a user without a role"
+        attrd_updater -Q -n session_token; bzcat /var/lib/pacemaker/pengine/*.bz2' 2>&1 |
+        find_in "a user without a role"
+    runuser -u norole -- grep -rasl -D skip --exclude=secrets.sh canary- /var/lib/pacemaker /run /tmp/recordings /dev/shm || true
     ;;
 join)
     # Prints the result of joining a process group as that user.

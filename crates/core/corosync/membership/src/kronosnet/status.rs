@@ -41,6 +41,12 @@ impl Membership {
 }
 
 impl Kronosnet {
+    /// The numbers of the links on which a node answers.
+    pub(crate) fn working_links(&self, node: ha_types::Node) -> Vec<u8> {
+        let links = knet::NodeId::try_from(node.0).into_iter().flat_map(|id| self.knet.links(id));
+        links.filter(|link| link.is_connected).map(|link| link.number).collect()
+    }
+
     fn peer_status(&self, peer: knet::NodeId) -> NodeStatus {
         let mut links = vec![LinkStatus::default(); 8];
         for link in self.knet.links(peer) {

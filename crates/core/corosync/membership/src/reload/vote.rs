@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use cmap::Value;
 use corosync_conf::Config;
+use corosync_conf::link::Link;
 use corosync_conf::reload::{Change, Plan};
 use ha_types::Node;
 use ring_cfg::ballot::{Answer, Ballot, Objection, Outcome, Proposal, Round};
@@ -83,10 +84,18 @@ impl Membership {
     }
 
     pub(super) fn cast(&mut self, now: Now, askers: Vec<Conn>, read: Result<Vec<u8>, String>) {
+        let has_asked = !askers.is_empty()
+            || self.reloads.vote.as_ref().is_some_and(|it| !it.askers.is_empty());
         let answer = match self.prepare(read.clone()) {
-            Ok(it) => {
-                Answer::Ready(proposal(&self.config, &it.config, &it.plan, it.key_fingerprint))
-            }
+            Ok(it) => match self.stranded_by(&it.config) {
+                Some(Node(id)) => Answer::Refused(format!(
+                    "they remove the only working link to node {id}. Repair another link first"
+                )),
+                None => {
+                    let proposal = proposal(&self.config, &it.config, &it.plan, it.key_fingerprint);
+                    Answer::Ready(Proposal { has_asked, ..proposal })
+                }
+            },
             Err(why) => Answer::Refused(why),
         };
         if let Some(vote) = &mut self.reloads.vote {
@@ -94,6 +103,20 @@ impl Membership {
             vote.read = Some(read);
         }
         self.send_ballot(now, answer);
+    }
+
+    /// A listed member to which a configuration that adds no link leaves no working one.
+    fn stranded_by(&self, new: &Config) -> Option<Node> {
+        let has = |config: &Config, number: u8| config.links.iter().any(|it| it.number == number);
+        let knet = self
+            .knet
+            .as_ref()
+            .filter(|_| new.links.iter().all(|it| has(&self.config, it.number)))?;
+        let mut listed = new.nodes.iter().map(|entry| entry.node);
+        listed.find(|node| {
+            let working = knet.working_links(*node);
+            !working.is_empty() && !working.iter().any(|number| has(new, *number))
+        })
     }
 
     pub(crate) fn on_vote_timeout(&mut self, now: Now) {
@@ -163,5 +186,42 @@ fn proposal(old: &Config, new: &Config, plan: &Plan, key_fingerprint: u64) -> Pr
         nodes,
         links,
         protection: key_fingerprint ^ ((algorithms.cipher as u64) << 8 | algorithms.hash as u64),
+        settings: [addresses, votes, token_timeouts]
+            .map(|of| (of(old) != of(new), fingerprint(&of(new)))),
+        has_asked: false,
     }
+}
+
+fn addresses(config: &Config) -> BTreeSet<String> {
+    let of = |link: &Link| {
+        let number = link.number;
+        Vec::from_iter(
+            link.members.iter().map(|it| format!("{number} {} {}", it.node.0, it.address)),
+        )
+    };
+    config.links.iter().flat_map(of).collect()
+}
+
+fn votes(config: &Config) -> BTreeSet<String> {
+    let unusual = config.nodes.iter().filter(|entry| entry.votes != 1);
+    let mut votes = numbers(config, &["quorum.expected_votes", "quorum.two_node"]);
+    votes.extend(unusual.map(|entry| format!("{} {}", entry.node.0, entry.votes)));
+    votes
+}
+
+fn token_timeouts(config: &Config) -> BTreeSet<String> {
+    numbers(config, &["totem.token", "totem.token_coefficient", "totem.consensus"])
+}
+
+fn numbers(config: &Config, keys: &[&str]) -> BTreeSet<String> {
+    let number = |key: &str| config.keys.u32(key).or(config.keys.u8(key).map(u32::from));
+    keys.iter().filter_map(|key| Some(format!("{key} {}", number(key)?))).collect()
+}
+
+/// FNV-1a, which must stay the same in all versions.
+fn fingerprint(lines: &BTreeSet<String>) -> u64 {
+    let bytes = lines.iter().flat_map(|line| line.bytes().chain([b'\n']));
+    bytes.fold(0xcbf2_9ce4_8422_2325, |sum, byte| {
+        (sum ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+    })
 }

@@ -140,3 +140,15 @@ fn an_unchecked_update_from_a_peer_neither_reaches_the_cib_nor_blocks_root() {
     world.deliver_all();
     assert_eq!(in_cib(&world, "second", 1).as_deref(), Some("0"));
 }
+
+#[test]
+fn a_secret_is_neither_logged_nor_told_to_a_reader() {
+    let mut world = guarded(1);
+    world.ask(1, &update("db_password", "x1y2"));
+    world.deliver_all();
+    for (uid, is_told) in [(READER, false), (0, true)] {
+        let conn = world.ask_as(1, uid, r#"<x task="query" attr_name="db_password"/>"#);
+        assert_eq!(world.told(1, conn).concat().contains("x1y2"), is_told);
+    }
+    assert!(!world.members[&1].logs.concat().contains("x1y2"));
+}

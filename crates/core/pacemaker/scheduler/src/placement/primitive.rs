@@ -263,6 +263,10 @@ impl Plan {
         let Some(node) = self.node_named(&self[rsc].id) else { return };
         let will_run = self[rsc].assigned.is_some() && self[rsc].next_role != Role::Stopped;
         let is_expected = will_run && !self.may_stay_away(rsc, node);
+        // Attempts that come and go must not displace other resources.
+        if let Some(host) = self[rsc].assigned_node().filter(|_| will_run && !is_expected) {
+            self[host].placed = self[host].placed.saturating_sub(1);
+        }
         let node = &mut self[node];
         if will_run {
             node.online |= is_expected;
