@@ -171,7 +171,7 @@ impl Membership<'_> {
         }
         let has_changed = self.nodes.is_quorate() != is_quorate;
         self.nodes.set_quorate(is_quorate);
-        if has_changed && is_quorate && self.nodes.membership_id() != 0 {
+        if has_changed && is_quorate {
             self.nodes.expect_arrivals(self.rt.now().mono + QUORUM_SETTLES);
         }
         if !self.fsm.is_dc() || !has_changed {

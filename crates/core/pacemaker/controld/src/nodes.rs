@@ -33,6 +33,8 @@ pub(crate) struct Nodes {
     has_kept_quorum: bool,
     /// Until when further nodes are expected, after the partition has gained quorum.
     arrivals_until: Mono,
+    /// The partition had quorum when this controller started. A node that leaves it has failed.
+    awaits_only_unseen: bool,
     /// Unit tests have no Corosync, and read the messages to peers from here.
     #[cfg(test)]
     pub(crate) sent: Vec<(Destination, String)>,
@@ -49,6 +51,7 @@ impl Nodes {
             has_been_quorate: false,
             has_kept_quorum: false,
             arrivals_until: Mono(0),
+            awaits_only_unseen: false,
             #[cfg(test)]
             sent: Vec::new(),
         }
@@ -129,13 +132,16 @@ impl Nodes {
 
     pub(crate) fn expect_arrivals(&mut self, until: Mono) {
         self.arrivals_until = until;
+        self.awaits_only_unseen = self.membership_id == 0;
     }
 
     /// [CTRL-36] [CTRL-71] Until when the scheduler waits for nodes that it would otherwise fence.
     pub(crate) fn arrival_deadline(&self, now: Mono) -> Option<Mono> {
         let is_missing = |peer: &Peer| {
             let is_down = |node: Node| self.roster.get(node.0).expected == Some(Expected::Down);
-            peer.state != Some(Presence::Member) && !peer.node.is_some_and(is_down)
+            let is_lost = |node: Node| self.awaits_only_unseen && self.has_seen(node.0);
+            peer.state != Some(Presence::Member)
+                && !peer.node.is_some_and(|it| is_down(it) || is_lost(it))
         };
         let is_expected =
             self.is_quorate && now < self.arrivals_until && self.iter().any(is_missing);

@@ -342,6 +342,18 @@ fn the_scheduler_waits_for_an_absent_node_after_quorum_is_gained() {
     assert!(inputs(&kit) > before);
 }
 
+/// [CTRL-71]
+#[test]
+fn the_scheduler_waits_for_an_unseen_node_if_quorum_came_before_the_controller() {
+    let mut kit = Kit::new();
+    kit.core.nodes.with_cache(|peers| peers.get(4, Some("n4")));
+    kit.is_elected();
+    kit.pass(4);
+    assert_eq!(kit.count("pengine", &["pe_calc"]), 0);
+    kit.pass(2);
+    assert!(kit.count("pengine", &["pe_calc"]) > 0);
+}
+
 /// [CTRL-12]
 #[test]
 fn only_a_former_member_gets_the_full_integration_timeout() {
