@@ -92,12 +92,16 @@ pub fn corosync_rule(table: UidGidTable) -> Rule {
 ///
 /// Its daemons accept anybody and give the files to the group, so that the file
 /// system refuses strangers; here they are refused at the door. Owners and modes
-/// are the same: the client's own for user 0, else the server's with the
-/// cluster's group and 0660.
+/// are the client's own for user 0, else the server's with the cluster's group and 0660.
+/// Unlike upstream's, the files of the cluster's user are closed to the group: the daemons'
+/// connections carry the whole CIB, whatever its ACLs say.
 pub fn pacemaker_rule(cluster_uid: u32, cluster_gid: u32) -> Rule {
     Box::new(move |peer| match peer.credentials.uid {
         0 => Ok(Grant::own(peer)),
-        uid if uid == cluster_uid || peer.is_member_of(cluster_gid) => {
+        uid if uid == cluster_uid => {
+            Ok(Grant { uid: Some(uid), gid: Some(cluster_gid), mode: 0o600 })
+        }
+        _ if peer.is_member_of(cluster_gid) => {
             Ok(Grant { uid: None, gid: Some(cluster_gid), mode: 0o660 })
         }
         _ => Err(Refusal::DENIED),
@@ -215,7 +219,10 @@ mod tests {
             rule(&peer(0, 0, &[])).unwrap(),
             Grant { uid: Some(0), gid: Some(0), mode: 0o600 }
         );
-        assert_eq!(rule(&peer(189, 190, &[])), Ok(shared));
+        assert_eq!(
+            rule(&peer(189, 190, &[])),
+            Ok(Grant { uid: Some(189), gid: Some(190), mode: 0o600 })
+        );
         assert_eq!(rule(&peer(1000, 190, &[])), Ok(shared));
         assert_eq!(rule(&peer(1000, 1000, &[4, 190])), Ok(shared));
         assert_eq!(rule(&peer(1000, 1000, &[4])), Err(Refusal::DENIED));

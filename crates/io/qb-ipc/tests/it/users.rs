@@ -57,10 +57,14 @@ fn with_client<T>(user: User, name: &str, look: impl FnOnce() -> T) -> T {
 
 #[test]
 fn files_are_as_the_c_library_makes_them_for_pacemaker() {
-    let auth = format!("-1:{}:660", haclient());
     for (transport, kind) in TRANSPORTS {
         for server in [ROOT, hacluster()] {
             for client in [ROOT, hacluster(), member()] {
+                // Upstream also opens the connections between its daemons to the group.
+                let auth = match client.uid {
+                    uid if uid == hacluster().uid => format!("{uid}:{}:600", haclient()),
+                    _ => format!("-1:{}:660", haclient()),
+                };
                 let name = unique("files");
                 let theirs = c_server(&["-u", &server.spec(), "-a", &auth, &name, kind]);
                 let expected = with_client(client, &name, || files_of(theirs.pid(), &name));
