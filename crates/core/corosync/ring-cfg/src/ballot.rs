@@ -76,7 +76,7 @@ pub enum Objection {
 pub struct Outcome {
     /// Whether the members that are ready apply their files.
     pub is_applied: bool,
-    /// What the administrator is told.
+    /// The reason that the command prints.
     pub objection: Option<Objection>,
 }
 
