@@ -82,10 +82,11 @@ const LINES: &[&str] = &[
     "cibsecret set db passwd third",
     "touch /tmp/down-n2",
     "cibsecret set db passwd fourth",
+    // Without a live peer, Debian's script ends a deletion or a sync with 1, and ours with 0.
+    "rm /tmp/down-n2",
     // Without -C, Debian's script leaves the placeholder in the CIB and ours does not.
     "cibsecret -C delete db passwd",
     "cibsecret sync",
-    "rm /tmp/down-n2",
     "touch /tmp/unreachable",
     "cibsecret set db passwd fifth",
     "cibsecret sync",
@@ -209,11 +210,13 @@ fn after_set(lines: &[&str]) -> String {
 
 #[test]
 fn the_cib_is_changed_even_if_the_other_nodes_are_not() {
-    for fault in ["touch /tmp/down-n2", "touch /tmp/unreachable"] {
+    for (fault, end) in
+        [("touch /tmp/down-n2", "ends with 0\n"), ("touch /tmp/unreachable", "ends with 1\n")]
+    {
         let last = after_set(&[fault, "cibsecret unstash db passwd"]);
-        assert!(last.contains("ends with 1\n") && last.contains("\nCIB geheim\n"), "{last}");
+        assert!(last.contains(end) && last.contains("\nCIB geheim\n"), "{last}");
         let last = after_set(&[fault, "cibsecret delete db passwd"]);
-        assert!(last.contains("ends with 1\n") && !last.contains("\nCIB "), "{last}");
+        assert!(last.contains(end) && !last.contains("\nCIB "), "{last}");
     }
 }
 

@@ -49,6 +49,7 @@ cp log /var/log/pacemaker/pacemaker.log
 gzip <older >/var/log/pacemaker/pacemaker.log.1.gz
 touch -d '2026-12-18 12:11' /var/log/pacemaker/pacemaker.log.1.gz
 printf '#!/bin/sh\nshift\nexec unshare --uts sh -c "hostname n2; $1"\n' >rsh && chmod +x rsh
+mkdir bin && ln -s "$SYSTOLE" bin && PATH=$PWD/bin:$PATH
 hostname n1
 exec sh "$0" "$@"
 "#;
@@ -59,6 +60,8 @@ fn report(folder: &Folder, args: &[&str]) -> Output {
     std::fs::write(folder.path().join("older"), OLDER).expect("written");
     let mut command = Command::new("unshare");
     command.args(["--mount", "--uts", "--net", "--ipc", "bash", "-c", ROOM, REPORT]);
+    // It masks the report. A build of the workspace puts it beside the tools.
+    command.env("SYSTOLE", std::path::Path::new(crate::OURS).with_file_name("systole"));
     command.args(args).current_dir(folder.path()).env("TZ", "UTC").output().expect("unshare runs")
 }
 

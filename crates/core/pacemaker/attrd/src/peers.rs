@@ -31,7 +31,7 @@ impl Attrs {
         }
         let sent = self.cluster.send(now, to, kind, text.as_bytes());
         if let Err(why) = &sent {
-            self.log(Level::Error, format!("Could not send a message to the cluster: {why}"));
+            self.log(why.level(), format!("Could not send a message to the cluster: {why}"));
         }
         sent.is_ok()
     }

@@ -44,7 +44,7 @@ impl Based {
         let Some(cluster) = &mut self.cluster else { return Err(SendError::Over) };
         let sent = cluster.send(now, to, Kind::CIB, text).map(|_| ());
         if let Err(why) = &sent {
-            self.log(Level::Error, format!("Could not send a message to the cluster: {why}"));
+            self.log(why.level(), format!("Could not send a message to the cluster: {why}"));
         }
         sent
     }

@@ -13,6 +13,7 @@ pub(crate) mod dispatch;
 pub(crate) mod feature_set;
 pub(crate) mod fencing;
 pub(crate) mod join;
+pub(crate) mod remote_watch;
 pub(crate) mod results;
 pub(crate) mod sched_input;
 pub(crate) mod scheduling;

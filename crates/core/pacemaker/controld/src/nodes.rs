@@ -282,7 +282,7 @@ impl Nodes {
         let sent = self.cluster.send(rt.now(), to, kind, text.as_bytes());
         if let Err(error) = &sent {
             let text = format!("Could not send a message to the cluster: {error}");
-            rt.log(sansio::edge::Level::Error, text);
+            rt.log(error.level(), text);
         }
         sent.is_ok()
     }

@@ -12,7 +12,6 @@ mod connection;
 mod proxy;
 pub(crate) mod status;
 mod stream;
-pub(crate) mod watch;
 
 use std::collections::{BTreeMap, BTreeSet};
 

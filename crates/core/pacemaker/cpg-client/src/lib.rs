@@ -204,6 +204,14 @@ pub enum SendError {
     Over,
 }
 
+impl SendError {
+    /// The level at which to log it. A daemon that has left may still get messages to answer, and
+    /// a lost connection is logged when it happens.
+    pub fn level(&self) -> Level {
+        if *self == Self::Over { Level::Info } else { Level::Error }
+    }
+}
+
 impl std::fmt::Display for SendError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

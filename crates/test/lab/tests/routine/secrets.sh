@@ -72,7 +72,7 @@ search)
         'systole-replay print /tmp/recordings/pacemaker-based'; do
         (set -f; $command 2>&1 || true) | find_in "$command"
     done
-    runuser -u norole -- sh -c 'PATH=$PATH:/usr/sbin; cibadmin -Q; crm_mon -1 -A; systole why app
+    runuser -u norole -- env PATH="$PATH:/usr/sbin" sh -c 'cibadmin -Q; crm_mon -1 -A; systole why app
         attrd_updater -Q -n session_token; bzcat /var/lib/pacemaker/pengine/*.bz2' 2>&1 |
         find_in "a user without a role"
     runuser -u norole -- grep -rasl -D skip --exclude=secrets.sh canary- /var/lib/pacemaker /run /tmp/recordings /dev/shm || true

@@ -4,6 +4,7 @@ use super::Controller;
 use crate::dc::dispatch::Dispatcher;
 use crate::dc::fencing::Fencing;
 use crate::dc::join::DcJoin;
+use crate::dc::remote_watch::Watch;
 use crate::dc::results::Results;
 use crate::dc::scheduling::Scheduler;
 use crate::dc::transition::Abort;
@@ -13,7 +14,6 @@ use crate::probe_queue::ProbeQueue;
 use crate::reconcile::Reconciler;
 use crate::remote::Remote;
 use crate::remote::status::RemoteStatus;
-use crate::remote::watch::Watch;
 
 impl Controller {
     pub(super) fn membership(&mut self) -> Membership<'_> {

@@ -8,11 +8,11 @@ use messages::{Kind, Received};
 use sansio::edge::Level;
 
 use super::Controller;
+use crate::dc::remote_watch;
 use crate::fsm::{Signal, State};
 use crate::links::cib::CibRequest;
 use crate::message::{CrmMessage, Header, data, is_cib_only, system};
 use crate::nodes::Expected;
-use crate::remote::watch;
 use crate::route::{Envelope, Route, route};
 use crate::xml::{element, number, parse, set_root};
 use crate::{probe_queue, queries, reconcile, shutdown};
@@ -155,8 +155,10 @@ impl Controller {
             probe_queue::RECALL_TASK => self.probe_queue().return_all(),
             probe_queue::RETURN_TASK => self.results().on_returned_probes(root),
             reconcile::TASK => self.reconciler().on_request(),
-            watch::CHECK_TASK => self.remote_watch().on_request(root),
-            watch::OPEN_TASK => self.remote_watch().on_open(root.xml_id().unwrap_or_default()),
+            remote_watch::CHECK_TASK => self.remote_watch().on_request(root),
+            remote_watch::OPEN_TASK => {
+                self.remote_watch().on_open(root.xml_id().unwrap_or_default())
+            }
             "remote_state" => self.remote().on_announcement(root),
             "maintenance_nodes" => self.remote().on_maintenance(root),
             "clear_failcount" => {

@@ -12,6 +12,7 @@ use sansio::{Mono, mutant};
 use super::fencing::FencingState;
 use super::sched_input::{self, DcView};
 use super::transition::Transition;
+use crate::dc::remote_watch::Absences;
 use crate::fsm::{Fsm, Scheduling, Signal, State};
 use crate::links::cib::{CibLink, CibReply, CibRequest, Purpose};
 use crate::links::scheduler::{SchedulerEvent, SchedulerLink};
@@ -20,7 +21,6 @@ use crate::nodes::Nodes;
 use crate::nodes::status::write_down;
 use crate::options::Options;
 use crate::remote::status::remote_nodes_in;
-use crate::remote::watch::Absences;
 use crate::runtime::{Exit, Runtime, Timer};
 use crate::watchdog::WatchdogCheck;
 
