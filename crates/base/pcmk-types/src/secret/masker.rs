@@ -117,6 +117,8 @@ impl<P: Fn(&str) -> bool> Masker<P> {
         for (attribute, place) in &tag.attributes {
             let value = &text[place.clone()];
             let is_found = match (*attribute, tag.value(&["name", "attr_name"])) {
+                // It names an XML attribute, such as `transition-key`. The changed element follows.
+                _ if tag.is("change-attr") => false,
                 ("value" | "attr_value", Some(name)) => {
                     self.add_parameter(&String::from_utf8_lossy(&text[name]), value)
                 }
@@ -243,6 +245,17 @@ mod tests {
             assert_eq!(masked(&[&pair(value)]), pair(value));
         }
         assert!(!masked(&["<podman options='-e API_TOKEN=x1'/>"]).contains("x1"));
+    }
+
+    #[test]
+    fn a_patch_keeps_its_keys_and_loses_its_secrets() {
+        let patch = |value: &str| {
+            format!(
+                "<change-attr name='transition-key' value='1:2:0:abc'/><change-attr name='value' \
+                 value='{value}'/><nvpair name='passwd' value='{value}'/>"
+            )
+        };
+        assert_eq!(masked(&[&patch("x1y2")]), patch(MASK));
     }
 
     #[test]

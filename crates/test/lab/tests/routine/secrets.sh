@@ -78,8 +78,8 @@ search)
     runuser -u norole -- grep -rasl -D skip --exclude=secrets.sh canary- /var/lib/pacemaker /run /tmp/recordings /dev/shm || true
     ;;
 join)
-    # Prints the result of joining a process group as that user.
-    runuser -u norole -- python3 -c "
+    # Prints the result of joining a process group as that user. Corosync looks only at the primary group.
+    runuser -u norole -g haclient -- python3 -c "
 import ctypes, struct
 cpg, handle = ctypes.CDLL('libcpg.so.4'), ctypes.c_uint64()
 assert cpg.cpg_initialize(ctypes.byref(handle), (ctypes.c_void_p * 2)()) == 1

@@ -100,7 +100,9 @@ impl Membership {
         };
         if let Some(vote) = &mut self.reloads.vote {
             vote.askers.extend(askers);
-            vote.read = Some(read);
+            // Files that this node has refused are not applied, whatever the others do.
+            vote.read =
+                Some(if let Answer::Refused(why) = &answer { Err(why.clone()) } else { read });
         }
         self.send_ballot(now, answer);
     }
