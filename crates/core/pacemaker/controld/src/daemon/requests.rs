@@ -157,7 +157,7 @@ impl Controller {
             reconcile::TASK => self.reconciler().on_request(),
             remote_watch::CHECK_TASK => self.remote_watch().on_request(root),
             remote_watch::OPEN_TASK => {
-                self.remote_watch().on_open(root.xml_id().unwrap_or_default())
+                self.remote_watch().on_open(root.xml_id().unwrap_or_default());
             }
             "remote_state" => self.remote().on_announcement(root),
             "maintenance_nodes" => self.remote().on_maintenance(root),
