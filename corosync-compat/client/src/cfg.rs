@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::CsError;
 use crate::connection::{Connection, put_padded, until_nul};

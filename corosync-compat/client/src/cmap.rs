@@ -3,7 +3,7 @@
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::CsError;
 use crate::connection::{Aligned, Connection, put_padded, until_nul};

@@ -4,7 +4,7 @@ use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
 use qb_ipc::{BlockingClient, Frame};
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::CsError;
 

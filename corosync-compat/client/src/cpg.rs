@@ -1,6 +1,6 @@
 //! Process groups: who is in which.
 
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::CsError;
 use crate::connection::Connection;

@@ -143,8 +143,8 @@ impl From<qb_ipc::Error> for CsError {
 }
 
 /// A response that is shorter than its layout.
-impl From<wire::Malformed> for CsError {
-    fn from(_: wire::Malformed) -> Self {
+impl From<sansio::wire::Malformed> for CsError {
+    fn from(_: sansio::wire::Malformed) -> Self {
         Self::LIBRARY
     }
 }

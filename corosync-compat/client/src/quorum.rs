@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use wire::{Reader, Writer};
+use sansio::wire::{Reader, Writer};
 
 use crate::CsError;
 use crate::connection::{Aligned, Connection, u32_list};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::CsError;
 use crate::connection::{Aligned, Connection, put_padded, until_nul};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use cmap::Value;
-use ha_types::Node;
+use sansio::cluster::Node;
+use services::cmap::Value;
 
 use crate::host::{Host, IpVersion, ServiceManager};
 use crate::legacy::Legacy;

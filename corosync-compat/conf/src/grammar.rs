@@ -4,7 +4,7 @@
 //! (`key: value`), is empty or a comment. The first `{` of a line makes it a
 //! section and the first `:` an item, in this order of precedence [CONF-1].
 
-use cmap::name;
+use services::cmap::name;
 
 /// Longest line, in bytes, without its end.
 const MAX_LINE: usize = 510;

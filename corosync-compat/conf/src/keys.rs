@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cmap::Value;
+use services::cmap::Value;
 
 /// Keys with their values and where they come from, in the order of their bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

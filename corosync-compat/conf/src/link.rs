@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use cmap::Value;
-use ha_types::Node;
+use sansio::cluster::Node;
+use services::cmap::Value;
 
 use crate::host::{Host, IpVersion};
 use crate::schema::Document;

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use ha_types::Node;
+use sansio::cluster::Node;
 
 use crate::schema::Document;
 

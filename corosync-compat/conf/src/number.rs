@@ -1,6 +1,6 @@
 //! Integers as the reference reads them.
 
-use cmap::{Type, Value};
+use services::cmap::{Type, Value};
 
 /// A decimal integer within a type's range.
 pub(crate) fn integer(text: &[u8], value_type: Type) -> Option<Value> {

@@ -79,7 +79,7 @@ const DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
 /// Sets the provider that a file of 1.x leaves out.
 pub(crate) fn complete(keys: &mut Keys, legacy: &Legacy) {
     if legacy.votequorum_by_itself {
-        keys.compute("quorum.provider", cmap::Value::text(PROVIDER));
+        keys.compute("quorum.provider", services::cmap::Value::text(PROVIDER));
     }
 }
 

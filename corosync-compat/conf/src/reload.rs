@@ -1,6 +1,6 @@
 //! A new configuration for a daemon that runs.
 
-use cmap::Value;
+use services::cmap::Value;
 
 use crate::link::{Link, Member};
 use crate::secrets::KeySource;

@@ -3,7 +3,7 @@
 //! A section that is not known inherits the meaning of the one around it, as in
 //! the reference [CONF-2].
 
-use cmap::{Type, Value, name};
+use services::cmap::{Type, Value, name};
 
 use crate::characters::{self, UnusualCharacters};
 use crate::grammar::{self, Step, What};
@@ -324,7 +324,7 @@ impl<'a> Reader<'a> {
         if !name::is_valid(&key) {
             self.hint =
                 Some("a key must have 3 to 255 characters, and only letters, digits and . _ - / :");
-            let status = cmap::Status::NameTooLong;
+            let status = services::cmap::Status::NameTooLong;
             return Err(format!(
                 "Can't store key \"{key}\" into icmap, returned error is {status}"
             ));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use cmap::Value;
+use services::cmap::Value;
 
 use crate::schema::Document;
 use crate::{Kind, Refused};

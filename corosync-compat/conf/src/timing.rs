@@ -1,6 +1,6 @@
 //! Timers and limits of the totem protocol, as set and as computed.
 
-use cmap::Value;
+use services::cmap::Value;
 
 use crate::schema::Document;
 use crate::{Keys, Kind, Refused};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cmap::Value;
+use services::cmap::Value;
 
 use crate::LocalNode;
 use crate::legacy::Legacy;

@@ -9,11 +9,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use based::{Based, Config, Files};
-use crm_ipc::{Codec, Flags, Users};
+use messaging::ipc::{Codec, Flags, Users};
 use pcmk_types::FeatureSet;
 use sansio::edge::{Conn, Credentials, FilesFailed, Input, Output};
 use sansio::{Cancel, Core, Job, Mono, Now, Wall};
-use sim_folder::Folder;
+use testkit::disk::Folder;
 
 const CIB: &[u8] = br#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="9" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="o"><nvpair id="o-1" name="enable-acl" value="true"/><nvpair id="o-2" name="secret" value="swordfish"/></cluster_property_set></crm_config><nodes/><resources/><constraints/><acls><acl_target id="alice"><role id="r"/></acl_target><acl_role id="r"><acl_permission id="r-1" kind="read" xpath="//crm_config"/><acl_permission id="r-2" kind="deny" reference="o-2"/></acl_role></acls></configuration></cib>"#;
 

@@ -1,8 +1,8 @@
 //! A message between Pacemaker's daemons, from node 2 to node 1.
 #![no_main]
 
-use ha_types::Node;
-use messages::{Local, Message, TEXT_MAX};
+use messaging::cluster::{Local, Message, TEXT_MAX};
+use sansio::cluster::Node;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let local = Local { node: Node(1), name: "n1" };

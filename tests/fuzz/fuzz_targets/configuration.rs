@@ -4,11 +4,8 @@
 use corosync_conf::{Files, Host, Interface, configure, read, startable};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    let interface = |address: [u8; 4]| Interface {
-        address: address.into(),
-        prefix_len: 24,
-        name: None,
-    };
+    let interface =
+        |address: [u8; 4]| Interface { address: address.into(), prefix_len: 24, name: None };
     let host = Host {
         nodename: "alpha".into(),
         interfaces: vec![interface([10, 7, 0, 1]), interface([10, 8, 0, 1])],

@@ -1,7 +1,7 @@
 //! A request to one of Pacemaker's daemons on this machine.
 #![no_main]
 
-use crm_ipc::Codec;
+use messaging::ipc::Codec;
 use sansio::edge::{Channel, Frame};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {

@@ -7,8 +7,8 @@ use std::net::IpAddr;
 use crypto::envelope::Envelope;
 use crypto::{Authkey, Cipher, Hash};
 use datagram_guard::Gate;
-use ha_types::Node;
 use sansio::Mono;
+use sansio::cluster::Node;
 
 const HASHES: [Hash; 5] = [Hash::Md5, Hash::Sha1, Hash::Sha256, Hash::Sha384, Hash::Sha512];
 const CIPHERS: [Cipher; 4] = [Cipher::None, Cipher::Aes128, Cipher::Aes192, Cipher::Aes256];

@@ -3,8 +3,8 @@
 #![no_main]
 
 use miniature::ring::{Config, Ring};
-use observe::Node;
 use sansio::edge::{Input, Link, Output};
+use sansio::observe::Node;
 use sansio::{Mono, Now, Wall, run_due, step};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
@@ -16,7 +16,11 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     while let Some(([from, low, high], more)) = rest.split_first_chunk() {
         let len = usize::from(u16::from_le_bytes([*low, *high])).min(more.len());
         let (datagram, more) = more.split_at(len);
-        let input = Input::Datagram { link: Link(0), from: address(2 + u32::from(*from) % 2), bytes: datagram.into() };
+        let input = Input::Datagram {
+            link: Link(0),
+            from: address(2 + u32::from(*from) % 2),
+            bytes: datagram.into(),
+        };
         let mut outputs = step(&mut ring, at(ms), input);
         ms += 50;
         outputs.extend(run_due(&mut ring, at(ms)));

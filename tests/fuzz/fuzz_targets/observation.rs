@@ -2,6 +2,6 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|line: &str| {
-    let Ok(seen) = line.parse::<observe::Observation>() else { return };
+    let Ok(seen) = line.parse::<sansio::observe::Observation>() else { return };
     assert_eq!(seen.to_string().parse(), Ok(seen));
 });

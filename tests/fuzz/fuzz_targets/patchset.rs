@@ -6,7 +6,8 @@ use ha_xml::{Document, Form};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let Some(line) = bytes.iter().position(|b| *b == b'\n') else { return };
-    let (Ok(mut doc), Ok(patch)) = (Document::parse(&bytes[..line]), Document::parse(&bytes[line..]))
+    let (Ok(mut doc), Ok(patch)) =
+        (Document::parse(&bytes[..line]), Document::parse(&bytes[line..]))
     else {
         return;
     };

@@ -3,7 +3,7 @@ use std::net::IpAddr;
 use crate::quorum::Expected;
 use crate::totem::{Cipher, Hash, Transport};
 use crate::{Config, Files, Host, Interface, Refused, Text, configure, read, startable};
-use ha_types::Node;
+use sansio::cluster::Node;
 
 fn host() -> Host {
     let interface = |address: &str| Interface {

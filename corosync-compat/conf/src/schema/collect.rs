@@ -1,6 +1,6 @@
 //! Sections whose keys are only known when they end.
 
-use cmap::{Type, Value};
+use services::cmap::{Type, Value};
 
 use super::{Reason, integer};
 

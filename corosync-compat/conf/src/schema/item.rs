@@ -1,6 +1,6 @@
 //! One key and its value, by section.
 
-use cmap::{Type, Value};
+use services::cmap::{Type, Value};
 
 use super::{Reader, Reason, Section, integer};
 use crate::{known, legacy};

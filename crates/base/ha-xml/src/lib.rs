@@ -56,6 +56,7 @@ mod corpus;
 pub mod digest;
 mod document;
 mod error;
+pub mod file;
 mod names;
 mod paged;
 mod parse;

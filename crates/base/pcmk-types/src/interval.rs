@@ -1,6 +1,6 @@
 //! Intervals and timeouts: `10`, `10s`, `5min`, `100 ms`, `PT5M`.
 
-use ha_time::Duration;
+use crate::time::Duration;
 
 use crate::number::{is_space, leading_integer};
 

@@ -24,6 +24,7 @@ pub mod ocf;
 pub mod options;
 pub mod score;
 pub mod secret;
+pub mod time;
 pub mod version;
 
 pub use exec_status::ExecStatus;

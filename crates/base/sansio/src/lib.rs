@@ -15,15 +15,18 @@
 //! its driver; inner cores speak their own types and are owned, fed and drained
 //! by the core around them.
 
+pub mod cluster;
 pub mod edge;
 mod job;
 pub mod mutant;
+pub mod observe;
 mod outbox;
 mod record;
 mod rng;
 pub mod setup;
 mod time;
 mod timer;
+pub mod wire;
 
 pub use job::{Cancel, Job, JobId, JobSlot, NoJob};
 pub use outbox::Outbox;

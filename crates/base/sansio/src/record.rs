@@ -82,7 +82,7 @@ pub enum RecordError {
     /// The record leaves bulk out.
     Elided,
     /// The bytes are not this core's.
-    Malformed(wire::Malformed),
+    Malformed(crate::wire::Malformed),
     /// The kind is not known to this version of the core.
     UnknownKind(String),
 }
@@ -99,8 +99,8 @@ impl fmt::Display for RecordError {
 
 impl std::error::Error for RecordError {}
 
-impl From<wire::Malformed> for RecordError {
-    fn from(why: wire::Malformed) -> Self {
+impl From<crate::wire::Malformed> for RecordError {
+    fn from(why: crate::wire::Malformed) -> Self {
         Self::Malformed(why)
     }
 }

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use wire::{Malformed, Reader, Writer};
+use crate::wire::{Malformed, Reader, Writer};
 
 use crate::edge::{Account, Reset, User};
 

@@ -8,9 +8,9 @@ use std::time::Instant;
 use corosync_conf::Config;
 use crypto::{Authkey, Cipher, Hash, KnetEnvelope};
 use datagram_guard::Reports;
-use ha_types::Node;
 use knet::Keyring;
 use sansio::Mono;
+use sansio::cluster::Node;
 use sansio::edge::{KeyStep, Level};
 
 /// The length of a clear ping, which is most of what a peer with the wrong key sends.

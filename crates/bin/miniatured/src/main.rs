@@ -11,7 +11,7 @@ use arguments::{Command, Common, KeeperArguments, RingArguments};
 use host::{Config, Made, Service};
 use miniature::keeper::{self, Keeper};
 use miniature::ring::{self, Ring};
-use observe::Node;
+use sansio::observe::Node;
 
 fn main() -> ExitCode {
     match arguments::parse(std::env::args_os()) {

@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cli_help::Opt;
+use execd::remoted::{Config, Remoted};
 use host::Made;
 use host::privileges::Role;
 use pcmk_daemon::{Arguments, Environment, LOGFILE_OPTION, Program, Started, sbd};
-use remoted::{Config, Remoted};
 use sansio::edge::Level;
 
 use settings::SchemaDirectory;
@@ -48,13 +48,13 @@ fn serve(given: &Arguments, environment: Environment) -> ExitCode {
     // This comes before the daemon's umask is set, because all tools need to read the directory.
     let schemas = SchemaDirectory::prepare(&environment);
     let mut started = pcmk_daemon::start(Role::Remoted, &environment, &given.logs);
-    let user = match execd_host::prepare(&mut started) {
+    let user = match pcmk_daemon::executor::prepare(&mut started) {
         Ok(user) => user,
         Err(status) => return status,
     };
     let Started { config: mut process, mut warnings } = started;
     if let Err(why) = services::add(&mut process) {
-        return execd_host::cannot_serve(&process, &why);
+        return pcmk_daemon::executor::cannot_serve(&process, &why);
     }
     let port = match settings::port(given, &environment, &mut warnings) {
         Ok(port) => port,
@@ -69,7 +69,8 @@ fn serve(given: &Arguments, environment: Environment) -> ExitCode {
     process.state_folder = directory;
     // A second SIGTERM must not end the daemon while the cluster is stopping its resources.
     process.supervises = true;
-    process.read_config = Some(Arc::new(|_| Ok(remoted::encode_sbd_timeout(sbd::timeout_ms()))));
+    process.read_config =
+        Some(Arc::new(|_| Ok(execd::remoted::encode_sbd_timeout(sbd::timeout_ms()))));
     // sbd has to see the loss of the cluster early enough to reset the node in time.
     let sbd_configured_ms = sbd::configured_timeout_ms().filter(|ms| *ms > 0);
     process.streams.user_timeout = sbd_configured_ms.map(|ms| Duration::from_millis(ms / 2));
@@ -79,7 +80,7 @@ fn serve(given: &Arguments, environment: Environment) -> ExitCode {
         }
         host::log::say("main", Level::Notice, "Starting Pacemaker remote executor");
         let config = Config {
-            executor: execd_host::core_config(now, &environment, user, DAEMON),
+            executor: pcmk_daemon::executor::core_config(now, &environment, user, DAEMON),
             address: settings::value(&environment, "remote_address").map(str::to_owned),
             port,
             newest_schema,

@@ -1,18 +1,18 @@
 //! The IPC services that have the names of the cluster's daemons.
 
+use execd::remoted::{PROXIED_SERVICES, PROXY_GATE, SBD_SERVICE};
 use host::Service;
 use qb_ipc::{Peer, Refusal, Rule, UidGidTable};
-use remoted::{PROXIED_SERVICES, PROXY_GATE, SBD_SERVICE};
 use sansio::edge::{Level, Who};
 
 /// Adds the proxied services, and the one for sbd.
 pub(crate) fn add(process: &mut host::Config) -> Result<(), String> {
     for (name, _) in PROXIED_SERVICES {
-        let (config, rule) = pcmk_ipc::service(name)?;
+        let (config, rule) = pcmk_client::ipc::service(name)?;
         let rule = while_connected(name, rule, process.allowed.clone());
         process.services.push(Service { config, rule, waits_for_ready: false });
     }
-    let (config, mut general) = pcmk_ipc::service(SBD_SERVICE)?;
+    let (config, mut general) = pcmk_client::ipc::service(SBD_SERVICE)?;
     let rule: Rule =
         Box::new(move |peer| if is_sbd(peer) { general(peer) } else { Err(Refusal::REMOTE_NODE) });
     process.services.push(Service { config, rule, waits_for_ready: false });

@@ -32,7 +32,7 @@ pub(crate) fn port(
 ) -> Result<u16, InvalidPort> {
     let Some(text) = given.value("port").map(|text| text.to_string_lossy()) else {
         let configured = environment.remote_port().map_err(|why| warnings.push(why.to_string()));
-        return Ok(configured.ok().flatten().unwrap_or(remoted::DEFAULT_PORT));
+        return Ok(configured.ok().flatten().unwrap_or(execd::remoted::DEFAULT_PORT));
     };
     text.parse().ok().filter(|port| *port > 0).ok_or_else(|| InvalidPort(text.into()))
 }
@@ -76,7 +76,7 @@ impl SchemaDirectory {
             return Err(SchemaDirectoryError::NoneInstalled(installed));
         };
         let path = path_of("remote_schema_directory", FETCHED_SCHEMAS);
-        let path = execd_host::make_directory(&path)
+        let path = pcmk_daemon::executor::make_directory(&path)
             .and_then(|()| path.canonicalize())
             .map_err(|why| SchemaDirectoryError::Unusable(path, why))?;
         if installed.canonicalize().is_ok_and(|installed| installed == path) {

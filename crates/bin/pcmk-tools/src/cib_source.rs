@@ -13,8 +13,8 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cib_client::{Channel, Client};
 use ha_xml::Document;
+use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions, Reply};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{LegacyCode, ReturnCode};

@@ -5,7 +5,7 @@
 use std::time::{Duration, Instant};
 
 use ha_xml::{Document, EditError, Form};
-use pcmk_ipc::Client;
+use pcmk_client::ipc::Client;
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::key::transition_key;
@@ -111,7 +111,7 @@ impl Controller {
         loop {
             let left = end.saturating_duration_since(Instant::now());
             let event = self.client.event(Some(left)).map_err(|why| match why {
-                pcmk_ipc::Error::Connection(qb_ipc::Error::TimedOut) => ExitCode::TIMEOUT,
+                pcmk_client::ipc::Error::Connection(qb_ipc::Error::TimedOut) => ExitCode::TIMEOUT,
                 _ => ExitCode::DISCONNECT,
             })?;
             let answer = Document::parse(&event.text).map_err(|_| ExitCode::PROTOCOL)?;

@@ -5,7 +5,7 @@
 use std::time::{Duration, SystemTime};
 
 use ha_xml::{Document, Form, NodeRef};
-use pcmk_ipc::{Client, Error};
+use pcmk_client::ipc::{Client, Error};
 use pcmk_proto::attrd::{self, Failures, Refusal, Request, Sender, Update};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};

@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_ipc::{Client, Error};
+use pcmk_client::ipc::{Client, Error};
 use pcmk_proto::{attrd, fencer};
 use pcmk_types::codes::ReturnCode;
 
@@ -206,7 +206,7 @@ pub(crate) fn tell_fencer(tool: &str, attributes: &[(&str, &str)]) -> Result<(),
         let _ = message.set_attr(root, name, value);
     }
     let text = message.to_text(ha_xml::Form::UNFORMATTED);
-    fencer.send(crm_ipc::Flags::NONE, text.as_bytes()).map(drop).map_err(|why| code(&why))
+    fencer.send(messaging::ipc::Flags::NONE, text.as_bytes()).map(drop).map_err(|why| code(&why))
 }
 
 /// Asks the attribute manager for something, and waits for its answer or

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use fencer_client::{Client, Error};
 use ha_xml::Document;
+use pcmk_client::fencer::{Client, Error};
 use pcmk_proto::fencer::{HistoryEntry, HistoryState};
 use pcmk_types::codes::ReturnCode;
 use status::{FenceEvent, FenceState, sort_fencing};

@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use ha_xml::file::{Parsed, ReadError, RepairKind};
 use ha_xml::{Document, ParseOptions};
-use xml_file::{Parsed, ReadError, RepairKind};
 
 use crate::journal;
 use crate::output::of_system;
@@ -29,9 +29,10 @@ impl Origin {
     /// Why not, with file and line.
     pub(crate) fn read(&self) -> Result<Document, String> {
         match self {
-            Self::Text(text) => {
-                accept(xml_file::read_argument(text, ParseOptions::keeping_text()), "XML argument")
-            }
+            Self::Text(text) => accept(
+                ha_xml::file::read_argument(text, ParseOptions::keeping_text()),
+                "XML argument",
+            ),
             Self::Standard => stream(std::io::stdin().lock(), "standard input", 0),
             Self::File(name) => file(Path::new(name)),
         }
@@ -70,7 +71,7 @@ fn stream(source: impl Read, name: &str, expected_len: usize) -> Result<Document
     // One byte beyond the limit is enough to refuse an endless pipe.
     let read = source.take(options.max_bytes as u64 + 1).read_to_end(&mut content);
     read.map_err(|why| format!("{name}: {}", of_system(&why)))?;
-    accept(xml_file::read_owned(content, options), name)
+    accept(ha_xml::file::read_owned(content, options), name)
 }
 
 /// The document, or the message for its error. Only a repair that involves a

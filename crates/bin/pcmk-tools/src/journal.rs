@@ -9,9 +9,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cib_files::{Settled, current, settle};
 use ha_xml::Document;
 use nix::unistd::geteuid;
+use pcmk_client::cib_files::{Settled, current, settle};
 use sansio::edge::Level;
 
 use crate::print::print_error;

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use ha_xml::{Document, NodeRef};
-use pcmk_ipc::{Client, Error};
+use pcmk_client::ipc::{Client, Error};
 use pcmk_types::codes::ReturnCode;
 use status::Launcher;
 

@@ -4,5 +4,5 @@ use sched_model::View;
 
 /// The default view with the matcher that constraints need. The caller sets the time.
 pub(crate) fn base() -> View {
-    View { patterns: Some(&posix_regex::Extended), ..View::default() }
+    View { patterns: Some(&system_libs::regex::Extended), ..View::default() }
 }

@@ -1,6 +1,6 @@
 //! Moments in local time, as the tools show them.
 
-use ha_time::{Here, Style, Time};
+use pcmk_types::time::{Here, Style, Time};
 use status::Clock;
 
 /// How sections of status show moments.

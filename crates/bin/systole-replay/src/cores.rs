@@ -9,12 +9,12 @@ use attrd::Attrs;
 use based::Based;
 use controld::Controller;
 use execd::Executor;
+use execd::remoted::Remoted;
 use fenced::Fencer;
 use membership::Membership;
 use miniature::keeper::{self, Keeper};
 use miniature::ring::{self, Ring};
 use pcmk_daemon::{Machine, patterns};
-use remoted::Remoted;
 use sansio::setup::SetupError;
 use sansio::{Now, RecordError};
 use schedulerd::Schedulerd;
@@ -71,15 +71,15 @@ fn execd(now: Now, setup: &[u8]) -> Result<Executor, SetupError> {
 
 fn fenced(now: Now, setup: &[u8]) -> Result<Fencer, SetupError> {
     let config = fenced::Config::decode(setup, patterns::matches)?;
-    Ok(Fencer::new(now, config, machine()).with_patterns(&posix_regex::Extended))
+    Ok(Fencer::new(now, config, machine()).with_patterns(&system_libs::regex::Extended))
 }
 
 fn remoted(now: Now, setup: &[u8]) -> Result<Remoted, SetupError> {
-    Ok(Remoted::new(now, remoted::Config::decode(setup)?))
+    Ok(Remoted::new(now, execd::remoted::Config::decode(setup)?))
 }
 
 fn schedulerd(_: Now, setup: &[u8]) -> Result<Schedulerd, SetupError> {
-    Ok(Schedulerd::new(schedulerd::Config::decode(setup)?, &posix_regex::Extended))
+    Ok(Schedulerd::new(schedulerd::Config::decode(setup)?, &system_libs::regex::Extended))
 }
 
 fn mini_ring(now: Now, setup: &[u8]) -> Result<Ring, RecordError> {
@@ -97,7 +97,7 @@ fn machine() -> Arc<Machine> {
 /// Presents the daemons' common [`Machine`] to the controller.
 struct ControllerMachine(Machine);
 
-impl election::ProcessorTime for ControllerMachine {
+impl messaging::election::ProcessorTime for ControllerMachine {
     fn user_time(&self) -> Duration {
         self.0.user_time()
     }
@@ -125,7 +125,7 @@ impl controld::Machine for ControllerMachine {
     }
 
     fn patterns(&self) -> Option<&'static dyn controld::Patterns> {
-        Some(&posix_regex::Extended)
+        Some(&system_libs::regex::Extended)
     }
 
     fn remote_port(&self) -> u16 {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use failover::Stamp;
+use inspect::failover::Stamp;
 
 use crate::Verdict;
 use crate::print::{Out, merged};
@@ -26,10 +26,10 @@ pub(crate) fn run(paths: &[PathBuf], records: &[PathBuf]) -> Result<Verdict, Str
     let mut said = Vec::new();
     for log in &logs {
         let text = std::fs::read(log).map_err(|why| format!("{}: {why}", log.display()))?;
-        said.extend(failover::read(&String::from_utf8_lossy(&text)));
+        said.extend(inspect::failover::read(&String::from_utf8_lossy(&text)));
     }
     let mut out = Out::new();
-    let Some(story) = failover::last(said) else {
+    let Some(story) = inspect::failover::last(said) else {
         out.line(
             "The logs show no failover: no node was lost or shut down, and no monitor failed.",
         );

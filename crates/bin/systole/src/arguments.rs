@@ -74,7 +74,7 @@ const SUBCOMMANDS: &[(&str, Subcommand, &[&str])] = &[
     ("web", Subcommand::Web, &["json", "listen", "allow-host", "user"]),
     ("install", Subcommand::Install, &["root", "force", "from"]),
     ("uninstall", Subcommand::Uninstall, &["root"]),
-    (peer_query::ANSWER_COMMAND, Subcommand::AnswerPeer, &[]),
+    (messaging::peer_query::ANSWER_COMMAND, Subcommand::AnswerPeer, &[]),
     ("mask-report", Subcommand::MaskReport, &["root"]),
 ];
 

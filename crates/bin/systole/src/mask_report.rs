@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use bzip2::Compression;
 use bzip2::bufread::{BzEncoder, MultiBzDecoder};
 use pcmk_types::secret::Masker;
-use posix_regex::Regex;
+use system_libs::regex::Regex;
 
 /// `patterns` has one regular expression for further parameter names on each line.
 pub(crate) fn run(directory: &Path, patterns: &str) -> Result<(), Box<dyn Error>> {

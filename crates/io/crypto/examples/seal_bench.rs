@@ -12,8 +12,8 @@ use crypto::envelope::Envelope;
 use crypto::shield::Shield;
 use crypto::{Authkey, Cipher, Hash};
 use datagram_guard::Life;
-use ha_types::Node;
 use sansio::Mono;
+use sansio::cluster::Node;
 
 const LENGTHS: [usize; 2] = [100, 1350];
 const ROUNDS: usize = 9;

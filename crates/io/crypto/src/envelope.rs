@@ -10,11 +10,11 @@
 //! a clear datagram is told from a sealed one and refused.
 
 use datagram_guard::{Stamp, Why};
-use ha_types::Node;
 use ring::hkdf;
 use ring::rand::{SecureRandom, SystemRandom};
+use sansio::cluster::Node;
 use sansio::mutant;
-use wire::{Reader, Writer};
+use sansio::wire::{Reader, Writer};
 use zeroize::Zeroizing;
 
 use crate::authkey::Authkey;

@@ -50,7 +50,7 @@ impl Shield {
 #[cfg(test)]
 mod tests {
     use datagram_guard::Life;
-    use ha_types::Node;
+    use sansio::cluster::Node;
 
     use super::*;
     use crate::authkey::Authkey;

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::fs::File;
 use std::io::Read;
 
-use wire::{Malformed, Reader};
+use sansio::wire::{Malformed, Reader};
 
 /// The notes stand near the start of an executable.
 const LOOKED_AT: u64 = 64 << 10;

@@ -1,7 +1,7 @@
 //! The three clocks of [`Now`], read once per input.
 
-use ha_time::{Here, Time, month_abbreviation};
 use nix::time::{ClockId, clock_gettime};
+use pcmk_types::time::{Here, Time, month_abbreviation};
 use sansio::{Mono, Now, Wall};
 
 use crate::sys;

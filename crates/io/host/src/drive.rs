@@ -420,7 +420,7 @@ impl<D: Daemon> Drive<D> {
         }
     }
 
-    fn observe(&mut self, now: Now, event: observe::Event) {
+    fn observe(&mut self, now: Now, event: sansio::observe::Event) {
         tracing::trace!(target: "observe", "{event}");
         if let Some(observer) = &self.observer {
             observer.note(now, event);

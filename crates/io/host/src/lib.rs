@@ -58,9 +58,9 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use observe::Node;
 use sansio::Now;
 use sansio::edge::{Daemon, Level};
+use sansio::observe::Node;
 use tokio::sync::mpsc;
 
 use child::Children;

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use observe::{Node, Observation};
 use sansio::Now;
 use sansio::edge::Level;
+use sansio::observe::{Node, Observation};
 
 use crate::log::{Line, Observations, Sink};
 
@@ -27,7 +27,7 @@ impl Observer {
         Ok(Self { node, sink })
     }
 
-    pub(crate) fn note(&self, now: Now, event: observe::Event) {
+    pub(crate) fn note(&self, now: Now, event: sansio::observe::Event) {
         let at = u64::try_from(now.wall.0).unwrap_or(0);
         let line = Observation { at, node: self.node, event }.to_string();
         let offset = now.utc_offset_s;

@@ -12,10 +12,10 @@ use sansio::edge::{
     self, Care, Channel, Child, ChildEvent, Conn, Daemon, FileStep, FilesId, Frame, Input, Lane,
     Level, Link, ListenerId, Output, PersistId, Security, Spawn,
 };
+use sansio::wire::{Reader, Writer};
 use sansio::{
     Cancel, Core, Elided, Job, JobId, Mono, Now, Outbox, Record, RecordError, Recorded, Secrets,
 };
-use wire::{Reader, Writer};
 
 /// What a tester is made from.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -225,7 +225,7 @@ impl Tester {
                 self.out.push(Output::Close { conn: Conn(number(1)), why: "as asked".into() });
             }
             "mark" => {
-                let event = observe::Event::Mark { text: text.into() };
+                let event = sansio::observe::Event::Mark { text: text.into() };
                 self.out.push(Output::Observe(event));
             }
             _ => self.tell(text.to_string()),

@@ -14,6 +14,7 @@
 //! settings, its daemons as observed, and `lib/common/{logging,options}.c`.
 
 mod environment;
+pub mod executor;
 mod logs;
 mod machine;
 mod multipart;

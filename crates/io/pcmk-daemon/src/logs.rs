@@ -7,7 +7,7 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 
 use host::log::{self, SinkConfig, Target};
 use nix::unistd::{Gid, Uid, fchown};
-use pcmk_ipc::ClusterUser;
+use pcmk_client::ipc::ClusterUser;
 use sansio::edge::Level;
 
 use crate::{Environment, Options};

@@ -4,12 +4,12 @@ use std::fs;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use crm_ipc::Users;
-use election::ProcessorTime;
 use host::tape::{ask, ask_one};
+use messaging::election::ProcessorTime;
+use messaging::ipc::Users;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::unistd::{SysconfVar, sysconf};
-use pcmk_ipc::SystemUsers;
+use pcmk_client::ipc::SystemUsers;
 
 /// The machine as a core sees it.
 ///

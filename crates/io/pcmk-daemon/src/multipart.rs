@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crm_ipc::Parts;
+use messaging::ipc::Parts;
 use sansio::edge::{Channel, Conn, Frame, Level};
 
 /// The limit for the incomplete messages of all connections together.
@@ -15,15 +15,15 @@ pub(crate) struct Multipart {
 
 impl Multipart {
     pub(crate) fn new() -> Self {
-        Self { buffer: pcmk_ipc::codec().buffer, connections: BTreeMap::new() }
+        Self { buffer: pcmk_client::ipc::codec().buffer, connections: BTreeMap::new() }
     }
 }
 
 impl host::Framing for Multipart {
     fn opened(&mut self, conn: Conn, service: &str) {
         // Corosync's services have messages of their own, which pass unchanged.
-        if ring_service::Service::named(service).is_none() {
-            self.connections.insert(conn, Parts::expecting(pcmk_ipc::header()));
+        if corosync_proto::Service::named(service).is_none() {
+            self.connections.insert(conn, Parts::expecting(pcmk_client::ipc::header()));
         }
     }
 

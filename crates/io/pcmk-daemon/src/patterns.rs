@@ -2,7 +2,7 @@
 //!
 //! Their results depend only on their arguments, so recordings do not store them.
 
-use posix_regex::Regex;
+use system_libs::regex::Regex;
 
 /// Whether each of `names` matches an extended regular expression.
 ///

@@ -96,8 +96,8 @@ impl From<nix::Error> for Error {
     }
 }
 
-impl From<wire::Malformed> for Error {
-    fn from(e: wire::Malformed) -> Self {
+impl From<sansio::wire::Malformed> for Error {
+    fn from(e: sansio::wire::Malformed) -> Self {
         Self::Malformed(e.to_string())
     }
 }

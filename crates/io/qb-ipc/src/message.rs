@@ -4,7 +4,7 @@
 //! is little-endian on all machines that we support. `size` in a header is the
 //! length of the whole message.
 
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 /// Bytes of a request's header.
 pub const REQUEST_HEADER_SIZE: usize = 16;

@@ -6,4 +6,5 @@
 pub mod agents;
 pub mod based;
 pub mod execd;
+pub mod single_node;
 pub mod xml;

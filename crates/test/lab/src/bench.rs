@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use observe::{Event, Node, Observation, PowerCause, Step};
+use sansio::observe::{Event, Node, Observation, PowerCause, Step};
 use scenario::Picture;
 
 use crate::client::Lab;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use observe::Observation;
+use sansio::observe::Observation;
 
 use crate::layout::{self, RunDir};
 use crate::node::ENVIRONMENT;

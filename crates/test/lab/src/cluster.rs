@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use checkers::Interval;
-use observe::{Node, Observation};
+use sansio::observe::{Node, Observation};
+use scenario::checkers::Interval;
 use scenario::{Action, Cluster, NodeSet, PowerMode, Resource};
 
 use crate::client::{Lab, join};

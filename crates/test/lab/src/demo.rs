@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use observe::{Event, Node, Observation, PowerCause, RingId, Step};
+use sansio::observe::{Event, Node, Observation, PowerCause, RingId, Step};
 
 use crate::client::Lab;
 use crate::mix::{DAEMONS, Mix};
@@ -75,7 +75,8 @@ pub fn run(program: &Path, mix: Mix, dist: Option<PathBuf>) -> Result<bool, Stri
     let outcome = outcome?;
     conclude(&outcome, &story);
     let logged = std::mem::take(&mut *story.said.lock().unwrap_or_else(PoisonError::into_inner));
-    let from_logs = || failover::last(logged).map(|last| format!("\n{last}")).unwrap_or_default();
+    let from_logs =
+        || inspect::failover::last(logged).map(|last| format!("\n{last}")).unwrap_or_default();
     println!("{}", explanations.transpose()?.unwrap_or_else(from_logs));
     match dir {
         Some(dir) if dir.path().exists() => {
@@ -122,7 +123,7 @@ struct Story {
     /// When the address answered, and when it did not: first time of each stretch.
     answers: Mutex<Vec<(u64, bool)>>,
     /// What the nodes' own logs say.
-    said: Mutex<Vec<failover::Said>>,
+    said: Mutex<Vec<inspect::failover::Said>>,
 }
 
 impl Story {
@@ -283,7 +284,7 @@ fn follow_logs(dir: RunDir, story: Arc<Story>) {
                         .said
                         .lock()
                         .unwrap_or_else(PoisonError::into_inner)
-                        .extend(failover::read(&line));
+                        .extend(inspect::failover::read(&line));
                     if let Some(reason) = reason(&line).filter(|r| !told.contains(r)) {
                         story.say(journal::now(), &format!("n{node} log  {reason}"));
                         told.push(reason);

@@ -6,7 +6,7 @@ use std::io::{Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use observe::{Event, Node, Observation};
+use sansio::observe::{Event, Node, Observation};
 
 /// Nanoseconds of CLOCK_REALTIME, which all nodes of a machine share.
 pub(crate) fn now() -> u64 {

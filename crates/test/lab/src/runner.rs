@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use checkers::{Losses, Settings};
-use observe::{Node, Observation};
+use sansio::observe::{Node, Observation};
+use scenario::checkers::{Losses, Settings};
 use scenario::{Action, Failure, Fencing, Nodes, Scenario, StepKind};
 
 use crate::client::Lab;
@@ -177,7 +177,7 @@ fn judge(scenario: &Scenario, report: scenario::Report, cluster: &mut LabCluster
     let settings = settings(scenario, cluster);
     let mut violations = Vec::new();
     let mut caught = Vec::new();
-    for violation in checkers::check(&settings, &report.trace) {
+    for violation in scenario::checkers::check(&settings, &report.trace) {
         if report.must_catch.iter().any(|name| name == violation.checker) {
             caught.push(violation.to_string());
         } else {

@@ -22,6 +22,7 @@
 //! Conditions are evaluated over a [`Picture`], which is made from observations
 //! alone, so the same words mean the same thing everywhere.
 
+pub mod checkers;
 #[cfg(test)]
 mod corpus;
 mod parse;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use observe::{Event, Node, Observation, RingId, Step};
+use sansio::observe::{Event, Node, Observation, RingId, Step};
 
 /// A cluster's state, folded from its observations in order of time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use observe::{Event, Node, Observation, Step as Call};
+use sansio::observe::{Event, Node, Observation, Step as Call};
 
 use crate::{Action, Condition, Nodes, Picture, Scenario, Step, StepKind};
 

@@ -6,6 +6,7 @@
 //! - [`fixture`] finds files that an earlier release wrote.
 
 mod cases;
+pub mod disk;
 mod mounts;
 mod subprocess;
 

@@ -81,7 +81,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<(), Failure>
     }
     if wants("execd") {
         println!("\n## The executor compared with Pacemaker (`cargo xtask bench execd`)\n");
-        build_benchmark(workspace, "exec-bench", "pacemaker-execd")?;
+        build_benchmark(workspace, "exec-bench", "pacemaker-daemons")?;
         let programs = workspace.target().join("release");
         let mut bench = workspace.program(&programs.join("exec-bench"));
         run_program(bench.arg("--ours").arg(programs.join("pacemaker-execd")))?;
@@ -127,12 +127,12 @@ fn sched_bench(workspace: &Workspace, options: &[String]) -> Result<(), Failure>
     run_program(bench.arg(ours).args(options))
 }
 
-/// Builds one program of the `benchmarks` package, and the program that it runs, which has the
-/// name of its package.
-fn build_benchmark(workspace: &Workspace, benchmark: &str, program: &str) -> Result<(), Failure> {
+/// Builds one program of the `benchmarks` package, and the package whose programs it runs.
+fn build_benchmark(workspace: &Workspace, benchmark: &str, package: &str) -> Result<(), Failure> {
     let mut build = workspace.cargo();
     build.args(["build", "--locked", "--release", "-p", "benchmarks", "--bin", benchmark]);
-    run_program(build.args(["-p", program, "--bin", program]))
+    run_program(&mut build)?;
+    run_program(workspace.cargo().args(["build", "--locked", "--release", "-p", package]))
 }
 
 fn ipc_bench(workspace: &Workspace, args: &[String]) -> Command {

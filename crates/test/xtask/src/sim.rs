@@ -19,13 +19,13 @@ fn command(workspace: &Workspace, args: &[String]) -> Command {
     let stacks =
         ["whole", "whole-ideal", "generated", "sweep", "remote", "fast-failover", "usual-failover"];
     let whole = args.windows(2).any(|pair| pair[0] == "--stack" && stacks.contains(&&*pair[1]));
-    let (package, program) = if whole { ("whole", "whole-sim") } else { ("world", "sim") };
+    let program = if whole { "whole-sim" } else { "sim" };
     // Both profiles have debug assertions. Only campaigns are long enough to repay an optimized build.
     let needs_dev =
         |arg: &String| ["--mutant", "--mutants", "--seed", "--scenario"].contains(&&**arg);
     let profile = if args.iter().any(needs_dev) { "dev" } else { "campaign" };
     let mut command = workspace.cargo();
-    command.args(["run", "--locked", "--profile", profile, "--package", package]);
+    command.args(["run", "--locked", "--profile", profile, "--package", "sim"]);
     command.args(["--bin", program, "--"]);
     command
 }
@@ -41,11 +41,11 @@ mod tests {
 
     #[test]
     fn the_whole_stack_is_built_only_where_it_is_asked_for() {
-        assert!(passes_to_cargo(&["--seeds", "3", "--stack", "whole"], "whole"));
+        assert!(passes_to_cargo(&["--seeds", "3", "--stack", "whole"], "whole-sim"));
         for stack in ["remote", "whole-ideal", "generated", "sweep"] {
             assert!(passes_to_cargo(&["--stack", stack], "whole-sim"));
         }
-        assert!(!passes_to_cargo(&["--stack", "corosync"], "whole"));
+        assert!(!passes_to_cargo(&["--stack", "corosync"], "whole-sim"));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Quorum, votes and members as text.
 
 use corosync_client::{Flags, LocalTime, NodeInfo, View};
-use ha_time::{month_abbreviation, weekday_abbreviation};
+use pcmk_types::time::{month_abbreviation, weekday_abbreviation};
 
 use super::Style;
 

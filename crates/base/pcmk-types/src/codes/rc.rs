@@ -8,7 +8,7 @@
 //! Names and texts as `crm_error` of Pacemaker 2.1.5 prints them; numbers and
 //! correspondences as in `lib/common/results.c`.
 
-use ha_types::errno;
+use sansio::cluster::errno;
 
 use super::exit::ExitCode;
 

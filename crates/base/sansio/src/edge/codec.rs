@@ -4,7 +4,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use wire::{Malformed, Reader, Writer};
+use crate::wire::{Malformed, Reader, Writer};
 
 use super::{
     Channel, Child, ChildEvent, Conn, Credentials, DialError, FileError, FileFound, FilesFailed,

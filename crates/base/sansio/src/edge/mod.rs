@@ -577,7 +577,7 @@ pub enum Output<J> {
         text: String,
     },
     /// A fact for the checkers, and for the trace of whoever debugs.
-    Observe(observe::Event),
+    Observe(crate::observe::Event),
     /// The daemon is ready for clients: `sd_notify`, and what starts after it may start.
     Ready,
     /// End the process after draining.

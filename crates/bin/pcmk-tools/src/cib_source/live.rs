@@ -9,11 +9,11 @@ use std::io::{self, Write};
 use std::os::unix::fs::{PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use ha_time::Time;
 use ha_xml::{Document, Escaping, Form, NodeRef, digest};
 use nix::unistd::{Gid, Uid, User, geteuid};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{LegacyCode, ReturnCode};
+use pcmk_types::time::Time;
 
 use crate::times::here;
 

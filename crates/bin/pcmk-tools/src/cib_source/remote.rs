@@ -5,7 +5,7 @@
 use std::fmt;
 use std::sync::OnceLock;
 
-use cib_client::{Client, RemoteServer, TlsSettings};
+use pcmk_client::cib::{Client, RemoteServer, TlsSettings};
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::codes::LegacyCode;
 
@@ -74,7 +74,7 @@ pub(super) fn server() -> Result<&'static RemoteServer, RemoteFailure> {
         // A core dump would contain the password.
         let _ = nix::sys::prctl::set_dumpable(false);
         let variable = |name: &str| Some(super::variable(name)?.to_string_lossy().into_owned());
-        read_server(variable, || terminal::read_password("Password: ").ok())
+        read_server(variable, || system_libs::terminal::read_password("Password: ").ok())
     };
     SERVER.get_or_init(read).as_ref().map_err(Clone::clone)
 }

@@ -2,9 +2,9 @@
 //!
 //! Behaviour as of Pacemaker 2.1.5.
 
-use ha_time::Time;
 use ha_xml::Document;
 use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::time::Time;
 use rules::{Facts, Findings, in_effect};
 
 use crate::arguments::Opt;

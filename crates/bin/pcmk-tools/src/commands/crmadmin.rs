@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
-use ha_time::{Here, Style, Time};
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::interval::interval_ms;
+use pcmk_types::time::{Here, Style, Time};
 
 use crate::arguments::Opt;
 use crate::attributes::{ENXIO, search};

@@ -2,8 +2,8 @@
 //!
 //! Behaviour as of Pacemaker 2.1.5; output as XML as of 2.1.9.
 
-use ha_time::{Duration, Form, ParseError, Period, Style, Time};
 use pcmk_types::codes::ExitCode;
+use pcmk_types::time::{Duration, Form, ParseError, Period, Style, Time};
 use sched_model::report::Reports;
 
 use crate::arguments::{Opt, Parsed};

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use cib_client::{Channel, Client};
 use compare::based::{Based, Folder, Setup};
+use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions};
 
 /// Our schema of what tools answer as XML: all that they say in these tests is held against it.

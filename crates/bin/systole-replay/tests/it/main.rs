@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use host::recorder::format::{Deadline, End, Header, Input, Kind, MAGIC, Time, encode};
 use miniature::ring::{self, Ring};
-use observe::Node;
+use sansio::observe::Node;
 use sansio::{Core, Mono, Now, Wall};
 
 struct Recording(PathBuf);

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::ExitCode;
 
-use agent_metadata::{Metadata, Standard};
-use audit::{Evidence, NodeFacts, Report, Severity};
+use agents::{Metadata, Standard};
 use ha_xml::Document;
-use local_agents::{Installed, NoUnits};
+use inspect::audit::{Evidence, NodeFacts, Report, Severity};
+use pcmk_client::local_agents::{Installed, NoUnits};
 
 use super::questions::Question;
 use super::{InspectError, cib, facts, output, peers, settings};
@@ -66,13 +66,16 @@ fn local_metadata(cib: &Document) -> BTreeMap<String, Metadata> {
     let environment = [("PATH".to_owned(), "/usr/sbin:/usr/bin:/sbin:/bin".to_owned())];
     // A CIB from elsewhere must not be able to run a program outside the agents' directory.
     let is_plain = |name: &str| Path::new(name).file_name().is_some_and(|file| file == name);
-    let agents = audit::agents_in(cib).into_iter().filter(|(class, provider, name)| {
+    let agents = inspect::audit::agents_in(cib).into_iter().filter(|(class, provider, name)| {
         *class == "ocf" && provider.is_some_and(is_plain) && is_plain(name)
     });
     let described = agents.filter_map(|agent| {
         let text =
             Installed { units: &NoUnits }.metadata(agent.0, agent.1, agent.2, &environment)?;
-        Some((audit::agent_name(agent), Metadata::read(Standard::Ocf, &text).ok()?.metadata))
+        Some((
+            inspect::audit::agent_name(agent),
+            Metadata::read(Standard::Ocf, &text).ok()?.metadata,
+        ))
     });
     described.collect()
 }

@@ -3,8 +3,8 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use cib_client::Client;
 use ha_xml::{Document, ParseOptions};
+use pcmk_client::cib::Client;
 use pcmk_proto::cib::{Call, CallOptions};
 use sched_model::View;
 
@@ -28,7 +28,7 @@ pub(crate) fn connect() -> Result<Client, InspectError> {
 pub(crate) fn live() -> Result<Document, InspectError> {
     let mut cib = query(&mut connect()?, CallOptions::SYNC_CALL)?;
     if corosync::is_quorate(COROSYNC_WAIT)? == Some(false) {
-        cib.set_attr(cib.root().id(), "have-quorum", "0").map_err(cib_client::Error::Call)?;
+        cib.set_attr(cib.root().id(), "have-quorum", "0").map_err(pcmk_client::cib::Error::Call)?;
     }
     Ok(cib)
 }
@@ -46,15 +46,15 @@ pub(crate) fn read(path: &Path) -> Result<Document, InspectError> {
     let failed = |why: &dyn std::fmt::Display| InspectError::file(path, why);
     if path.ends_with("cib.xml")
         && let Ok(journal) = path.with_extension("journal").canonicalize()
-        && let Some(current) =
-            cib_files::current(journal.parent().unwrap_or(path)).map_err(|why| failed(&why))?
+        && let Some(current) = pcmk_client::cib_files::current(journal.parent().unwrap_or(path))
+            .map_err(|why| failed(&why))?
     {
         return Ok(current);
     }
     let options = ParseOptions::default();
     let content =
         read_at_most(if path == "-" { "/dev/stdin".as_ref() } else { path }, options.max_bytes)?;
-    let mut cib = xml_file::read_owned(content, options).map_err(|why| failed(&why))?.document;
+    let mut cib = ha_xml::file::read_owned(content, options).map_err(|why| failed(&why))?.document;
     if !cib.root().is("cib") || cib.root().child("configuration").is_none() {
         return Err(failed(&"this is not a whole CIB; save one with `cibadmin --query`"));
     }
@@ -90,7 +90,7 @@ pub(crate) fn view(time: Option<i64>) -> View {
     View {
         now,
         utc_offset_s: host::offset_at(now),
-        patterns: Some(&posix_regex::Extended),
+        patterns: Some(&system_libs::regex::Extended),
         ..View::default()
     }
 }

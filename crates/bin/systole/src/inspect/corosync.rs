@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use corosync_client::{Cfg, Cmap, CsError, Flags, Map, Quorum, Value, Votequorum};
-use dashboard::{LinkSample, RingSample};
+use inspect::dashboard::{LinkSample, RingSample};
 
 use super::InspectError;
 

@@ -8,7 +8,7 @@ use pcmk_types::codes::ReturnCode;
 #[derive(Debug)]
 pub(crate) enum InspectError {
     File { path: PathBuf, why: String },
-    CibUnreachable(cib_client::Error),
+    CibUnreachable(pcmk_client::cib::Error),
     CibFrozen,
     CibRefused(ReturnCode),
     CibTooNew(sched_model::TooNew),
@@ -82,10 +82,10 @@ impl From<io::Error> for InspectError {
     }
 }
 
-impl From<cib_client::Error> for InspectError {
-    fn from(why: cib_client::Error) -> Self {
-        use cib_client::Error::{Communication, TimedOut, Unreachable};
-        use pcmk_ipc::Error::Connection;
+impl From<pcmk_client::cib::Error> for InspectError {
+    fn from(why: pcmk_client::cib::Error) -> Self {
+        use pcmk_client::cib::Error::{Communication, TimedOut, Unreachable};
+        use pcmk_client::ipc::Error::Connection;
         match why {
             TimedOut
             | Unreachable(Connection(qb_ipc::Error::TimedOut))
@@ -108,7 +108,8 @@ mod tests {
     #[test]
     fn a_timeout_is_not_blamed_on_permissions() {
         let advice = |why| {
-            let why = cib_client::Error::Unreachable(pcmk_ipc::Error::Connection(why));
+            let why =
+                pcmk_client::cib::Error::Unreachable(pcmk_client::ipc::Error::Connection(why));
             InspectError::from(why).to_string()
         };
         assert!(advice(qb_ipc::Error::TimedOut).contains("does not respond"));

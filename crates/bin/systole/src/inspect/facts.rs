@@ -6,10 +6,10 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use agent_metadata::standard::{Agent, Standard};
-use audit::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
+use agents::standard::{Agent, Standard};
 use corosync_conf::timing::Timing;
 use ha_xml::{Document, NodeRef};
+use inspect::audit::{CorosyncFacts, DiskFacts, NodeFacts, SbdDisk, SbdFacts};
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::interval::interval_ms;
 use ring::{digest, pbkdf2};
@@ -61,9 +61,9 @@ pub(super) fn of_this_node(salt: u64) -> NodeFacts {
         }
     }
     let cib = cib::live().map(|cib| {
-        let agents = audit::agents_in(&cib).into_iter();
+        let agents = inspect::audit::agents_in(&cib).into_iter();
         facts.agents =
-            agents.map(|agent| (audit::agent_name(agent), agent_version(agent))).collect();
+            agents.map(|agent| (inspect::audit::agent_name(agent), agent_version(agent))).collect();
         facts.fence_devices = fence_devices(&cib).unwrap_or_default();
     });
     let sbd = pcmk_daemon::sbd::runs().then(|| sbd(settings::environment_path("sbd").as_deref()));
@@ -130,14 +130,14 @@ pub(super) fn sbd(file: Option<&Path>) -> Result<SbdFacts, InspectError> {
         settings.get("SBD_DEVICE").into_iter().flat_map(|list| list.split(';')).map(str::trim);
     for path in devices.filter(|path| !path.is_empty()) {
         let args = ["-d", path, "dump"].map(String::from).into();
-        let dump = local_agents::Run {
+        let dump = pcmk_client::local_agents::Run {
             program: "/usr/sbin/sbd".into(),
             args,
             env: Vec::new(),
             input: String::new(),
             timeout: WAIT,
         };
-        let header = match local_agents::run(&dump) {
+        let header = match pcmk_client::local_agents::run(&dump) {
             ChildEvent::Exited { code: 0, said } => {
                 String::from_utf8_lossy(&said.stdout).into_owned()
             }
@@ -170,14 +170,14 @@ fn agent_version((class, provider, name): (&str, Option<&str>, &str)) -> Option<
     let standard = Standard::from_name(class)?;
     let programs = |standard| {
         Agent { standard, provider: provider.unwrap_or_default(), name }
-            .programs(&local_agents::places(Vec::new()))
+            .programs(&pcmk_client::local_agents::places(Vec::new()))
     };
     let candidates = match standard {
         Standard::Stonith if name.starts_with("fence_") => {
-            vec![agent_metadata::fence::program(name)]
+            vec![agents::fence::program(name)]
         }
         Standard::Stonith => {
-            return local_agents::fence_agents()
+            return pcmk_client::local_agents::fence_agents()
                 .contains(&name.to_owned())
                 .then(|| "plugin".into());
         }
@@ -201,7 +201,7 @@ fn agent_version((class, provider, name): (&str, Option<&str>, &str)) -> Option<
 /// The targets that cannot be asked about in time are left out, and are reported as not checked.
 fn fence_devices(cib: &Document) -> Option<BTreeMap<String, Vec<String>>> {
     let (mut fencer, began) =
-        (fencer_client::Client::connect(CLIENT_NAME, WAIT).ok()?, Instant::now());
+        (pcmk_client::fencer::Client::connect(CLIENT_NAME, WAIT).ok()?, Instant::now());
     let targets = cib
         .root()
         .child("status")

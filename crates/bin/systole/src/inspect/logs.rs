@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use failover::{Fact, Stamp};
+use inspect::failover::{Fact, Stamp};
 use serde::{Deserialize, Serialize};
 
 use super::{InspectError, settings, times};
@@ -61,7 +61,7 @@ impl LoggedEvents {
             generations(log)?.iter().filter(|(modified, _)| modified >= wanted.start())
         {
             let read = read_lines(path, &mut budget, |line| {
-                let events = failover::read(line)
+                let events = inspect::failover::read(line)
                     .into_iter()
                     .map(|it| (epoch_ms(it.at, *modified), it.fact));
                 self.events

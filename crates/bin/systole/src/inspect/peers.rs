@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use peer_query::{Answer, ClockOffset, Inquiry};
+use messaging::peer_query::{Answer, ClockOffset, Inquiry};
 use qb_ipc::BlockingClient;
 use sansio::Core;
 use sansio::edge::{Conn, Input, Output};

@@ -30,8 +30,8 @@ pub(crate) fn answer_stdin() -> Result<(), InspectError> {
 
 pub(super) fn require_privilege() -> Result<(), InspectError> {
     let user = nix::unistd::geteuid();
-    let is_privileged =
-        user.is_root() || pcmk_ipc::ClusterUser::find().is_ok_and(|it| it.uid == user.as_raw());
+    let is_privileged = user.is_root()
+        || pcmk_client::ipc::ClusterUser::find().is_ok_and(|it| it.uid == user.as_raw());
     is_privileged.then_some(()).ok_or(InspectError::NotPrivileged)
 }
 

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use diagnosis::{Answer, Diagnosis, Subject};
+use inspect::diagnosis::{Answer, Diagnosis, Subject};
 use serde::{Deserialize, Serialize};
 
 use super::{InspectError, cib, times};

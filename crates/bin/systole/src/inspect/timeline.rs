@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use failover::{Fact, Said, Stamp, Story};
+use inspect::failover::{Fact, Said, Stamp, Story};
 use serde::Serialize;
 
 use super::logs::LoggedEvents;
@@ -55,7 +55,8 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         }));
     }
     let is_range = args.since.is_some();
-    let story = if is_range { failover::all(logged) } else { failover::last(logged) };
+    let story =
+        if is_range { inspect::failover::all(logged) } else { inspect::failover::last(logged) };
     let events = story.as_ref().map(events).unwrap_or_default();
     let facts = || story.iter().flat_map(|story| &story.steps).map(|step| &step.fact);
     let cause = facts().find(|fact| fact.is_root_cause()).or(facts().next());

@@ -1,6 +1,6 @@
 //! Reads and prints times, which are seconds since the epoch elsewhere.
 
-use ha_time::{Here, Time};
+use pcmk_types::time::{Here, Time};
 
 pub(crate) fn now_ms() -> i64 {
     host::now().wall.0.div_euclid(1_000_000)

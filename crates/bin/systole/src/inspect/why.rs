@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use diagnosis::{Answer, Diagnosis, Source, Subject, last_fencing};
+use inspect::diagnosis::{Answer, Diagnosis, Source, Subject, last_fencing};
 use pcmk_proto::fencer::HistoryEntry;
 use serde::Serialize;
 
@@ -40,7 +40,7 @@ pub(crate) fn run(args: &Args) -> Result<(), InspectError> {
         let input = cib::read(&file)?;
         let view = cib::view(args.at.or(cib::execution_date(&input)));
         // The scheduler would plan to fence every node of a file without a status.
-        let started = audit::as_started(&input);
+        let started = inspect::audit::as_started(&input);
         report
             .add_present(&Diagnosis::new(started.as_ref().unwrap_or(&input), view)?.with_lines())?;
         if started.is_some() {
@@ -183,7 +183,7 @@ impl WhyReport {
 
 /// Empty if the fencer cannot be asked.
 fn fencing_history() -> Vec<HistoryEntry> {
-    let client = fencer_client::Client::connect(CLIENT_NAME, BRIEF_WAIT);
+    let client = pcmk_client::fencer::Client::connect(CLIENT_NAME, BRIEF_WAIT);
     client.and_then(|mut fencer| fencer.history()).unwrap_or_default()
 }
 

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use dashboard::{Dashboard, History, Overview, STALE_MS, Sampled};
-use diagnosis::Diagnosis;
+use inspect::dashboard::{Dashboard, History, Overview, STALE_MS, Sampled};
+use inspect::diagnosis::Diagnosis;
 use pcmk_proto::cib::{CallOptions, DIFF_NOTIFY};
 
 use crate::inspect::corosync::CorosyncClient;
@@ -93,7 +93,7 @@ impl Collectors {
     }
 
     fn follow_fencer(&self) -> Failure {
-        let mut fencer = fencer_client::Client::connect(CLIENT_NAME, REFRESH)?;
+        let mut fencer = pcmk_client::fencer::Client::connect(CLIENT_NAME, REFRESH)?;
         loop {
             let history = fencer.history()?;
             self.dashboard().fencing = sampled(Ok(history));
@@ -104,7 +104,7 @@ impl Collectors {
     /// Accepting a connection shows that the event loop runs, as in pacemakerd's own check.
     fn follow_controller(&self) -> Failure {
         loop {
-            pcmk_ipc::Client::connect("crmd")?;
+            pcmk_client::ipc::Client::connect("crmd")?;
             self.dashboard().controller = sampled(Ok(()));
             sleep(2 * INTERVAL);
         }
@@ -125,7 +125,7 @@ impl Collectors {
 
     fn await_change(
         &self,
-        client: &mut cib_client::Client,
+        client: &mut pcmk_client::cib::Client,
         earliest: Instant,
     ) -> Result<(), InspectError> {
         let mut due = earliest + REFRESH;
@@ -139,11 +139,11 @@ impl Collectors {
                         .for_each(|history| history.cib_updates += 1);
                 }
                 // Silence could also mean a frozen daemon or a revoked permission.
-                Err(cib_client::Error::TimedOut) if due != earliest => {
+                Err(pcmk_client::cib::Error::TimedOut) if due != earliest => {
                     cib::query(client, CallOptions::SYNC_CALL.with(CallOptions::NO_CHILDREN))?;
                     self.dashboard().cib.confirmed_ms = monotonic_ms();
                 }
-                Err(cib_client::Error::TimedOut) => {}
+                Err(pcmk_client::cib::Error::TimedOut) => {}
                 Err(why) => return Err(why.into()),
             }
         }

@@ -7,10 +7,10 @@ mod server;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
-use dashboard::{History, MetricsFormat};
 use host::privileges::{Capabilities, Privileges};
+use inspect::dashboard::{History, MetricsFormat};
 use nix::unistd::{User, geteuid};
-use pcmk_ipc::{CLUSTER_GROUP, CLUSTER_USER};
+use pcmk_client::ipc::{CLUSTER_GROUP, CLUSTER_USER};
 
 use crate::arguments::Args;
 use crate::inspect::{InspectError, output, stack};

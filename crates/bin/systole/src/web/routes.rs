@@ -4,12 +4,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use dashboard::{Dashboard, MetricsFormat, TransitionRecord};
-use diagnosis::Answer;
 use http_body_util::Full;
 use hyper::header::{self, HeaderValue};
 use hyper::http::uri::Authority;
 use hyper::{Method, Request, Response, StatusCode};
+use inspect::dashboard::{Dashboard, MetricsFormat, TransitionRecord};
+use inspect::diagnosis::Answer;
 use pcmk_types::key::clone_strip;
 use serde_json::json;
 

@@ -4,8 +4,8 @@
 use std::fmt;
 use std::net::IpAddr;
 
-use ha_types::Node;
 use sansio::Mono;
+use sansio::cluster::Node;
 
 use crate::{Guard, Reports, Stamp, Verdict};
 

@@ -16,7 +16,7 @@ mod window;
 
 use std::collections::BTreeMap;
 
-use ha_types::Node;
+use sansio::cluster::Node;
 use sansio::mutant;
 
 pub use gate::{Gate, Refusal, Why};

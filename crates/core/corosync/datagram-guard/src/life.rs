@@ -1,6 +1,6 @@
 //! A sender's lives, and the numbers of its datagrams.
 
-use ha_types::Node;
+use sansio::cluster::Node;
 use sansio::mutant;
 
 use crate::Stamp;

@@ -7,7 +7,7 @@
 
 use std::ops::Range;
 
-use ha_types::Node;
+use sansio::cluster::Node;
 use sansio::mutant;
 
 /// Where the ring's header has its target, little-endian; 0 is everybody.

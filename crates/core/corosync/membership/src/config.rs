@@ -1,7 +1,7 @@
 //! What the membership daemon is built from, and its encoding for recordings.
 
-use ha_types::Node;
-use wire::{Malformed, Reader, Writer};
+use sansio::cluster::Node;
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::Reading;
 
@@ -15,7 +15,7 @@ pub struct Setup {
     pub reading: Reading,
     /// Content of the file that holds the ring id, if there is one.
     pub stored_ring_id: Option<Vec<u8>>,
-    /// Content of [`votequorum::FILE`], if there is one.
+    /// Content of [`services::votequorum::FILE`], if there is one.
     pub stored_votes: Option<Vec<u8>>,
     /// Whether Pacemaker has not run on this node since it booted.
     pub has_run_no_resource_manager: bool,
@@ -35,7 +35,7 @@ pub fn ring_id_file(node: Node) -> String {
 }
 
 /// Name of the file for [`Setup::stored_votes`].
-pub const VOTES_FILE: &str = votequorum::FILE;
+pub const VOTES_FILE: &str = services::votequorum::FILE;
 
 impl Setup {
     /// The bytes that [`Setup::decode`] reads, for a recording: a key that stands

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use corosync_conf::Config;
-use ha_types::{Node, RingId};
-use ring_service::Service;
+use corosync_proto::Service;
+use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Daemon, Frame, Input, Level, Output, PersistId};
 use sansio::{Core, Inspect, Mono, NoJob, Now, TimerId, TimerTable};
 use services::Services;
+use services::watchdog::Resources;
 use totem::Totem;
-use watchdog_service::Resources;
 
 use crate::config::Setup;
 use crate::fast_failover::FastFailover;
@@ -176,7 +176,7 @@ impl Membership {
     }
 
     fn begin(&mut self, now: Now) {
-        self.out.push_back(Output::Observe(observe::Event::RingUp));
+        self.out.push_back(Output::Observe(sansio::observe::Event::RingUp));
         self.configure_knet(now);
         self.tell_addresses();
         self.say_start();
@@ -237,7 +237,7 @@ impl Membership {
     }
 
     pub(crate) fn ring_datagram(&mut self, now: Now, from: IpAddr, bytes: Bytes) {
-        if failure_detector::is_probe(&bytes) {
+        if totem::failure_detector::is_probe(&bytes) {
             return self.on_probe(now, from, &bytes);
         }
         let malformed = self.totem.malformed_datagrams();
@@ -266,12 +266,12 @@ impl Membership {
     /// notification, so it waits for the name, or for the client's first action if none comes.
     fn announce_connection(&mut self, conn: Conn) {
         if self.counts.mark_announced(conn) {
-            self.tell_of_connection(cmap::Event::Add, conn);
+            self.tell_of_connection(services::cmap::Event::Add, conn);
         }
     }
 
     /// Tells those who track the statistics that a connection's are new or gone.
-    fn tell_of_connection(&mut self, event: cmap::Event, conn: Conn) {
+    fn tell_of_connection(&mut self, event: services::cmap::Event, conn: Conn) {
         if self.map.service.tracks_stats() {
             self.announce_stats(event, self.counts.keys_of(conn));
         }
@@ -279,12 +279,12 @@ impl Membership {
 
     pub(crate) fn announce_stats(
         &mut self,
-        event: cmap::Event,
-        keys: impl IntoIterator<Item = (String, cmap::Value)>,
+        event: services::cmap::Event,
+        keys: impl IntoIterator<Item = (String, services::cmap::Value)>,
     ) {
         for (key, value) in keys {
             for output in self.map.service.stats_key_changed(event, &key, &value) {
-                if let cmap::service::Output::Send { conn, frame } = output {
+                if let services::cmap::service::Output::Send { conn, frame } = output {
                     self.send(conn, frame);
                 }
             }
@@ -315,7 +315,7 @@ impl Membership {
 
     fn closed(&mut self, now: Now, conn: Conn) {
         self.announce_connection(conn);
-        self.tell_of_connection(cmap::Event::Delete, conn);
+        self.tell_of_connection(services::cmap::Event::Delete, conn);
         self.counts.closed(conn);
         self.busy_since.remove(&conn);
         if self.map_clients.remove(&conn) {

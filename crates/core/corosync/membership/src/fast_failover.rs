@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use cmap::Value;
-use cmap::sync::{Message, Reason};
-use failure_detector::{FailureDetector, Output as DetectorOutput, WatchedRing};
-use ha_types::Node;
-use ring_service::FENCING_PERMIT_KEY;
+use corosync_proto::FENCING_PERMIT_KEY;
+use sansio::cluster::Node;
 use sansio::edge::{Conn, Level, NetworkOrder, Output};
 use sansio::{Mono, Now, mutant};
-use votequorum::VoteQuorum;
+use services::cmap::Value;
+use services::cmap::sync::{Message, Reason};
+use services::votequorum::VoteQuorum;
+use totem::failure_detector::{FailureDetector, Output as DetectorOutput, WatchedRing};
 
 use crate::{Membership, translate};
 

@@ -4,17 +4,17 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use bytes::Bytes;
-use cmap::service::Output as MapOutput;
-use cmap::stats::Clear;
-use cmap::sync::{Message, Reason, Verdict};
 use corosync_conf::totem::Hash;
-use ha_types::Node;
-use ha_types::ring::{Configuration, ConfigurationKind};
-use observe::Event;
-use ring_cfg::{Interface, LinkStatus, NodeStatus};
-use ring_service::{Group, Guarantee, Output as ServiceOutput, Status, SyncStep};
+use corosync_proto::{Group, Guarantee, Output as ServiceOutput, Status, SyncStep};
+use sansio::cluster::Node;
+use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::edge::{Level, Output, PersistId};
+use sansio::observe::Event;
 use sansio::{Core, Now};
+use services::cfg::{Interface, LinkStatus, NodeStatus};
+use services::cmap::service::Output as MapOutput;
+use services::cmap::stats::Clear;
+use services::cmap::sync::{Message, Reason, Verdict};
 use totem::{Class, ExitReason, QueueLevel};
 
 use crate::daemon::{EXIT_KILLED, EXIT_NOT_STORED, Writer};
@@ -265,7 +265,7 @@ impl Membership {
                     let text = format!(
                         "Refusing a cmap request: the limit is {} open iterations, and as many \
                          trackers, per connection",
-                        cmap::service::MAX_OPEN
+                        services::cmap::service::MAX_OPEN
                     );
                     self.log("CMAP", Level::Warning, text);
                 }
@@ -298,14 +298,14 @@ impl Membership {
         }
     }
 
-    pub(crate) fn resources_want(&mut self, output: watchdog_service::Output) {
+    pub(crate) fn resources_want(&mut self, output: services::watchdog::Output) {
         match output {
-            watchdog_service::Output::ReadMachine => self.out.push_back(Output::ReadMachine),
-            watchdog_service::Output::Watchdog(order) => {
+            services::watchdog::Output::ReadMachine => self.out.push_back(Output::ReadMachine),
+            services::watchdog::Output::Watchdog(order) => {
                 self.out.push_back(Output::Watchdog(order));
             }
-            watchdog_service::Output::Reset(how) => self.out.push_back(Output::Reset(how)),
-            watchdog_service::Output::Log { part, level, text } => self.log(part, level, text),
+            services::watchdog::Output::Reset(how) => self.out.push_back(Output::Reset(how)),
+            services::watchdog::Output::Log { part, level, text } => self.log(part, level, text),
         }
     }
 

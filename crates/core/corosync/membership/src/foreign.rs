@@ -118,7 +118,7 @@ impl Membership {
                 // A node that leaves cleanly sends a last join with the ID 0.
                 (!is_listed && sender != 0).then_some(Fault::UnlistedNode)
             }
-            _ if failure_detector::is_probe(datagram) => None,
+            _ if totem::failure_detector::is_probe(datagram) => None,
             [0x70, 0xc0, VERSION, kind, ..] if kind > LAST_TYPE => Some(Fault::WrongType),
             [0x70, 0xc0, version, ..] | [0xc0, 0x70, version, ..] => {
                 (version != VERSION).then_some(Fault::UnsupportedVersion)

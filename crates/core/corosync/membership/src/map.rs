@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use cmap::service::Service;
-use cmap::sync::{self, VersionCheck};
-use cmap::{Event, Notice, PREFIX, Store, Tracker, Value, access};
 use corosync_conf::{Config, Keys};
-use ring_service::{MapValue, View};
+use corosync_proto::{MapValue, View};
 use sansio::edge::Who;
+use services::cmap::service::Service;
+use services::cmap::sync::{self, VersionCheck};
+use services::cmap::{Event, Notice, PREFIX, Store, Tracker, Value, access};
 
 /// The map with its clients and its part in synchronization.
 #[derive(Clone, Debug)]

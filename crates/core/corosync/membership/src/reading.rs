@@ -8,7 +8,7 @@ use corosync_conf::host::ServiceManager;
 use corosync_conf::totem::Totem;
 use corosync_conf::{Config, Files, Host, Interface, Refused};
 use corosync_conf::{Document, Text, configure, read, startable};
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 /// The texts, and what the machine says of the names in them.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,14 +5,14 @@ mod vote;
 
 use std::time::Duration;
 
-use cmap::Value;
 use corosync_conf::Config;
 use corosync_conf::reload::{Change, Plan, RefusedReload, keep_sockets, plan};
-use ha_types::Node;
-use ring_cfg::ballot::Round;
-use ring_service::Status;
+use corosync_proto::Status;
+use sansio::cluster::Node;
 use sansio::edge::{Conn, Level, Output};
 use sansio::{Core, Mono, Now};
+use services::cfg::ballot::Round;
+use services::cmap::Value;
 
 use crate::{Membership, Reading, says};
 

@@ -1,12 +1,12 @@
 //! What tools change in the map while the daemon runs, and what they ask it to
 //! log.
 
-use cmap::Value;
 use corosync_conf::logging::Logging;
 use corosync_conf::{Config, Keys};
 use sansio::edge::{Level, Output};
+use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Now};
-use wire::{Malformed, Reader, Writer};
+use services::cmap::Value;
 
 use crate::{Membership, translate};
 
@@ -126,9 +126,10 @@ impl Membership {
         let quorate = if self.services.is_quorate() { "quorate" } else { "not quorate" };
         self.log("MAIN", Level::Notice, format!("ring {ring}: members{members}, {quorate}"));
         let votes: Vec<String> = self.services.votes().map_or_else(Vec::new, |votes| {
-            let line = |(node, votes): (&ha_types::Node, &votequorum::NodeVotes)| {
-                format!("node {}: {votes:?}", node.0)
-            };
+            let line =
+                |(node, votes): (&sansio::cluster::Node, &services::votequorum::NodeVotes)| {
+                    format!("node {}: {votes:?}", node.0)
+                };
             votes.nodes().iter().map(line).collect()
         });
         for line in votes {

@@ -4,11 +4,11 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::{Bound, RangeBounds};
 
-use cmap::stats::Stats;
-use cmap::{Type, Value};
-use ring_service::Service;
+use corosync_proto::Service;
 use sansio::edge::{Channel, Conn, Frame};
 use sansio::{Mono, Now};
+use services::cmap::stats::Stats;
+use services::cmap::{Type, Value};
 use totem::Totem;
 
 use crate::kronosnet::{KnetStats, Kronosnet};

@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use corosync_conf::{Files, Host, Interface};
-use ha_types::Node;
-use observe::Event;
+use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Level, Output, Who};
+use sansio::observe::Event;
 use sansio::{Core, Mono, NoJob, Now, run_due, step};
 
 use super::*;
@@ -145,8 +145,8 @@ fn a_contradiction_is_refused_at_the_start_with_its_reason() {
 #[test]
 fn the_map_says_who_may_connect() {
     let mut node = running();
-    node.core.map.set("uidgid.uid.100", cmap::Value::U8(1));
-    node.core.map.set("uidgid.config.uid.100", cmap::Value::U8(1));
+    node.core.map.set("uidgid.uid.100", services::cmap::Value::U8(1));
+    node.core.map.set("uidgid.config.uid.100", services::cmap::Value::U8(1));
     node.core.map.store.delete("uidgid.uid.100").unwrap();
     node.run();
     node.core.map.store.delete("uidgid.config.uid.100").unwrap();
@@ -166,7 +166,7 @@ fn the_map_sets_how_long_a_shutdown_waits_for_a_silent_client() {
     const TRACK_START: i32 = 10;
     const BUSY: (i32, i32) = (9, 10);
     let mut node = running();
-    node.core.map.set("cfg.shutdown_timeout", cmap::Value::U32(1500));
+    node.core.map.set("cfg.shutdown_timeout", services::cmap::Value::U32(1500));
     let (silent, asker, peer) = (Conn(1 << 32), Conn(2 << 32), Credentials::default());
     for (conn, request) in [(silent, TRACK_START), (asker, TRY_SHUTDOWN)] {
         node.input(Input::Accepted { conn, service: "cfg".into(), peer });
@@ -202,7 +202,7 @@ fn a_reload_changes_the_map_and_the_ring() {
     let (node, answers) = reloaded(&CONF.replace("version: 2", "version: 2\n token: 5000"));
     assert_eq!(answers, [(RELOADED, OK)]);
     let token = node.core.map.store.value("runtime.config.totem.token");
-    assert_eq!(token, Some(&cmap::Value::U32(5000)));
+    assert_eq!(token, Some(&services::cmap::Value::U32(5000)));
     assert_eq!(node.core.pause_limit(), Some(Duration::from_millis(2500)));
 }
 
@@ -212,15 +212,18 @@ fn a_refused_reload_changes_nothing() {
         let (node, answers) = reloaded(&text);
         assert_eq!(answers, [(RELOADED, INVALID_PARAM)], "{text}");
         let token = node.core.map.store.value("runtime.config.totem.token");
-        assert_eq!(token, Some(&cmap::Value::U32(3000)));
-        assert_eq!(node.core.map.store.value("nodelist.node.0.nodeid"), Some(&cmap::Value::U32(1)));
+        assert_eq!(token, Some(&services::cmap::Value::U32(3000)));
+        assert_eq!(
+            node.core.map.store.value("nodelist.node.0.nodeid"),
+            Some(&services::cmap::Value::U32(1))
+        );
         assert_eq!(node.core.config, running().core.config);
     }
 }
 
 /// A statistic as clients see it.
-fn shown(core: &Membership, now: Now, key: &str) -> Option<cmap::Value> {
-    cmap::stats::Stats::value(&Seen::of(&core.totem, &core.counts, None, now.mono), key)
+fn shown(core: &Membership, now: Now, key: &str) -> Option<services::cmap::Value> {
+    services::cmap::stats::Stats::value(&Seen::of(&core.totem, &core.counts, None, now.mono), key)
 }
 
 /// A join of node 2 with this target, as it comes out of the envelope.
@@ -238,10 +241,10 @@ fn a_protected_datagram_for_another_node_is_counted_and_goes_no_further() {
     for (target, misdirected) in [(1, 0), (0, 0), (2, 1), (257, 2)] {
         core.handle(now, join_for(target));
         let shown = shown(&core, now, "stats.crypto.misdirected");
-        assert_eq!(shown, Some(cmap::Value::U64(misdirected)), "{target}");
+        assert_eq!(shown, Some(services::cmap::Value::U64(misdirected)), "{target}");
     }
     core.handle(now, Input::Counters(vec![("crypto.own".into(), 5)]));
-    assert_eq!(shown(&core, now, "stats.crypto.own"), Some(cmap::Value::U64(5)));
+    assert_eq!(shown(&core, now, "stats.crypto.own"), Some(services::cmap::Value::U64(5)));
 }
 
 #[test]

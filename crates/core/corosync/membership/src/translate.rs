@@ -6,8 +6,8 @@ use std::net::{IpAddr, SocketAddr};
 use corosync_conf::Config;
 use corosync_conf::quorum::Expected;
 use corosync_conf::totem::Transport;
-use ha_types::Node;
-use ring_service::NODES_MAX;
+use corosync_proto::NODES_MAX;
+use sansio::cluster::Node;
 use sansio::edge::Link;
 use totem::To;
 
@@ -138,16 +138,16 @@ pub(crate) fn nodes(config: &Config) -> Option<BTreeSet<Node>> {
 }
 
 /// What the votes are told; None: nobody counts them.
-pub(crate) fn votes(config: &Config) -> Option<votequorum::Config> {
+pub(crate) fn votes(config: &Config) -> Option<services::votequorum::Config> {
     let quorum = config.quorum.as_ref()?;
     let number = |key: &str| config.keys.u32(key).filter(|number| *number != 0);
     let is_listed = config.local.position.is_some() && quorum.nodes > 0;
-    let nodes = is_listed.then_some(votequorum::NodeList {
+    let nodes = is_listed.then_some(services::votequorum::NodeList {
         own_votes: quorum.votes,
         nodes: quorum.nodes,
         votes: quorum.nodes_votes,
     });
-    let device = quorum.device.as_ref().map(|device| votequorum::Device {
+    let device = quorum.device.as_ref().map(|device| services::votequorum::Device {
         votes: device.votes,
         timeout_ms: device.timeout_ms,
         sync_timeout_ms: device.sync_timeout_ms,
@@ -158,7 +158,7 @@ pub(crate) fn votes(config: &Config) -> Option<votequorum::Config> {
         _ => None,
     };
     let breaks_ties = config.keys.u8("quorum.auto_tie_breaker").is_some_and(|v| v != 0);
-    Some(votequorum::Config {
+    Some(services::votequorum::Config {
         nodes,
         expected_votes: number("quorum.expected_votes").or(counted),
         votes: number("quorum.votes"),

@@ -1,9 +1,9 @@
 //! Who gets what comes in.
 
-use ha_types::Node;
-use ha_types::ring::Configuration;
-use ring_service::{Group, Output, Service, Status, View};
+use corosync_proto::{Group, Output, Service, Status, View};
 use sansio::Now;
+use sansio::cluster::Node;
+use sansio::cluster::ring::Configuration;
 use sansio::edge::{Conn, Frame, Level};
 
 use crate::{PART, Services};

@@ -1,6 +1,6 @@
 //! When requests of clients are served.
 
-use ring_service::{Output, Service, Status, response};
+use corosync_proto::{Output, Service, Status, response};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level};
 
@@ -18,10 +18,10 @@ impl Services {
     /// sends must wait for the ring.
     pub(crate) fn may_serve(&self, service: Service, id: i32) -> Result<(), Status> {
         let (count, waits) = match service {
-            Service::CFG => (ring_cfg::REQUESTS, ring_cfg::flow_controlled(id)),
-            Service::CPG => (cpg::ALL_GROUPS_REQUESTS, cpg::flow_controlled(id)),
-            Service::QUORUM => (votequorum::QUORUM_REQUESTS, false),
-            Service::VOTEQUORUM => (votequorum::REQUESTS, false),
+            Service::CFG => (crate::cfg::REQUESTS, crate::cfg::flow_controlled(id)),
+            Service::CPG => (crate::cpg::ALL_GROUPS_REQUESTS, crate::cpg::flow_controlled(id)),
+            Service::QUORUM => (crate::votequorum::QUORUM_REQUESTS, false),
+            Service::VOTEQUORUM => (crate::votequorum::REQUESTS, false),
             _ => (0, false),
         };
         if !(0..count).contains(&id) {

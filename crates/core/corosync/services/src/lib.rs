@@ -18,24 +18,30 @@
 //! be what the ring waits for. What comes in nevertheless is answered with
 //! `CS_ERR_TRY_AGAIN`.
 
+pub mod cfg;
+pub mod cmap;
+pub mod cpg;
 mod dispatch;
 mod gate;
 #[cfg(test)]
 mod model;
+pub mod sync;
 #[cfg(test)]
 mod tests;
+pub mod votequorum;
+pub mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use cpg::Cpg;
-use ha_types::ring::{Configuration, ConfigurationKind};
-use ha_types::{Node, RingId};
-use ring_cfg::Cfg;
-use ring_service::{Group, MapValue, Output, Service, SyncStep};
-use ring_sync::Barrier;
+use crate::cfg::Cfg;
+use crate::cpg::Cpg;
+use crate::sync::Barrier;
+use crate::votequorum::{Quorum, VoteQuorum};
+use corosync_proto::{Group, MapValue, Output, Service, SyncStep};
+use sansio::cluster::ring::{Configuration, ConfigurationKind};
+use sansio::cluster::{Node, RingId};
 use sansio::edge::{Conn, Frame};
 use sansio::{Core, Mono, Now, TimerId};
-use votequorum::{Quorum, VoteQuorum};
 
 pub use dispatch::Input;
 
@@ -48,8 +54,8 @@ const CONTROLLER_GROUPS: [&[u8]; 2] = [b"crmd\0", b"crmd"];
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// None: no provider of quorum, everybody may act.
-    pub votes: Option<votequorum::Config>,
-    /// Content of [`votequorum::FILE`], if it exists.
+    pub votes: Option<crate::votequorum::Config>,
+    /// Content of [`crate::votequorum::FILE`], if it exists.
     pub tracked_votes: Option<Vec<u8>>,
     /// Whether Pacemaker has not run on this node since it booted.
     pub has_run_no_resource_manager: bool,
@@ -162,7 +168,7 @@ impl Services {
     }
 
     /// The configuration was read again.
-    pub fn reconfigure(&mut self, now: Now, config: &votequorum::Config) {
+    pub fn reconfigure(&mut self, now: Now, config: &crate::votequorum::Config) {
         if let Some(votes) = &mut self.votes {
             votes.reconfigure(config);
         }
@@ -189,7 +195,7 @@ impl Services {
     pub fn handle_due(&mut self, now: Now) -> Option<&'static str> {
         let timer = if self.cfg.poll_timeout().is_some_and(|at| at <= now.mono) {
             self.cfg.handle_timeout(now);
-            Some(ring_cfg::Timer::Shutdown.name())
+            Some(crate::cfg::Timer::Shutdown.name())
         } else {
             let votes = self.votes.as_mut();
             votes.and_then(|votes| votes.handle_timeout(now)).map(TimerId::name)
@@ -200,8 +206,8 @@ impl Services {
 
     /// Every timer of the services by name.
     pub fn timers() -> Vec<&'static str> {
-        let votes = votequorum::Timer::ALL.iter().map(|timer| timer.name());
-        ring_cfg::Timer::ALL.iter().map(|timer| timer.name()).chain(votes).collect()
+        let votes = crate::votequorum::Timer::ALL.iter().map(|timer| timer.name());
+        crate::cfg::Timer::ALL.iter().map(|timer| timer.name()).chain(votes).collect()
     }
 
     /// The map has said what others must know.
@@ -281,12 +287,12 @@ impl Services {
     /// [VQ-17] A node is not idle while its controller is in its process group.
     fn update_idle_nodes(&mut self) {
         let Some(votes) = &mut self.votes else { return };
-        let marker = Some(ring_service::IDLE_GROUP.as_bytes());
-        let is_marker = |it: &&cpg::Process| it.group.bytes().strip_suffix(b"\0") == marker;
+        let marker = Some(corosync_proto::IDLE_GROUP.as_bytes());
+        let is_marker = |it: &&crate::cpg::Process| it.group.bytes().strip_suffix(b"\0") == marker;
         self.cpg.processes().iter().filter(is_marker).for_each(|it| votes.mark_idle(it.node));
         if !votes.idle_nodes().is_empty() {
             let is_controller =
-                |process: &&cpg::Process| CONTROLLER_GROUPS.contains(&process.group.bytes());
+                |process: &&crate::cpg::Process| CONTROLLER_GROUPS.contains(&process.group.bytes());
             self.cpg
                 .processes()
                 .iter()
@@ -302,13 +308,13 @@ impl Services {
         }
     }
 
-    fn barrier_wants(&mut self, now: Now, output: ring_sync::Output) {
+    fn barrier_wants(&mut self, now: Now, output: crate::sync::Output) {
         match output {
-            ring_sync::Output::Mcast(bytes) => {
-                let guarantee = ring_service::Guarantee::Agreed;
+            crate::sync::Output::Mcast(bytes) => {
+                let guarantee = corosync_proto::Guarantee::Agreed;
                 self.out.push_back(Output::Mcast { group: Group::Sync, guarantee, bytes });
             }
-            ring_sync::Output::Init(start) => {
+            crate::sync::Output::Init(start) => {
                 self.step(Service::CMAP, SyncStep::Init(start.clone()));
                 self.cpg.sync_init(&start);
                 self.quorum.sync_init(&start);
@@ -316,14 +322,14 @@ impl Services {
                     votes.sync_init(now, &start);
                 }
             }
-            ring_sync::Output::Process(service) => self.process(service),
-            ring_sync::Output::Activate(service) => self.activate(service),
-            ring_sync::Output::Abort(service) => match service {
+            crate::sync::Output::Process(service) => self.process(service),
+            crate::sync::Output::Activate(service) => self.activate(service),
+            crate::sync::Output::Abort(service) => match service {
                 Service::CMAP => self.step(Service::CMAP, SyncStep::Abort),
                 Service::CPG => self.cpg.sync_abort(),
                 _ => {}
             },
-            ring_sync::Output::Completed(ring) => self.completed(ring),
+            crate::sync::Output::Completed(ring) => self.completed(ring),
         }
     }
 

@@ -12,8 +12,8 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use ha_types::Node;
-use ha_types::ring::ConfigurationKind;
+use sansio::cluster::Node;
+use sansio::cluster::ring::ConfigurationKind;
 use sansio::{Core, Mono, Now};
 use totem::{Class, Config, Group, Input, Output, To, Totem};
 

@@ -15,6 +15,7 @@
 //! and where this differs from the paper and from the reference. [`MUTANTS`]
 //! lists the mistakes that a campaign plants.
 
+pub mod failure_detector;
 mod group;
 mod message;
 mod ring;

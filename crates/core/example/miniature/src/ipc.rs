@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use observe::{Node, RingId};
-use wire::{Malformed, Reader, Writer};
+use sansio::observe::{Node, RingId};
+use sansio::wire::{Malformed, Reader, Writer};
 
 /// Request: from now on send me events; the current view comes first. The body
 /// is empty, or [`FROM_START`].

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use observe::Node;
 use sansio::RecordError;
-use wire::{Reader, Writer};
+use sansio::observe::Node;
+use sansio::wire::{Reader, Writer};
 
 use crate::ipc::MAX_NODES;
 use crate::{keeper, ring};

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use cib::{CallOptions, Operation};
-use crm_ipc::Text;
+use messaging::ipc::Text;
 use pcmk_proto::cib::session::Call;
 use pcmk_types::codes::{ExitCode, LegacyCode};
 use pcmk_types::secret::is_secret;

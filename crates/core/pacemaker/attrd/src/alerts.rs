@@ -4,14 +4,14 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use alerts::{Alert, Event, Moment, Order, ZoneName, orders, unpack};
+use agents::alerts::{Alert, Event, Moment, Order, ZoneName, orders, unpack};
 use cib::{CallOptions, Operation};
-use crm_ipc::{Codec, Flags};
-use ha_time::{Here, Time};
 use ha_xml::{Document, NodeRef};
+use messaging::ipc::{Codec, Flags};
 use pcmk_proto::cib::Incoming;
 use pcmk_proto::cib::session::Call;
 use pcmk_proto::executor::{self, Request};
+use pcmk_types::time::{Here, Time};
 use rules::{Facts, Findings};
 use sansio::edge::{Conn, Frame, Level, Output};
 use sansio::{Mono, Now};
@@ -120,7 +120,7 @@ impl Attrs {
         let moment = Moment {
             time: local(now),
             microseconds: u32::try_from(microseconds).unwrap_or(0),
-            zone: &alerts::zone(local(now), self.alerts.zone_name),
+            zone: &agents::alerts::zone(local(now), self.alerts.zone_name),
         };
         for order in orders(&self.alerts.list, &event, &moment) {
             self.log(Level::Info, order.log_line(&event));

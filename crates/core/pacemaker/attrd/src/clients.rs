@@ -1,10 +1,10 @@
 //! Clients and their requests.
 
-use crm_ipc::{Flags, Text, acknowledgement};
-use ha_types::Node;
-use messages::Destination;
+use messaging::cluster::Destination;
+use messaging::ipc::{Flags, Text, acknowledgement};
 use pcmk_types::codes::ExitCode;
 use sansio::Now;
+use sansio::cluster::Node;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 
 use crate::Attrs;

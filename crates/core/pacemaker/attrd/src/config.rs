@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crm_ipc::{Codec, Users};
-use election::ProcessorTime;
+use messaging::election::ProcessorTime;
+use messaging::ipc::{Codec, Users};
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 
@@ -27,7 +27,7 @@ impl<F: Fn(&str, &[&str]) -> Result<Vec<bool>, String> + Send + Sync> Patterns f
 #[derive(Clone)]
 pub struct Config {
     /// The conversation with the membership daemon.
-    pub cluster: cpg_client::Config,
+    pub cluster: messaging::cpg::Config,
     /// Without the CIB: nothing is written there.
     pub stand_alone: bool,
     /// How texts travel on local connections.

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use cpg_client::{Cluster, Event};
-use crm_ipc::Clients;
-use ha_types::Node;
+use messaging::cpg::{Cluster, Event};
+use messaging::ipc::Clients;
 use pcmk_proto::cib::session::{Event as CibEvent, Routed, Session};
 use pcmk_proto::cib::{DIFF_NOTIFY, REFRESH_NOTIFY};
 use pcmk_types::FeatureSet;
+use sansio::cluster::Node;
 use sansio::edge::{self, Daemon, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Outbox};
 
@@ -71,7 +71,7 @@ pub struct Attrs {
     pub(crate) out: Outbox<Output<NoJob>>,
     /// What went to peers, in tests.
     #[cfg(test)]
-    pub(crate) sent: Vec<(messages::Destination, messages::Kind, String)>,
+    pub(crate) sent: Vec<(messaging::cluster::Destination, messaging::cluster::Kind, String)>,
 }
 
 impl Attrs {
@@ -82,7 +82,7 @@ impl Attrs {
             config.codec,
             CLIENT,
             NOTICES,
-            config.cluster.first_conn + cpg_client::CONNS,
+            config.cluster.first_conn + messaging::cpg::CONNS,
         );
         let mut cluster = Cluster::new(config.cluster.clone());
         if config.stand_alone {
@@ -101,7 +101,10 @@ impl Attrs {
             writer: Writer::default(),
             writes: Writes::default(),
             waits: Waits::default(),
-            alerts: Alerts::new(config.codec, config.cluster.first_conn + 2 * cpg_client::CONNS),
+            alerts: Alerts::new(
+                config.codec,
+                config.cluster.first_conn + 2 * messaging::cpg::CONNS,
+            ),
             access: AccessChecks::default(),
             restoration: Restoration::Off,
             listed: Vec::new(),
@@ -130,7 +133,7 @@ impl Attrs {
 
     /// Sets the source of time zone abbreviations for the timestamps of alerts.
     #[must_use]
-    pub fn with_zone_name(mut self, zone_name: ::alerts::ZoneName) -> Self {
+    pub fn with_zone_name(mut self, zone_name: agents::alerts::ZoneName) -> Self {
         self.alerts.zone_name = Some(zone_name);
         self
     }
@@ -165,8 +168,8 @@ impl Attrs {
                 }
             } else if let Some(output) = self.cluster.poll_output() {
                 match output.route() {
-                    cpg_client::Routed::Output(output) => self.out.push(output),
-                    cpg_client::Routed::Event(event) => self.cluster_event(now, event),
+                    messaging::cpg::Routed::Output(output) => self.out.push(output),
+                    messaging::cpg::Routed::Event(event) => self.cluster_event(now, event),
                 }
             } else if let Some(output) = self.writer.poll_output() {
                 self.election_output(now, output);

@@ -1,6 +1,6 @@
 //! Peers: who they are, what goes to them, and what comes from them.
 
-use messages::{Destination, Kind, PeerEvent, Received, State};
+use messaging::cluster::{Destination, Kind, PeerEvent, Received, State};
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -296,7 +296,7 @@ impl Attrs {
                 }
             }
             PeerEvent::Processes { peer, .. } => {
-                if peer.processes.has(messages::Processes::CPG) {
+                if peer.processes.has(messaging::cluster::Processes::CPG) {
                     self.add_voter(now);
                 } else if let Some(name) = peer.name {
                     self.peer_gone(now, &name);

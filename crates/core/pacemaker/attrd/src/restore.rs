@@ -5,11 +5,11 @@
 //! joins the group, and then sends them as ordinary updates, which any writer accepts.
 
 use cib::{CallOptions, Operation};
-use ha_types::Node;
 use ha_xml::{Document, NodeRef};
-use messages::Destination;
+use messaging::cluster::Destination;
 use pcmk_proto::cib::session::Call;
 use sansio::Now;
+use sansio::cluster::Node;
 use sansio::edge::Level;
 
 use crate::Attrs;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crm_ipc::Text;
+use messaging::ipc::Text;
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Level};
 use sansio::{Mono, Now};

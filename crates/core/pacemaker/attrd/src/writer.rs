@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use election::{Election, Output, State, Verdict};
-use ha_types::Node;
-use messages::{Destination, Kind};
+use messaging::cluster::{Destination, Kind};
+use messaging::election::{Election, Output, State, Verdict};
 use pcmk_types::FeatureSet;
+use sansio::cluster::Node;
 use sansio::edge::Level;
 use sansio::{Mono, Now, mutant};
 
@@ -28,7 +28,7 @@ pub(crate) struct Writer {
 
 impl Writer {
     pub(crate) fn begin(&mut self, config: &Config, node: Node, name: &str) {
-        self.election = Some(Election::new(election::Config {
+        self.election = Some(Election::new(messaging::election::Config {
             office: "attrd",
             name: name.to_owned(),
             uuid: node.0.to_string(),

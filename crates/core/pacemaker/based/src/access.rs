@@ -3,7 +3,7 @@
 //! Whether they may ask and change is the CIB's to say; what is told to all who
 //! listen is filtered here, which the reference does not do.
 
-use acl::{Acl, ReadablePatch, readable_patch};
+use cib::acl::{Acl, ReadablePatch, readable_patch};
 use ha_xml::Document;
 use sansio::edge::{Conn, Level, Output};
 use sansio::mutant;
@@ -21,7 +21,7 @@ pub(crate) struct Listener<'a> {
 
 impl Listener<'_> {
     fn acl(&self, document: &Document) -> Option<Acl> {
-        let is_needed = acl::needed(document, self.user);
+        let is_needed = cib::acl::needed(document, self.user);
         is_needed.then(|| Acl::of(document, self.user, self.groups))
     }
 
@@ -42,7 +42,7 @@ impl Based {
     /// whom no permissions bind.
     pub(crate) fn groups(&self, user: Option<&str>) -> Vec<String> {
         match user {
-            Some(user) if acl::needed(self.cib.document(), user) => self.users.groups(user),
+            Some(user) if cib::acl::needed(self.cib.document(), user) => self.users.groups(user),
             _ => Vec::new(),
         }
     }
@@ -51,13 +51,13 @@ impl Based {
     /// whether he guessed the rest.
     pub(crate) fn is_restricted(&self, request: &Request) -> bool {
         let document = self.cib.document();
-        request.attr("cib_user").is_some_and(|user| acl::needed(document, user))
+        request.attr("cib_user").is_some_and(|user| cib::acl::needed(document, user))
     }
 
     /// The CIB as a user sees it; nothing when he sees nothing of it.
     pub(crate) fn view(&self, user: Option<&str>) -> Option<Document> {
         let document = self.cib.document();
-        match user.filter(|user| acl::needed(document, user)) {
+        match user.filter(|user| cib::acl::needed(document, user)) {
             Some(user) => Acl::of(document, user, &self.users.groups(user)).readable(document),
             None => Some(document.snapshot()),
         }
@@ -67,7 +67,7 @@ impl Based {
     pub(crate) fn has_restricted_listeners(&self) -> bool {
         let document = self.cib.document();
         let mut listening = self.listeners(Notice::Diff).into_iter();
-        listening.any(|(_, user)| acl::needed(document, &user))
+        listening.any(|(_, user)| cib::acl::needed(document, &user))
     }
 
     /// Who listens, with the names of their users.
@@ -109,7 +109,7 @@ impl Based {
                 self.notify_remote(conn, told);
                 continue;
             }
-            match self.clients.event(crm_ipc::Flags::NONE, told.as_bytes()) {
+            match self.clients.event(messaging::ipc::Flags::NONE, told.as_bytes()) {
                 Ok(frame) => self.out.push(Output::Frame { conn, frame }),
                 Err(why) => {
                     self.log(Level::Warning, format!("Could not notify a client: {why}"));

@@ -1,7 +1,7 @@
 //! Clients: their requests, the answers to them, and notices.
 
 use cib::{CallOptions, Operation};
-use crm_ipc::{Flags, IpcError, Text, acknowledgement};
+use messaging::ipc::{Flags, IpcError, Text, acknowledgement};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 use sansio::{Now, mutant};

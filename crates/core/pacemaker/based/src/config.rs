@@ -1,6 +1,6 @@
 //! What the CIB manager is built from, and its encoding for recordings.
 
-use crm_ipc::Codec;
+use messaging::ipc::Codec;
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 use schema::Version;
@@ -11,7 +11,7 @@ use crate::disk::Files;
 #[derive(Clone, Debug)]
 pub struct Config {
     /// The conversation with the membership daemon; none is stand-alone.
-    pub cluster: Option<cpg_client::Config>,
+    pub cluster: Option<messaging::cpg::Config>,
     /// How texts travel on local connections.
     pub codec: Codec,
     /// The cluster's own user.

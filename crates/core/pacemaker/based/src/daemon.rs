@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use cib::Cib;
 use cib_store::{BaseJob, BaseText};
-use cpg_client::{Cluster, Event, Routed};
-use crm_ipc::{Clients, Users};
+use messaging::cpg::{Cluster, Event, Routed};
+use messaging::ipc::{Clients, Users};
 use pcmk_types::FeatureSet;
 use sansio::edge::{self, Conn, Input, Output};
 use sansio::{Core, Mono, Now, Outbox, TimerId, TimerTable};
@@ -95,7 +95,7 @@ pub struct Based {
     pub(crate) out: Outbox<Output<BaseJob>>,
     /// What went to peers, in tests without a cluster.
     #[cfg(test)]
-    pub(crate) sent: Vec<(messages::Destination, String)>,
+    pub(crate) sent: Vec<(messaging::cluster::Destination, String)>,
 }
 
 impl Based {

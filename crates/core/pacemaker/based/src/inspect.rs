@@ -1,6 +1,6 @@
 //! What a campaign wants to know: the state the daemon is in, and what woke it.
 
-use cpg_client::Cluster;
+use messaging::cpg::Cluster;
 use sansio::{Inspect, TimerId};
 
 use crate::Based;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use messages::Destination;
+use messaging::cluster::Destination;
 use sansio::Now;
 use sansio::edge::{Conn, Level};
 

@@ -1,8 +1,8 @@
 //! Peers: requests that go out to them, and what comes from them.
 
 use cib::{CallOptions, Operation};
-use cpg_client::SendError;
-use messages::{Destination, Kind, Received};
+use messaging::cluster::{Destination, Kind, Received};
+use messaging::cpg::SendError;
 use pcmk_types::FeatureSet;
 use sansio::edge::{Conn, Level};
 use sansio::{Now, mutant};

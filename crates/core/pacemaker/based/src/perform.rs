@@ -388,7 +388,7 @@ impl Based {
                 let words = [("cib_schema_max", schema.as_str())];
                 let text = upgrade_message(request, &host, &words);
                 // Its client is answered when it is done, like anybody else's.
-                match self.send(now, messages::Destination::All, text.as_bytes()) {
+                match self.send(now, messaging::cluster::Destination::All, text.as_bytes()) {
                     Ok(()) => Done { later: true, ..Done::default() },
                     Err(_) => Done::code(rc::ENOTCONN),
                 }
@@ -470,7 +470,7 @@ impl Based {
         // The patch says all. With a large input beside it the news might not fit a connection,
         // and the controller would not hear of the change.
         let input = update.map(|update| wrapped("cib_update", update));
-        inner.extend(input.filter(|text| text.len() < crm_ipc::BUFFER_DEFAULT / 2));
+        inner.extend(input.filter(|text| text.len() < messaging::ipc::BUFFER_DEFAULT / 2));
         inner.push_str(&wrapped("cib_update_result", patch.root()));
         let text = notice.around(&inner);
         let Some(before) = before else { return self.notify(audience, &text) };

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use cib::CallOptions;
 use cib_store::BaseText;
-use crm_ipc::{IpcError, Users};
+use messaging::ipc::{IpcError, Users};
 use sansio::edge::{Child, ChildEvent, Conn, Credentials, Frame, Input, Level, Output};
 use sansio::{Mono, Now};
 

@@ -1,6 +1,6 @@
 //! `cib-last-written`: the time of day, as people write it.
 
-use ha_time::{Here, Time};
+use pcmk_types::time::{Here, Time};
 use sansio::Now;
 
 /// Local time in the form of `ctime(3)`, without a line end.

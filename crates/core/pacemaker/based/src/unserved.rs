@@ -44,7 +44,7 @@ fn limit_warnings(cib: NodeRef<'_>) -> Vec<String> {
 }
 
 fn acl_warnings(cib: &Document) -> Vec<String> {
-    let mut complaints = acl::complaints(cib);
+    let mut complaints = cib::acl::complaints(cib);
     if complaints.len() > ACL_WARNINGS_MAX {
         complaints.truncate(ACL_WARNINGS_MAX);
         complaints.push(format!("only the first {ACL_WARNINGS_MAX} errors are logged"));

@@ -20,7 +20,7 @@
 use ha_xml::patchset::Version;
 use md5::{Digest, Md5};
 use sansio::mutant;
-use wire::{Malformed, Reader, Writer};
+use sansio::wire::{Malformed, Reader, Writer};
 
 /// The random name of a journal.
 pub type JournalId = [u8; 16];

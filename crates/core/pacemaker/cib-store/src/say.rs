@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use ha_xml::Document;
+use ha_xml::file::Repair;
 use sansio::edge::{FileError, FilesFailed, Level};
-use xml_file::Repair;
 
 use crate::Config;
 use crate::journal::Journal;

@@ -1,4 +1,4 @@
-//! What a store asks for, step by step; `crates/test/cib-disk` has the histories.
+//! What a store asks for, step by step; `crates/test/sim/src/cib_disk` has the histories.
 
 use ha_xml::{Document, patchset};
 use sansio::edge::{FileError, FileFound, FilesFailed, Listing};

@@ -1,11 +1,11 @@
 //! The CIB as it stands in a file: its text, its digest, and what is left out.
 
 use ha_xml::digest;
+use ha_xml::file::{Parsed, Repair};
 use ha_xml::patchset::Version;
 use ha_xml::{Document, Escaping, Form, NodeRef, ParseOptions};
 use pcmk_types::FeatureSet;
-use wire::{Malformed, Reader, Writer};
-use xml_file::{Parsed, Repair};
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::journal::{Check, TEXT_MAX};
 
@@ -54,7 +54,7 @@ pub fn read(content: Option<&[u8]>, signature: Option<&[u8]>) -> Result<Read, Un
     if content.is_empty() {
         return Err(Unusable::Empty);
     }
-    let Parsed { mut document, repairs } = xml_file::read(content, ParseOptions::default())
+    let Parsed { mut document, repairs } = ha_xml::file::read(content, ParseOptions::default())
         .map_err(|error| Unusable::Malformed(error.to_string()))?;
     if document.root().name() != "cib" {
         return Err(Unusable::Malformed(format!(
@@ -85,7 +85,7 @@ pub(crate) fn has_resources(cib: NodeRef<'_>) -> bool {
 
 /// Whether a file is readable and defines no resource, in any place.
 pub(crate) fn is_known_without_resources(content: &[u8]) -> bool {
-    let parsed = xml_file::read(content, ParseOptions::default());
+    let parsed = ha_xml::file::read(content, ParseOptions::default());
     parsed.is_ok_and(|parsed| {
         let root = parsed.document.root();
         root.is("cib") && !defines_resources(root)

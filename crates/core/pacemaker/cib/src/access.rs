@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use acl::Acl;
+use crate::acl::Acl;
 use ha_xml::{Changes, Document, NodeId, NodeRef};
 use sansio::mutant;
 
@@ -111,7 +111,7 @@ fn put_again(log: &Changes, after: &Document) -> Vec<NodeId> {
 
 /// Whether the asker's rights are bounded.
 pub(crate) fn is_restricted(document: &Document, call: &Call<'_>) -> bool {
-    call.user.is_some_and(|user| acl::needed(document, user))
+    call.user.is_some_and(|user| crate::acl::needed(document, user))
 }
 
 /// The part of a refused document that the asker is shown.
@@ -123,7 +123,7 @@ pub(crate) fn shown(log: &Changes, refused: &Document, call: &Call<'_>) -> Optio
 }
 
 fn restricted(document: &Document, call: &Call<'_>) -> Option<Acl> {
-    let user = call.user.filter(|user| acl::needed(document, user))?;
+    let user = call.user.filter(|user| crate::acl::needed(document, user))?;
     Some(Acl::of(document, user, call.groups))
 }
 

@@ -36,6 +36,7 @@
 //! ```
 
 mod access;
+pub mod acl;
 mod call;
 mod counting;
 mod document;

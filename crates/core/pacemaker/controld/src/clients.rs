@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crm_ipc::{Clients, Flags, Users, acknowledgement};
 use ha_xml::{Document, Form, NodeRef};
+use messaging::ipc::{Clients, Flags, Users, acknowledgement};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Conn, Credentials, Frame, Level, Output};
 

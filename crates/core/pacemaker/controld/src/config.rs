@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crm_ipc::Codec;
-use election::ProcessorTime;
+use messaging::election::ProcessorTime;
+use messaging::ipc::Codec;
 use pcmk_types::FeatureSet;
 use sansio::setup::{self, SetupError};
 
@@ -13,7 +13,7 @@ pub const REMOTE_PORT: u16 = 3121;
 /// What the machine is asked now and then; handed in, as a core cannot ask.
 pub trait Machine: ProcessorTime {
     /// The source of time zone abbreviations for the timestamps of alerts.
-    fn zone_name(&self) -> Option<alerts::ZoneName> {
+    fn zone_name(&self) -> Option<agents::alerts::ZoneName> {
         None
     }
     /// How many processors there are.
@@ -39,7 +39,7 @@ pub trait Machine: ProcessorTime {
 #[derive(Clone, Debug)]
 pub struct Config {
     /// The conversation with the membership daemon.
-    pub cluster: cpg_client::Config,
+    pub cluster: messaging::cpg::Config,
     /// How texts travel on local connections.
     pub codec: Codec,
     /// The cluster's own user.

@@ -11,8 +11,8 @@ mod tests;
 
 use std::sync::Arc;
 
-use cpg_client::Routed;
-use crm_ipc::{Clients, Users};
+use messaging::cpg::Routed;
+use messaging::ipc::{Clients, Users};
 use planner::Planner;
 use sansio::edge::{self, Conn, Input, Level, Output};
 use sansio::{Core, Mono, NoJob, Now, TimerId};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use election::{Election, Output, Verdict};
 use ha_xml::NodeRef;
-use messages::Kind;
+use messaging::cluster::Kind;
+use messaging::election::{Election, Output, Verdict};
 
 use crate::fsm::{Fsm, Signal, State};
 use crate::nodes::{LocalNode, Nodes};
@@ -16,7 +16,7 @@ pub(crate) struct DcElection(Option<Election>);
 
 impl DcElection {
     pub(crate) fn new(rt: &Runtime, local: &LocalNode, timeout: Duration) -> Self {
-        Self(Some(Election::new(election::Config {
+        Self(Some(Election::new(messaging::election::Config {
             office: "DC",
             name: local.name.clone(),
             uuid: local.id.to_string(),

@@ -5,15 +5,15 @@ mod metadata;
 
 use std::collections::BTreeMap;
 
-use alerts::Alert;
-use cib::{CallOptions, Operation};
-use claims::Ledger;
-use crm_ipc::Codec;
-use ha_xml::NodeRef;
-use local_resources::{
+use crate::local_resources::{
     Answer, Asker, CibCall, ConnectionRequest, Invocation, LocalResources, Node, Output, Rest,
     Standing,
 };
+use agents::alerts::Alert;
+use cib::{CallOptions, Operation};
+use claims::Ledger;
+use ha_xml::NodeRef;
+use messaging::ipc::Codec;
 use sansio::edge::{Channel, Child, ChildEvent, Level};
 use sansio::mutant;
 
@@ -181,7 +181,7 @@ impl Executors {
         for resources in self.remote.values_mut().filter(|resources| resources.is_ready()) {
             let history = resources.history(rt.now()).0;
             let Some(name) = history.root().xml_id() else { continue };
-            let mut state = remote_state(rt, fsm, name, Some(messages::State::Member));
+            let mut state = remote_state(rt, fsm, name, Some(messaging::cluster::State::Member));
             set_root(&mut state, "node_fenced", "0");
             // Entries of an earlier host may be outdated, or prevail by a higher call ID. After a
             // migration, this leaves resources without entries, and the DC probes them once.
@@ -269,7 +269,7 @@ impl Executors {
     }
 
     /// Runs the alert agents for a node or fencing event.
-    pub(crate) fn alert(&mut self, rt: &Runtime, event: &alerts::Event<'_>) {
+    pub(crate) fn alert(&mut self, rt: &Runtime, event: &agents::alerts::Event<'_>) {
         if let Some(resources) = self.local() {
             resources.tell_of(rt.now(), event);
         }
@@ -447,7 +447,7 @@ fn write_history(
     rt: &mut Runtime,
     cib: &mut CibLink,
     node: String,
-    request: &local_resources::CibRequest,
+    request: &crate::local_resources::CibRequest,
 ) {
     let id = (node, request.id);
     if let CibCall::Modify(status) = &request.call
@@ -459,7 +459,7 @@ fn write_history(
     cib.send(rt, history_request(request), Purpose::Resources(vec![id]));
 }
 
-fn history_request(request: &local_resources::CibRequest) -> CibRequest<'_> {
+fn history_request(request: &crate::local_resources::CibRequest) -> CibRequest<'_> {
     let when = |is_set: bool, option| if is_set { option } else { CallOptions::NONE };
     let (operation, section, data, options) = match &request.call {
         CibCall::Modify(data) => (Operation::Modify, "status", Some(data), CallOptions::CAN_CREATE),

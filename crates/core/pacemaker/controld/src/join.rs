@@ -1,7 +1,7 @@
 //! A node's side of a join round. `dc::join` has the DC's side.
 
 use ha_xml::{Document, NodeRef};
-use messages::State as Presence;
+use messaging::cluster::State as Presence;
 use pcmk_types::FeatureSet;
 use pcmk_types::boolean::is_true;
 use sansio::edge::Level;

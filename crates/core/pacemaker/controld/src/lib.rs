@@ -31,6 +31,7 @@ mod executors;
 mod fsm;
 mod join;
 mod links;
+pub mod local_resources;
 mod membership;
 mod message;
 mod nodes;

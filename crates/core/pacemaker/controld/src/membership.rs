@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use messages::{Leaving, Peer, Processes, Reason, State as Presence};
+use messaging::cluster::{Leaving, Peer, Processes, Reason, State as Presence};
 use sansio::edge::Level;
 use sansio::mutant;
 

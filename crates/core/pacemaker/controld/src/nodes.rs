@@ -3,10 +3,10 @@
 mod roster;
 pub(crate) mod status;
 
-use cpg_client::{Cluster, Routed};
-use ha_types::Node;
 use ha_xml::NodeRef;
-use messages::{Destination, Kind, Known, Peer, Peers, State as Presence};
+use messaging::cluster::{Destination, Kind, Known, Peer, Peers, State as Presence};
+use messaging::cpg::{Cluster, Routed};
+use sansio::cluster::Node;
 use sansio::edge::Input;
 use sansio::{Mono, NoJob, Now};
 
@@ -41,7 +41,7 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    pub(crate) fn new(config: cpg_client::Config) -> Self {
+    pub(crate) fn new(config: messaging::cpg::Config) -> Self {
         Self {
             cluster: Cluster::new(config),
             local: None,
@@ -73,7 +73,7 @@ impl Nodes {
     }
 
     pub(crate) fn poll(&mut self) -> Option<Routed<NoJob>> {
-        self.cluster.poll_output().map(cpg_client::Output::route)
+        self.cluster.poll_output().map(messaging::cpg::Output::route)
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {

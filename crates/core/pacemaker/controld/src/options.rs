@@ -5,12 +5,12 @@ mod reader;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use alerts::Alert;
+use agents::alerts::Alert;
 use cib::CallOptions;
-use ha_time::{Here, Time};
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
 use pcmk_types::options::{cluster as spec, resolve_names};
+use pcmk_types::time::{Here, Time};
 use rules::{Facts, Findings, Sets};
 use sansio::Now;
 use sansio::edge::Level;
@@ -172,7 +172,7 @@ impl Options {
         let mut options = Self::read(section, rt.now(), feature_set);
         let facts = Facts { feature_set, ..Facts::at(local_time(rt.now())) };
         let mut findings = Findings::default();
-        let alerts = find("alerts").map(|list| alerts::unpack(list, &facts, &mut findings));
+        let alerts = find("alerts").map(|list| agents::alerts::unpack(list, &facts, &mut findings));
         options.invalid.extend(findings.complaints.into_iter().map(|complaint| complaint.text));
         for warning in options.invalid.iter().filter(|warning| !self.invalid.contains(warning)) {
             rt.log(Level::Warning, warning.clone());

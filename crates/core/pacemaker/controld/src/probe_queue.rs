@@ -6,8 +6,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use crate::local_resources::Asker;
 use ha_xml::{Document, NodeRef};
-use local_resources::Asker;
 use sansio::Mono;
 
 use crate::executors::Executors;

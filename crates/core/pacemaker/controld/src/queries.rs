@@ -1,7 +1,7 @@
 //! The data of the responses to `crmadmin` and `crm_node`.
 
 use ha_xml::{Document, NodeRef};
-use messages::{Known, State as Presence};
+use messaging::cluster::{Known, State as Presence};
 
 use crate::fsm::State;
 use crate::message::system;

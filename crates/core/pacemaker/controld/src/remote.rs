@@ -15,10 +15,10 @@ mod stream;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::local_resources::{ConnectionRequest, ConnectionResult};
 use cib::Operation;
-use crm_ipc::Codec;
 use ha_xml::{Document, NodeRef};
-use local_resources::{ConnectionRequest, ConnectionResult};
+use messaging::ipc::Codec;
 use pcmk_proto::executor::LACKS_WATCHDOG;
 use pcmk_types::boolean::is_true;
 use pcmk_types::{ExecStatus, ocf};

@@ -12,7 +12,7 @@ use crate::config::Machine;
 /// The most outputs of one input. A transition may initiate thousands of actions at once.
 const OUTPUTS_MAX: usize = 1 << 18;
 /// The controller numbers its connections after those of the CPG client.
-const FIRST_CONN: u64 = 2 * cpg_client::CONNS;
+const FIRST_CONN: u64 = 2 * messaging::cpg::CONNS;
 
 /// The exit statuses of the daemon, which tell pacemakerd what to do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

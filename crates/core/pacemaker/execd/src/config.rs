@@ -1,6 +1,6 @@
 //! What the executor is built from, and its encoding for recordings.
 
-use agent_metadata::standard::Places;
+use agents::standard::Places;
 use sansio::edge::User;
 use sansio::setup::{self, SetupError};
 

@@ -15,7 +15,7 @@ mod units;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use crm_ipc::{Clients, Codec, Flags, Users};
+use messaging::ipc::{Clients, Codec, Flags, Users};
 use sansio::edge::{
     Child, ChildEvent, Conn, Credentials, Daemon, Frame, Input, Level, Output, UnitId,
 };
@@ -123,7 +123,7 @@ impl Users for NoNames {
 impl Executor {
     /// An executor that has just come up.
     pub fn new(now: Now, config: Config) -> Self {
-        let codec = Codec { buffer: config.buffer.max(crm_ipc::BUFFER_MIN) };
+        let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
         let uid = config.cluster_user.map(|user| user.uid);
         let mut executor = Self {
             started_wall_s: seconds(now),

@@ -13,7 +13,7 @@
 //! ```
 //!
 //! The core touches no process: it says what to start ([`sansio::edge::Spawn`])
-//! and is told how it ended. [`agent_metadata::standard`] knows what each standard of agents
+//! and is told how it ended. [`agents::standard`] knows what each standard of agents
 //! wants and what its exit statuses mean; `docs/spec/executor.md` has the rules.
 //!
 //! Sources: `daemons/execd`, `lib/services` and `lib/lrmd` of Pacemaker 2.1.9 and
@@ -24,6 +24,7 @@ mod config;
 mod daemon;
 mod message;
 mod record;
+pub mod remoted;
 mod systemd;
 
 pub use config::Config;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use agent_metadata::standard::Outcome;
+use agents::standard::Outcome;
 use pcmk_types::ocf;
 use sansio::edge::UnitState;
 use sansio::mutant;

@@ -1,6 +1,6 @@
 //! What the fencer is built from, and its encoding for recordings.
 
-use crm_ipc::Codec;
+use messaging::ipc::Codec;
 use sansio::edge::Reset;
 use sansio::setup::{self, SetupError};
 
@@ -10,7 +10,7 @@ use crate::engine::{Matches, Settings};
 #[derive(Clone, Debug)]
 pub struct Config {
     /// The conversation with the membership daemon; none: alone on this machine.
-    pub cluster: Option<cpg_client::Config>,
+    pub cluster: Option<messaging::cpg::Config>,
     /// Whether the CIB says which devices there are.
     pub with_cib: bool,
     /// How texts travel on local connections.

@@ -1,7 +1,7 @@
 //! What the configuration says to the fencer: found out beside the loop, by the
 //! scheduler's own rules.
 
-use agent_metadata::fence::Definition;
+use agents::fence::Definition;
 use ha_xml::{Document, NodeRef};
 use pcmk_types::FeatureSet;
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;

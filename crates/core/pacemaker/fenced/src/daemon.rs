@@ -9,9 +9,9 @@ mod watchdog_file;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use cpg_client::{Cluster, Event, Routed, SendError};
-use crm_ipc::{Clients, Users};
-use messages::{Destination, Kind, PeerEvent, Received};
+use messaging::cluster::{Destination, Kind, PeerEvent, Received};
+use messaging::cpg::{Cluster, Event, Routed, SendError};
+use messaging::ipc::{Clients, Users};
 use pcmk_proto::cib::copy::{self, CibCopy};
 use pcmk_proto::fencer::{Message, SERVICE};
 use sansio::edge::{Conn, Daemon, Input, Level, Output};
@@ -59,7 +59,7 @@ impl Fencer {
     /// A daemon that has just come up.
     pub fn new(now: Now, config: Config, users: Arc<dyn Users>) -> Self {
         let first_conn = config.cluster.as_ref().map_or(1, |cluster| cluster.first_conn);
-        let cib = || CibCopy::new(config.codec, "stonith-ng", first_conn + cpg_client::CONNS);
+        let cib = || CibCopy::new(config.codec, "stonith-ng", first_conn + messaging::cpg::CONNS);
         let mut fencer = Self {
             engine: None,
             cluster: config.cluster.clone().map(Cluster::new),

@@ -5,13 +5,13 @@
 //! that the fencer itself reads. A replay therefore does not compare the parameters that
 //! agents receive, or the replies that list them.
 
-use agent_metadata::fence::Definition;
-use crm_ipc::Codec;
+use agents::fence::Definition;
 use ha_xml::{Document, Form, NodeId, NodeRef};
+use messaging::ipc::Codec;
 use pcmk_types::FeatureSet;
 use sansio::edge::{self, Frame, Input, Output, Spawn};
+use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets, setup};
-use wire::{Malformed, Reader, Writer};
 
 use super::Fencer;
 use crate::configured::{Configured, Reading};
@@ -79,7 +79,7 @@ impl Recorded for Fencer {
 /// A parameter's value as it is written down, if it may be a secret.
 fn hidden(name: &str, value: &str, secrets: &mut Secrets) -> Option<String> {
     // The fencer's decisions depend on the marker of a stashed secret.
-    let is_kept = is_public(name) || value == agent_metadata::standard::SECRET;
+    let is_kept = is_public(name) || value == agents::standard::SECRET;
     (!is_kept).then(|| format!("secret-{}", secrets.number(value.as_bytes())))
 }
 
@@ -312,7 +312,8 @@ mod tests {
     fn said(text: &str) -> String {
         // Long ones are compressed on their way.
         let text = text.replace("</a>", &format!("{}</a>", "<filler/>".repeat(20_000)));
-        let frame = Codec::default().event(3, crm_ipc::Flags::NONE, text.as_bytes()).expect("fits");
+        let frame =
+            Codec::default().event(3, messaging::ipc::Flags::NONE, text.as_bytes()).expect("fits");
         let Input::Frame { conn: Conn(7), frame } = kept(&Input::Frame { conn: Conn(7), frame })
         else {
             panic!("another input")
@@ -355,7 +356,7 @@ mod tests {
     fn what_cannot_be_read_is_left_out() {
         let text = format!("<attributes passwd='{SECRET}'");
         let frame =
-            Codec::default().event(1, crm_ipc::Flags::NONE, text.as_bytes()).expect("short");
+            Codec::default().event(1, messaging::ipc::Flags::NONE, text.as_bytes()).expect("short");
         let input = Input::Frame { conn: Conn(1), frame };
         let record = Fencer::redact(&input, &mut Secrets::default());
         assert!(record.body.is_empty() && record.elided.is_some_and(|elided| elided.hash == 0));
@@ -366,7 +367,8 @@ mod tests {
         // Corosync's reply for a key of its map: the value's length and type, then the value.
         let body = [&4_u64.to_le_bytes()[..], &11_u64.to_le_bytes(), b"lab\0"].concat();
         let of_corosync = Frame { channel: Channel::Response, id: 2, error: 1, body };
-        let message = Codec::default().event(1, crm_ipc::Flags::NONE, b"<a b='c' />").unwrap();
+        let message =
+            Codec::default().event(1, messaging::ipc::Flags::NONE, b"<a b='c' />").unwrap();
         for frame in [of_corosync, message] {
             let input = Input::Frame { conn: Conn(1), frame };
             assert_eq!(kept(&input), input);

@@ -2,10 +2,10 @@
 
 use std::cmp::Ordering;
 
-use ha_time::Time;
 use ha_xml::NodeRef;
 use pcmk_types::codes::ReturnCode;
 use pcmk_types::number::integer;
+use pcmk_types::time::Time;
 
 use crate::value::range;
 use crate::{Facts, Findings};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ha_time::{Here, Time};
 use pcmk_types::FeatureSet;
+use pcmk_types::time::{Here, Time};
 
 /// Names with values.
 pub trait Values {

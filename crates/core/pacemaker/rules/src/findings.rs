@@ -2,8 +2,8 @@
 
 use std::cmp::Ordering;
 
-use ha_time::Time;
 use ha_xml::NodeRef;
+use pcmk_types::time::Time;
 
 use crate::Facts;
 

@@ -9,7 +9,7 @@
 //! texts are those of Pacemaker 2.1.9.
 //!
 //! ```
-//! use ha_time::{Here, Time};
+//! use pcmk_types::time::{Here, Time};
 //! use ha_xml::Document;
 //! use rules::{Facts, Findings, Sets};
 //! use std::collections::BTreeMap;

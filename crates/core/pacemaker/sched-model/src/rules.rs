@@ -2,9 +2,9 @@
 
 use std::cell::Cell;
 
-use ha_time::{Here, Time};
 use ha_xml::NodeRef;
 use pcmk_types::FeatureSet;
+use pcmk_types::time::{Here, Time};
 use rules::{Findings, Match, Values};
 
 use crate::attributes::{Attrs, value};

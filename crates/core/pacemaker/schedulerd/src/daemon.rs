@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use crm_ipc::{Clients, Codec, Flags, Text, Users, acknowledgement};
 use ha_xml::{Document, Form};
+use messaging::ipc::{Clients, Codec, Flags, Text, Users, acknowledgement};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use sansio::edge::{
@@ -83,7 +83,7 @@ impl Users for NoNames {
 impl Schedulerd {
     /// A scheduler that has just come up; it serves when it has read its numbers.
     pub fn new(config: Config, patterns: &'static dyn Patterns) -> Self {
-        let codec = Codec { buffer: config.buffer.max(crm_ipc::BUFFER_MIN) };
+        let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
         let uid = config.cluster_user.map(|user| user.uid);
         let mut scheduler = Self {
             clients: Clients::new(codec, uid, config.seed),

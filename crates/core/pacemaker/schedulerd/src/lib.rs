@@ -15,7 +15,7 @@
 //! Nobody waits for a disk: a reply names the file that is being written.
 //!
 //! Sources: `daemons/schedulerd` and `lib/common/io.c` of Pacemaker 2.1.9 and 2.1.5, and
-//! Debian's daemon as observed (`crates/bin/pacemaker-schedulerd/tests`).
+//! Debian's daemon as observed (`crates/bin/pacemaker-daemons/tests/schedulerd`).
 
 mod calculation;
 mod compression;

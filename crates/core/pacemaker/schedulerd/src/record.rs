@@ -1,8 +1,8 @@
 //! How the flight recorder stores the scheduler's inputs.
 
 use sansio::edge::{self, Input, Level, Output};
+use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{Core, Elided, Record, RecordError, Recorded, Secrets};
-use wire::{Malformed, Reader, Writer};
 
 use crate::{Calculation, JobResult, Outcome, SchedulerJob, Schedulerd, Series};
 

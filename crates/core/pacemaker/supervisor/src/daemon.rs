@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use cpg_client::{Cluster, Event, Routed};
-use crm_ipc::{Clients, Codec, Users};
-use peer_query::Responder;
+use messaging::cpg::{Cluster, Event, Routed};
+use messaging::ipc::{Clients, Codec, Users};
+use messaging::peer_query::Responder;
 use sansio::edge::{
     Conn, Credentials, Daemon, Input, Level, Output, ProcessEvent, ProcessId, ProcessOrder,
 };
@@ -145,8 +145,8 @@ impl Users for NoNames {
 impl Supervisor {
     /// A supervisor that begins to look for the membership daemon.
     pub fn new(now: Now, config: Config) -> Self {
-        let codec = Codec { buffer: config.buffer.max(crm_ipc::BUFFER_MIN) };
-        let mut cluster = Cluster::new(cpg_client::Config {
+        let codec = Codec { buffer: config.buffer.max(messaging::ipc::BUFFER_MIN) };
+        let mut cluster = Cluster::new(messaging::cpg::Config {
             kind: None,
             pid: config.pid,
             host_name: config.host_name.clone(),

@@ -1,7 +1,7 @@
 //! Clients: who asks how we are, and who orders the end.
 
-use crm_ipc::{Flags, Text, acknowledgement};
 use ha_xml::{Document, EditError, Form, NodeRef};
+use messaging::ipc::{Flags, Text, acknowledgement};
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::ExitCode;
 use sansio::Now;

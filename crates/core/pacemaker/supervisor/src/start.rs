@@ -1,7 +1,7 @@
 //! Starting: at first one after the other, later whoever has ended.
 
+use messaging::peer_query::Responder;
 use pcmk_types::boolean::is_true;
-use peer_query::Responder;
 use sansio::Now;
 use sansio::edge::{Conn, Launch, Level, Output, ProcessId, ProcessOrder};
 

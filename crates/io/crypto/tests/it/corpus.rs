@@ -6,7 +6,7 @@ use std::path::Path;
 use crypto::envelope::Envelope;
 use crypto::{Authkey, Cipher, Hash};
 use datagram_guard::{Gate, Why};
-use ha_types::Node;
+use sansio::cluster::Node;
 use sansio::{Mono, Rng};
 
 const MUTATIONS: usize = 3000;

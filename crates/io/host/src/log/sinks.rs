@@ -13,8 +13,8 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use observe::{Event, Node, Observation};
 use sansio::edge::Level;
+use sansio::observe::{Event, Node, Observation};
 
 use super::format::{Line, Origin, part_of};
 use super::{Losses, SharedLevel, SinkConfig, Target, rank};

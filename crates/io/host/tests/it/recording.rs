@@ -7,7 +7,7 @@ use std::path::Path;
 use host::recorder::format::Kind;
 use host::replay::{Report, read, replay, segments};
 use nix::sys::signal::Signal;
-use wire::Reader;
+use sansio::wire::Reader;
 
 use crate::daemon::{Daemon, Scratch, SmallDisk, until};
 use crate::tester::{Setup, Tester};

@@ -136,11 +136,11 @@ fn observations_are_lines_of_the_schema() {
     daemon.say("exit 0");
     assert!(daemon.wait().success());
     let text = fs::read_to_string(&path).expect("the file");
-    let seen: Vec<observe::Observation> =
+    let seen: Vec<sansio::observe::Observation> =
         text.lines().map(|line| line.parse().expect("an observation")).collect();
     assert_eq!(seen.len(), 2);
-    assert_eq!(seen[1].node, observe::Node(1));
-    assert_eq!(seen[1].event, observe::Event::Mark { text: "mark two".into() });
+    assert_eq!(seen[1].node, sansio::observe::Node(1));
+    assert_eq!(seen[1].event, sansio::observe::Event::Mark { text: "mark two".into() });
     assert!(seen[0].at <= seen[1].at && seen[0].at > 1_700_000_000_000_000_000);
 }
 

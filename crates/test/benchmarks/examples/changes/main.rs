@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use cib_client::{Channel, Client};
 use compare::based::{Folder, REFERENCE};
 use ha_xml::Document;
+use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::LegacyCode;
 

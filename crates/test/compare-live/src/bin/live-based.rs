@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    pacemaker_based::main()
+    pacemaker_daemons::based::main()
 }

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    pacemaker_fenced::main()
+    pacemaker_daemons::fenced::main()
 }

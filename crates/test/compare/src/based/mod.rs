@@ -110,7 +110,7 @@ impl Based {
             if SOCKETS
                 .iter()
                 .all(|name| sockets.lines().any(|line| line.trim_end_matches('@').ends_with(name)))
-                && self.within(|| pcmk_ipc::Client::connect("cib_ro").is_ok())?
+                && self.within(|| pcmk_client::ipc::Client::connect("cib_ro").is_ok())?
             {
                 return Ok(());
             }

@@ -16,15 +16,15 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crm_ipc::{Flags, Text};
 use ha_xml::{Document, NodeRef};
+use messaging::ipc::{Flags, Text};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// An executor with its clients.
 pub struct Talk {
     execd: Child,
-    clients: Vec<(String, pcmk_ipc::Client)>,
+    clients: Vec<(String, pcmk_client::ipc::Client)>,
     current: usize,
     log: String,
 }
@@ -56,7 +56,7 @@ impl Talk {
     fn connect(&mut self, name: &str) {
         let end = Instant::now() + PATIENCE;
         let client = loop {
-            match pcmk_ipc::Client::connect("lrmd") {
+            match pcmk_client::ipc::Client::connect("lrmd") {
                 Ok(client) => break client,
                 Err(why) if Instant::now() > end => panic!("no connection: {why}"),
                 Err(_) => std::thread::sleep(Duration::from_millis(20)),

@@ -1,4 +1,5 @@
 //! Compares Systole's agents and XML handling with Debian's.
 
 mod agents;
+mod single_node;
 mod xml;

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs};
 
-use agent_metadata::{Action, Metadata, Parameter, Read, Standard};
+use agents::{Action, Metadata, Parameter, Read, Standard};
 use serde_json::{Value, json};
 
 fn main() -> ExitCode {

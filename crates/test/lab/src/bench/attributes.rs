@@ -11,8 +11,8 @@ use std::process::{Child, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use cib_client::Channel;
 use ha_xml::{Document, NodeRef};
+use pcmk_client::cib::Channel;
 use pcmk_proto::cib::{Call, CallOptions};
 
 use super::{Options, median};
@@ -197,8 +197,8 @@ fn set(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn connect() -> Result<pcmk_ipc::Client, String> {
-    pcmk_ipc::Client::connect("attrd").map_err(|why| format!("attrd: {why}"))
+fn connect() -> Result<pcmk_client::ipc::Client, String> {
+    pcmk_client::ipc::Client::connect("attrd").map_err(|why| format!("attrd: {why}"))
 }
 
 fn question(name: &str, task: &str) -> String {
@@ -237,7 +237,7 @@ fn told() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
 
 /// What this node's CIB has.
 fn written() -> Result<impl FnMut() -> Result<Option<u32>, String>, String> {
-    let cib = cib_client::Client::connect(Channel::Query, "lab");
+    let cib = pcmk_client::cib::Client::connect(Channel::Query, "lab");
     let mut cib = cib.map_err(|why| format!("cib: {why}"))?;
     let options = CallOptions::SYNC_CALL.with(CallOptions::SCOPE_LOCAL).with(CallOptions::XPATH);
     let path = format!("//transient_attributes//nvpair[@name='{CIB}']");

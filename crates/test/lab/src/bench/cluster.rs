@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use observe::Event;
+use sansio::observe::Event;
 
 use crate::NODE_SHARE;
 use crate::client::Lab;

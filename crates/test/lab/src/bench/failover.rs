@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use observe::Event;
+use sansio::observe::Event;
 
 use super::{HEAD, Options, Site, lose, median, seconds};
 use crate::layout::MachineLock;

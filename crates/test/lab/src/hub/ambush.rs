@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use observe::PowerCause;
+use sansio::observe::PowerCause;
 
 use super::{Hub, prepare};
 use crate::demo::new_lines;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid as NixPid;
-use observe::PowerCause;
+use sansio::observe::PowerCause;
 use scenario::PowerMode;
 
 use super::Hub;

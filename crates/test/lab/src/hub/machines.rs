@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use observe::PowerCause;
+use sansio::observe::PowerCause;
 
 use super::Hub;
 use super::life::{Life, Slot};

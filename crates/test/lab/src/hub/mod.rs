@@ -25,7 +25,7 @@ use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::prctl::set_pdeathsig;
 use nix::sys::signal::Signal;
-use observe::{Event, Node, PowerCause};
+use sansio::observe::{Event, Node, PowerCause};
 
 use crate::journal;
 use crate::layout::RunDir;

@@ -6,7 +6,7 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::Arc;
 use std::thread;
 
-use observe::PowerCause;
+use sansio::observe::PowerCause;
 use scenario::PowerMode;
 
 use super::Hub;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use observe::{Event, Node, PowerCause};
+use sansio::observe::{Event, Node, PowerCause};
 use scenario::PowerMode;
 
 use super::Hub;

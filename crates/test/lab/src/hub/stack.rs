@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use observe::Event;
+use sansio::observe::Event;
 
 use super::{Hub, prepare};
 use crate::NODE_PROGRAM;

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-use observe::{Event, Node, RingId};
 use qb_ipc::{BlockingClient, Error};
+use sansio::observe::{Event, Node, RingId};
 
 use super::Reporter;
 use super::services::{self, CpgEvent, QuorumEvent};

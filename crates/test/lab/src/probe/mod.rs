@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use observe::Event;
+use sansio::observe::Event;
 
 pub(crate) use writers::choose as choose_writers;
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use observe::{Node, RingId};
 use qb_ipc::Error;
 use sansio::edge::Frame;
+use sansio::observe::{Node, RingId};
 
 use crate::NET;
 

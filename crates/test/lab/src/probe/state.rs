@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use observe::Event;
+use sansio::observe::Event;
 
 use super::{Reporter, writers};
 use crate::tool;

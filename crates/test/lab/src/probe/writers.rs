@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use observe::{Event, Node, Step};
+use sansio::observe::{Event, Node, Step};
 use scenario::NodeSet;
 
 use super::Reporter;

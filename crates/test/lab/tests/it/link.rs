@@ -13,7 +13,7 @@ const LONG: Duration = Duration::from_secs(60);
 /// Copies a program of `cluster-probe` to where nodes see it, and returns its path there.
 fn probe(lab: &Lab, name: &str) -> PathBuf {
     let path = program().with_file_name(name);
-    assert!(path.exists(), "{} is missing: cargo build -p cluster-probe", path.display());
+    assert!(path.exists(), "{} is missing: cargo build -p lab", path.display());
     std::fs::copy(path, lab.dir().share().join(name)).expect("a copy of the probe");
     Path::new(lab::NODE_SHARE).join(name)
 }

@@ -8,6 +8,7 @@ mod cib;
 mod cleanup;
 mod clients;
 mod clocks;
+mod cluster_probe;
 mod companions;
 mod console;
 mod databases;

@@ -1,7 +1,7 @@
 //! The power switch and its fence agent.
 
 use lab::{Kind, Spec};
-use observe::{Event, PowerCause};
+use sansio::observe::{Event, PowerCause};
 
 use crate::support::{assert_passed, light, require, run, trace};
 
@@ -29,7 +29,7 @@ fn nothing_moves_while_the_switch_hangs() {
          within 180s up $victim\n"
     ));
     assert_passed(&outcome);
-    let by_fence = |s: &&observe::Observation| {
+    let by_fence = |s: &&sansio::observe::Observation| {
         matches!(s.event, Event::Power { on: true, cause: PowerCause::Fence, .. })
     };
     assert_eq!(outcome.trace.iter().filter(by_fence).count(), 1, "{}", trace(&outcome));

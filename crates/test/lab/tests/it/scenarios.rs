@@ -1,6 +1,6 @@
 //! The scenario files on the reference stack, and each planted violation.
 
-use observe::{Event, Observation, Step};
+use sansio::observe::{Event, Observation, Step};
 
 use crate::support::{assert_passed, options, scenario};
 

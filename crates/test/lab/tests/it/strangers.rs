@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use lab::mix::DAEMONS;
 use lab::{Lab, Mix, NODE_SHARE, Spec};
-use messages::{Destination, Kind, Message, Sender};
+use messaging::cluster::{Destination, Kind, Message, Sender};
 
 use crate::support::{compiled, light, tree, wait_for};
 

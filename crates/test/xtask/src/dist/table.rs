@@ -126,10 +126,10 @@ macro_rules! corosync_tool {
 
 /// A daemon outside the search path, with its man page.
 macro_rules! daemon {
-    ($directory:literal, $name:literal) => {{
+    ($package:literal, $directory:literal, $name:literal) => {{
         let help = Help { program: concat!($directory, "/", $name), flag: "--help" };
         [
-            executable(help.program, built($name, $name)),
+            executable(help.program, built($package, $name)),
             page!($name, 8, Document::ProgramPage(help)),
         ]
     }};
@@ -196,20 +196,20 @@ const COMMANDS: &[[Entry; 3]] = &[
     command!("/usr/sbin", "pacemaker-remoted", "--help", REMOTED),
     // The name before Pacemaker 2.0, which bundles and container images still use.
     command!("/usr/sbin", "pacemaker_remoted", "--help", REMOTED),
-    command!("/usr/sbin", "pacemakerd", "--help-all", built("pacemakerd", "pacemakerd")),
+    command!("/usr/sbin", "pacemakerd", "--help-all", built("pacemaker-daemons", "pacemakerd")),
     pacemaker_tool!("stonith_admin", "--help-all"),
     command!("/usr/sbin", "systole", "--help", built("systole", "systole")),
     command!("/usr/sbin", "systole-replay", "--help", built("systole-replay", "systole-replay")),
 ];
 
 const DAEMONS: &[[Entry; 2]] = &[
-    daemon!("/usr/lib/pacemaker", "pacemaker-attrd"),
-    daemon!("/usr/lib/pacemaker", "pacemaker-based"),
-    daemon!("/usr/lib/pacemaker", "pacemaker-controld"),
-    daemon!("/usr/lib/pacemaker", "pacemaker-execd"),
-    daemon!("/usr/lib/pacemaker", "pacemaker-fenced"),
-    daemon!("/usr/lib/pacemaker", "pacemaker-schedulerd"),
-    daemon!("/usr/lib/systole", "miniatured"),
+    daemon!("pacemaker-daemons", "/usr/lib/pacemaker", "pacemaker-attrd"),
+    daemon!("pacemaker-daemons", "/usr/lib/pacemaker", "pacemaker-based"),
+    daemon!("pacemaker-daemons", "/usr/lib/pacemaker", "pacemaker-controld"),
+    daemon!("pacemaker-daemons", "/usr/lib/pacemaker", "pacemaker-execd"),
+    daemon!("pacemaker-daemons", "/usr/lib/pacemaker", "pacemaker-fenced"),
+    daemon!("pacemaker-daemons", "/usr/lib/pacemaker", "pacemaker-schedulerd"),
+    daemon!("miniatured", "/usr/lib/systole", "miniatured"),
 ];
 
 const AGENTS: &[[Entry; 2]] = &[

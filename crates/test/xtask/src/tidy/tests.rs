@@ -46,10 +46,11 @@ pub(super) fn said(findings: &[Finding]) -> Vec<String> {
 
 #[test]
 fn a_finding_names_place_rule_and_remedy() {
-    let finding = Finding::new("crates/base/wire/src/lib.rs:7", "length", "too long", "split it");
+    let finding =
+        Finding::new("crates/base/sansio/src/wire/mod.rs:7", "length", "too long", "split it");
     assert_eq!(
         finding.to_string(),
-        "crates/base/wire/src/lib.rs:7: length: too long\n    remedy: split it"
+        "crates/base/sansio/src/wire/mod.rs:7: length: too long\n    remedy: split it"
     );
 }
 

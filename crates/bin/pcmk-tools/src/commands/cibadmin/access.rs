@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::io::IsTerminal;
 
-use acl::{Access, Acl};
+use cib::acl::{Access, Acl};
 use ha_xml::{Document, Form, Kind, NodeId, NodeRef};
 use nix::unistd::geteuid;
 use pcmk_types::codes::{ExitCode, ReturnCode};

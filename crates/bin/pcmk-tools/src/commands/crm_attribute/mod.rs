@@ -9,7 +9,7 @@ use pcmk_proto::cib::CallOptions;
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use pcmk_types::options::resolve_names;
-use posix_regex::Regex;
+use system_libs::regex::Regex;
 
 use crate::arguments::{Opt, Parsed};
 use crate::attributes::{self, ENOTUNIQ, ENXIO, Pair, Trouble, Wanted};

@@ -35,7 +35,7 @@ pub(super) enum Asked {
 /// A terminal that shows the cluster; as before when it is dropped.
 pub(super) struct Console {
     /// Nothing where standard input is no terminal.
-    keys: Option<terminal::Keys>,
+    keys: Option<system_libs::terminal::Keys>,
     text: String,
     /// What keys there are, while somebody looks at that.
     help: Option<String>,
@@ -49,13 +49,13 @@ impl Console {
     /// # Errors
     /// Nobody knows a terminal of the kind that the environment says.
     pub(super) fn open(settings: &Settings) -> Result<Self, String> {
-        terminal::kind().map_err(|kind| {
+        system_libs::terminal::kind().map_err(|kind| {
             format!(
                 "Error opening terminal: {kind}.\n\
                  Set TERM to your terminal's type, or run crm_mon with --output-as=text."
             )
         })?;
-        let keys = terminal::Keys::take().ok();
+        let keys = system_libs::terminal::Keys::take().ok();
         print_sequences(ENTER);
         let has = |sections| settings.sections.any(sections);
         let fencing = match () {
@@ -82,7 +82,7 @@ impl Console {
 
     /// Shows what is there again, as the terminal is now.
     pub(super) fn draw(&mut self) {
-        let (columns, rows) = terminal::size().unwrap_or(SIZE);
+        let (columns, rows) = system_libs::terminal::size().unwrap_or(SIZE);
         let lines = lines(self.help.as_ref().unwrap_or(&self.text), columns);
         print_sequences(&screenful(&lines, &mut self.top, columns, rows));
     }
@@ -93,7 +93,7 @@ impl Console {
         let had_keys = self.keys.take().is_some();
         print_sequences(LEAVE);
         let _ = nix::sys::signal::raise(nix::sys::signal::Signal::SIGSTOP);
-        self.keys = had_keys.then(|| terminal::Keys::take().ok()).flatten();
+        self.keys = had_keys.then(|| system_libs::terminal::Keys::take().ok()).flatten();
         print_sequences(ENTER);
         self.draw();
     }
@@ -106,7 +106,7 @@ impl Console {
     }
 
     fn key(&mut self, key: Key, settings: &mut Settings) -> Asked {
-        let page = terminal::size().unwrap_or(SIZE).1.saturating_sub(2).cast_signed();
+        let page = system_libs::terminal::size().unwrap_or(SIZE).1.saturating_sub(2).cast_signed();
         let top = match key {
             Key::Lines(lines) => self.top.saturating_add_signed(lines),
             Key::Pages(pages) => self.top.saturating_add_signed(pages * page),

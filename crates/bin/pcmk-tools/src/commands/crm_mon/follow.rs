@@ -191,7 +191,7 @@ impl Follower<'_> {
                         agent.changed(&news);
                     }
                 }
-                Err(cib_client::Error::TimedOut) => return true,
+                Err(pcmk_client::cib::Error::TimedOut) => return true,
                 Err(_) => return false,
             }
         }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use cib_client::{Channel, Client};
 use ha_xml::Document;
+use pcmk_client::cib::{Channel, Client};
 use pcmk_proto::cib::{Call, CallOptions};
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use status::{Launcher, Sections};

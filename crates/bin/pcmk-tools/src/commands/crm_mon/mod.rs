@@ -52,10 +52,11 @@ pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {
     let file = given.value("xml-file").map(|file| Place::File(file.into()));
     let place = file.unwrap_or_else(Place::of_environment);
     let is_file = matches!(place, Place::File(_));
-    let mut settings = match Settings::of(&given, is_file, called, terminal::can_be_steered()) {
-        Ok(settings) => settings,
-        Err(refusal) => return refuse(&tool, &given, refusal, request(called, args)),
-    };
+    let mut settings =
+        match Settings::of(&given, is_file, called, system_libs::terminal::can_be_steered()) {
+            Ok(settings) => settings,
+            Err(refusal) => return refuse(&tool, &given, refusal, request(called, args)),
+        };
     if let Err(code) = place.check(tool.name) {
         return code.modern().exit();
     }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use agent_metadata::standard::{Action, Agent, Outcome, SECRET, Standard, ended};
-use local_agents::{Run, places, run};
+use agents::standard::{Action, Agent, Outcome, SECRET, Standard, ended};
+use pcmk_client::local_agents::{Run, places, run};
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
 use pcmk_types::ocf::{self, agent_status_text_at};

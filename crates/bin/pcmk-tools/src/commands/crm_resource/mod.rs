@@ -24,7 +24,7 @@ mod template;
 mod units;
 mod waiting;
 
-use local_agents::Installed;
+use pcmk_client::local_agents::Installed;
 use pcmk_types::codes::ExitCode;
 
 use crate::common::{Started, Tool};

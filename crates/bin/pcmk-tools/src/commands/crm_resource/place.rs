@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use ha_time::{Duration, Here, Style, Time};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::time::{Duration, Here, Style, Time};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 use schema::Version;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use local_agents::Units;
+use pcmk_client::local_agents::Units;
 
 /// How long systemd may take to answer; where nobody listens it is known at once.
 const TIME: Duration = Duration::from_secs(25);
@@ -22,6 +22,6 @@ impl Units for BusUnits {
 
     fn metadata(&self, name: &str) -> Option<String> {
         let about = sysbus::description(name, TIME).ok()?;
-        Some(agent_metadata::unit::metadata(name, &about))
+        Some(agents::unit::metadata(name, &about))
     }
 }

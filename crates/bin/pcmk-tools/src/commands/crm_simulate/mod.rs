@@ -12,9 +12,9 @@ mod profile;
 mod show;
 mod source;
 
-use ha_time::{Here, Style, Time};
 use ha_xml::{Document, Form};
 use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::time::{Here, Style, Time};
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use agent_metadata::standard::SECRET;
-use agent_metadata::{fence, linux_ha};
-use local_agents::{Installed, NoUnits, Run, run};
+use agents::standard::SECRET;
+use agents::{fence, linux_ha};
+use pcmk_client::local_agents::{Installed, NoUnits, Run, run};
 use pcmk_proto::fencer::Verdict;
 use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use sansio::edge::{ChildEvent, Said};

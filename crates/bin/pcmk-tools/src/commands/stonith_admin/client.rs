@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crm_ipc::Flags;
 use ha_xml::{Document, NodeRef};
+use messaging::ipc::Flags;
 use pcmk_proto::fencer::{
     Command, EventKind, Fencing, Incoming, LevelTarget, NOTIFY_FENCE, Request, SERVICE, Sender,
     Verdict, options as flags, registration, subscription,
@@ -47,13 +47,13 @@ impl<'a> Order<'a> {
 
 /// A connection to the fencer that has been signed on.
 pub(super) struct Client {
-    ipc: pcmk_ipc::Client,
+    ipc: pcmk_client::ipc::Client,
     calls: i32,
 }
 
 impl Client {
     pub(super) fn connect(name: &str) -> Result<Self, ReturnCode> {
-        let mut ipc = pcmk_ipc::Client::connect(SERVICE).map_err(|_| ENOTCONN)?;
+        let mut ipc = pcmk_client::ipc::Client::connect(SERVICE).map_err(|_| ENOTCONN)?;
         let answer = ipc.request(registration(name).as_bytes(), Some(GRACE)).map_err(|_| ECOMM)?;
         let answer = Document::parse(&answer.text).map_err(|_| EPROTO)?;
         let answer = Incoming(answer.root());
@@ -197,7 +197,7 @@ impl Client {
             }
             let event = match self.ipc.event(Some(left)) {
                 Ok(event) => event,
-                Err(pcmk_ipc::Error::Connection(qb_ipc::Error::TimedOut)) => continue,
+                Err(pcmk_client::ipc::Error::Connection(qb_ipc::Error::TimedOut)) => continue,
                 Err(_) => return Err(plain(ENOTCONN)),
             };
             let Ok(event) = Document::parse(&event.text) else { continue };

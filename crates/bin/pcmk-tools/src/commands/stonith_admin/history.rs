@@ -1,9 +1,9 @@
 //! What was fenced when, and by whom.
 
-use ha_time::{Here, Style, Time};
 use pcmk_proto::fencer::HistoryState::{Done, Failed, Pending};
 use pcmk_proto::fencer::{Command, HistoryEntry, Incoming, options as flags};
 use pcmk_types::codes::{ExitCode, ReturnCode};
+use pcmk_types::time::{Here, Style, Time};
 
 use super::client::{Client, printable};
 use super::options::Asked;

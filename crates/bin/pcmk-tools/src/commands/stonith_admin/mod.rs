@@ -45,7 +45,7 @@ fn act(asked: &Asked, output: &mut Output) -> ExitCode {
     }
     match &asked.action {
         Action::Installed => {
-            let agents = local_agents::fence_agents();
+            let agents = pcmk_client::local_agents::fence_agents();
             list(asked, output, "Installed fence devices", "fence device", &agents);
             ExitCode::OK
         }
@@ -88,7 +88,7 @@ fn with_fencer(asked: &Asked, client: &mut Client, output: &mut Output) -> ExitC
         }
         Action::Targets(device) => match client.execute(device, "list", timeout_s) {
             Ok(text) => {
-                let targets = agent_metadata::fence::targets(&text);
+                let targets = ::agents::fence::targets(&text);
                 list(asked, output, "Fence Targets", "fence target", &targets);
                 ExitCode::OK
             }

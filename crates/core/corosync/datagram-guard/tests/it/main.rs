@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use datagram_guard::{Gate, Life, Stamp, Stamper};
-use ha_types::Node;
+use sansio::cluster::Node;
 use sansio::{Mono, Rng};
 
 const STEPS: u64 = 150;

@@ -1,9 +1,9 @@
 //! Changes the key, cipher or hash at a reload, without interrupting the ring [KNET-20].
 
-use ha_types::Node;
+use corosync_proto::{Group, Guarantee};
 use knet::RotationStep;
-use ring_service::{Group, Guarantee};
 use sansio::Now;
+use sansio::cluster::Node;
 use sansio::edge::{KeyStep, Level, NetworkOrder, Output};
 
 use super::settings;
@@ -79,7 +79,7 @@ impl Membership {
     }
 
     fn announce_phase(&mut self, now: Now, phase: u32) {
-        let message = ring_cfg::Message::Crypto { phase }.encode(self.me);
+        let message = services::cfg::Message::Crypto { phase }.encode(self.me);
         self.submit(now, Group::Services, Guarantee::Agreed, message);
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cmap::Value;
 use knet::{LinkStats, PacketCounts};
+use services::cmap::Value;
 
 use super::Kronosnet;
 use super::status::LOOPBACK_MTU;
@@ -73,8 +73,12 @@ impl Membership {
         let prefixes: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
         for prefix in prefixes {
             match (before.get(prefix), after.get(prefix)) {
-                (Some(link), None) => self.announce_stats(cmap::Event::Delete, link.values(prefix)),
-                (None, Some(link)) => self.announce_stats(cmap::Event::Add, link.values(prefix)),
+                (Some(link), None) => {
+                    self.announce_stats(services::cmap::Event::Delete, link.values(prefix))
+                }
+                (None, Some(link)) => {
+                    self.announce_stats(services::cmap::Event::Add, link.values(prefix))
+                }
                 _ => {}
             }
         }

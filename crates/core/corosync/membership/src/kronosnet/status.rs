@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ha_types::Node;
-use ring_cfg::{Interface, LinkStatus, NodeStatus};
+use sansio::cluster::Node;
+use services::cfg::{Interface, LinkStatus, NodeStatus};
 
 use super::Kronosnet;
 use crate::{Membership, translate};
@@ -42,7 +42,7 @@ impl Membership {
 
 impl Kronosnet {
     /// The numbers of the links on which a node answers.
-    pub(crate) fn working_links(&self, node: ha_types::Node) -> Vec<u8> {
+    pub(crate) fn working_links(&self, node: sansio::cluster::Node) -> Vec<u8> {
         let links = knet::NodeId::try_from(node.0).into_iter().flat_map(|id| self.knet.links(id));
         links.filter(|link| link.is_connected).map(|link| link.number).collect()
     }

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use cmap::Value;
 use corosync_conf::Config;
 use corosync_conf::link::Link;
 use corosync_conf::reload::{Change, Plan};
-use ha_types::Node;
-use ring_cfg::ballot::{Answer, Ballot, Objection, Outcome, Proposal, Round};
-use ring_service::{Group, Guarantee, Status};
+use corosync_proto::{Group, Guarantee, Status};
 use sansio::Now;
+use sansio::cluster::Node;
 use sansio::edge::{Conn, Level};
+use services::cfg::ballot::{Answer, Ballot, Objection, Outcome, Proposal, Round};
+use services::cmap::Value;
 
 use super::Request;
 use crate::{Membership, Timer};
@@ -61,13 +61,13 @@ impl Membership {
         self.request_files(request);
     }
 
-    pub(crate) fn announce_voter(&self, message: &mut cmap::sync::Message) {
+    pub(crate) fn announce_voter(&self, message: &mut services::cmap::sync::Message) {
         if self.reloads.is_voter {
             message.items.push((VOTER_ITEM.to_owned(), Some(Value::U8(1))));
         }
     }
 
-    pub(crate) fn note_voter(&mut self, from: Node, message: &cmap::sync::Message) {
+    pub(crate) fn note_voter(&mut self, from: Node, message: &services::cmap::sync::Message) {
         if message.items.iter().any(|(key, _)| key == VOTER_ITEM) {
             self.reloads.electorate.voters.insert(from);
         }
@@ -127,7 +127,7 @@ impl Membership {
 
     fn send_ballot(&mut self, now: Now, answer: Answer) {
         let ballot = Ballot { round: self.reloads.electorate.round, answer };
-        let message = ring_cfg::Message::Ballot(ballot.encode()).encode(self.me);
+        let message = services::cfg::Message::Ballot(ballot.encode()).encode(self.me);
         self.submit(now, Group::Services, Guarantee::Agreed, message);
     }
 

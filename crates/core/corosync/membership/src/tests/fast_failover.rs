@@ -1,6 +1,6 @@
 //! [FAST-3] The conditions under which a node takes part in fast failover.
 
-use ring_service::{FENCING_PERMIT_KEY, Layout};
+use corosync_proto::{FENCING_PERMIT_KEY, Layout};
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! What a reload changes, and what it leaves.
 
-use cmap::Value;
+use services::cmap::Value;
 
 use super::*;
 

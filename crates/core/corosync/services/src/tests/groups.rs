@@ -1,9 +1,9 @@
 //! Process groups over cuts, heals, restarts and aborted synchronizations.
 
-use cpg::{Name, Process};
-use ha_types::Node;
-use ring_service::{Layout, Service};
+use crate::cpg::{Name, Process};
+use corosync_proto::{Layout, Service};
 use sansio::Rng;
+use sansio::cluster::Node;
 use sansio::edge::Conn;
 
 use super::equal;
@@ -150,8 +150,8 @@ fn a_process_that_ends_unheard_is_dropped() {
     model.settle();
     let stale = model.services(1).cpg().processes().to_vec();
     // Node 1 alone believes in a process that node 3 does not have.
-    let ghost = cpg::Message::Join { group: name("ghost"), pid: 30 };
-    let (group, from) = (ring_service::Group::Services, Node(3));
+    let ghost = crate::cpg::Message::Join { group: name("ghost"), pid: 30 };
+    let (group, from) = (corosync_proto::Group::Services, Node(3));
     model.input(1, Input::Deliver { group, from, bytes: ghost.encode(from, Conn(0)) });
     assert_eq!(model.services(1).cpg().processes().len(), stale.len() + 1);
     model.become_rings(&[&[1, 2, 3]]);
@@ -188,9 +188,13 @@ fn only_members_send() {
     model.input(3, Input::Closed(Conn(7)));
     join(&mut model, 3, 8, 31, "elsewhere");
     model.settle();
-    let forged =
-        cpg::Message::Mcast { group: name("g"), pid: 30, bytes: b"forged".to_vec(), part: None };
-    let (group, from) = (ring_service::Group::Services, Node(3));
+    let forged = crate::cpg::Message::Mcast {
+        group: name("g"),
+        pid: 30,
+        bytes: b"forged".to_vec(),
+        part: None,
+    };
+    let (group, from) = (corosync_proto::Group::Services, Node(3));
     model.input(1, Input::Deliver { group, from, bytes: forged.encode(from, Conn(0)) });
     // Before the first join, nothing can be told to anybody.
     let messages = model.events(1, 7).into_iter().filter(|frame| frame.id == DELIVER);
@@ -201,7 +205,7 @@ fn only_members_send() {
     assert_eq!(told.len(), 1);
     assert!(told[0].body.ends_with(b"hello"));
 
-    let mut lone = cpg::Cpg::new(Node(1));
+    let mut lone = crate::cpg::Cpg::new(Node(1));
     lone.accepted(Conn(1));
     let frame = |id, body| sansio::edge::Frame {
         channel: sansio::edge::Channel::Request,
@@ -211,13 +215,13 @@ fn only_members_send() {
     };
     let joining = Layout::response(176).count(24, 1).raw(32, b"g").u32(160, 5).finish();
     lone.request(Conn(1), &frame(0, joining));
-    let sent = |lone: &mut cpg::Cpg| {
+    let sent = |lone: &mut crate::cpg::Cpg| {
         std::iter::from_fn(|| lone.poll_output())
-            .filter(|output| matches!(output, ring_service::Output::Mcast { .. }))
+            .filter(|output| matches!(output, corosync_proto::Output::Mcast { .. }))
             .count()
     };
     assert_eq!(sent(&mut lone), 1);
-    let own = cpg::Message::Join { group: name("g"), pid: 5 };
+    let own = crate::cpg::Message::Join { group: name("g"), pid: 5 };
     lone.deliver(Node(1), &own.encode(Node(1), Conn(1)));
     let leaving = Layout::response(168).count(24, 1).raw(32, b"g").u32(160, 5).finish();
     lone.request(Conn(1), &frame(1, leaving));
@@ -347,7 +351,7 @@ fn a_zero_copy_message_is_answered_and_sent_only_for_members() {
     let mut model = three_joined();
     model.connect(2, 9, Service::CPG);
     drop(model.events(1, 7));
-    for (conn, status) in [(9, ring_service::Status::NotExist), (7, ring_service::Status::Ok)] {
+    for (conn, status) in [(9, corosync_proto::Status::NotExist), (7, corosync_proto::Status::Ok)] {
         model.request(2, conn, 11, Layout::response(48).count(40, 5).then(b"hello").finish());
         let answer = model.members[&Node(2)].told[&Conn(conn)].last().expect("an answer");
         assert_eq!((answer.id, answer.error), (2, status.code()));
@@ -359,7 +363,7 @@ fn a_zero_copy_message_is_answered_and_sent_only_for_members() {
 
 #[test]
 fn a_node_is_idle_until_its_controller_joins() {
-    fn votes(model: &mut Model, node: u32) -> &mut votequorum::VoteQuorum {
+    fn votes(model: &mut Model, node: u32) -> &mut crate::votequorum::VoteQuorum {
         let member = model.members.get_mut(&Node(node)).expect("a node of the model");
         member.services.votes.as_mut().expect("the model has votes")
     }

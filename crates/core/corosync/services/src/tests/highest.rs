@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use votequorum::Config;
+use crate::votequorum::Config;
 
 use crate::model::Model;
 
@@ -26,13 +26,13 @@ fn formed(nodes: u32) -> Model {
 }
 
 fn set_expected(model: &mut Model, node: u32, expected: u32) {
-    model.connect(node, 7, ring_service::Service::VOTEQUORUM);
+    model.connect(node, 7, corosync_proto::Service::VOTEQUORUM);
     model.request(node, 7, 1, [&expected.to_le_bytes()[..], &[0; 4]].concat());
     model.settle();
 }
 
 fn stored(model: &Model, node: u32) -> Option<u32> {
-    let bytes = model.members[&ha_types::Node(node)].files.last()?;
+    let bytes = model.members[&sansio::cluster::Node(node)].files.last()?;
     Some(u32::from_le_bytes(bytes[..].try_into().expect("four bytes")))
 }
 
@@ -149,7 +149,7 @@ fn a_quorum_section_takes_its_place_while_running() {
     model.become_rings(&[&[1, 2, 3], &[4, 5]]);
     let configured = Config { expected_votes: Some(3), ..Config::default() };
     for node in 1..=3 {
-        let member = model.members.get_mut(&ha_types::Node(node)).expect("a node");
+        let member = model.members.get_mut(&sansio::cluster::Node(node)).expect("a node");
         member.services.reconfigure(sansio::Now::default(), &configured);
         model.input(node, crate::Input::RingFull(false));
     }

@@ -1,8 +1,8 @@
 //! Bytes of peers and clients that mean harm.
 
-use ha_types::Node;
-use ring_service::{Group, Layout, Service};
+use corosync_proto::{Group, Layout, Service};
 use sansio::Rng;
+use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame};
 
 use super::equal;
@@ -10,44 +10,44 @@ use crate::Input;
 use crate::model::Model;
 
 fn messages() -> Vec<Vec<u8>> {
-    let name = cpg::Name::new(b"group").expect("short");
+    let name = crate::cpg::Name::new(b"group").expect("short");
     let me = Node(2);
     let cpg_messages = [
-        cpg::Message::Join { group: name.clone(), pid: 1 },
-        cpg::Message::Leave { group: name.clone(), pid: 1, reason: 2 },
-        cpg::Message::JoinList(vec![(1, name.clone()), (2, name.clone())]),
-        cpg::Message::DownList { old_members: 2, left: vec![Node(1), Node(3)] },
-        cpg::Message::Mcast { group: name.clone(), pid: 1, bytes: vec![1; 20], part: None },
-        cpg::Message::Mcast {
+        crate::cpg::Message::Join { group: name.clone(), pid: 1 },
+        crate::cpg::Message::Leave { group: name.clone(), pid: 1, reason: 2 },
+        crate::cpg::Message::JoinList(vec![(1, name.clone()), (2, name.clone())]),
+        crate::cpg::Message::DownList { old_members: 2, left: vec![Node(1), Node(3)] },
+        crate::cpg::Message::Mcast { group: name.clone(), pid: 1, bytes: vec![1; 20], part: None },
+        crate::cpg::Message::Mcast {
             group: name,
             pid: 1,
             bytes: vec![1; 20],
-            part: Some(cpg::Part { whole_len: 40, kind: 1 }),
+            part: Some(crate::cpg::Part { whole_len: 40, kind: 1 }),
         },
     ];
     let votes = [
-        votequorum::Message::NodeInfo {
+        crate::votequorum::Message::NodeInfo {
             node: me,
             votes: 1,
             expected_votes: 2,
             flags: 0,
             ring: Some(4),
         },
-        votequorum::Message::Reconfigure {
+        crate::votequorum::Message::Reconfigure {
             node: me,
             value: 1,
-            param: votequorum::Param::NodeVotes,
+            param: crate::votequorum::Param::NodeVotes,
         },
-        votequorum::Message::Device { register: true, name: "dev".into() },
-        votequorum::Message::RenameDevice { old: "dev".into(), new: "dov".into() },
+        crate::votequorum::Message::Device { register: true, name: "dev".into() },
+        crate::votequorum::Message::RenameDevice { old: "dev".into(), new: "dov".into() },
     ];
     let cfg = [
-        ring_cfg::Message::KillNode { node: Node(9), reason: "none".into() },
-        ring_cfg::Message::Reload { asker: Conn(1) },
-        ring_cfg::Message::Crypto { phase: 1 },
+        crate::cfg::Message::KillNode { node: Node(9), reason: "none".into() },
+        crate::cfg::Message::Reload { asker: Conn(1) },
+        crate::cfg::Message::Crypto { phase: 1 },
     ];
     let cpg_messages = cpg_messages.iter().map(|message| message.encode(me, Conn(1)));
-    let votes = votes.iter().map(votequorum::Message::encode);
+    let votes = votes.iter().map(crate::votequorum::Message::encode);
     cpg_messages.chain(votes).chain(cfg.iter().map(|message| message.encode(me))).collect()
 }
 
@@ -122,11 +122,11 @@ fn wrapping_counts_and_noise_do_no_harm() {
 #[test]
 fn a_node_cannot_bring_votes_for_others() {
     let mut model = formed();
-    let info = votequorum::Message::NodeInfo {
+    let info = crate::votequorum::Message::NodeInfo {
         node: Node(77),
         votes: 5,
         expected_votes: 9,
-        flags: votequorum::flags::QUORATE,
+        flags: crate::votequorum::flags::QUORATE,
         ring: None,
     };
     deliver(&mut model, Group::Services, info.encode());

@@ -1,7 +1,7 @@
 //! When requests are served.
 
-use ha_types::Node;
-use ring_service::{Output, Service};
+use corosync_proto::{Output, Service};
+use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Frame};
 use sansio::{Core, Now};
 

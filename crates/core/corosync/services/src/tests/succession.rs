@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use crate::votequorum::Config;
 use sansio::Rng;
-use votequorum::Config;
 
 use super::equal;
 use crate::model::Model;
@@ -102,7 +102,7 @@ fn half_of_a_cluster_starts_only_with_an_unambiguous_tie_breaker() {
 #[test]
 fn an_update_from_an_earlier_ring_does_not_end_the_wait_for_all() {
     let mut model = after(3, tie_breaker(3), &[]);
-    let member = model.members.get_mut(&ha_types::Node(2)).unwrap();
+    let member = model.members.get_mut(&sansio::cluster::Node(2)).unwrap();
     member.services.reconfigure(sansio::Now::default(), &tie_breaker(3));
     let queued = model.take_queued(2);
     assert!(!queued.is_empty());
@@ -110,15 +110,15 @@ fn an_update_from_an_earlier_ring_does_not_end_the_wait_for_all() {
     model.become_rings(&[&[1, 2]]);
     for (group, bytes) in queued {
         for node in [1, 2] {
-            let (from, bytes) = (ha_types::Node(2), bytes.clone());
+            let (from, bytes) = (sansio::cluster::Node(2), bytes.clone());
             model.input(node, crate::Input::Deliver { group, from, bytes });
         }
     }
     // The end of the wait shows only when the votes are counted again, here after a reload.
-    let member = model.members.get_mut(&ha_types::Node(1)).unwrap();
+    let member = model.members.get_mut(&sansio::cluster::Node(1)).unwrap();
     member.services.reconfigure(sansio::Now::default(), &tie_breaker(3));
     for (group, bytes) in model.take_queued(1) {
-        model.input(1, crate::Input::Deliver { group, from: ha_types::Node(1), bytes });
+        model.input(1, crate::Input::Deliver { group, from: sansio::cluster::Node(1), bytes });
     }
     model.settle();
     assert!(!model.services(1).is_quorate() && !model.services(2).is_quorate());

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use ring_service::Layout;
-use votequorum::Config;
+use crate::votequorum::Config;
+use corosync_proto::Layout;
 
 use super::equal;
 use crate::Input;
@@ -70,7 +70,7 @@ fn an_administrator_ends_the_waiting() {
     model.become_rings(&[&[1, 2]]);
     assert_eq!(model.quorate(), []);
     let now = sansio::Now::default();
-    let member = model.members.get_mut(&ha_types::Node(1)).expect("node 1");
+    let member = model.members.get_mut(&sansio::cluster::Node(1)).expect("node 1");
     member.services.cancel_wait_for_all(now);
     model.input(1, Input::RingFull(false));
     model.settle();
@@ -168,7 +168,7 @@ fn leaving_in_good_order_shrinks_the_cluster_with_allow_downscale() {
     let quorum = |model: &Model| model.services(1).votes().expect("votes").quorum();
     assert_eq!(quorum(&model), 3);
     for node in [4, 3] {
-        let member = model.members.get_mut(&ha_types::Node(node)).expect("a node");
+        let member = model.members.get_mut(&sansio::cluster::Node(node)).expect("a node");
         member.services.leave(sansio::Now::default());
         model.input(node, Input::RingFull(false));
         model.settle();
@@ -186,7 +186,7 @@ fn expected_votes_survive_a_restart() {
         Config { expected_votes_tracking: true, expected_votes: Some(1), nodes: None, ..equal(1) };
     let mut model = Model::new(3, config);
     model.become_rings(&[&[1, 2, 3]]);
-    assert_eq!(model.members[&ha_types::Node(1)].files.last(), Some(&vec![3, 0, 0, 0]));
+    assert_eq!(model.members[&sansio::cluster::Node(1)].files.last(), Some(&vec![3, 0, 0, 0]));
     model.boot(1);
     model.become_rings(&[&[1], &[2, 3]]);
     assert_eq!(model.quorate(), [2, 3]);
@@ -197,7 +197,7 @@ fn stored_expected_votes_do_not_override_a_longer_nodelist() {
     let mut model = Model::new(5, Config { expected_votes_tracking: true, ..equal(5) });
     for node in [1, 2] {
         // Written while the cluster had three nodes.
-        let member = model.members.get_mut(&ha_types::Node(node)).expect("a member");
+        let member = model.members.get_mut(&sansio::cluster::Node(node)).expect("a member");
         member.files.push(vec![3, 0, 0, 0]);
         model.boot(node);
     }
@@ -226,14 +226,14 @@ fn a_frozen_node_does_not_act() {
     assert_eq!(model.quorate(), [1, 2]);
     model.pass(window);
     // A message that was under way must not bring it back.
-    let info = votequorum::Message::NodeInfo {
-        node: ha_types::Node(1),
+    let info = crate::votequorum::Message::NodeInfo {
+        node: sansio::cluster::Node(1),
         votes: 1,
         expected_votes: 3,
-        flags: votequorum::flags::QUORATE | votequorum::flags::FIRST,
+        flags: crate::votequorum::flags::QUORATE | crate::votequorum::flags::FIRST,
         ring: None,
     };
-    let (group, from) = (ring_service::Group::Services, ha_types::Node(1));
+    let (group, from) = (corosync_proto::Group::Services, sansio::cluster::Node(1));
     model.input(3, Input::Deliver { group, from, bytes: info.encode() });
     assert_eq!(model.quorate(), [1, 2]);
     model.become_rings(&[&[1, 2, 3]]);
@@ -243,10 +243,10 @@ fn a_frozen_node_does_not_act() {
 #[test]
 fn expected_votes_can_be_set_but_not_so_that_quorum_is_lost() {
     let mut model = formed(3, equal(3));
-    model.connect(1, 7, ring_service::Service::VOTEQUORUM);
+    model.connect(1, 7, corosync_proto::Service::VOTEQUORUM);
     let answer = |model: &mut Model, expected: u32| {
         model.request(1, 7, 1, [&expected.to_le_bytes()[..], &[0; 4]].concat());
-        let told = model.members.get_mut(&ha_types::Node(1)).expect("node 1").told.clone();
+        let told = model.members.get_mut(&sansio::cluster::Node(1)).expect("node 1").told.clone();
         model.settle();
         told[&sansio::edge::Conn(7)].last().expect("an answer").error
     };
@@ -262,9 +262,10 @@ fn expected_votes_can_be_set_but_not_so_that_quorum_is_lost() {
 
 #[test]
 fn a_device_gives_its_vote_and_takes_it_back_when_silent() {
-    let device = votequorum::Device { votes: Some(1), ..votequorum::Device::default() };
+    let device =
+        crate::votequorum::Device { votes: Some(1), ..crate::votequorum::Device::default() };
     let mut model = formed(2, Config { device: Some(device), expected_votes: Some(3), ..equal(2) });
-    model.connect(1, 7, ring_service::Service::VOTEQUORUM);
+    model.connect(1, 7, corosync_proto::Service::VOTEQUORUM);
     let named = |size: usize| Layout::response(size + 8).text(24, 255, "dev");
     model.request(1, 7, 5, named(272).finish());
     model.settle();
@@ -284,7 +285,7 @@ fn a_device_gives_its_vote_and_takes_it_back_when_silent() {
 
 #[test]
 fn what_contradicts_itself_does_not_start() {
-    let device = Some(votequorum::Device::default());
+    let device = Some(crate::votequorum::Device::default());
     let odd = Config { auto_tie_breaker: true, last_man_standing: true, ..equal(3) };
     for (config, part) in [
         (Config::default(), "nodelist or quorum.expected_votes"),
@@ -295,7 +296,7 @@ fn what_contradicts_itself_does_not_start() {
     ] {
         let votes = Some(config);
         let config = crate::Config { votes, ..crate::Config::default() };
-        let why = crate::Services::new(ha_types::Node(1), config).expect_err(part);
+        let why = crate::Services::new(sansio::cluster::Node(1), config).expect_err(part);
         assert!(why.contains(part), "{why}");
     }
 }
@@ -355,7 +356,7 @@ mod two_partitions {
     fn left_by_three_who_start_again(config: Config) -> Model {
         let mut model = formed(5, config);
         for node in [5, 4, 3] {
-            let member = model.members.get_mut(&ha_types::Node(node)).expect("a node");
+            let member = model.members.get_mut(&sansio::cluster::Node(node)).expect("a node");
             member.services.leave(sansio::Now::default());
             model.input(node, Input::RingFull(false));
             model.settle();
@@ -372,7 +373,7 @@ mod two_partitions {
         let config = Config { allow_downscale: true, ..equal(5) };
         let model = left_by_three_who_start_again(config.clone());
         assert_eq!(model.quorate(), [3, 4, 5], "the floor is what was configured at the start");
-        let nodes = votequorum::NodeList { own_votes: 1, nodes: 2, votes: 2 };
+        let nodes = crate::votequorum::NodeList { own_votes: 1, nodes: 2, votes: 2 };
         let grown = Config { nodes: Some(nodes), ..config };
         let model = left_by_three_who_start_again(grown.clone());
         assert_eq!(model.quorate(), [1, 2, 3, 4, 5], "two nodes were configured, three came later");
@@ -383,7 +384,7 @@ mod two_partitions {
     fn expected_set_to_three(config: Config) -> Model {
         let mut model = formed(5, config);
         model.become_rings(&[&[1, 2, 3], &[4, 5]]);
-        model.connect(1, 7, ring_service::Service::VOTEQUORUM);
+        model.connect(1, 7, corosync_proto::Service::VOTEQUORUM);
         model.request(1, 7, 1, [&3u32.to_le_bytes()[..], &[0; 4]].concat());
         model.settle();
         model.become_rings(&[&[1, 2], &[3, 4, 5]]);

@@ -2,7 +2,7 @@
 //! bits each), then the names, then the message.
 
 use bytes::Bytes;
-use wire::{Malformed, Reader};
+use sansio::wire::{Malformed, Reader};
 
 /// The groups that Corosync knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use bytes::{Buf, Bytes};
-use ha_types::Node;
-use wire::{Malformed, Reader};
+use sansio::cluster::Node;
+use sansio::wire::{Malformed, Reader};
 
 use super::{ASSEMBLY_MAX, FRAME_LEN, Group};
 

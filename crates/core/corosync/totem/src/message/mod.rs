@@ -9,8 +9,8 @@
 mod token;
 
 use bytes::Bytes;
-use ha_types::{Node, RingId};
-use wire::{Malformed, Reader, Writer};
+use sansio::cluster::{Node, RingId};
+use sansio::wire::{Malformed, Reader, Writer};
 
 pub(crate) use token::{CommitEntry, CommitToken, OrfToken, RetransmitItem};
 

@@ -1,8 +1,8 @@
 //! The two tokens: of the standing ring, and of the one that is being formed.
 
 use bytes::Bytes;
-use ha_types::{Node, RingId};
-use wire::Malformed;
+use sansio::cluster::{Node, RingId};
+use sansio::wire::Malformed;
 
 use super::{COMMIT_TOKEN, MAX_NODES, MAX_RETRANSMITS, ORF_TOKEN, Source, length, put_ring, start};
 

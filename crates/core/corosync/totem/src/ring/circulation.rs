@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use ha_types::{Node, RingId};
 use sansio::Mono;
+use sansio::cluster::{Node, RingId};
 
 use super::window::{SPAN, Window};
 use super::{Station, Timer};

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use ha_types::{Node, RingId};
 use sansio::Mono;
+use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 
 use super::gather::{Cause, Gather, Lists};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ha_types::Node;
 use sansio::Mono;
+use sansio::cluster::Node;
 
 use crate::message::Join;
 

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use ha_types::Node;
 use sansio::Mono;
+use sansio::cluster::Node;
 use sansio::edge::Level;
 
 use super::commit::Commit;

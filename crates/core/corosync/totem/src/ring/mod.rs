@@ -32,7 +32,7 @@ mod window;
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use ha_types::{Node, RingId};
+use sansio::cluster::{Node, RingId};
 use sansio::edge::{Level, PersistId};
 use sansio::{Core, Inspect, Mono, Now, TimerId};
 
@@ -239,7 +239,7 @@ impl Totem {
 
     fn persist_failed(&mut self, id: PersistId, errno: i32) {
         let is_first = self.st.reserve.failed(id);
-        let (file, error) = (Reserve::file_name(self.st.me), ha_types::errno::text(errno));
+        let (file, error) = (Reserve::file_name(self.st.me), sansio::cluster::errno::text(errno));
         let failure = format!("Cannot write {file} in the state directory: {error}");
         if matches!(self.phase, Phase::Starting(_)) {
             let text = format!(

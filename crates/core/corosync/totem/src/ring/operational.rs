@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use ha_types::{Node, RingId};
 use sansio::Mono;
+use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 
 use super::circulation::{Circulation, Source, Visit};

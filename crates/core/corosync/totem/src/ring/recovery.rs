@@ -4,9 +4,9 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
-use ha_types::ring::{Configuration, ConfigurationKind};
-use ha_types::{Node, RingId};
 use sansio::Mono;
+use sansio::cluster::ring::{Configuration, ConfigurationKind};
+use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 
 use super::circulation::{Circulation, Source, Visit};

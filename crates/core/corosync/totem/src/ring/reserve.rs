@@ -5,7 +5,7 @@
 //! not wait for their disks: a representative then picks an *overdraft* sequence, from a class
 //! that no other incarnation of the node can use. docs/spec/totem.md, TOTEM-3, has the argument.
 
-use ha_types::Node;
+use sansio::cluster::Node;
 use sansio::edge::PersistId;
 
 /// How far a reservation reaches; a membership takes four.

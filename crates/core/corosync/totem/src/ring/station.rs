@@ -5,8 +5,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
-use ha_types::ring::{Configuration, ConfigurationKind};
-use ha_types::{Node, RingId};
+use sansio::cluster::ring::{Configuration, ConfigurationKind};
+use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 use sansio::{Mono, Outbox, Rng, TimerTable};
 

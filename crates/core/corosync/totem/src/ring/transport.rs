@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use ha_types::{Node, RingId};
 use sansio::Now;
+use sansio::cluster::{Node, RingId};
 
 use super::gather::{Cause, Gather};
 use super::{Phase, Timer, Totem};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use ha_types::Node;
-use ha_types::ring::{Configuration, Event};
+use sansio::cluster::Node;
+use sansio::cluster::ring::{Configuration, Event};
 use sansio::edge::{Level, PersistId};
 
 use super::reserve::Reserve;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use ha_types::{Node, RingId};
+use sansio::cluster::{Node, RingId};
 
 use crate::message::Mcast;
 use crate::seq::before;

@@ -1,7 +1,7 @@
 //! Rings form, break and come together again.
 
-use ha_types::Node;
-use ha_types::ring::{Configuration, ConfigurationKind};
+use sansio::cluster::Node;
+use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use totem::{ExitReason, Input};
 
 use crate::net::{Net, Seen};

@@ -2,8 +2,8 @@
 //! the ring goes on or forms again.
 
 use bytes::Bytes;
-use ha_types::Node;
 use sansio::Rng;
+use sansio::cluster::Node;
 use totem::Input;
 
 use crate::net::Net;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use ha_types::Node;
+use sansio::cluster::Node;
 use totem::{QueueLevel, SubmitError};
 
 use crate::net::Net;

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
-use ha_types::Node;
-use ha_types::ring::{Configuration, ConfigurationKind};
+use sansio::cluster::Node;
+use sansio::cluster::ring::{Configuration, ConfigurationKind};
 use sansio::edge::PersistId;
 use sansio::{Core, Inspect, Mono, Now, Rng};
 use totem::{Class, Config, ExitReason, Group, Input, Output, SubmitError, Timing, To, Totem};

@@ -1,7 +1,7 @@
 //! [TOTEM-17] [TOTEM-18] Rings in which one node has another nodelist.
 
 use bytes::Bytes;
-use ha_types::Node;
+use sansio::cluster::Node;
 use totem::Input;
 
 use crate::net::Net;

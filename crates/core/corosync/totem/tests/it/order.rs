@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use ha_types::ring::ConfigurationKind;
-use ha_types::{Node, RingId};
 use sansio::Rng;
+use sansio::cluster::ring::ConfigurationKind;
+use sansio::cluster::{Node, RingId};
 
 use crate::net::{Net, Seen};
 

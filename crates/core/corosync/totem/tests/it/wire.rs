@@ -12,8 +12,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use ha_types::ring::{Configuration, ConfigurationKind};
-use ha_types::{Node, RingId};
+use sansio::cluster::ring::{Configuration, ConfigurationKind};
+use sansio::cluster::{Node, RingId};
 use sansio::edge::Level;
 use sansio::{Core, Inspect, Mono, Now};
 use totem::{Class, Config, Delivery, Group, Input, Output, SubmitError, Timing, To, Totem};

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use observe::{Node, RingId};
+use sansio::observe::{Node, RingId};
+use sansio::wire::Writer;
 use sansio::{Cancel, Job};
-use wire::Writer;
 
 use super::message::{Message, Status};
 use crate::ipc::{self, ViewEvent};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use observe::Node;
-use wire::{Malformed, Reader, Writer};
+use sansio::observe::Node;
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::ipc;
 

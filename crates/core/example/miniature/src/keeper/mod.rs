@@ -18,10 +18,10 @@ use std::collections::BTreeSet;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use observe::{Event, Node, RingId};
 use sansio::edge::{
     self, Care, Channel, Child, ChildEvent, Conn, Frame, Input, Level, Output, Spawn,
 };
+use sansio::observe::{Event, Node, RingId};
 use sansio::{Core, Inspect, JobId, JobSlot, Mono, Now, Outbox, TimerId, TimerTable};
 
 pub use agent::Agent;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use observe::Node;
 use sansio::edge::{self, Input};
+use sansio::observe::Node;
+use sansio::wire::{Reader, Writer};
 use sansio::{Elided, Record, RecordError, Recorded, Secrets};
-use wire::{Reader, Writer};
 
 use super::{Decision, Keeper};
 use crate::ipc;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use observe::{Node, RingId};
 use sansio::Mono;
 use sansio::edge::{Channel, Conn, Frame, Level, Output};
+use sansio::observe::{Node, RingId};
 
 use super::Ring;
 use crate::ipc::{

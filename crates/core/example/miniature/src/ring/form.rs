@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use observe::{Event, Node, RingId};
 use sansio::Mono;
 use sansio::edge::{Level, Output, PersistId};
+use sansio::observe::{Event, Node, RingId};
 
 use super::message::{Accept, Beat, Body, Log, Old};
 use super::order::View;

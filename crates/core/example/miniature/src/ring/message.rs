@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use observe::{Node, RingId};
-use wire::{Malformed, Reader, Writer};
+use sansio::observe::{Node, RingId};
+use sansio::wire::{Malformed, Reader, Writer};
 
 use crate::ipc::{self, MAX_MESSAGE, MAX_NODES};
 

@@ -28,8 +28,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use observe::{Event, Node, RingId};
 use sansio::edge::{self, Input, Level, Link, Output, PersistId};
+use sansio::observe::{Event, Node, RingId};
 use sansio::{Core, Inspect, Mono, NoJob, Now, Outbox, TimerId, TimerTable};
 
 use clients::Clients;

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use observe::{Event, Node, RingId};
 use sansio::Mono;
 use sansio::edge::Output;
+use sansio::observe::{Event, Node, RingId};
 
 use super::Ring;
 use super::message::{Beat, Body, Log, Message, Old, WINDOW};

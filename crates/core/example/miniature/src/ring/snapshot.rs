@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
-use observe::Node;
 use sansio::edge::{self, Conn, Input};
+use sansio::observe::Node;
+use sansio::wire::{Malformed, Reader, Writer};
 use sansio::{
     Elided, Mono, NoJob, Outbox, Record, RecordError, Recorded, Secrets, TimerId, TimerTable,
 };
-use wire::{Malformed, Reader, Writer};
 
 use super::clients::Clients;
 use super::form::Phase;

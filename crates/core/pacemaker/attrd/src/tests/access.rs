@@ -1,7 +1,7 @@
 //! Requests of users to whom ACLs apply.
 
-use ha_types::Node;
-use messages::{Kind, Received};
+use messaging::cluster::{Kind, Received};
+use sansio::cluster::Node;
 
 use super::cluster::World;
 

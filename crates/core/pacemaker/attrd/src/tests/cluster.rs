@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cib::{Call, CallOptions, Cib};
-use crm_ipc::{Clients, Codec, Flags, Users};
-use election::{ProcessorTime, State};
-use ha_types::Node;
 use ha_xml::{Document, Form};
-use messages::{Destination, Processes, Received};
+use messaging::cluster::{Destination, Processes, Received};
+use messaging::election::{ProcessorTime, State};
+use messaging::ipc::{Clients, Codec, Flags, Users};
 use pcmk_proto::attrd::SERVICE;
 use pcmk_types::FeatureSet;
+use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Credentials, Frame, Input, Output};
 use sansio::{Core, Mono, Now, Wall};
 
@@ -150,8 +150,8 @@ impl World {
     pub(super) fn launch_at_once(&mut self, node: u32, respawned: bool) {
         self.lives += 1;
         let attrs = Attrs::new(Config {
-            cluster: cpg_client::Config {
-                kind: Some(messages::Kind::ATTRD),
+            cluster: messaging::cpg::Config {
+                kind: Some(messaging::cluster::Kind::ATTRD),
                 pid: node,
                 host_name: name(node),
                 quorum: false,
@@ -281,7 +281,7 @@ impl World {
             Channel::Response => codec.response(id, Flags::NONE, text.as_bytes()),
             _ => codec.event(1, Flags::NONE, text.as_bytes()),
         };
-        let conn = Conn(1 + cpg_client::CONNS);
+        let conn = Conn(1 + messaging::cpg::CONNS);
         self.input(node, Input::Frame { conn, frame: frame.expect("short") });
     }
 
@@ -305,13 +305,13 @@ impl World {
                 self.post(node, &to, kind, &text);
             }
             match output {
-                Some(Output::Connect { conn, .. }) if conn.0 > cpg_client::CONNS => {
+                Some(Output::Connect { conn, .. }) if conn.0 > messaging::cpg::CONNS => {
                     self.input(node, Input::Connected { conn, peer: Credentials::default() });
                 }
                 Some(Output::Frame { conn, frame }) if conn.0 >= 1 << 32 => {
                     self.tell(node, conn, &frame);
                 }
-                Some(Output::Frame { conn, frame }) if conn.0 > 2 * cpg_client::CONNS => {
+                Some(Output::Frame { conn, frame }) if conn.0 > 2 * messaging::cpg::CONNS => {
                     self.ask_executor(node, conn, &frame);
                 }
                 Some(Output::Frame { frame, .. }) => self.ask_cib(node, &frame),
@@ -323,7 +323,7 @@ impl World {
         }
     }
 
-    fn post(&mut self, from: u32, to: &Destination, kind: messages::Kind, text: &str) {
+    fn post(&mut self, from: u32, to: &Destination, kind: messaging::cluster::Kind, text: &str) {
         for node in self.neighbours(from) {
             let addressed = match to {
                 Destination::All => false,
@@ -335,7 +335,7 @@ impl World {
                     node: Node(from),
                     pid: from,
                     number: 0,
-                    from_kind: messages::Kind::ATTRD,
+                    from_kind: messaging::cluster::Kind::ATTRD,
                     name: Some(name(from)),
                     kind,
                     addressed,

@@ -1,6 +1,6 @@
 //! What clients ask, and what they get.
 
-use crm_ipc::Flags;
+use messaging::ipc::Flags;
 use sansio::edge::Input;
 
 use super::kit::{CLUSTER, Got, Kit, MEMBER, PROPERTY, ROOT, SYNC, code, request};

@@ -3,7 +3,7 @@
 //! and who may not read a value does not get it.
 
 use cib::Cib;
-use crm_ipc::Flags;
+use messaging::ipc::Flags;
 use sansio::Rng;
 use sansio::edge::Conn;
 use schema::Version;

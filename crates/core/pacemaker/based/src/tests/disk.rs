@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use cib_store::text;
 use sansio::edge::{Conn, Input, Output};
-use sim_folder::{Folder, FolderFaults};
+use testkit::disk::{Folder, FolderFaults};
 
 use super::kit::{CLUSTER, Got, Kit, PROPERTY, ROOT, SYNC, code, request};
 
@@ -244,7 +244,7 @@ fn a_delayed_change_is_never_overtaken_by_a_later_one() {
     kit.hangs = true;
     for value in ["first", "second"] {
         let text = property(value).replace("\"4096\"", "\"0\"");
-        kit.send(one, crm_ipc::Flags::NONE, text.as_bytes());
+        kit.send(one, messaging::ipc::Flags::NONE, text.as_bytes());
     }
     assert!(kit.cib().contains("value=\"first\""));
     kit.input(Input::Closed { conn: one, why: "it exited".into() });
@@ -294,7 +294,7 @@ fn a_full_disk_takes_no_changes_of_clients() {
     // Questions, dry runs and changes of the status go on.
     assert_eq!(code(&kit.ask(two, &request("cib_query", SYNC, "", ""))), Some(0));
     let dry = property("dry").replace("cib_callopt=\"4096\"", "cib_callopt=\"4608\"");
-    kit.send(two, crm_ipc::Flags::CLIENT_RESPONSE, dry.as_bytes());
+    kit.send(two, messaging::ipc::Flags::CLIENT_RESPONSE, dry.as_bytes());
     assert_eq!(code(&kit.got(two)), Some(0));
     assert_eq!(code(&kit.ask(two, &state(1))), Some(0));
     // What peers change is performed.
@@ -457,7 +457,7 @@ fn two_that_wait_on_one_connection_are_both_answered() {
     kit.hangs = true;
     let event = |value: &str| property(value).replace("\"4096\"", "\"0\"");
     for value in ["a", "b"] {
-        kit.send(one, crm_ipc::Flags::NONE, event(value).as_bytes());
+        kit.send(one, messaging::ipc::Flags::NONE, event(value).as_bytes());
         assert_eq!(kit.got(one), []);
     }
     kit.last.clear();

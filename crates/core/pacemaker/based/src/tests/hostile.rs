@@ -1,7 +1,7 @@
 //! What nobody should send: refused with the reference's code, and the CIB is
 //! what it was.
 
-use crm_ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags};
 use sansio::edge::{Channel, Conn, Frame, Input};
 
 use super::clients::RESTRICTED;
@@ -164,9 +164,9 @@ fn frames_that_lie_are_dropped_and_the_client_is_served_on() {
         lies.push(Frame { body: frame.body[..cut].to_vec(), ..frame.clone() });
     }
     // A few bytes that would be more than a message may be.
-    let bomb = messages::compress(&vec![0; 1 << 20]);
+    let bomb = messaging::cluster::compress(&vec![0; 1 << 20]);
     let mut head = vec![0; 8];
-    let sizes = [messages::TEXT_MAX + 1, bomb.len(), 1, 1];
+    let sizes = [messaging::cluster::TEXT_MAX + 1, bomb.len(), 1, 1];
     sizes.iter().for_each(|n| head.extend(u32::try_from(*n).expect("they fit").to_le_bytes()));
     lies.push(Frame { channel: Channel::Request, id: 2, error: 0, body: [head, bomb].concat() });
     for frame in lies {

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use cib::Cib;
 use cib_store::{BaseJob, BaseText, text};
-use crm_ipc::{Codec, Flags, Users};
-use ha_types::Node;
-use messages::{Kind, Received};
+use messaging::cluster::{Kind, Received};
+use messaging::ipc::{Codec, Flags, Users};
 use pcmk_types::FeatureSet;
+use sansio::cluster::Node;
 use sansio::edge::{Channel, Conn, Credentials, FileStep, FilesFailed, Frame, Input, Output};
 use sansio::{Cancel, Core, Job, Mono, Now, Wall, step};
 use schema::Version;
-use sim_folder::Folder;
+use testkit::disk::Folder;
 
 use crate::{Based, Config, Files};
 

@@ -142,7 +142,7 @@ fn pong(kit: &Kit, number: u64, digest: &str) -> String {
 }
 
 /// What was sent since the last look.
-fn sent(kit: &mut Kit) -> Vec<(messages::Destination, String)> {
+fn sent(kit: &mut Kit) -> Vec<(messaging::cluster::Destination, String)> {
     std::mem::take(&mut kit.based.sent)
 }
 
@@ -159,7 +159,7 @@ fn who_differs_gets_our_cib() {
     let text = pong(&kit, number, other);
     kit.message("n2", &text);
     let sent_now = sent(&mut kit);
-    let [(messages::Destination::Node { name, .. }, text)] = &sent_now[..] else {
+    let [(messaging::cluster::Destination::Node { name, .. }, text)] = &sent_now[..] else {
         panic!("{sent_now:?}")
     };
     assert_eq!(name.as_deref(), Some("n2"));
@@ -201,7 +201,7 @@ fn older_peers_get_what_came_of_a_transaction() {
             && !text.contains("cib_callid")
     };
     assert!(
-        matches!(&sent_now[..], [(messages::Destination::All, text)] if is_whole(text)),
+        matches!(&sent_now[..], [(messaging::cluster::Destination::All, text)] if is_whole(text)),
         "{sent_now:?}"
     );
 }

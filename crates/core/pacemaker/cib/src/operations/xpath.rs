@@ -17,7 +17,7 @@ const STEPS_PER_NODE: u64 = 1024;
 /// The steps that one expression may take. Evaluation blocks the daemon, so only
 /// privileged users get a budget that grows with the CIB.
 pub(crate) fn budget(document: &Document, call: &Call<'_>) -> u64 {
-    match call.user.is_none_or(acl::is_privileged) {
+    match call.user.is_none_or(crate::acl::is_privileged) {
         true => STEPS + STEPS_PER_NODE * document.count() as u64,
         false => STEPS,
     }

@@ -1,8 +1,8 @@
 //! Passes the events of the links and of the CPG client to the parts that they concern.
 
-use cpg_client::Event as ClusterEvent;
 use ha_xml::NodeRef;
-use messages::{PeerEvent, Processes, Reason, State as Presence};
+use messaging::cluster::{PeerEvent, Processes, Reason, State as Presence};
+use messaging::cpg::Event as ClusterEvent;
 use sansio::edge::{Level, Output};
 
 use super::{Controller, Startup};
@@ -66,7 +66,7 @@ impl Controller {
         self.start_if_ready();
     }
 
-    pub(super) fn on_left_group(&mut self, left: &[messages::Leaving]) {
+    pub(super) fn on_left_group(&mut self, left: &[messaging::cluster::Leaving]) {
         for leaving in left {
             self.membership().on_left_group(leaving);
             // After a lost node, the new view has the votes counted again.
@@ -87,7 +87,8 @@ impl Controller {
                         _ => self.remove_voter(name),
                     }
                     let (id, state) = (peer.node.map_or(0, |node| node.0), state_name(peer.state));
-                    self.executors.alert(&self.rt, &alerts::Event::Node { node: name, id, state });
+                    self.executors
+                        .alert(&self.rt, &agents::alerts::Event::Node { node: name, id, state });
                 }
             }
             PeerEvent::Processes { peer, last, .. } => {

@@ -1,6 +1,6 @@
 //! The controller's state and last timer, for the simulator's coverage.
 
-use cpg_client::Cluster;
+use messaging::cpg::Cluster;
 use sansio::{Inspect, TimerId};
 
 use super::Controller;

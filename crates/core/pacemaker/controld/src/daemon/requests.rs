@@ -1,10 +1,10 @@
 //! Routes controller messages, and dispatches the requests that are for this controller.
 
+use crate::local_resources::{Answer, Asker};
 use cib::{CallOptions, Operation};
 use cib_status::{Entry, History};
 use ha_xml::{Document, Form, NodeRef};
-use local_resources::{Answer, Asker};
-use messages::{Kind, Received};
+use messaging::cluster::{Kind, Received};
 use sansio::edge::Level;
 
 use super::Controller;

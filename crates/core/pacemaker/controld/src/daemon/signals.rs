@@ -283,7 +283,7 @@ impl Controller {
                 self.nodes
                     .cache()
                     .remote_named(node)
-                    .is_some_and(|peer| peer.state != Some(messages::State::Member))
+                    .is_some_and(|peer| peer.state != Some(messaging::cluster::State::Member))
             },
             lacks_controller: &|node| {
                 !self.nodes.is_remote(node) && !self.nodes.is_active_named(node)

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use crate::local_resources::{Asker, EXPECT_ARRIVAL};
 use ha_xml::Document;
-use local_resources::{Asker, EXPECT_ARRIVAL};
-use messages::Kind;
+use messaging::cluster::Kind;
 use sansio::edge::Level;
 use transition::{Action, ActionIx};
 

@@ -5,7 +5,7 @@ mod notification;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use messages::State as Presence;
+use messaging::cluster::State as Presence;
 use pcmk_types::ExecStatus;
 use pcmk_types::score::INFINITY;
 use sansio::edge::Level;

@@ -18,7 +18,7 @@ use std::time::Duration;
 use cib::CallOptions;
 use cib_status::NodeState;
 use ha_xml::{Document, NodeRef};
-use messages::{Peer, State as Presence};
+use messaging::cluster::{Peer, State as Presence};
 use pcmk_types::FeatureSet;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cib::Operation;
 use ha_xml::{Document, Form, NodeRef};
-use messages::ConfiguredNode;
+use messaging::cluster::ConfiguredNode;
 use planner::Planner;
 use sansio::edge::{Level, Output, PersistId};
 use sansio::{Mono, mutant};
@@ -188,7 +188,7 @@ impl Scheduler<'_> {
         self.rt.log(Level::Notice, text);
         let mut text = String::new();
         cib.write(Form::FORMATTED, &mut text);
-        let bytes = messages::compress(text.as_bytes());
+        let bytes = messaging::cluster::compress(text.as_bytes());
         self.rt.push(Output::Persist { id: PersistId(1), name, bytes });
     }
 

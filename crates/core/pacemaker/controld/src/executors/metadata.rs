@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use local_resources::Describe;
+use crate::local_resources::Describe;
 use sansio::edge::{Child, ChildEvent, Output};
 
 use crate::runtime::Runtime;

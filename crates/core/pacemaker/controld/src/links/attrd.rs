@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags};
 use pcmk_proto::attrd::{self, Failures, INSTANCE_ATTRIBUTES, Request, SERVICE, Sender};
 use sansio::edge::{Channel, Frame, Level};
 

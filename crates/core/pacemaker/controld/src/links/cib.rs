@@ -6,8 +6,8 @@ mod purpose;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, NodeRef};
+use messaging::ipc::{Codec, Flags};
 pub(crate) use pcmk_proto::cib::transaction;
 use pcmk_proto::cib::{
     Call, CallOptions, DIFF_NOTIFY, Incoming, REFRESH_NOTIFY, SERVICE_SHARED_MEMORY, registration,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags};
 pub(crate) use pcmk_proto::fencer::FenceResult;
 use pcmk_proto::fencer::{
     Command, EventKind, Fencing, Incoming, NOTIFY_DISCONNECT, NOTIFY_FENCE, NOTIFY_HISTORY_SYNCED,

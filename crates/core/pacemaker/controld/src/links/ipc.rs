@@ -3,8 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags, IpcError};
 use ha_xml::{Document, ParseError};
+use messaging::ipc::{Codec, Flags, IpcError};
 use sansio::edge::{Channel, Conn, Frame, Level, Output};
 
 use crate::runtime::{LinkId, Runtime};
@@ -78,7 +78,7 @@ impl IpcLink {
             codec,
             stage: Stage::Closed,
             attempts: 0,
-            text_max: messages::TEXT_MAX,
+            text_max: messaging::cluster::TEXT_MAX,
             conn: Conn(0),
             last_request: 0,
             accepts_parts: false,
@@ -139,7 +139,7 @@ impl IpcLink {
     /// [IPC-4] Learns from a received frame whether large requests can be sent uncompressed.
     /// Compressing a large CIB blocks the event loop for hundreds of milliseconds.
     pub(crate) fn detect_multipart(&mut self, frame: &Frame) {
-        self.accepts_parts = crm_ipc::is_marked(frame);
+        self.accepts_parts = messaging::ipc::is_marked(frame);
     }
 
     /// Sends a request and returns its number.
@@ -155,7 +155,12 @@ impl IpcLink {
         }
         self.last_request = self.last_request.checked_add(1).unwrap_or(1);
         let frame = if self.accepts_parts {
-            crm_ipc::uncompressed(Channel::Request, self.last_request, flags, text.as_bytes())?
+            messaging::ipc::uncompressed(
+                Channel::Request,
+                self.last_request,
+                flags,
+                text.as_bytes(),
+            )?
         } else {
             self.codec.request(self.last_request, flags, text.as_bytes())?
         };

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags, IpcError};
 use ha_xml::Document;
+use messaging::ipc::{Codec, Flags, IpcError};
 use sansio::edge::{Channel, Level};
 
 use super::ipc::{IpcLink, LinkInput};

@@ -2,7 +2,7 @@
 
 use cib::Operation;
 use ha_xml::{Document, NodeRef};
-use messages::{Processes, State as Presence};
+use messaging::cluster::{Processes, State as Presence};
 use sansio::edge::Level;
 use sansio::{Wall, mutant};
 

@@ -3,7 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use local_resources::{ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions};
+use crate::local_resources::{
+    ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions,
+};
 use pcmk_types::{ExecStatus, ocf};
 use sansio::{Mono, mutant};
 

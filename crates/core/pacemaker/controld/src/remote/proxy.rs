@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crm_ipc::{Codec, Flags, acknowledgement};
 use ha_xml::{Document, Form, NodeRef};
+use messaging::ipc::{Codec, Flags, acknowledgement};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::{Channel, Conn, Frame, Level, Output};
 use sansio::mutant;

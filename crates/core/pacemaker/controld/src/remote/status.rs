@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cib_status::NodeState;
 use ha_xml::{Document, NodeRef};
-use messages::{RemoteNode, State as Presence};
+use messaging::cluster::{RemoteNode, State as Presence};
 use pcmk_types::boolean::is_true;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};

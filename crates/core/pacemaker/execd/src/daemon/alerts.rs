@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use agent_metadata::standard::{Action, Standard, ended};
+use agents::standard::{Action, Standard, ended};
 use pcmk_types::ExecStatus;
 use sansio::edge::{Care, ChildEvent, Conn, Level, Output, Spawn};
 

@@ -1,6 +1,6 @@
 //! Actions that are wanted no more.
 
-use agent_metadata::standard::Outcome;
+use agents::standard::Outcome;
 use pcmk_proto::executor::options::DROP_RECURRING;
 use pcmk_types::ExecStatus;
 use sansio::edge::{Conn, Output};

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use agent_metadata::standard::Outcome;
+use agents::standard::Outcome;
 use claims::{Agent, Call, Ledger, State};
 use ha_xml::Document;
 use pcmk_proto::xml::Text;

@@ -10,9 +10,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use agent_metadata::standard::Outcome;
-use crm_ipc::{Codec, Flags};
+use agents::standard::Outcome;
 use ha_xml::Document;
+use messaging::ipc::{Codec, Flags};
 use pcmk_proto::fencer::{
     Command, EventKind, Incoming, Request, SERVICE, Sender, options, registration,
 };

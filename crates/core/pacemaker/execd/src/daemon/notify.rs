@@ -1,6 +1,6 @@
 //! What clients are told.
 
-use crm_ipc::{Flags, IpcError};
+use messaging::ipc::{Flags, IpcError};
 use pcmk_proto::executor::options::{CHANGES_ONLY, ORIGINATOR_ONLY};
 use pcmk_proto::xml::Text;
 use pcmk_types::ExecStatus;

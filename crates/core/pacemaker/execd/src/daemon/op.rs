@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use agent_metadata::standard::{Agent, Outcome, Standard};
+use agents::standard::{Agent, Outcome, Standard};
 use sansio::Mono;
 
 use super::units::UnitWork;

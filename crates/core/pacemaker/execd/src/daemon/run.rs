@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use agent_metadata::standard::{self, Action, Outcome, Standard};
+use agents::standard::{self, Action, Outcome, Standard};
 use pcmk_types::key::op_key;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{Care, ChildEvent, Level, Output, Spawn};

@@ -6,9 +6,9 @@ mod fencing;
 mod orders;
 mod units;
 
-use agent_metadata::standard::Places;
-use crm_ipc::{Codec, Flags};
+use agents::standard::Places;
 use ha_xml::Document;
+use messaging::ipc::{Codec, Flags};
 use sansio::edge::{
     Channel, Child, ChildEvent, Conn, Credentials, Frame, Input, Output, Said, Spawn, User,
 };

@@ -13,7 +13,7 @@
 
 use std::time::Duration;
 
-use agent_metadata::standard::Outcome;
+use agents::standard::Outcome;
 use pcmk_types::{ExecStatus, ocf};
 use sansio::edge::{
     ChildEvent, Level, Output, UnitAnswer, UnitCall, UnitId, UnitRefusal, UnitState, UnitVerb,

@@ -1,6 +1,6 @@
 //! Clients: their requests, and how answers and notifications get to them.
 
-use crm_ipc::{Flags, Text, acknowledgement};
+use messaging::ipc::{Flags, Text, acknowledgement};
 use pcmk_proto::fencer::{Message, SERVICE, options};
 use pcmk_types::codes::ExitCode;
 use sansio::Now;

@@ -3,7 +3,7 @@
 use pcmk_proto::fencer::SERVICE;
 
 use super::*;
-use crm_ipc::{Codec, Flags, Text};
+use messaging::ipc::{Codec, Flags, Text};
 use pcmk_types::codes::ExitCode;
 use sansio::Wall;
 use sansio::edge::{Channel, Credentials, Frame, Reset};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use agent_metadata::fence::{Definition, Traits, can};
-use agent_metadata::standard::output_of;
+use agents::fence::{Definition, Traits, can};
+use agents::standard::output_of;
 use pcmk_types::codes::ReturnCode;
 use sansio::Now;
 use sansio::edge::{ChildEvent, Level};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use agent_metadata::fence::{Traits, remapped};
+use agents::fence::{Traits, remapped};
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Message, SERVICE, Verdict, integer, options};
 

@@ -1,6 +1,6 @@
 //! Warnings about device parameters whose values have no effect.
 
-use agent_metadata::fence::{Traits, entries};
+use agents::fence::{Traits, entries};
 use pcmk_types::interval::{interval_ms_or_zero, milliseconds};
 use pcmk_types::number::integer;
 
@@ -48,7 +48,7 @@ fn problem(device: &Device, name: &str, value: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use agent_metadata::fence::Definition;
+    use agents::fence::Definition;
 
     #[test]
     fn only_invalid_values_are_reported() {

@@ -7,8 +7,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use agent_metadata::fence::{self, agent_input, remapped};
-use agent_metadata::standard::output_of;
+use agents::fence::{self, agent_input, remapped};
+use agents::standard::output_of;
 use pcmk_proto::fencer::Verdict;
 use sansio::edge::{ChildEvent, Level};
 use sansio::{Mono, Now, mutant};

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use agent_metadata::fence::{Definition, Traits};
+use agents::fence::{Definition, Traits};
 
 use super::device::{Check, Device, WATCHDOG, is_watchdog_agent};
 use super::topology::{Matches, Topology};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use agent_metadata::fence::{Definition, Traits, can, entries, host_list, host_map, remapped};
+use agents::fence::{Definition, Traits, can, entries, host_list, host_map, remapped};
 use pcmk_proto::fencer::integer;
 use pcmk_types::interval::interval_ms_or_zero;
 

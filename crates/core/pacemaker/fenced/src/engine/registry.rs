@@ -3,7 +3,7 @@
 use std::collections::btree_map::Entry;
 use std::time::Duration;
 
-use agent_metadata::fence::{Definition, Parameters, host_list};
+use agents::fence::{Definition, Parameters, host_list};
 use pcmk_proto::fencer::Verdict;
 use pcmk_types::codes::ExitCode;
 use sansio::Now;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use agent_metadata::fence::{Definition, Parameters};
+use agents::fence::{Definition, Parameters};
 use pcmk_proto::fencer::{Message, Verdict, WatchdogReport, integer, options};
 use pcmk_types::codes::ExitCode;
 use sansio::edge::Level as LogLevel;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use agent_metadata::fence::{can, targets};
+use agents::fence::{can, targets};
 use pcmk_proto::fencer::{Verdict, options};
 use sansio::Now;
 use sansio::edge::Level;

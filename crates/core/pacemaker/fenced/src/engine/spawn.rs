@@ -1,6 +1,6 @@
 //! How a fence agent is started.
 
-use agent_metadata::fence::{Traits, program};
+use agents::fence::{Traits, program};
 use sansio::edge::{Care, Child, Secret, Spawn};
 
 use super::device::contains;

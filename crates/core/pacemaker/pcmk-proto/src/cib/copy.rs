@@ -23,9 +23,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use cib::Operation;
-use crm_ipc::Codec;
 use ha_xml::patchset::{self, Check, PatchError};
 use ha_xml::{Document, EditError, NodeRef};
+use messaging::ipc::Codec;
 use sansio::edge::{self, Conn, Level};
 use sansio::{Mono, Now};
 

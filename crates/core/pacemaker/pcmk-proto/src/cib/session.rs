@@ -22,8 +22,8 @@ mod tests;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags};
 use ha_xml::{Document, NodeRef};
+use messaging::ipc::{Codec, Flags};
 use sansio::edge::{self, Channel, Conn, Frame, Level};
 use sansio::{Mono, Now};
 
@@ -298,7 +298,7 @@ impl Session {
         Conn(self.first_conn + self.conns.saturating_sub(1))
     }
 
-    fn send(&mut self, text: &str, flags: Flags) -> Result<(), crm_ipc::IpcError> {
+    fn send(&mut self, text: &str, flags: Flags) -> Result<(), messaging::ipc::IpcError> {
         self.frames = self.frames.checked_add(1).unwrap_or(1);
         let frame = self.codec.request(self.frames, flags, text.as_bytes())?;
         self.out.push_back(Output::Frame { conn: self.conn(), frame });

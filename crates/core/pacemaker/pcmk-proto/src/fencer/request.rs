@@ -1,6 +1,6 @@
 //! Requests to the fencer.
 
-use agent_metadata::linux_ha;
+use agents::linux_ha;
 use ha_xml::NodeId;
 
 use super::SERVICE;

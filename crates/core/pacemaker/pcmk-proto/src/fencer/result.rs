@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use agent_metadata::standard::Outcome;
+use agents::standard::Outcome;
 use ha_xml::NodeRef;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::{ExecStatus, ocf};

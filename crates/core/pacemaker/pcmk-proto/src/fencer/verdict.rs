@@ -1,6 +1,6 @@
 //! What came of an action or a request, and its form in messages.
 
-use agent_metadata::standard::{Action, Standard, ended, output_of};
+use agents::standard::{Action, Standard, ended, output_of};
 use ha_xml::NodeRef;
 use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;

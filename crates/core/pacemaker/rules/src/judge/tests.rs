@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 
-use ha_time::{Here, Style, Time};
 use ha_xml::Document;
 use pcmk_types::codes::ReturnCode;
+use pcmk_types::time::{Here, Style, Time};
 
 use super::*;
 use crate::{Match, Severity};

@@ -1,5 +1,5 @@
-use ha_time::{Here, Time};
 use ha_xml::Document;
+use pcmk_types::time::{Here, Time};
 
 use super::*;
 

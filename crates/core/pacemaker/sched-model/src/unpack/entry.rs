@@ -205,8 +205,8 @@ impl Cluster {
         let Some(epoch_s) = self.histories[look.entry].recorded_change() else {
             return "unknown time".into();
         };
-        let here = ha_time::Here { epoch_s, utc_offset_s: self.utc_offset_s };
-        let text = ha_time::Time::at(here).show_like_ctime();
+        let here = pcmk_types::time::Here { epoch_s, utc_offset_s: self.utc_offset_s };
+        let text = pcmk_types::time::Time::at(here).show_like_ctime();
         text.split_once(' ').map_or(text.clone(), |(_, date)| date.to_owned())
     }
 

@@ -1,6 +1,6 @@
 //! Clients.
 
-use crm_ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags};
 use sansio::Rng;
 use sansio::edge::{Conn, Credentials, Input};
 

@@ -134,7 +134,7 @@ struct Cpu {
 /// An executor with a client.
 struct Bench {
     execd: Child,
-    client: pcmk_ipc::Client,
+    client: pcmk_client::ipc::Client,
 }
 
 impl Drop for Bench {
@@ -155,7 +155,7 @@ impl Bench {
         let mut execd = start();
         let end = Instant::now() + PATIENCE;
         let client = loop {
-            match pcmk_ipc::Client::connect("lrmd") {
+            match pcmk_client::ipc::Client::connect("lrmd") {
                 Ok(client) => break client,
                 Err(why) => assert!(Instant::now() < end, "no connection: {why}"),
             }

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use cib_client::{Channel, Client, Error};
 use compare::based::Mode;
 use ha_xml::{Document, Escaping, Form, NodeRef, digest, patchset};
+use pcmk_client::cib::{Channel, Client, Error};
 use pcmk_proto::cib::{Call, CallOptions};
 use sansio::Rng;
 

@@ -1,7 +1,7 @@
 //! Access control: what Debian's `cibadmin` shows a user, and which of his
 //! changes it takes.
 
-use acl::{Acl, Act, Denied};
+use cib::acl::{Acl, Act, Denied};
 use compare::xml::random::{self, Rng, Taste};
 use ha_xml::patchset::{self, AttrOrder};
 use ha_xml::{Document, Escaping, Form};
@@ -95,7 +95,7 @@ fn a_user_sees_what_cibadmin_shows_him() {
         let doc = cib(&mut Rng::new(seed));
         let path = folder.file("cib.xml", &printed(&doc));
         let ran = cibadmin(&path, &["-Q"]);
-        assert!(acl::needed(&doc, USER), "seed {seed}");
+        assert!(cib::acl::needed(&doc, USER), "seed {seed}");
         let view = Acl::of(&doc, USER, &[]).readable(&doc);
         let ours = view.as_ref().map(printed);
         let theirs = match ran.code {

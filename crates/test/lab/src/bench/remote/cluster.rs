@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Instant;
 
-use observe::{Event, Step};
+use sansio::observe::{Event, Step};
 
 use super::options::{Options, Part};
 use crate::bench::cluster::POLL_INTERVAL;

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use ha_xml::Document;
-use pcmk_ipc::{Client, Error};
+use pcmk_client::ipc::{Client, Error};
 
 use super::cluster::{BenchCluster, Setup, Startup, host_of};
 use super::report::{Metric, Results};

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use lab::layout::MachineLock;
 use lab::{Lab, Mix, NODE_SHARE, Spec};
-use observe::{Event, Node, Observation, Step};
+use sansio::observe::{Event, Node, Observation, Step};
 
 use crate::support::{program, require, tree};
 

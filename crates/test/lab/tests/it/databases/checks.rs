@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use observe::{Event, Node};
+use sansio::observe::{Event, Node};
 
 use super::acknowledgements::find_two_primaries;
 use super::database::{Database, Topology};

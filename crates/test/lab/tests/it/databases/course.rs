@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use observe::{Event, Node, PowerCause};
+use sansio::observe::{Event, Node, PowerCause};
 
 use super::checks::Checker;
 use super::database::{Database, Topology};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use lab::Stack;
-use observe::{Event, Node, Step};
+use sansio::observe::{Event, Node, Step};
 
 use super::Pair;
 use super::fixture::{CONNECTION_OPS, REMOTE, RemoteLab};

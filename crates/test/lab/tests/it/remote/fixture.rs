@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use lab::layout::MachineLock;
 use lab::{Lab, Mix, Spec};
-use observe::{Event, Node, Observation, Step};
+use sansio::observe::{Event, Node, Observation, Step};
 
 use super::Pair;
 use crate::support::{program, require, tree, wait_for};

@@ -1,7 +1,7 @@
 //! Frozen remote nodes do not stop the controller that hosts their connections.
 
 use lab::Spec;
-use observe::{Event, Node, Step};
+use sansio::observe::{Event, Node, Step};
 
 use super::Pair;
 use super::fixture::{LOG, REMOTE, RemoteLab};

@@ -1,6 +1,6 @@
 //! A guest node that is one of the lab's nodes.
 
-use observe::Event;
+use sansio::observe::Event;
 
 use super::Pair;
 use super::fixture::{REMOTE, RemoteLab};

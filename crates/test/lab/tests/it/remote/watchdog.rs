@@ -1,7 +1,7 @@
 //! Watchdog fencing of a remote node with Debian's sbd. A lab node has no watchdog device, so the
 //! reset is the one that sbd itself performs when its timeout expires.
 
-use observe::{Event, Node, Step};
+use sansio::observe::{Event, Node, Step};
 
 use super::Pair;
 use super::fixture::{LOG, REMOTE, RemoteLab};

@@ -1,6 +1,6 @@
 //! What follows a fencing, and what must not lead to one.
 
-use crm_ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags};
 use sansio::Core;
 use sansio::edge::{Input, Level, Output};
 
@@ -44,7 +44,7 @@ fn who_is_fenced_by_hand_and_hangs_is_not_waited_for() {
 #[test]
 fn a_node_that_only_the_cib_knows_is_fenced_by_hand() {
     let mut kit = Kit::decides();
-    let old = messages::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
+    let old = messaging::cluster::ConfiguredNode { uuid: "9".into(), name: "n9".into() };
     kit.core.nodes.with_cache(|peers| peers.set_configured(&[old]));
     kit.event("stonith-ng", &notice("n9", 0));
     assert_eq!(kit.count("cib_shm", &["uname=\"n9\"", "expected=\"down\""]), 1);

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crm_ipc::{Codec, Flags, Users};
-use ha_types::Node;
 use ha_xml::Document;
-use messages::{
+use messaging::cluster::{
     Destination, Kind, Leaving, Member, Processes, Reason, Received, State as Presence,
 };
+use messaging::ipc::{Codec, Flags, Users};
 use pcmk_types::FeatureSet;
+use sansio::cluster::Node;
 use sansio::edge::{ChildEvent, Conn, Credentials, Input, Output};
 use sansio::{Core, Mono, NoJob, Now, Wall};
 
@@ -32,7 +32,7 @@ impl Users for Root {
 #[derive(Debug)]
 struct Idle;
 
-impl election::ProcessorTime for Idle {
+impl messaging::election::ProcessorTime for Idle {
     fn user_time(&self) -> Duration {
         Duration::ZERO
     }
@@ -130,7 +130,7 @@ impl Kit {
     /// One that has not heard of the cluster yet.
     pub(super) fn begins() -> Self {
         let config = Config {
-            cluster: cpg_client::Config {
+            cluster: messaging::cpg::Config {
                 kind: Some(Kind::CRMD),
                 pid: 100,
                 host_name: "n1".into(),

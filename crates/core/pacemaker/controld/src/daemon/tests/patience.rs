@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crm_ipc::{BUFFER_DEFAULT, Codec, Flags, Parts};
+use messaging::ipc::{BUFFER_DEFAULT, Codec, Flags, Parts};
 use sansio::edge::Output;
 
 use super::kit::{Kit, action, fence, join_confirm, join_request, message, plan, start};

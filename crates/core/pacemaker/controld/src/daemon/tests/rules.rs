@@ -1,6 +1,6 @@
 //! The safety requirements of `docs/spec/controller.md`, one test or more for each.
 
-use messages::{Leaving, Member, Reason};
+use messaging::cluster::{Leaving, Member, Reason};
 use sansio::edge::Input;
 
 use super::kit::{Kit, UUID, action, fence, join_confirm, join_request, message, plan, start};
@@ -401,7 +401,7 @@ fn who_is_lost_while_it_leaves_may_run_something() {
         let mut kit = Kit::decides();
         kit.hears(2, &message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", ""));
         kit.goes(2);
-        let member = Member { node: ha_types::Node(2), pid: 9 };
+        let member = Member { node: sansio::cluster::Node(2), pid: 9 };
         kit.core.on_left_group(&[Leaving { member, reason }]);
         let state =
             node_state(&kit.core.nodes, &kit.core.fsm, 2, Fields::ALL).expect("it was there");
@@ -426,7 +426,7 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
     let wants = message("req_shutdown", "crm_sys_to=\"crmd\" crm_sys_from=\"crmd\"", "");
     let goodbye = |kit: &mut Kit| {
         kit.hears(3, &wants);
-        let member = Member { node: ha_types::Node(3), pid: 9 };
+        let member = Member { node: sansio::cluster::Node(3), pid: 9 };
         kit.core.on_left_group(&[Leaving { member, reason: Reason::Leave }]);
     };
     let expected = |mut kit: Kit| {
@@ -447,7 +447,7 @@ fn who_is_lost_with_the_last_dc_is_what_that_one_expected() {
     // What is written may be older than the controller that was lost with its node.
     let mut kit = Kit::follows();
     kit.states = "<node_state id=\"3\" uname=\"n3\" in_ccm=\"0\" expected=\"down\"/>".into();
-    let member = Member { node: ha_types::Node(3), pid: 9 };
+    let member = Member { node: sansio::cluster::Node(3), pid: 9 };
     kit.core.on_left_group(&[Leaving { member, reason: Reason::NodeDown }]);
     assert_eq!(expected(kit).as_deref(), Some("member"));
 
@@ -471,7 +471,7 @@ fn who_comes_and_is_lost_before_it_joined_may_run_something() {
         kit.comes(3);
         let asked = kit.asked.len();
         kit.goes(3);
-        let member = Member { node: ha_types::Node(3), pid: 9 };
+        let member = Member { node: sansio::cluster::Node(3), pid: 9 };
         kit.core.on_left_group(&[Leaving { member, reason }]);
         kit.run();
         let state =

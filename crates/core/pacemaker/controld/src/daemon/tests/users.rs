@@ -1,6 +1,6 @@
 //! [CTRL-46] Members of the cluster's group, who may connect and may not do everything.
 
-use crm_ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags};
 use sansio::edge::{Conn, Credentials, Input};
 
 use super::kit::{Kit, UUID, message, plan, start};

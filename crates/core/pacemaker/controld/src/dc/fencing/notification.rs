@@ -1,6 +1,6 @@
 //! What every controller does when the fencer reports a completed operation.
 
-use messages::State as Presence;
+use messaging::cluster::State as Presence;
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
 
@@ -135,7 +135,7 @@ pub(crate) fn send_alert(
     let description = format!(
         "Operation {action} of {target} by {executioner} for {client}@{origin}: {result} (ref={id})"
     );
-    let event = alerts::Event::Fencing {
+    let event = agents::alerts::Event::Fencing {
         node: target,
         action: FenceNotification::NAME,
         description: &description,

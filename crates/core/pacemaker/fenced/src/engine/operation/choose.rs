@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use agent_metadata::fence::can;
+use agents::fence::can;
 use pcmk_proto::fencer::{Message, SERVICE, Verdict};
 use sansio::Now;
 use sansio::edge::Level;

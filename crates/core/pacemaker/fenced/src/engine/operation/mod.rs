@@ -23,7 +23,7 @@ mod time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use agent_metadata::fence::can;
+use agents::fence::can;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{Verdict, integer};
 use sansio::{Mono, Now};

@@ -13,7 +13,7 @@ use crate::engine::device::is_fencing;
 use crate::engine::{Engine, Wake, counted};
 
 /// What a peer before 2.1.5 does not say: it is taken for able to switch on.
-const CAN_OF_OLD: u32 = agent_metadata::fence::can::ON;
+const CAN_OF_OLD: u32 = agents::fence::can::ON;
 /// Devices that a peer's answer is read for.
 const DEVICES_MAX: usize = 10_000;
 

@@ -1,8 +1,8 @@
 //! The conversation, message by message.
 
 use super::*;
-use crm_ipc::Flags;
 use ha_xml::Form;
+use messaging::ipc::Flags;
 use sansio::edge::{Channel, Credentials, Input, Output};
 
 const NOW: Now = Now { mono: Mono(0), wall: sansio::Wall(0), utc_offset_s: 0 };

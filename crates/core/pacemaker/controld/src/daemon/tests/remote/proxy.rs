@@ -1,6 +1,6 @@
 //! The IPC proxy.
 
-use crm_ipc::{Codec, Flags};
+use messaging::ipc::{Codec, Flags};
 use sansio::edge::Input;
 
 use super::{Kit, invoke, message, monitored, on_far, reply, say};

@@ -1,7 +1,0 @@
-//! The program; what it does is in the library beside it.
-
-use std::process::ExitCode;
-
-fn main() -> ExitCode {
-    pacemaker_based::main()
-}

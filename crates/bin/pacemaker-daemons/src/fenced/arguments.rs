@@ -1,0 +1,71 @@
+//! The command line.
+
+use cli_help::Opt;
+use pcmk_daemon::{Arguments, LOGFILE_OPTION, Program, Word};
+use pcmk_types::options::Daemon;
+
+/// The daemon's options and commands.
+pub(crate) const PROGRAM: Program = Program {
+    name: crate::fenced::DAEMON,
+    purpose: "The fencer runs fence agents and reports the results to the cluster.",
+    options: &[
+        Opt::new("stand-alone", 's', "Serve local clients without Corosync or a CIB (for testing)"),
+        Opt::new("stand-alone-w-cpg", 'c', "Connect to Corosync, but not to the CIB (for testing)"),
+        LOGFILE_OPTION,
+    ],
+    words: &[Word {
+        name: "metadata",
+        help: "the parameters common to all fence devices, as XML",
+        text: || Daemon::Fencer.metadata_at(pcmk_daemon::initial_feature_set()),
+    }],
+    single_word: false,
+};
+
+/// How to run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Run {
+    pub(crate) stand_alone: bool,
+    pub(crate) without_cib: bool,
+}
+
+impl Run {
+    pub(crate) fn new(given: &Arguments) -> Self {
+        Self { stand_alone: given.has("stand-alone"), without_cib: given.has("stand-alone-w-cpg") }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use pcmk_daemon::Request;
+
+    use super::*;
+
+    fn parsed(line: &str) -> Option<Request> {
+        PROGRAM.parse(["fenced"].into_iter().chain(line.split_whitespace())).ok()
+    }
+
+    fn served(line: &str) -> Arguments {
+        let Some(Request::Serve(given)) = parsed(line) else { panic!("{line}: does not run") };
+        given
+    }
+
+    #[test]
+    fn options_are_those_of_the_reference() {
+        for (line, stand_alone, without_cib) in
+            [("", false, false), ("-s", true, false), ("--stand-alone-w-cpg", false, true)]
+        {
+            assert_eq!(Run::new(&served(line)), Run { stand_alone, without_cib }, "{line}");
+        }
+        let logs = served("-s -VV -l /a").logs;
+        assert_eq!((logs.verbosity, logs.log_files), (2, vec!["/a".to_owned()]));
+        assert_eq!(
+            parsed("metadata"),
+            Some(Request::Print(
+                Daemon::Fencer.metadata_at(pcmk_daemon::initial_feature_set()),
+                None
+            ))
+        );
+        assert_eq!(parsed("-?"), Some(Request::Print(PROGRAM.help(), None)));
+        assert!(parsed("--bogus").is_none() && parsed("file").is_none());
+    }
+}

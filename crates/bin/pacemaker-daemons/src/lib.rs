@@ -1,0 +1,4 @@
+//! pacemakerd and its six subdaemons.
+
+pub mod based;
+pub mod fenced;

@@ -1,0 +1,133 @@
+//! Clients that mean harm: whatever they send, and however many they are, those
+//! beside them are served and what recurs goes on.
+
+use std::io::Write;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixStream};
+use std::time::Duration;
+
+use compare::execd::Talk;
+use pcmk_client::ipc::Client;
+
+use crate::execd::room::{OURS, isolated};
+
+const NOBODY: u32 = 65534;
+/// For a refusal or an answer.
+const SOON: Option<Duration> = Some(Duration::from_secs(10));
+const SIGN_ON: &[u8] = b"<lrmd_command t='lrmd' lrmd_op='register' lrmd_clientname='bad' \
+    lrmd_protocol_version='1.1'/>";
+
+/// Somebody who may connect and no more: a member of the cluster's group.
+fn as_stranger<T>(what: impl FnOnce() -> T) -> T {
+    use nix::unistd::{Group, setresgid, setresuid};
+    let gid = Group::from_name("haclient").expect("groups").expect("haclient").gid;
+    setresgid(gid, gid, 0.into()).expect("the group");
+    setresuid(NOBODY.into(), NOBODY.into(), 0.into()).expect("the user");
+    let done = what();
+    setresuid(0.into(), 0.into(), 0.into()).expect("root again");
+    setresgid(0.into(), 0.into(), 0.into()).expect("root's group again");
+    done
+}
+
+fn socket() -> Option<UnixStream> {
+    let address = SocketAddr::from_abstract_name("lrmd").expect("a name");
+    UnixStream::connect_addr(&address).ok()
+}
+
+/// What no client of good will sends: no XML, too deep, too long, half of it, and privileged
+/// requests in strange forms.
+fn texts() -> Vec<Vec<u8>> {
+    let deep = |depth: usize| [b"<a>".repeat(depth), b"</a>".repeat(depth)].concat();
+    let long = format!("<lrmd_command lrmd_op='{}'/>", "x".repeat(100_000));
+    let many =
+        format!("<lrmd_command {}/>", (0..8000).map(|n| format!("a{n}='' ")).collect::<String>());
+    vec![
+        b"".to_vec(),
+        b"\0\0\0\0".to_vec(),
+        vec![0xff; 60_000],
+        b"<".to_vec(),
+        b"<lrmd_command lrmd_op='lrmd_rsc_exec'".to_vec(),
+        b"<!DOCTYPE a [<!ENTITY b 'bbbbbbbb'><!ENTITY c '&b;&b;&b;&b;'>]><a>&c;</a>".to_vec(),
+        deep(10),
+        deep(15_000),
+        long.into_bytes(),
+        many.into_bytes(),
+        b"<lrmd_command lrmd_op='lrmd_rsc_unregister'><lrmd_calldata><lrmd_rsc lrmd_rsc_id='o'/>\
+          </lrmd_calldata></lrmd_command>"
+            .to_vec(),
+        b"<lrmd_command lrmd_op='lrmd_rsc_cancel'><lrmd_calldata><lrmd_rsc lrmd_rsc_id='o' \
+          lrmd_rsc_action='monitor' lrmd_rsc_interval='1000'/></lrmd_calldata></lrmd_command>"
+            .to_vec(),
+    ]
+}
+
+/// Fails unless requests are answered and the next monitor is told of.
+fn served(good: &mut Talk, why: &str) {
+    let heard = good.run("info o");
+    assert!(heard.contains("rsc_id=\"o\""), "after {why}: {heard}");
+    loop {
+        // Everybody is told of new clients, too.
+        let heard = good.run("await 1");
+        assert!(!heard.contains("nothing"), "after {why}: {heard}");
+        if heard.contains("well") {
+            return;
+        }
+    }
+}
+
+fn misbehave_beside_a_good_client() {
+    let mut good = Talk::start(OURS);
+    let heard = good.run(
+        "register o ocf:testing:script\nawait 1\nexec o monitor interval=1000 says=well\nawait 1",
+    );
+    assert!(heard.contains("well"), "{heard}");
+    // Handshakes that are none, cut short, or never go on.
+    let mut held = Vec::new();
+    for bytes in [&b""[..], b"GET / HTTP/1.0\r\n\r\n", &[0xff; 23], &[0xff; 24], &[0; 4096]] {
+        held.extend(as_stranger(socket).map(|mut socket| {
+            let _ = socket.write_all(bytes);
+            socket
+        }));
+    }
+    served(&mut good, "broken handshakes");
+    held.extend(as_stranger(|| (0..3000).filter_map(|_| socket()).collect::<Vec<_>>()));
+    served(&mut good, "thousands that say nothing");
+    drop(held);
+    let mut clients: Vec<Client> = Vec::new();
+    loop {
+        let connect = |_| Client::connect("lrmd").ok();
+        let more: Vec<Client> = as_stranger(|| (0..1000).map_while(connect).collect());
+        let is_full = more.len() < 1000;
+        clients.extend(more);
+        served(&mut good, "as many connections as a user may have");
+        if is_full {
+            break;
+        }
+    }
+    assert!(!clients.is_empty(), "nobody may connect");
+    clients.truncate(1);
+    for text in texts() {
+        let Some(client) = clients.last_mut() else { break };
+        if client.request(&text, SOON).is_err() {
+            clients = as_stranger(|| Client::connect("lrmd")).into_iter().collect();
+        }
+    }
+    served(&mut good, "requests that are none");
+    // One that is told of everything and never reads.
+    let mut deaf = as_stranger(|| Client::connect("lrmd")).expect("there is room again");
+    deaf.request(SIGN_ON, SOON).expect("he may sign on");
+    let log = || std::fs::read_to_string("/tmp/execd.log").expect("a log");
+    let is_dropped = || log().contains("dropping client");
+    // All are told of each registration.
+    let register = "register o ocf:testing:script\nawait 1\n".repeat(100);
+    (0..100).take_while(|_| !is_dropped()).for_each(|_| drop(good.run(&register)));
+    assert!(is_dropped(), "who never reads is kept");
+    served(&mut good, "one that never reads");
+    let log = log();
+    assert!(!log.contains("panic"), "{log}");
+}
+
+#[test]
+fn nobody_is_disturbed_by_hostile_clients() {
+    isolated(misbehave_beside_a_good_client);
+}

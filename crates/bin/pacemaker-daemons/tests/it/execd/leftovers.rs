@@ -1,0 +1,111 @@
+//! What a killed executor leaves behind is ended before the next answers: no
+//! agent of an earlier life works on beside one of the new.
+
+use std::time::{Duration, Instant};
+
+use compare::execd::{Talk, runs};
+
+use crate::execd::room::{OURS, isolated, log_with};
+
+fn kill_the_executor_and_restart_it() {
+    let mut first = Talk::start(OURS);
+    first.run(
+        "register o ocf:testing:bad\nregister p ocf:testing:bad\nregister q ocf:testing:bad\n\
+         register r ocf:testing:bad\nexec p start how=service\nawait 5\nthere sleep 7656\n\
+         exec o start how=children\nexec q monitor how=deaf\nexec r start how=session\n\
+         there sleep 7654\nthere sleep 7655\nthere sleep 7657",
+    );
+    drop(first);
+    assert!(runs("sleep 7654") && runs("sleep 7655"), "agents go on without their executor");
+    let mut second = Talk::start(OURS);
+    // The connection is there: nothing of the interrupted actions is.
+    assert!(!runs("sleep 7654"), "children of the interrupted start");
+    assert!(!runs("sleep 7655"), "a monitor that ignores SIGTERM");
+    assert!(!runs("sleep 7657"), "what a start does in a session of its own, as `su -c` has it");
+    assert!(runs("sleep 7656"), "a service that was started is no leftover");
+    let heard = second.run("register o ocf:testing:bad\nawait 1\nexec o monitor how=well\nawait 1");
+    assert!(heard.contains("exec_rc=\"0\""), "{heard}");
+    drop(second);
+}
+
+#[test]
+fn agents_of_a_killed_executor_end_before_the_next_answers() {
+    let begun = Instant::now();
+    isolated(kill_the_executor_and_restart_it);
+    assert!(begun.elapsed() < Duration::from_secs(60));
+}
+
+/// Whatever an agent may be asked for in a cluster's life.
+const ACTIONS: [&str; 10] = [
+    "start",
+    "stop",
+    "monitor",
+    "promote",
+    "demote",
+    "notify",
+    "migrate_to",
+    "migrate_from",
+    "reload",
+    "reload-agent",
+];
+
+/// Each resource is in the middle of another action when the executor dies.
+fn kill_the_executor_in_each_action() {
+    let mut first = Talk::start(OURS);
+    let marks = || ACTIONS.iter().zip(7700..).map(|(action, mark)| (*action, mark));
+    for (action, mark) in marks() {
+        first.run(&format!(
+            "register {action} ocf:testing:bad\nexec {action} {action} how=marked mark={mark}\n\
+             there sleep {mark}"
+        ));
+    }
+    drop(first);
+    assert!(marks().all(|(_, mark)| runs(&format!("sleep {mark}"))), "agents outlive it");
+    let mut second = Talk::start(OURS);
+    for (action, mark) in marks() {
+        assert!(!runs(&format!("sleep {mark}")), "{action} goes on beside the new executor");
+    }
+    for (action, _) in marks() {
+        let heard = second.run(&format!(
+            "register {action} ocf:testing:bad\nawait 1\nexec {action} monitor how=well\nawait 1"
+        ));
+        assert!(heard.contains("exec_rc=\"0\""), "a probe after {action}: {heard}");
+    }
+    drop(second);
+}
+
+#[test]
+fn no_action_outlives_its_killed_executor() {
+    isolated(kill_the_executor_in_each_action);
+}
+
+const FILL_RUN: &str = "mount -o remount,size=1m /run && ! cat /dev/zero >/run/filler 2>/dev/null";
+
+fn fill_run() {
+    let status = std::process::Command::new("sh").args(["-c", FILL_RUN]).status();
+    assert!(status.expect("a shell").success());
+}
+
+#[test]
+fn agents_run_with_a_warning_when_run_is_full_from_the_start() {
+    isolated(|| {
+        fill_run();
+        let mut talk = Talk::start(OURS);
+        let heard = talk.run("register r ocf:testing:bad\nawait 1\nexec r start how=well\nawait 1");
+        assert!(heard.contains("exec_op_status=\"0\" exec_rc=\"0\""), "{heard}");
+        log_with("Cannot write the child registry");
+    });
+}
+
+#[test]
+fn agents_are_still_registered_when_run_fills_up_later() {
+    isolated(|| {
+        let mut first = Talk::start(OURS);
+        fill_run();
+        first.run("register r ocf:testing:bad\nexec r start how=children\nthere sleep 7654");
+        drop(first);
+        assert!(runs("sleep 7654"));
+        let _second = Talk::start(OURS);
+        assert!(!runs("sleep 7654"));
+    });
+}

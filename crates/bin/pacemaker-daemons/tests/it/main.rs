@@ -1,0 +1,8 @@
+//! Integration tests of `pacemaker-daemons`.
+
+mod attrd;
+mod based;
+mod controld;
+mod execd;
+mod pacemakerd;
+mod schedulerd;

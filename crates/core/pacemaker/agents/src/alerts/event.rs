@@ -1,0 +1,342 @@
+//! What happened, and what follows from it for alert agents.
+
+use pcmk_types::ExecStatus;
+use pcmk_types::FeatureSet;
+use pcmk_types::ocf::agent_status_text_at;
+
+use crate::alerts::timestamp::{Moment, format};
+use crate::alerts::unpack::{Alert, Attributes};
+
+/// The version that agents are told.
+const VERSION: &str = "2.1.9";
+
+/// Something of which alerts may be told.
+#[derive(Clone, Copy, Debug)]
+pub enum Event<'a> {
+    /// A node has joined or left.
+    Node {
+        /// Its name.
+        node: &'a str,
+        /// Its number in the cluster.
+        id: u32,
+        /// `member` or `lost`.
+        state: &'a str,
+    },
+    /// A node was fenced, or could not be.
+    Fencing {
+        /// The name of the node.
+        node: &'a str,
+        /// The kind of the fencer's notification, `st_notify_fence`, as in the reference.
+        action: &'a str,
+        /// The whole story in a sentence.
+        description: &'a str,
+        /// The result, a legacy return code: 0 or negative.
+        rc: i32,
+    },
+    /// An action of a resource has ended.
+    Resource(ResourceResult<'a>),
+    /// A node's attribute has another value.
+    Attribute {
+        /// The name of the node.
+        node: &'a str,
+        /// Its number in the cluster.
+        id: u32,
+        /// The attribute.
+        name: &'a str,
+        /// Its value; none: it was removed.
+        value: Option<&'a str>,
+    },
+}
+
+/// How an action of a resource ended.
+#[derive(Clone, Copy, Debug)]
+pub struct ResourceResult<'a> {
+    /// The node that executed it.
+    pub node: &'a str,
+    /// The resource.
+    pub rsc: &'a str,
+    /// The action.
+    pub action: &'a str,
+    /// In milliseconds, 0 for one that does not recur.
+    pub interval_ms: u32,
+    /// The exit status that the scheduler expects.
+    pub expected: i32,
+    /// The exit status.
+    pub exit: i32,
+    /// Whether it was executed.
+    pub status: ExecStatus,
+    /// How long it ran, in milliseconds; 0 of recurring ones after the first time.
+    pub exec_time_ms: u32,
+    /// How long it might have run, in milliseconds.
+    pub timeout_ms: u32,
+    /// The cluster's feature set, which selects the wording.
+    pub feature_set: FeatureSet,
+}
+
+/// An alert agent that is to be run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Order {
+    /// The alert's id.
+    pub id: String,
+    /// The program.
+    pub path: String,
+    /// How long it may take, in milliseconds.
+    pub timeout_ms: u32,
+    /// Its environment beside the executor's. The variables of the configuration
+    /// stand last: they count where a name is there twice.
+    pub variables: Vec<(String, String)>,
+}
+
+impl Order {
+    /// The line that Pacemaker logs when it sends this alert for `event`.
+    pub fn log_line(&self, event: &Event<'_>) -> String {
+        let recipient = self.variables.iter().find(|(name, _)| name == "CRM_alert_recipient");
+        let recipient = recipient.map(|(_, value)| value.as_str()).filter(|v| !v.is_empty());
+        let (kind, to) =
+            (event.kind(), recipient.map_or("(null)", |it| pcmk_types::secret::shown(None, it)));
+        format!("Sending {kind} alert via {} to {to}", self.id)
+    }
+}
+
+/// Which agents are told of an event, and what.
+///
+/// Of a probe that finds what was expected nobody is told: the cluster looks for
+/// every resource on every node.
+pub fn orders(alerts: &[Alert], event: &Event<'_>, moment: &Moment<'_>) -> Vec<Order> {
+    if event.is_expected_probe() {
+        return Vec::new();
+    }
+    let facts = event.facts();
+    let wanted = alerts.iter().filter(|alert| event.is_wanted_by(alert));
+    wanted.map(|alert| order(alert, &facts, moment)).collect()
+}
+
+fn order(alert: &Alert, facts: &[(&'static str, String)], moment: &Moment<'_>) -> Order {
+    let mut all = facts.to_vec();
+    all.push(("recipient", alert.recipient.clone().unwrap_or_default()));
+    if let Some(text) = format(&alert.timestamp_format, moment) {
+        all.push(("timestamp", text));
+    }
+    all.push(("timestamp_epoch", moment.time.epoch_s().to_string()));
+    all.push(("timestamp_usec", format!("{:06}", moment.microseconds)));
+    // Each under its name of today and the one that it had before 1.1.15.
+    let mut variables: Vec<(String, String)> = all
+        .into_iter()
+        .flat_map(|(name, value)| {
+            [format!("CRM_notify_{name}"), format!("CRM_alert_{name}")].map(|n| (n, value.clone()))
+        })
+        .collect();
+    variables.extend(alert.variables.clone());
+    let Alert { id, path, timeout_ms, .. } = alert.clone();
+    Order { id, path, timeout_ms, variables }
+}
+
+impl Event<'_> {
+    /// `CRM_alert_kind`
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Node { .. } => "node",
+            Self::Fencing { .. } => "fencing",
+            Self::Resource(_) => "resource",
+            Self::Attribute { .. } => "attribute",
+        }
+    }
+
+    /// Whether an alert asks for such events.
+    pub fn is_wanted_by(&self, alert: &Alert) -> bool {
+        let selection = &alert.selection;
+        match self {
+            Self::Node { .. } => selection.nodes,
+            Self::Fencing { .. } => selection.fencing,
+            Self::Resource(_) => selection.resources,
+            Self::Attribute { name, .. } => match &selection.attributes {
+                Attributes::None => false,
+                Attributes::All => true,
+                Attributes::Named(names) => names.iter().any(|wanted| wanted == name),
+            },
+        }
+    }
+
+    fn is_expected_probe(&self) -> bool {
+        let Self::Resource(result) = self else { return false };
+        result.interval_ms == 0
+            && result.exit == result.expected
+            && result.action.eq_ignore_ascii_case("monitor")
+    }
+
+    /// Names without their beginning, and values; those of the kind first.
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        let mut facts = match *self {
+            Self::Node { node, id, state } => vec![
+                ("node", node.to_owned()),
+                ("desc", state.to_owned()),
+                ("nodeid", id.to_string()),
+            ],
+            Self::Fencing { node, action, description, rc } => vec![
+                ("node", node.to_owned()),
+                ("task", action.to_owned()),
+                ("desc", description.to_owned()),
+                ("rc", rc.to_string()),
+            ],
+            Self::Resource(result) => result.facts(),
+            Self::Attribute { node, id, name, value } => vec![
+                ("node", node.to_owned()),
+                ("nodeid", id.to_string()),
+                ("attribute_name", name.to_owned()),
+                ("attribute_value", value.unwrap_or_default().to_owned()),
+            ],
+        };
+        facts.push(("kind", self.kind().to_owned()));
+        facts.push(("version", VERSION.to_owned()));
+        facts
+    }
+}
+
+impl ResourceResult<'_> {
+    fn facts(&self) -> Vec<(&'static str, String)> {
+        // What ran into its timeout took that long, even where no time is told.
+        let is_untold = self.status == ExecStatus::Timeout && self.exec_time_ms == 0;
+        let exec_time_ms = if is_untold { self.timeout_ms } else { self.exec_time_ms };
+        let description = match self.status {
+            ExecStatus::Done => agent_status_text_at(self.feature_set, self.exit).to_owned(),
+            status => status.text_at(self.feature_set).to_owned(),
+        };
+        vec![
+            ("node", self.node.to_owned()),
+            ("rsc", self.rsc.to_owned()),
+            ("task", self.action.to_owned()),
+            ("interval", self.interval_ms.to_string()),
+            ("target_rc", self.expected.to_string()),
+            ("status", self.status.number().to_string()),
+            ("rc", self.exit.to_string()),
+            ("exec_time", exec_time_ms.to_string()),
+            ("desc", description),
+        ]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::alerts::unpack::unpack;
+    use ha_xml::Document;
+    use pcmk_types::time::Time;
+    use rules::{Facts, Findings};
+
+    const MOMENT_S: i64 = 1_700_000_000;
+
+    fn told(section: &str, event: &Event<'_>) -> Vec<String> {
+        let text = format!("<alerts>{section}</alerts>");
+        let doc = Document::parse(text.as_bytes()).expect("XML");
+        let time = Time::from_epoch(MOMENT_S);
+        let list = unpack(doc.root(), &Facts::at(time), &mut Findings::default());
+        let moment = Moment { time, microseconds: 42, zone: "UTC" };
+        let line = |order: Order| {
+            let shown = order.variables.iter().filter(|(name, _)| !name.starts_with("CRM_notify_"));
+            let shown: Vec<String> = shown
+                .map(|(name, value)| {
+                    format!("{}={value}", name.strip_prefix("CRM_alert_").unwrap_or(name))
+                })
+                .collect();
+            format!("{} {} {}: {}", order.id, order.path, order.timeout_ms, shown.join(" "))
+        };
+        orders(&list, event, &moment).into_iter().map(line).collect()
+    }
+
+    const START: ResourceResult<'_> = ResourceResult {
+        feature_set: FeatureSet::DEFAULT,
+        node: "n1",
+        rsc: "web",
+        action: "start",
+        interval_ms: 0,
+        expected: 0,
+        exit: 1,
+        status: ExecStatus::Done,
+        exec_time_ms: 12,
+        timeout_ms: 20_000,
+    };
+
+    #[test]
+    fn what_agents_are_told() {
+        let plain = "<alert id='a' path='/a'/>";
+        let behind = "version=2.1.9 recipient= timestamp=22:13:20.000042 \
+                      timestamp_epoch=1700000000 timestamp_usec=000042";
+        let node = Event::Node { node: "n1", id: 7, state: "member" };
+        assert_eq!(
+            told(plain, &node),
+            [format!("a /a 30000: node=n1 desc=member nodeid=7 kind=node {behind}")]
+        );
+        let fencing = Event::Fencing { node: "n2", action: "reboot", description: "done", rc: -62 };
+        assert_eq!(
+            told(plain, &fencing),
+            [format!("a /a 30000: node=n2 task=reboot desc=done rc=-62 kind=fencing {behind}")]
+        );
+        assert_eq!(
+            told(plain, &Event::Resource(START)),
+            [format!(
+                "a /a 30000: node=n1 rsc=web task=start interval=0 target_rc=0 status=0 rc=1 \
+                 exec_time=12 desc=error kind=resource {behind}"
+            )]
+        );
+        let attribute = Event::Attribute { node: "n1", id: 7, name: "pingd", value: None };
+        assert_eq!(told(plain, &attribute), [""; 0]);
+        let all = "<alert id='a' path='/a'><select><select_attributes/></select></alert>";
+        assert_eq!(
+            told(all, &attribute),
+            [format!(
+                "a /a 30000: node=n1 nodeid=7 attribute_name=pingd attribute_value= \
+                 kind=attribute {behind}"
+            )]
+        );
+        assert_eq!(told(all, &node), [""; 0]);
+    }
+
+    #[test]
+    fn attributes_are_selected_by_name() {
+        let some = "<alert id='a' path='/a'><select><select_attributes>
+            <attribute id='n' name='pingd'/></select_attributes></select></alert>";
+        let event = |name| Event::Attribute { node: "n1", id: 1, name, value: Some("5") };
+        assert_eq!(told(some, &event("pingd")).len(), 1);
+        assert_eq!(told(some, &event("ping")).len(), 0);
+    }
+
+    #[test]
+    fn of_probes_as_expected_nobody_is_told() {
+        let probe = |exit, expected, interval_ms| {
+            let result = ResourceResult { action: "monitor", exit, expected, interval_ms, ..START };
+            told("<alert id='a' path='/a'/>", &Event::Resource(result)).len()
+        };
+        assert_eq!(probe(7, 7, 0), 0);
+        assert_eq!(probe(0, 7, 0), 1);
+        assert_eq!(probe(0, 0, 10_000), 1);
+    }
+
+    #[test]
+    fn results_that_are_no_exit_status_are_described_as_such() {
+        let timeout = ResourceResult { status: ExecStatus::Timeout, exec_time_ms: 0, ..START };
+        let text = told("<alert id='a' path='/a'/>", &Event::Resource(timeout)).concat();
+        assert!(text.contains("exec_time=20000 desc=Timed Out "), "{text}");
+    }
+
+    #[test]
+    fn variables_of_the_configuration_stand_last() {
+        let own = "<alert id='a' path='/a'><instance_attributes id='i'>
+            <nvpair id='1' name='CRM_alert_desc' value='mine'/></instance_attributes>
+            <recipient id='r' value='me@here'/></alert>";
+        let text = told(own, &Event::Resource(START)).concat();
+        assert!(text.contains("recipient=me@here "), "{text}");
+        assert!(text.ends_with(" desc=mine"), "{text}");
+    }
+
+    #[test]
+    fn both_names_are_set() {
+        let doc = Document::parse(b"<alerts><alert id='a' path='/a'/></alerts>").expect("XML");
+        let time = Time::from_epoch(MOMENT_S);
+        let list = unpack(doc.root(), &Facts::at(time), &mut Findings::default());
+        let moment = Moment { time, microseconds: 0, zone: "UTC" };
+        let orders = orders(&list, &Event::Resource(START), &moment);
+        let has = |name: &str| orders[0].variables.iter().any(|(known, _)| known == name);
+        assert!(has("CRM_alert_rsc") && has("CRM_notify_rsc"));
+        assert_eq!(orders[0].variables.len(), 2 * 15);
+    }
+}

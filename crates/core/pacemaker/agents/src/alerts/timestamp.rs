@@ -1,0 +1,282 @@
+//! The moment of an event, as `timestamp-format` wants it written.
+
+use pcmk_types::time::{MONTH_NAMES, Time, WEEKDAY_NAMES};
+
+/// When something happened.
+#[derive(Clone, Copy, Debug)]
+pub struct Moment<'a> {
+    /// In local time.
+    pub time: Time,
+    /// Millionths of a second behind it, below 1,000,000.
+    pub microseconds: u32,
+    /// The abbreviation of the local time zone, for `%Z`.
+    pub zone: &'a str,
+}
+
+/// Returns the abbreviation of the local time zone, such as `CET`, at a time in seconds since 1970.
+/// The process supplies it, because a core cannot read the time zone database.
+pub type ZoneName = fn(i64) -> Option<String>;
+
+/// The text for `%Z`. Without an abbreviation it is the offset, as in the time zone database.
+pub fn zone(time: Time, name: Option<ZoneName>) -> String {
+    name.and_then(|name| name(time.epoch_s())).unwrap_or_else(|| {
+        let sign = if time.offset_s() < 0 { '-' } else { '+' };
+        let minutes = time.offset_s().abs() / 60;
+        match (minutes / 60, minutes % 60) {
+            (0, 0) => "UTC".to_owned(),
+            (hours, 0) => format!("{sign}{hours:02}"),
+            (hours, minutes) => format!("{sign}{hours:02}{minutes:02}"),
+        }
+    })
+}
+
+/// What is longer than this many bytes is not written at all, as the reference
+/// has it.
+const MOST: usize = 127;
+
+/// Writes a moment by a format of `strftime` in the C locale, in which `%N` with a
+/// width stands for so many digits of the second's fraction, at most six. `%N`
+/// alone is nothing.
+///
+/// None: the result would be empty or longer than 127 bytes.
+///
+/// ```
+/// use agents::alerts::{Moment, format};
+/// use pcmk_types::time::Time;
+///
+/// let moment = Moment { time: Time::from_epoch(0), microseconds: 123_456, zone: "UTC" };
+/// assert_eq!(format("%Y-%m-%d,%H:%M:%S.%02N", &moment).unwrap(), "1970-01-01,00:00:00.12");
+/// ```
+pub fn format(format: &str, moment: &Moment<'_>) -> Option<String> {
+    let mut text = String::new();
+    let mut rest = format;
+    while let Some((plain, behind)) = rest.split_once('%') {
+        text.push_str(plain);
+        rest = conversion(behind, moment, &mut text);
+        if text.len() > MOST {
+            return None;
+        }
+    }
+    text.push_str(rest);
+    (!text.is_empty() && text.len() <= MOST).then_some(text)
+}
+
+/// Writes what stands behind a percent sign; returns what is behind that.
+fn conversion<'f>(behind: &'f str, moment: &Moment<'_>, text: &mut String) -> &'f str {
+    let digits = behind.bytes().take_while(u8::is_ascii_digit).count();
+    let (width, from_letter) = behind.split_at(digits);
+    if let Some(rest) = from_letter.strip_prefix('N') {
+        let shown = width.parse().unwrap_or(if width.is_empty() { 0 } else { 6 }).min(6);
+        text.push_str(&format!("{:06}", moment.microseconds % 1_000_000)[..shown]);
+        return rest;
+    }
+    let from_width = behind.trim_start_matches(['_', '-', '0', '^', '#']);
+    let flags = &behind[..behind.len() - from_width.len()];
+    let digits = from_width.bytes().take_while(u8::is_ascii_digit).count();
+    let (width, from_modifier) = from_width.split_at(digits);
+    let style = Style {
+        pad: flags.chars().rfind(|flag| matches!(flag, '_' | '-' | '0')),
+        width: width.parse().unwrap_or(if width.is_empty() { 0 } else { MOST + 1 }).min(MOST + 1),
+    };
+    let mut chars = from_modifier.strip_prefix(['E', 'O']).unwrap_or(from_modifier).chars();
+    let (letter, rest) = (chars.next(), chars.as_str());
+    // The modifiers mean nothing in the C locale, but glibc accepts each with some letters only.
+    let letter = letter.filter(|letter| match from_modifier.chars().next() {
+        Some('E') => "cCnpPrRstTuxXyYzZ%".contains(*letter),
+        Some('O') => "bBCdegGhHIjklmMnpPrRsStTuUVwWyzZ%".contains(*letter),
+        _ => true,
+    });
+    let unknown = || Field::Text(format!("%{}", &behind[..behind.len() - rest.len()]));
+    let written =
+        style.write(letter.and_then(|letter| field(letter, moment)).unwrap_or_else(unknown));
+    let swaps_case = flags.contains('#');
+    text.push_str(&match letter {
+        Some('P') => written,
+        Some('p' | 'Z') if swaps_case => written.to_ascii_lowercase(),
+        Some('a' | 'A' | 'b' | 'B' | 'h') if swaps_case => written.to_ascii_uppercase(),
+        _ if flags.contains('^') => written.to_ascii_uppercase(),
+        _ => written,
+    });
+    rest
+}
+
+/// Something that a letter stands for.
+enum Field {
+    Text(String),
+    /// A number, its width, and what fills it up.
+    Number(i64, usize, char),
+    /// An offset from UTC in seconds.
+    Offset(i32),
+}
+
+/// The padding flag and the width of a conversion, applied as glibc's `strftime` applies them.
+#[derive(Clone, Copy)]
+struct Style {
+    pad: Option<char>,
+    width: usize,
+}
+
+impl Style {
+    fn write(self, field: Field) -> String {
+        let width = self.width;
+        match (field, self.pad) {
+            (Field::Text(text), Some('0')) => format!("{text:0>width$}"),
+            (Field::Text(text), _) => format!("{text:>width$}"),
+            (Field::Number(number, ..), Some('-')) => format!("{number:>width$}"),
+            (Field::Number(number, usual, ' '), None)
+            | (Field::Number(number, usual, _), Some('_')) => {
+                format!("{number:>width$}", width = usual.max(width))
+            }
+            (Field::Number(number, usual, _), _) => {
+                format!("{number:0width$}", width = usual.max(width))
+            }
+            (Field::Offset(seconds), _) => {
+                let sign = Field::Text(if seconds < 0 { "-" } else { "+" }.into());
+                let minutes = seconds.abs() / 60;
+                self.write(sign) + &self.write(zero(minutes / 60 * 100 + minutes % 60, 4))
+            }
+        }
+    }
+}
+
+fn zero(number: impl Into<i64>, width: usize) -> Field {
+    Field::Number(number.into(), width, '0')
+}
+
+fn name(all: &'static [&'static str], at: usize, letters: usize) -> Field {
+    let name = all.get(at).copied().unwrap_or("?");
+    Field::Text(name.chars().take(letters).collect())
+}
+
+fn field(letter: char, moment: &Moment<'_>) -> Option<Field> {
+    let time = moment.time;
+    let (year, month, day) = time.gregorian();
+    let (hour, minute, second) = time.time_of_day();
+    let (_, day_of_year) = time.ordinal();
+    let week = time.iso_week();
+    let weekday = week.weekday % 7;
+    let month_at = usize::try_from(month).unwrap_or(0).saturating_sub(1);
+    let weekday_at = usize::try_from(weekday).unwrap_or(0);
+    let clock_hour = if hour % 12 == 0 { 12 } else { hour % 12 };
+    let made_of = |parts: &str| Some(Field::Text(format(parts, moment).unwrap_or_default()));
+    Some(match letter {
+        '%' => Field::Text("%".into()),
+        'n' => Field::Text("\n".into()),
+        't' => Field::Text("\t".into()),
+        'a' => name(&WEEKDAY_NAMES, weekday_at, 3),
+        'A' => name(&WEEKDAY_NAMES, weekday_at, 9),
+        'b' | 'h' => name(&MONTH_NAMES, month_at, 3),
+        'B' => name(&MONTH_NAMES, month_at, 9),
+        'C' => zero(year.div_euclid(100), 2),
+        'd' => zero(day, 2),
+        'e' => Field::Number(day.into(), 2, ' '),
+        'g' => zero(week.year.rem_euclid(100), 2),
+        'G' => zero(week.year, 1),
+        'H' => zero(hour, 2),
+        'I' => zero(clock_hour, 2),
+        'j' => zero(day_of_year, 3),
+        'k' => Field::Number(hour.into(), 2, ' '),
+        'l' => Field::Number(clock_hour.into(), 2, ' '),
+        'm' => zero(month, 2),
+        'M' => zero(minute, 2),
+        'p' => Field::Text(if hour < 12 { "AM" } else { "PM" }.into()),
+        'P' => Field::Text(if hour < 12 { "am" } else { "pm" }.into()),
+        's' => Field::Number(time.epoch_s(), 1, ' '),
+        'S' => zero(second, 2),
+        'u' => zero(week.weekday, 1),
+        'U' => zero((day_of_year + 6 - weekday) / 7, 2),
+        'V' => zero(week.week, 2),
+        'w' => zero(weekday, 1),
+        'W' => zero((day_of_year + 6 - (weekday + 6) % 7) / 7, 2),
+        'y' => zero(year.rem_euclid(100), 2),
+        'Y' => zero(year, 1),
+        'z' => Field::Offset(time.offset_s()),
+        'Z' => Field::Text(moment.zone.to_owned()),
+        'c' => return made_of("%a %b %e %H:%M:%S %Y"),
+        'D' | 'x' => return made_of("%m/%d/%y"),
+        'F' => return made_of("%Y-%m-%d"),
+        'r' => return made_of("%I:%M:%S %p"),
+        'R' => return made_of("%H:%M"),
+        'T' | 'X' => return made_of("%H:%M:%S"),
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pcmk_types::time::Here;
+
+    fn moment() -> Moment<'static> {
+        // Tuesday, 2023-11-14 23:13:20 in a zone one hour east.
+        let here = Here { epoch_s: 1_700_000_000, utc_offset_s: 3600 };
+        Moment { time: Time::at(here), microseconds: 1234, zone: "CET" }
+    }
+
+    #[test]
+    fn fractions_of_a_second() {
+        for (text, written) in [
+            ("%06N", Some("001234")),
+            ("%01N", Some("0")),
+            ("%3N", Some("001")),
+            ("%9N", Some("001234")),
+            ("%99999999999999999999N", Some("001234")),
+            ("x%N", Some("x")),
+            ("%N", None),
+            ("", None),
+            ("%", Some("%")),
+            ("%5", Some("   %5")),
+            ("a%%06N", Some("a%06N")),
+        ] {
+            assert_eq!(format(text, &moment()).as_deref(), written, "{text}");
+        }
+    }
+
+    /// What `date -d @1700000000` of coreutils prints for the same.
+    #[test]
+    fn letters_are_those_of_strftime() {
+        for (text, written) in [
+            ("%a %A %b %B %h", "Tue Tuesday Nov November Nov"),
+            ("%C %d %e %D %F", "20 14 14 11/14/23 2023-11-14"),
+            ("%g %G %V %u %w %U %W %j", "23 2023 46 2 2 46 46 318"),
+            ("%H %I %k %l %M %S %p %P %s", "23 11 23 11 13 20 PM pm 1700000000"),
+            ("%r %R %T", "11:13:20 PM 23:13 23:13:20"),
+            ("%y %Y %z %Z %c", "23 2023 +0100 CET Tue Nov 14 23:13:20 2023"),
+            ("%-m %_m %05d %^a", "11 11 00014 TUE"),
+            ("%Q %Ey", "%Q 23"),
+        ] {
+            assert_eq!(format(text, &moment()).as_deref(), Some(written), "{text}");
+        }
+    }
+
+    /// What `strftime` of glibc 2.36 writes for the same.
+    #[test]
+    fn flags_and_modifiers_are_those_of_glibc() {
+        for (text, written) in [
+            ("%-5d|%^_5d|%0e|%_3H|%6G", "   14|   14|14| 23|002023"),
+            ("%-z|%_z|%7z", "+100|+ 100|      +0000100"),
+            ("%012s|%12s", "001700000000|  1700000000"),
+            ("%#a|%#b|%#p|%#Z|%^P|%^#Z|%0^5a", "TUE|NOV|pm|cet|pm|cet|00TUE"),
+            ("%^c|%010T|%10D", "TUE NOV 14 23:13:20 2023|0023:13:20|  11/14/23"),
+            ("%Ed|%OY|%EEy|%Ob|%5Q|%^q|%:z|%-N", "%Ed|%OY|%EEy|Nov|  %5Q|%^Q|%:z|%-N"),
+        ] {
+            assert_eq!(format(text, &moment()).as_deref(), Some(written), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_zone_has_its_abbreviation_or_else_its_offset() {
+        let at = |utc_offset_s| Time::at(Here { epoch_s: 1_700_000_000, utc_offset_s });
+        assert_eq!(zone(at(3600), Some(|at| (at == 1_700_000_000).then(|| "CET".into()))), "CET");
+        let offsets = [0, 3600, -12_600].map(|offset| zone(at(offset), None));
+        assert_eq!(offsets, ["UTC", "+01", "-0330"]);
+    }
+
+    #[test]
+    fn what_is_too_long_is_not_written() {
+        assert_eq!(format(&"x".repeat(127), &moment()).map(|text| text.len()), Some(127));
+        assert_eq!(format(&"x".repeat(128), &moment()), None);
+        assert_eq!(format("%999999999d", &moment()), None);
+        assert_eq!(format(&"%A".repeat(20), &moment()), None);
+    }
+}

@@ -1,0 +1,105 @@
+//! What a user sees.
+
+use ha_xml::patchset::{Check, apply};
+use ha_xml::{Document, Form};
+
+use super::{alice, alices, changed, cib, set, view};
+use crate::acl::{Acl, ReadablePatch, readable_patch};
+
+#[test]
+pub(super) fn the_nearest_permission_counts_and_one_that_denies_most() {
+    let doc = alices("read //primitive\ndeny //nvpair[@name='password']\nread //nvpair");
+    let text = view(&doc).unwrap();
+    assert_eq!(
+        text,
+        "<cib><configuration><crm_config><cluster_property_set id=\"o\">\
+         <nvpair id=\"o-acl\" name=\"enable-acl\" value=\"true\"/></cluster_property_set></crm_config>\
+         <resources><group id=\"g\">\
+         <primitive id=\"a\" class=\"ocf\" type=\"Dummy\"><meta_attributes id=\"a-meta\">\
+         <nvpair id=\"a-role\" name=\"target-role\" value=\"Started\"/></meta_attributes></primitive>\
+         <primitive id=\"b\" class=\"ocf\" type=\"Dummy\"><!--second--></primitive>\
+         <primitive id=\"c\" class=\"ocf\" type=\"Dummy\"/></group></resources></configuration></cib>"
+    );
+}
+
+#[test]
+fn what_is_denied_may_have_something_readable_inside() {
+    let doc = alices("read /cib\ndeny //primitive[@id='a']\nwrite //nvpair[@name='target-role']");
+    let text = view(&doc).unwrap();
+    assert!(text.contains(
+        "<primitive id=\"a\"><meta_attributes id=\"a-meta\"><nvpair id=\"a-role\" \
+         name=\"target-role\" value=\"Started\"/></meta_attributes></primitive><primitive id=\"b\""
+    ));
+    assert!(!text.contains("swordfish"));
+}
+
+#[test]
+fn without_permissions_nothing_is_readable() {
+    for acls in
+        ["", "<acl_target id='alice'/>", "<acl_target id='alice'><role id='r'/></acl_target>"]
+    {
+        assert_eq!(view(&cib(acls)), None, "{acls}");
+    }
+    assert_eq!(view(&alices("deny /cib")), None);
+    assert_eq!(view(&alices("read /cib\ndeny /cib")), None);
+    assert_eq!(view(&alices("read //nothing")), None);
+    // Of two sections it would be a matter of taste which one counts.
+    let two = alices("read /cib").to_text(Form::UNFORMATTED).replace("</acls>", "</acls><acls/>");
+    assert_eq!(view(&Document::parse(two.as_bytes()).unwrap()), None);
+}
+
+#[test]
+fn expressions_stand_for_the_elements_of_what_they_select() {
+    let seen = |permissions: &str| {
+        let view = view(&alices(permissions)).unwrap();
+        // But for the permissions themselves.
+        view.split("<acls>").next().map(str::to_owned)
+    };
+    assert_eq!(seen("read /"), seen("read /cib"));
+    assert_eq!(seen("read //comment()"), seen("read //primitive[@id='b']"));
+    assert_eq!(seen("read //@uname"), seen("read //node"));
+    assert_eq!(seen("read //primitive[2]"), seen("read //*[@id='b']"));
+    assert_eq!(seen("read nothing | //node"), seen("read //node"));
+    assert_eq!(view(&alices("read count(//*)")), None);
+}
+
+#[test]
+fn a_patch_leads_from_view_to_view() {
+    let doc = alices("read //primitive\ndeny //nvpair[@name='password']");
+    let told = |change: &dyn Fn(&mut Document)| {
+        let (after, _) = changed(&doc, change);
+        let acls = (alice(&doc), Acl::of(&after, "alice", &[]));
+        match readable_patch((&doc, Some(&acls.0)), (&after, Some(&acls.1))) {
+            ReadablePatch::Part(patch) => {
+                let mut view = acls.0.readable(&doc).unwrap();
+                apply(&mut view, patch.root(), Check::default()).unwrap();
+                assert!(view.same_as(&acls.1.readable(&after).unwrap()));
+                Some(patch.to_text(Form::UNFORMATTED))
+            }
+            ReadablePatch::Nothing => None,
+            ReadablePatch::Whole => panic!("something is hidden"),
+        }
+    };
+    assert_eq!(told(&|doc| set(doc, "a-secret", "value", "opensesame")), None);
+    assert_eq!(told(&|doc| set(doc, "1", "uname", "n2")), None);
+    let text = told(&|doc| set(doc, "a-role", "value", "Stopped")).unwrap();
+    assert!(text.contains("Stopped") && !text.contains("digest"), "{text}");
+    // What is uncovered is new to him.
+    let text = told(&|doc| set(doc, "a-secret", "name", "user")).unwrap();
+    assert!(text.contains("operation=\"create\"") && text.contains("swordfish"), "{text}");
+    let text = told(&|doc| set(doc, "a-role", "name", "password")).unwrap();
+    assert!(text.contains("operation=\"delete\"") && !text.contains("Started"), "{text}");
+}
+
+#[test]
+fn who_sees_everything_is_told_everything() {
+    let doc = alices("read /cib");
+    let (after, _) = changed(&doc, |doc| set(doc, "a-role", "value", "Stopped"));
+    let acl = alice(&doc);
+    let told = readable_patch((&doc, Some(&acl)), (&after, Some(&acl)));
+    assert!(matches!(told, ReadablePatch::Whole));
+    assert!(matches!(readable_patch((&doc, None), (&after, None)), ReadablePatch::Whole));
+    let nobody = Acl::of(&doc, "bob", &[]);
+    let told = readable_patch((&doc, Some(&nobody)), (&after, Some(&nobody)));
+    assert!(matches!(told, ReadablePatch::Nothing));
+}

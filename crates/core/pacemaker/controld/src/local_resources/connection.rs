@@ -1,0 +1,235 @@
+//! Connections to remote nodes (`ocf:pacemaker:remote`). The owner executes their actions instead
+//! of the executor, but they have a history like any other resource.
+
+use std::time::Duration;
+
+use claims::Ledger;
+use pcmk_types::{ExecStatus, ocf};
+use sansio::Now;
+use sansio::edge::Level;
+
+use crate::local_resources::invoke::Held;
+use crate::local_resources::link::State;
+use crate::local_resources::op::{Agent, Op};
+use crate::local_resources::output::Output;
+use crate::local_resources::resources::{Active, LocalResources, Node, seconds};
+
+/// An action on a connection resource.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ConnectionAction {
+    /// The number that results and cancellations refer to.
+    pub call: i32,
+    /// The action's name, such as `start`.
+    pub task: String,
+    /// Zero for an action that does not recur.
+    pub interval: Duration,
+    /// Zero if the action has none.
+    pub timeout: Duration,
+    /// `start-delay`
+    pub delay: Duration,
+    /// The parameter `addr` or `server`.
+    pub server: Option<String>,
+    /// The parameter `port`, if it is valid.
+    pub port: Option<u16>,
+    /// The remote node runs in a resource of this cluster.
+    pub is_guest: bool,
+}
+
+/// What the owner must do with a connection. Results come back by
+/// [`LocalResources::connection_result`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ConnectionRequest {
+    /// Execute an action. A recurring one may have several results.
+    Execute(ConnectionAction),
+    /// End the recurring action with this number, and report it as cancelled in any case.
+    Cancel(i32),
+}
+
+/// The result of a [`ConnectionAction`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConnectionResult {
+    /// The OCF exit status.
+    pub exit: i32,
+    /// How the execution ended.
+    pub status: ExecStatus,
+    /// The exit reason.
+    pub reason: Option<String>,
+}
+
+/// What becomes of the unfinished actions on a remote node when its connection ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PendingActions {
+    /// They are recorded as failed.
+    Fail,
+    /// Nothing is recorded, because the node's history belongs to another controller now.
+    Discard,
+}
+
+impl ConnectionAction {
+    fn of(op: &Op, call: i32) -> Self {
+        let duration = |ms: i32| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
+        let parameter = |name: &str| op.parameters.get(name).filter(|value| !value.is_empty());
+        Self {
+            call,
+            task: op.action.clone(),
+            interval: Duration::from_millis(op.interval_ms.into()),
+            timeout: duration(op.timeout_ms),
+            delay: duration(op.delay_ms),
+            server: parameter("addr").or_else(|| parameter("server")).cloned(),
+            port: parameter("port").and_then(|port| port.trim().parse().ok()).filter(|p| *p > 0),
+            is_guest: op.meta("container").is_some(),
+        }
+    }
+}
+
+impl LocalResources {
+    /// Records a result of the action `call` on the connection `rsc`.
+    pub fn connection_result(&mut self, now: Now, rsc: &str, call: i32, result: ConnectionResult) {
+        let Some(active) = self.active.get(&(rsc.to_owned(), call)) else { return };
+        let mut op = active.op.clone();
+        (op.exit, op.status, op.reason) = (result.exit, Some(result.status), result.reason);
+        // A monitor's failure has the call ID of its success, so the scheduler orders them by time.
+        let recurring = self.history.get(rsc).into_iter().flat_map(|record| &record.recurring);
+        let earlier = recurring.filter(|known| known.call == call).map(|known| known.changed_s + 1);
+        op.changed_s = earlier.fold(seconds(now), i64::max);
+        self.ended(now, op, None, None);
+    }
+
+    /// Records a failure of a connection that the history shows as healthy. It has no recurring
+    /// monitor that could report the failure, or the monitor has not been started yet.
+    pub fn connection_failed(&mut self, now: Now, name: &str, why: &str) {
+        let known = self.history.iter().find(|(rsc, _)| rsc.eq_ignore_ascii_case(name));
+        let Some((rsc, record)) = known.filter(|(_, record)| record.agent.is_connection()) else {
+            return;
+        };
+        let call = |op: &Option<Op>| op.as_ref().map(|op| op.call);
+        let is_healthy = record.is_active()
+            && (call(&record.failed) < call(&record.last)
+                || record.failed.as_ref().is_some_and(|op| op.exit == ocf::OK));
+        let is_busy =
+            self.active.iter().any(|((of, _), busy)| of == rsc && busy.op.interval_ms == 0);
+        if !is_healthy || is_busy {
+            return;
+        }
+        let (rsc, agent) = (rsc.clone(), record.agent.clone());
+        let mut op = Op {
+            action: "asyncmon".to_owned(),
+            parameters: record.started_with.clone().unwrap_or_default(),
+            call: self.next_connection_call(&rsc),
+            rsc,
+            begun_s: seconds(now),
+            changed_s: seconds(now),
+            ..Op::default()
+        };
+        op.set(ocf::UNKNOWN_ERROR, ExecStatus::Error, Some(why));
+        self.ended(now, op, Some(agent), None);
+    }
+
+    /// Records a stop that no transition has requested: an unmanaged connection has ended.
+    pub fn connection_stopped(&mut self, now: Now, rsc: &str) {
+        let record = self.history.get(rsc);
+        let agent = record.map(|record| record.agent.clone());
+        let mut op = Op {
+            rsc: rsc.to_owned(),
+            action: "stop".to_owned(),
+            parameters: record.and_then(|record| record.started_with.clone()).unwrap_or_default(),
+            call: self.next_connection_call(rsc),
+            begun_s: seconds(now),
+            ..Op::default()
+        };
+        op.succeed();
+        self.ended(now, op, agent, None);
+    }
+
+    /// The owner has connected to the executor of this remote node and has registered there.
+    /// What was known from an earlier connection is dropped.
+    pub fn attach(&mut self, node: Node, claims: Ledger) {
+        self.node = node;
+        self.adopt_claims(claims);
+        self.history.clear();
+        self.metadata.clear();
+        self.link.state = State::Ready;
+    }
+
+    /// The connection to this remote node has ended. Recurring actions that have a result do not
+    /// fail with it, because their resources keep running if the connection can be recovered.
+    pub fn detach(&mut self, now: Now, pending: PendingActions) {
+        if pending == PendingActions::Discard {
+            self.late.clear();
+            self.active.clear();
+            self.held.clear();
+            self.link.close();
+        }
+        self.finish_late(now, |_| true);
+        self.active.retain(|_, active| !active.is_known);
+        self.end_conversation(now, |_| true);
+    }
+
+    /// Whether nothing would be lost if this were dropped.
+    pub fn is_unused(&self) -> bool {
+        self.link.state == State::Off && self.out.is_empty() && !self.has_unwritten()
+    }
+
+    /// Runs an alert agent for an event on a remote node, see [`Output::Alert`].
+    pub fn run_alert(&mut self, order: &agents::alerts::Order) {
+        if self.link.state != State::Off {
+            self.link.alert(&mut self.out, order);
+        }
+    }
+
+    /// Whether the owner executes the actions of this agent.
+    pub(crate) fn is_own_connection(&self, agent: &Agent) -> bool {
+        agent.is_connection() && !self.node.is_remote
+    }
+
+    /// [REM-3] Whether a connection's monitor has failed since its last start. It fails only once,
+    /// so a request that was meant for an earlier failure must not clear this one.
+    pub(crate) fn is_lost_connection(&self, rsc: &str) -> bool {
+        let record = self.history.get(rsc).filter(|record| self.is_own_connection(&record.agent));
+        record.is_some_and(|record| {
+            let both = record.failed.as_ref().zip(record.last.as_ref());
+            both.is_some_and(|(failed, last)| failed.interval_ms > 0 && failed.call > last.call)
+        })
+    }
+
+    pub(crate) fn order_connection(&mut self, now: Now, active: Active) {
+        let rsc = active.op.rsc.clone();
+        let call = self.next_connection_call(&rsc);
+        let request = ConnectionRequest::Execute(ConnectionAction::of(&active.op, call));
+        self.out.push_back(Output::Connection { rsc, request });
+        self.ordered(now, active, call);
+    }
+
+    pub(crate) fn cancel_connection(&mut self, op: &Op) {
+        let request = ConnectionRequest::Cancel(op.call);
+        self.out.push_back(Output::Connection { rsc: op.rsc.clone(), request });
+    }
+
+    /// Ends the monitors of a connection whose history is deleted. The connection stays open,
+    /// and the next probe finds it.
+    pub(crate) fn drop_connection_monitors(&mut self, rsc: &str) {
+        self.cancel_where(false, |op| op.rsc == rsc);
+        self.active.retain(|(name, _), active| name != rsc || active.op.interval_ms == 0);
+    }
+
+    /// A remote node cannot host a connection. A start fails in a way that makes the scheduler
+    /// try another node instead of fencing this one.
+    pub(crate) fn refuse_connection(&mut self, now: Now, held: &Held) {
+        const WHY: &str = "A remote node cannot host the connection to another remote node";
+        self.log(Level::Info, format!("Not executing {} of {}: {WHY}", held.task(), held.rsc));
+        let (exit, status, why) = match held.task() {
+            "monitor" if held.interval_ms() == 0 => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
+            "stop" => (ocf::OK, ExecStatus::Done, ""),
+            _ => (ocf::NOT_INSTALLED, ExecStatus::NotInstalled, WHY),
+        };
+        self.pretend(now, held, exit, status, why);
+    }
+
+    /// The scheduler orders a history by these numbers, so each exceeds those of simulated
+    /// failures, too.
+    fn next_connection_call(&mut self, rsc: &str) -> i32 {
+        let recorded = self.history.get(rsc).map_or(0, |record| record.last_call);
+        self.last_connection_call = self.last_connection_call.max(recorded).saturating_add(1);
+        self.last_connection_call
+    }
+}

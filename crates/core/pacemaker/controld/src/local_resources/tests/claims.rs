@@ -1,0 +1,102 @@
+//! What a restarted controller learns from the executor's claims, and reconciliation.
+
+use cib_status::History;
+use ha_xml::Document;
+
+use super::bench::{AGENT, Bench};
+
+pub(super) fn shown_claim(bench: &mut Bench) -> Option<cib_status::ClaimEntry> {
+    let lrm = bench.ours.history(bench.now);
+    History::all_in(lrm.0.root()).next()?.last()?.claim()
+}
+
+fn port_of_next_agent(bench: &mut Bench) -> String {
+    bench.describes(AGENT);
+    let environment = &bench.agents.front().expect("an agent runs").env;
+    environment.iter().find(|(name, _)| name == "OCF_RESKEY_port").expect("a port").1.clone()
+}
+
+#[test]
+pub(super) fn a_restarted_controller_reports_and_probes_the_claimed_service() {
+    let mut bench = Bench::new().running();
+    bench.restart_controller();
+    assert!(shown_claim(&mut bench).is_some());
+    bench.order("monitor", "probe port='81' root='/a' key='secret'");
+    assert_eq!(port_of_next_agent(&mut bench), "80");
+    bench.ends(7);
+    assert_eq!(port_of_next_agent(&mut bench), "81");
+    bench.ends(7);
+    bench.restart_controller();
+    assert_eq!(shown_claim(&mut bench), None);
+}
+
+#[test]
+fn a_cleanup_frees_a_resource_whose_parameters_were_wrong() {
+    let mut bench = Bench::new().running();
+    bench.order("stop", "");
+    bench.ends(6);
+    bench.say("lrm_delete", "crm_resource", None, &super::bench::action("web", "delete", 0, ""));
+    bench.order("monitor", "probe port='81' root='/a' key='secret'");
+    bench.describes(AGENT);
+    bench.ends(7);
+    bench.ends(6);
+    assert!(bench.heard().last().is_some_and(|line| line.contains("web_last_0 monitor 0:7")));
+    bench.restart_controller();
+    assert_eq!(shown_claim(&mut bench), None);
+}
+
+#[test]
+fn a_probe_that_finds_a_claimed_promotion_ended_is_no_failure() {
+    let mut bench = Bench::new().running();
+    let probe = super::bench::action("web", "monitor", 8, "port='80' root='/a' key='secret'");
+    bench.say("lrm_invoke", "tengine", None, &probe);
+    bench.describes(AGENT);
+    bench.ends(0);
+    let history = bench.ours.history(bench.now).to_string();
+    assert!(history.contains("transition-magic=\"0:0;4:2:7:dc\""), "{history}");
+}
+
+#[test]
+fn a_probe_does_not_clear_a_failed_stop() {
+    let mut bench = Bench::new().running();
+    bench.order("stop", "");
+    bench.ends(1);
+    bench.restart_controller();
+    bench.order("monitor", "probe port='80' root='/a' key='secret'");
+    bench.describes(AGENT);
+    bench.ends(7);
+    let heard = bench.heard().join("\n");
+    assert!(heard.contains("web_last_failure_0 monitor 0:1"), "{heard}");
+}
+
+#[test]
+pub(super) fn a_history_that_differs_from_the_results_is_corrected() {
+    let mut bench = Bench::new().running();
+    let current = bench.ours.history(bench.now).to_string();
+    let mut compare = |text: &str| {
+        bench.ours.reconcile(bench.now, Some(Document::parse(text.as_bytes()).unwrap().root()));
+        bench.heard().join("\n")
+    };
+    assert_eq!(compare(&current), "");
+    assert!(compare("<lrm/>").contains("web_last_0 start 0:0"));
+    let monitor = "<lrm_rsc_op id='web_monitor_5' operation='monitor' interval='5' call-id='99'/>";
+    let outdated = current.replace("</lrm_resource>", &format!("{monitor}</lrm_resource>"));
+    assert!(compare(&outdated).contains("web_monitor_5"));
+}
+
+/// [CLAIM-12]
+#[test]
+fn an_arriving_service_keeps_its_parameters() {
+    for (task, port) in [("migrate_from", "80"), ("stop", "80"), ("start", "81")] {
+        let mut bench = Bench::new();
+        let arrival = super::bench::action("web", "migrate_from", 0, "port='80'");
+        bench.say(crate::local_resources::EXPECT_ARRIVAL, "tengine", None, &arrival);
+        assert!(bench.agents.is_empty());
+        bench.order(task, "port='81'");
+        if task != "stop" {
+            bench.describes(AGENT);
+        }
+        let environment = &bench.agents.front().expect("an agent runs").env;
+        assert!(environment.contains(&("OCF_RESKEY_port".into(), port.into())), "{task}");
+    }
+}

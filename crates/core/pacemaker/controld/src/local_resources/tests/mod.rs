@@ -1,0 +1,34 @@
+//! Conversations between the controller's part, a true executor and agents that
+//! do as they are told.
+
+mod actions;
+mod bench;
+mod claims;
+mod leaving;
+mod noise;
+mod recorded;
+mod removal;
+
+/// Every planted mistake makes one of the rules' tests fail.
+#[cfg(debug_assertions)]
+#[test]
+fn every_mutant_is_found() {
+    let rules: [fn(); 10] = [
+        claims::a_history_that_differs_from_the_results_is_corrected,
+        claims::a_restarted_controller_reports_and_probes_the_claimed_service,
+        actions::a_degraded_result_is_deleted_with_its_monitor,
+        actions::a_reload_keeps_the_role_in_the_history,
+        actions::an_action_on_an_instance_gets_its_parameters,
+        actions::notifications_run_during_a_join,
+        actions::nothing_begins_in_a_node_that_leaves_or_has_no_cluster,
+        actions::what_is_asked_of_a_resource_is_done_in_that_order,
+        leaving::joins_hear_of_what_is_under_way,
+        leaving::joins_hear_of_what_the_executor_has_not_confirmed,
+    ];
+    for mutant in crate::local_resources::MUTANTS {
+        sansio::mutant::set(Some(mutant));
+        let found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
+        sansio::mutant::set(None);
+        assert!(found, "{mutant} survives");
+    }
+}

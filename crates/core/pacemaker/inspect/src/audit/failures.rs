@@ -1,0 +1,268 @@
+//! Simulates the failure of each node, and compares the result with the present plan.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_status::{Record, Times};
+use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::key::op_key;
+use pcmk_types::{ExecStatus, ocf};
+use sched_model::node::{Node, NodeKind};
+use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, TooNew};
+use scheduler::Plan;
+
+use crate::audit::offline::add;
+use crate::audit::report::list;
+use crate::audit::{CorosyncFacts, Evidence, FailureImpact, Report, schedule};
+
+const LOST: [(&str, &str); 3] = [("in_ccm", "false"), ("crmd", "offline"), ("join", "down")];
+
+type Services = BTreeMap<String, BTreeSet<NodeIdx>>;
+
+pub(crate) fn check(
+    evidence: &Evidence,
+    plan: &Plan,
+    unfenceable: &BTreeSet<NodeIdx>,
+    report: &mut Report,
+) -> Result<(), TooNew> {
+    let before = services(plan, None);
+    // A bundle's replica is a resource to the administrator, not a node.
+    let can_fail = |node: &&NodeIdx| plan[**node].online && !plan.is_bundle_node(**node);
+    for &node in plan.node_order.iter().filter(can_fail) {
+        let name = &plan[node].name;
+        let keeps_quorum = plan.quorate
+            && (plan[node].is_remote() || keeps_quorum(evidence.corosync(), plan, node));
+        let cib = match plan.guest_container(node) {
+            Some(container) => with_failed_guest(plan, node, container),
+            None => Some(without(plan, node, keeps_quorum)),
+        };
+        let Some(cib) = cib else {
+            report.not_checked.push(format!("the failure of {name}: it has no known host"));
+            continue;
+        };
+        let mut cluster =
+            Cluster::unpack_at(&planner::predicted(&cib, evidence.view), evidence.view)?;
+        // The scheduler would plan to reconnect a failed remote node and use it again.
+        cluster[node].standby |= plan.is_remote_node(node);
+        let is_blocked = unfenceable.contains(&node);
+        let impact = FailureImpact {
+            keeps_quorum,
+            ..compare(plan, &before, &mut schedule(cluster), node, is_blocked)
+        };
+        if !impact.stops.is_empty() {
+            let (why, next_step) = obstacle(plan, &impact, is_blocked);
+            report.warn(
+                "node-failure",
+                format!("If {name} failed, {} would stop: {why}.", list(&impact.stops)),
+                next_step,
+            );
+        }
+        report.node_failures.push(impact);
+    }
+    Ok(())
+}
+
+fn compare(
+    plan: &Plan,
+    before: &Services,
+    recovery: &mut Plan,
+    node: NodeIdx,
+    is_blocked: bool,
+) -> FailureImpact {
+    let container = plan.guest_container(node);
+    // The cluster restarts a failed guest itself, so its resources can return to it.
+    let after = services(recovery, container.is_none().then_some(node));
+    let mut impact = FailureImpact { node: plan[node].name.to_string(), ..Default::default() };
+    let changes = recovery.changes().into_iter();
+    let restarts = changes.filter(|it| it.change == "Restart" && it.from != Some(node));
+    let mut restarts: BTreeSet<String> =
+        restarts.map(|it| recovery[it.rsc].shown_id().to_owned()).collect();
+    let is_lost = |place: &NodeIdx| *place == node || host_of(plan, *place) == Some(node);
+    for (service, places) in before {
+        // A resource that is about to move is still exposed to the node that it is on.
+        let single = plan.find(service).filter(|rsc| plan[*rsc].is(RscFlags::UNIQUE));
+        let active = single.map_or(&[][..], |rsc| &plan[rsc].running_on);
+        let from = if active.is_empty() { places } else { &active.iter().copied().collect() };
+        let is_hit = from.iter().all(is_lost) || (single.is_some() && single == container);
+        let is_new = |place| !places.contains(place) && !active.contains(place);
+        // A bundle's replica keeps its node name when it moves to another host.
+        let is_same = |place: &NodeIdx| from.contains(place) && !plan.is_bundle_node(*place);
+        match after.get(service) {
+            None => impact.stops.push(service.clone()),
+            Some(_) if is_blocked => impact.stops.extend(is_hit.then(|| service.clone())),
+            Some(new) if is_hit && new.iter().all(is_same) => _ = restarts.insert(service.clone()),
+            Some(new) if is_hit || new.iter().any(is_new) => impact.moves.push(service.clone()),
+            Some(_) => {}
+        }
+    }
+    impact.stops.iter().chain(&impact.moves).for_each(|service| _ = restarts.remove(service));
+    impact.restarts = restarts.into_iter().collect();
+    impact
+}
+
+/// The node on which a guest runs, or else will start.
+fn host_of(plan: &Plan, guest: NodeIdx) -> Option<NodeIdx> {
+    let container = plan.guest_container(guest)?;
+    plan[container].running_on.first().copied().or_else(|| plan.final_node(container))
+}
+
+/// Why the resources would not be recovered, and what to do about it.
+fn obstacle(plan: &Plan, impact: &FailureImpact, is_blocked: bool) -> (&'static str, &'static str) {
+    let is_unmanaged =
+        |id: &String| plan.find(id).is_some_and(|rsc| !plan[rsc].is(RscFlags::MANAGED));
+    if !impact.keeps_quorum {
+        (
+            "the other nodes would have no quorum",
+            "Add a node or a quorum device, or start the nodes that are down.",
+        )
+    } else if impact.stops.iter().all(is_unmanaged)
+        // The other resources may stop only because they depend on an unmanaged one.
+        || (!is_blocked && impact.stops.iter().any(is_unmanaged))
+    {
+        (
+            "the cluster recovers nothing that is unmanaged",
+            "End the maintenance, or set is-managed=true.",
+        )
+    } else if is_blocked {
+        ("recovery would wait for fencing that cannot succeed", "Add a fence device for the node.")
+    } else {
+        (
+            "no other node could take over",
+            "Run `systole why RESOURCE` to see what rules the other nodes out.",
+        )
+    }
+}
+
+/// The nodes of each service after the transition. The instances of an anonymous clone are one
+/// service, and its promoted role is another.
+fn services(plan: &Plan, failed: Option<NodeIdx>) -> Services {
+    let mut found = Services::new();
+    for rsc in (0..plan.resources.len()).map(RscIdx::new) {
+        let resource = &plan[rsc];
+        let bundle = resource.parent.filter(|parent| plan[*parent].as_bundle().is_some());
+        // A fence device works without being started, and a guest's connection is implicit.
+        let is_service = resource.children.is_empty()
+            && !resource.is(RscFlags::FENCE_DEVICE)
+            && !(resource.is_remote_node && resource.container.is_some());
+        let Some(node) = plan.final_node(rsc).filter(|node| is_service && Some(*node) != failed)
+        else {
+            continue;
+        };
+        let name = bundle.map_or(resource.shown_id(), |bundle| &plan[bundle].id);
+        found.entry(name.to_owned()).or_default().insert(node);
+        if resource.next_role == Role::Promoted {
+            found.entry(format!("{name} (promoted)")).or_default().insert(node);
+        }
+    }
+    found
+}
+
+fn without(plan: &Plan, node: NodeIdx, keeps_quorum: bool) -> Document {
+    let (mut cib, root) = (plan.document.snapshot(), plan.document.root());
+    let state =
+        root.child("status").and_then(|status| status.child_with_id("node_state", &plan[node].id));
+    let state = state.filter(|_| !plan[node].is_remote()).map(NodeRef::id);
+    let lost = state.into_iter().flat_map(|state| LOST.map(|attr| (state, attr)));
+    for (element, (name, value)) in
+        lost.chain([(root.id(), ("have-quorum", if keeps_quorum { "1" } else { "0" }))])
+    {
+        // Only an element at the limit of 1,024 attributes can refuse these.
+        let _ = cib.set_attr(element, name, value);
+    }
+    cib
+}
+
+/// Records that a monitor has found a guest's resource stopped, so that its `on-fail` and
+/// `migration-threshold` apply. Without such a monitor, that of the connection notices the failure.
+fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<Document> {
+    let monitored = |rsc: RscIdx| {
+        let mut ops = plan[rsc].def.ops.iter().filter(|op| op.enabled && op.interval_ms > 0);
+        Some((rsc, ops.find(|op| op.name.as_deref() == Some("monitor"))?.interval_ms))
+    };
+    let (rsc, interval_ms) = monitored(container).or_else(|| monitored(plan[guest].connection?))?;
+    let (id, (class, provider, agent)) = (&*plan[rsc].id, plan[rsc].def.agent()?);
+    let (mut cib, host) = (plan.document.snapshot(), &*plan[host_of(plan, guest)?].id);
+    let state = plan.document.root().child("status")?.child_with_id("node_state", host)?;
+    let mut history = state.id();
+    for (name, id) in [("lrm", Some(host)), ("lrm_resources", None), ("lrm_resource", Some(id))] {
+        history = child_or_new(&mut cib, history, name, id)?;
+    }
+    for (name, value) in [("class", Some(class)), ("provider", provider), ("type", Some(agent))] {
+        value.map(|value| cib.set_attr(history, name, value)).transpose().ok()?;
+    }
+    let (now, key) = (plan.now.to_string(), op_key(id, "monitor", interval_ms));
+    let transition_key = "1:1:0:00000000-0000-0000-0000-000000000000";
+    let failure = Record {
+        interval_ms,
+        call_id: 2_000_000_000,
+        rc: ocf::NOT_RUNNING,
+        status: ExecStatus::Done,
+        times: Some(Times::at(plan.now)),
+        ..Record::pending("simulated-failure", &key, "monitor", transition_key)
+    };
+    failure.write(&mut cib, history);
+    // The scheduler adds up the fail counts of all operations, so this is one more failure.
+    let sets = child_or_new(&mut cib, state.id(), "transient_attributes", None)?;
+    let set = add(&mut cib, sets, "instance_attributes", &[("id", "simulated")])?;
+    for (prefix, value) in [("fail-count", "1"), ("last-failure", &now)] {
+        let name = format!("{prefix}-{id}#simulated_0");
+        add(&mut cib, set, "nvpair", &[("id", prefix), ("name", &name), ("value", value)])?;
+    }
+    Some(cib)
+}
+
+fn child_or_new(
+    cib: &mut Document,
+    parent: NodeId,
+    name: &str,
+    id: Option<&str>,
+) -> Option<NodeId> {
+    let is_it = |it: &NodeRef<'_>| it.is(name) && (id.is_none() || it.xml_id() == id);
+    let found = cib.node(parent).elements().find(is_it).map(NodeRef::id);
+    found.or_else(|| add(cib, parent, name, id.map(|id| ("id", id)).as_slice()))
+}
+
+/// Counts the votes as votequorum does. A quorum device is assumed to vote for the survivors.
+fn keeps_quorum(conf: Option<&CorosyncFacts>, plan: &Plan, failed: NodeIdx) -> bool {
+    let is_member = |node: &&Node| {
+        node.kind == NodeKind::Cluster && !conf.is_some_and(|it| it.excludes(&node.id, &node.name))
+    };
+    let members = || plan.nodes.iter().filter(is_member);
+    let survivors = || members().filter(|node| node.online && node.id != plan[failed].id);
+    let Some(conf) = conf else {
+        return 2 * survivors().count() > members().count()
+            || (members().count(), survivors().count()) == (2, 1);
+    };
+    let entries = conf.nodes();
+    let votes =
+        |entry: &&str| u64::from(conf.number(&format!("{entry}.quorum_votes")).unwrap_or(1));
+    let votes_of = |id: &str| {
+        let is_it = |entry: &&&str| {
+            conf.settings.get(&format!("{entry}.nodeid")).is_some_and(|it| it == id)
+        };
+        entries.iter().find(is_it).map_or(1, votes)
+    };
+    let listed = entries.iter().map(votes).sum::<u64>();
+    let is_lms = conf.settings.get("quorum.device.net.algorithm").is_some_and(|it| it == "lms");
+    let device = match conf.number("quorum.device.votes") {
+        _ if !conf.has_device() => 0,
+        Some(votes) => votes.into(),
+        None if is_lms => listed.saturating_sub(1),
+        None => 1,
+    };
+    let left: u64 = survivors().map(|node| votes_of(&node.id)).sum();
+    // The expected votes never stay below those that are present.
+    let present = left + votes_of(&plan[failed].id) + device;
+    let configured = conf.number("quorum.expected_votes").map_or(listed + device, u64::from);
+    let expected =
+        if conf.is_on("quorum.last_man_standing") { present } else { configured.max(present) };
+    let ids = || members().filter_map(|node| node.id.parse::<u32>().ok());
+    let tie_breaker = match conf.settings.get("quorum.auto_tie_breaker_node").map(String::as_str) {
+        None | Some("lowest") => ids().min(),
+        Some("highest") => ids().max(),
+        Some(ids) => ids.split_whitespace().next().and_then(|id| id.parse().ok()),
+    };
+    let wins_ties = conf.is_two_node()
+        || (conf.is_on("quorum.auto_tie_breaker")
+            && survivors().any(|node| node.id.parse().ok() == tie_breaker));
+    left > 0 && 2 * (left + device) + u64::from(wins_ties) > expected
+}

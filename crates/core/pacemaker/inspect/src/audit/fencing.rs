@@ -1,0 +1,278 @@
+//! Checks that every node can be fenced, and that no two nodes can fence each other at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use fenced::engine::{Reach, WATCHDOG};
+use fenced::{Configured, Reading};
+use ha_xml::NodeRef;
+use pcmk_types::score::parse_score;
+use sansio::{Cancel, Job};
+use sched_model::node::NodeKind;
+use sched_model::role::NoQuorum;
+use sched_model::{NodeIdx, RscFlags, RscIdx};
+use scheduler::Plan;
+
+use crate::audit::report::list;
+use crate::audit::{CorosyncFacts, Evidence, Report};
+
+/// These agents only test a condition, so they fence nothing without another device in their level.
+const HEURISTICS: &str = "fence_heuristics_";
+
+/// The configuration as the fencer of each cluster node reads it.
+struct Fencers<'a> {
+    evidence: &'a Evidence,
+    by_node: BTreeMap<&'a str, Configured>,
+}
+
+/// Returns the nodes that cannot be fenced.
+pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) -> BTreeSet<NodeIdx> {
+    let mut unfenceable = BTreeSet::new();
+    if !plan.options.fencing {
+        let message =
+            "Fencing is disabled, so a resource can run twice when a node is lost.".into();
+        report.error(
+            "fencing-disabled",
+            message,
+            "Configure fence devices, and set stonith-enabled=true.",
+        );
+        return unfenceable;
+    }
+    if !plan.options.startup_fencing {
+        let message =
+            "startup-fencing is false, so a node that was never seen is assumed to run nothing."
+                .into();
+        report.warn("fencing-disabled", message, "Remove that option.");
+    }
+    let fencers = Fencers::read(evidence, plan);
+    if fencers.by_node.len() < 2 {
+        report
+            .not_checked
+            .push("the targets of fence devices: there are fewer than two nodes".into());
+        if !plan.options.have_fencing {
+            report.error("unfenceable-node", "There is no fence device.".into(), "Configure one.");
+        }
+    }
+    // A guest node is fenced by stopping its resource.
+    for &node in plan
+        .node_order
+        .iter()
+        .filter(|node| !plan.is_guest(**node) && plan[**node].kind != NodeKind::Ping)
+    {
+        let name = &*plan[node].name;
+        if let Some(why) = fencers.obstacle(name, report) {
+            unfenceable.insert(node);
+            report.error(
+                "unfenceable-node",
+                format!("No device can fence {name}: {why}."),
+                "Check the devices' pcmk_host_list, pcmk_host_map, target-role and location \
+                 constraints, and the fencing levels.",
+            );
+        }
+    }
+    check_levels(evidence, plan, report);
+    check_races(&fencers, plan, report);
+    unfenceable
+}
+
+/// A later level hides such an error until the day on which that level fails too.
+fn check_levels(evidence: &Evidence, plan: &Plan, report: &mut Report) {
+    let configuration = plan.document.root().child("configuration");
+    let topology = configuration.and_then(|it| it.child("fencing-topology"));
+    let exists = |id: &str| {
+        id == WATCHDOG
+            || plan.resources.iter().any(|rsc| &*rsc.def.id == id && rsc.is(RscFlags::FENCE_DEVICE))
+    };
+    for level in topology.into_iter().flat_map(NodeRef::elements) {
+        let id = level.xml_id().unwrap_or_default();
+        let devices = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
+        let missing: Vec<&str> = devices.filter(|it| !it.is_empty() && !exists(it)).collect();
+        if !missing.is_empty() {
+            report.warn(
+                "fencing-level",
+                format!("The fencing level {id} names an unknown device: {}.", list(&missing)),
+                "Correct the level, or configure the device.",
+            );
+        }
+        if let Some(why) = target_fault(evidence, plan, level).filter(|_| !plan.nodes.is_empty()) {
+            report.warn(
+                "fencing-level",
+                format!("The fencing level {id} applies to no node: {why}."),
+                "Correct its target, or remove it. A node without levels is fenced by any one \
+                 device.",
+            );
+        }
+    }
+}
+
+fn target_fault(evidence: &Evidence, plan: &Plan, level: NodeRef<'_>) -> Option<String> {
+    let mut names = plan.nodes.iter().map(|node| &*node.name);
+    if let Some(target) = level.attr("target") {
+        let is_known = names.any(|name| name.eq_ignore_ascii_case(target));
+        return (!is_known).then(|| format!("there is no node named {target}"));
+    }
+    if let Some(pattern) = level.attr("target-pattern") {
+        let is_known = names.any(|name| (evidence.matches)(pattern, name) == Some(true));
+        return (!is_known).then(|| format!("no name matches {pattern}"));
+    }
+    let (name, value) = level.attr("target-attribute").zip(level.attr("target-value"))?;
+    // The fencer reads no transient attributes.
+    let nodes = plan.document.root().child("configuration")?.child("nodes")?;
+    let is_known = nodes
+        .descendants()
+        .any(|it| it.attr("name") == Some(name) && it.attr("value") == Some(value));
+    (!is_known).then(|| format!("none has the permanent attribute {name} with that value"))
+}
+
+fn check_races(fencers: &Fencers<'_>, plan: &Plan, report: &mut Report) {
+    let names: Vec<&str> = fencers.by_node.keys().copied().collect();
+    let is_two_node =
+        fencers.evidence.corosync().map_or(names.len() == 2, CorosyncFacts::is_two_node);
+    if !is_two_node && plan.options.no_quorum != NoQuorum::Ignore {
+        return;
+    }
+    let priority = |name: &str| plan.node_named(name).map(|node| plan[node].priority);
+    // In a file without a status, no resource is active yet to give its node a priority.
+    // The scheduler reuses the `priority` field of a promotable instance for its promotion score.
+    let has_priority = |rsc: RscIdx| plan[rsc].meta("priority").and_then(parse_score) > Some(0);
+    // A clone that runs everywhere and has no promoted role favours neither node.
+    let favours_one = |rsc: RscIdx| {
+        let clone = plan[plan.uber_parent(rsc)].as_clone();
+        has_priority(rsc)
+            && (plan.top_is_promotable(rsc)
+                || clone.is_none()
+                || plan[plan.uber_parent(rsc)].children.len() < names.len())
+    };
+    let will_differ = plan.nodes.iter().all(|node| node.running.is_empty())
+        && (0..plan.resources.len()).map(RscIdx::new).any(favours_one);
+    let races = |&(one, other): &(&str, &str)| {
+        let extra_s = plan.options.priority_fencing_delay;
+        let lead_s = extra_s.saturating_mul(priority(other).cmp(&priority(one)) as i64);
+        let fixed = |from, to| {
+            fencers.delay_s(from, to).filter(|it| it.start() == it.end()).map(|it| *it.start())
+        };
+        let delays = fixed(one, other).zip(fixed(other, one));
+        !(will_differ && extra_s > 0)
+            && delays.is_some_and(|(first, second)| first.saturating_add(lead_s) == second)
+    };
+    let pairs = names
+        .iter()
+        .enumerate()
+        .flat_map(|(at, one)| names[at + 1..].iter().map(|other| (*one, *other)));
+    let racing: Vec<String> =
+        pairs.filter(races).map(|(one, other)| format!("{one} and {other}")).collect();
+    if !racing.is_empty() {
+        report.error(
+            "fence-race",
+            format!(
+                "After a network split, these nodes can fence each other at the same moment: {}.",
+                list(&racing)
+            ),
+            "Give one target a delay with pcmk_delay_base, set pcmk_delay_max, or let a \
+             quorum device decide.",
+        );
+    }
+}
+
+impl<'a> Fencers<'a> {
+    fn read(evidence: &'a Evidence, plan: &'a Plan) -> Self {
+        let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+        let by_node = members.filter_map(|node| {
+            let reading = Reading {
+                cib: plan.document.snapshot(),
+                patterns: plan.patterns,
+                own: node.name.to_string(),
+                now: plan.now,
+                utc_offset_s: plan.utc_offset_s,
+                // Any value makes a negative stonith-watchdog-timeout count as enabled.
+                sbd_timeout_ms: Some(1),
+            };
+            Some((&*node.name, reading.run(&Cancel::new(&|| false)).ok()?))
+        });
+        Self { evidence, by_node: by_node.collect() }
+    }
+
+    /// Why the other nodes cannot fence a target. A failed node cannot be relied on to fence itself.
+    fn obstacle(&self, target: &str, report: &mut Report) -> Option<&'static str> {
+        let peers = || self.by_node.iter().filter(|(node, _)| **node != target);
+        let (_, configured) = peers().next()?;
+        let devices: Vec<Reach<'_>> =
+            peers().flat_map(|(peer, _)| self.devices(peer, target)).collect();
+        let lacks_sbd = self.evidence.is_live
+            && self.evidence.nodes.get(target).is_some_and(|facts| facts.sbd.is_none());
+        let has_watchdog = configured.has_watchdog(target);
+        let levels = configured.levels_for(target, self.evidence.matches);
+        let works = |trusts_agents: bool| {
+            let usable = devices.iter().filter(|reach| trusts_agents || !reach.needs_agent);
+            let mut ids: Vec<&str> =
+                usable.map(|reach| pcmk_types::key::clone_strip(&reach.device.id)).collect();
+            ids.extend((has_watchdog && !lacks_sbd).then_some(WATCHDOG));
+            let fences = |id: &str| {
+                !devices
+                    .iter()
+                    .any(|it| it.device.id == id && it.device.agent.starts_with(HEURISTICS))
+            };
+            let is_complete = |level: &Vec<String>| {
+                level.iter().all(|id| ids.contains(&id.as_str()))
+                    && level.iter().any(|id| fences(id))
+            };
+            if levels.is_empty() {
+                ids.iter().any(|id| fences(id))
+            } else {
+                levels.iter().any(is_complete)
+            }
+        };
+        if works(true) {
+            if !works(false) {
+                report.not_checked.push(format!(
+                    "the fencing of {target}: only the fence agent knows its targets"
+                ));
+            }
+            None
+        } else if !levels.is_empty() {
+            Some("each of its fencing levels names a device that no other node can use for it")
+        } else if has_watchdog {
+            Some("it relies on watchdog fencing, but sbd is not running there")
+        } else {
+            Some("no other node may use a device that has it as a target")
+        }
+    }
+
+    /// Where a live fencer has asked the agents, its answer settles the open cases.
+    fn devices(&self, node: &str, target: &str) -> Vec<Reach<'_>> {
+        let mut devices = self.by_node[node].devices_for(target);
+        // fence_kdump only waits for a crashed node, and takes no node's power.
+        devices.retain(|reach| reach.device.agent != "fence_kdump");
+        if let Some(confirmed) =
+            self.evidence.nodes.get(node).and_then(|facts| facts.fence_devices.get(target))
+        {
+            devices.retain_mut(|reach| {
+                !std::mem::take(&mut reach.needs_agent) || confirmed.contains(&reach.device.id)
+            });
+        }
+        devices
+    }
+
+    /// How long `node` waits before it fences `target`, including the agent's own delay.
+    fn delay_s(&self, node: &str, target: &str) -> Option<RangeInclusive<i64>> {
+        let devices = self.devices(node, target);
+        let levels = self.by_node[node].levels_for(target, self.evidence.matches);
+        let delay = |reach: &Reach<'_>| {
+            let own =
+                reach.device.param("delay").and_then(pcmk_types::number::integer).unwrap_or(0);
+            (reach.delay_s.start().saturating_add(own), reach.delay_s.end().saturating_add(own))
+        };
+        let of_level = |level: &Vec<String>| {
+            // A level with an unusable device is skipped, so its delays do not apply.
+            let delays =
+                level.iter().map(|id| devices.iter().find(|it| it.device.id == *id).map(delay));
+            delays.collect::<Option<Vec<_>>>()?.into_iter().max()
+        };
+        let (least, most) = if levels.is_empty() {
+            devices.iter().filter(|it| !it.device.agent.starts_with(HEURISTICS)).map(delay).min()
+        } else {
+            levels.iter().find_map(of_level)
+        }?;
+        Some(least..=most)
+    }
+}

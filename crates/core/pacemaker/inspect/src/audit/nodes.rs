@@ -1,0 +1,221 @@
+//! Checks of the machines: differences between them, links, clocks and disks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pcmk_types::interval::readable_interval;
+
+use crate::audit::report::list;
+use crate::audit::{CorosyncFacts, Evidence, NodeFacts, Report};
+
+/// The most links that knet supports.
+const LINKS_MAX: u8 = 8;
+const SKEW_MAX_MS: u64 = 1000;
+const USED_MAX_PERCENT: u64 = 90;
+/// A large file system is not nearly full while it has this much room.
+const AMPLE_MIB: u64 = 10 << 10;
+
+pub(crate) fn check(evidence: &Evidence, report: &mut Report) {
+    for (node, why) in &evidence.unanswered {
+        report.warn(
+            "no-answer",
+            format!("{node} could not be checked: {why}."),
+            "Run the check again when the node can answer.",
+        );
+    }
+    compare_files(evidence, report);
+    for (node, facts) in &evidence.nodes {
+        check_machine(node, facts, report);
+        facts.corosync.iter().for_each(|conf| check_startable(node, conf, report));
+    }
+    match evidence.corosync() {
+        Some(conf) if conf.link_count() < 2 && conf.nodes().len() != 1 => report.warn(
+            "single-link",
+            "Corosync has a single link, so one network fault can split the cluster.".into(),
+            "Add a knet link (ring1_addr) on an independent network, unless the link is a bond.",
+        ),
+        Some(_) => {}
+        None => report
+            .not_checked
+            .push("links, votes and Corosync's timeouts: there is no corosync.conf".into()),
+    }
+    let clocks = || evidence.nodes.iter().map(|(node, facts)| (facts.clock_ahead_ms, node));
+    if let Some((first, last)) = clocks().max().zip(clocks().min())
+        && first.0.abs_diff(last.0) > SKEW_MAX_MS
+    {
+        let skew = readable_interval(first.0.abs_diff(last.0));
+        report.warn(
+            "clock-skew",
+            format!("The clock of {} is {skew} ahead of that of {}.", first.1, last.1),
+            "Synchronize the clocks: time-based rules, failure-timeout and the order of logs \
+             depend on them.",
+        );
+    }
+    if !evidence.is_live {
+        report
+            .not_checked
+            .push("keys, installed agents, clocks and disks: these need a live cluster".into());
+    }
+}
+
+/// Finds the settings with which the cluster cannot start.
+fn check_startable(source: &str, conf: &CorosyncFacts, report: &mut Report) {
+    if !conf.settings.contains_key("quorum.provider") {
+        report.error(
+            "invalid-configuration",
+            format!("{source}: Corosync has no quorum provider, so Pacemaker cannot start."),
+            "Add `provider: corosync_votequorum` to the quorum section.",
+        );
+    }
+    let (entries, mut is_complete) = (conf.nodes(), true);
+    let mut seen = BTreeSet::new();
+    let names = entries.iter().filter_map(|entry| conf.settings.get(&format!("{entry}.name")));
+    for name in names.filter(|name| !seen.insert(name.to_ascii_lowercase())) {
+        report.error(
+            "invalid-configuration",
+            format!("{source}: the name {name} appears twice in Corosync's node list."),
+            "Give every node its own name. Fencing and constraints identify nodes by name.",
+        );
+    }
+    for link in 0..LINKS_MAX {
+        let lacks =
+            |entry: &&&str| !conf.settings.contains_key(&format!("{entry}.ring{link}_addr"));
+        let lacking = entries.iter().filter(lacks).count();
+        if lacking > 0 && lacking < entries.len() {
+            is_complete = false;
+            report.error(
+                "invalid-configuration",
+                format!(
+                    "{source}: only some nodes in Corosync's node list have a ring{link}_addr."
+                ),
+                "Give every node an address on each link.",
+            );
+        }
+    }
+    // Corosync's own message for a missing address does not name the cause.
+    if let Some(why) = conf.refusal.as_ref().filter(|_| is_complete) {
+        report.error(
+            "invalid-configuration",
+            format!("{source}: Corosync would not start: {}.", why.trim_end_matches(['.', '!'])),
+            "Correct the file before any node restarts.",
+        );
+    }
+}
+
+fn compare_files(evidence: &Evidence, report: &mut Report) {
+    let all = || evidence.nodes.values();
+    let keys: BTreeSet<&String> =
+        all().flat_map(|facts| &facts.corosync).flat_map(|conf| conf.settings.keys()).collect();
+    // A bind address may be the node's own.
+    for key in keys.into_iter().filter(|key| !key.ends_with(".bindnetaddr")) {
+        let groups = group_by(evidence, |facts| Some(facts.corosync.as_ref()?.settings.get(key)));
+        let values: Vec<String> = groups
+            .iter()
+            .map(|(value, nodes)| {
+                format!("{} on {}", value.map_or("not set", String::as_str), list(nodes))
+            })
+            .collect();
+        if values.len() > 1 {
+            let add = if key.starts_with("logging.") { Report::warn } else { Report::error };
+            let message =
+                format!("corosync.conf differs between the nodes: {key} is {}.", values.join("; "));
+            add(
+                report,
+                "corosync-conf-differs",
+                message,
+                "Copy the correct file to all nodes, then run `corosync-cfgtool -R`.",
+            );
+        }
+    }
+    for key in all().flat_map(|facts| facts.keys.keys()).collect::<BTreeSet<_>>() {
+        if let Some(versions) = versions(&group_by(evidence, |facts| Some(facts.keys.get(key)))) {
+            report.error(
+                "key-differs",
+                format!("The {key} differs between the nodes: {versions}."),
+                "Copy the key that is in use to all nodes before any of them restarts.",
+            );
+        }
+    }
+    for (node, facts) in &evidence.nodes {
+        if let Some((problem, remedy)) =
+            facts.key_warning.as_ref().and_then(|it| it.split_once("; "))
+        {
+            report.warn(
+                "key-exposed",
+                format!("On {node}, {problem}."),
+                &format!("There, {remedy}."),
+            );
+        }
+    }
+    for agent in all().flat_map(|facts| facts.agents.keys()).collect::<BTreeSet<_>>() {
+        // A missing agent matters only where its resource may run, which is checked with the CIB.
+        if let Some(versions) =
+            versions(&group_by(evidence, |facts| facts.agents.get(agent)?.as_ref().map(Some)))
+        {
+            report.warn(
+                "agent-differs",
+                format!("The agent {agent} differs between the nodes: {versions}."),
+                "Install the same version on all nodes.",
+            );
+        }
+    }
+}
+
+/// The nodes that have each value. The key `None` stands for a missing file or setting.
+type NodesByValue<'a> = BTreeMap<Option<&'a String>, Vec<&'a str>>;
+
+/// Leaves out the nodes for which `value` returns `None`.
+fn group_by<'a>(
+    evidence: &'a Evidence,
+    value: impl Fn(&'a NodeFacts) -> Option<Option<&'a String>>,
+) -> NodesByValue<'a> {
+    let mut groups = NodesByValue::new();
+    for (node, value) in
+        evidence.nodes.iter().filter_map(|(node, facts)| Some((node, value(facts)?)))
+    {
+        groups.entry(value).or_default().push(node);
+    }
+    groups
+}
+
+/// Describes a difference without printing the fingerprints.
+fn versions(groups: &NodesByValue<'_>) -> Option<String> {
+    let describe = |(value, nodes): (&Option<&String>, &Vec<&str>)| {
+        format!("{} on {}", value.map_or("missing", |_| "one version"), list(nodes))
+    };
+    let mut parts: Vec<String> = groups.iter().map(describe).collect();
+    parts.sort();
+    (parts.len() > 1).then(|| parts.join("; "))
+}
+
+fn check_machine(node: &str, facts: &NodeFacts, report: &mut Report) {
+    for why in &facts.errors {
+        report.error(
+            "unreadable",
+            format!("{node}: {}.", why.trim_end_matches('.')),
+            "Correct this, and run the check again.",
+        );
+    }
+    if !facts.links_down.is_empty() {
+        let message = format!("{node} has lost {}.", list(&facts.links_down));
+        report.warn(
+            "link-down",
+            message,
+            "Repair the network; `corosync-cfgtool -n` shows the addresses.",
+        );
+    }
+    for disk in &facts.disks {
+        let usage = if disk.used_percent >= USED_MAX_PERCENT && disk.free_mib < AMPLE_MIB {
+            format!("is {}% full, with {} MiB left", disk.used_percent, disk.free_mib)
+        } else if disk.inodes_percent >= USED_MAX_PERCENT {
+            format!("uses {}% of its inodes", disk.inodes_percent)
+        } else {
+            continue;
+        };
+        let message = format!("The file system of {} on {node} {usage}.", disk.path);
+        report.warn(
+            "disk-full",
+            message,
+            "Free some space. The daemons need it for the CIB, their logs and IPC.",
+        );
+    }
+}

@@ -1,0 +1,125 @@
+//! Checks for what is already wrong: quorum, the DC, unclean nodes and resources that cannot run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sched_model::node::NodeKind;
+use sched_model::{Role, RscFlags, RscIdx};
+use scheduler::Plan;
+use transition::{Action, ActionIx, Executor, Graph, Initiated, Pass, Walk};
+
+use crate::audit::report::list;
+use crate::audit::{CorosyncFacts, Evidence, Report};
+
+pub(crate) fn check(evidence: &Evidence, plan: &Plan, report: &mut Report) {
+    check_nodes(evidence, plan, report);
+    evidence.corosync().iter().for_each(|conf| check_listed(conf, plan, report));
+    if plan.options.maintenance {
+        let message = "The cluster is in maintenance mode, and recovers nothing.".into();
+        report.warn(
+            "maintenance",
+            message,
+            "Run `crm_attribute --name maintenance-mode --delete`.",
+        );
+    } else if plan.quorate && !plan.nodes.is_empty() {
+        check_resources(plan, report);
+    }
+    let mut walk = Walk::new(plan.graph().clone());
+    if std::iter::repeat_with(|| walk.pass(&mut Succeeding).0).find(|pass| *pass != Pass::Active)
+        == Some(Pass::Terminated)
+    {
+        let stuck = walk.actions().filter(|(at, _)| !walk.is_confirmed(*at));
+        let names: BTreeSet<&str> =
+            stuck.filter_map(|(_, action)| Some(&*action.resource.as_ref()?.id)).collect();
+        let message =
+            format!("The actions of {} wait for each other.", list(&Vec::from_iter(names)));
+        report.error(
+            "ordering-loop",
+            message,
+            "Remove or reverse an order constraint in the loop.",
+        );
+    }
+}
+
+fn check_nodes(evidence: &Evidence, plan: &Plan, report: &mut Report) {
+    if !plan.quorate {
+        report.error(
+            "no-quorum",
+            "This partition has no quorum.".into(),
+            "Start or reconnect the missing nodes.",
+        );
+    }
+    if evidence.is_live && !plan.nodes.iter().any(|node| node.is_dc && node.online) {
+        report.error(
+            "no-dc",
+            "The cluster has no DC.".into(),
+            "Wait for the election, and read pacemaker.log if it does not end.",
+        );
+    }
+    for name in plan.nodes.iter().filter(|node| node.unclean).map(|node| &node.name) {
+        report.error(
+            "unclean-node",
+            format!("{name} is unclean."),
+            &format!("Run `systole why {name}`."),
+        );
+    }
+    let remotes: Vec<&str> =
+        plan.nodes.iter().filter(|node| node.is_remote()).map(|node| &*node.name).collect();
+    if evidence.is_live && !remotes.is_empty() {
+        report.not_checked.push(format!(
+            "files, clocks and disks of {}: remote nodes answer no queries",
+            list(&remotes)
+        ));
+    }
+}
+
+fn check_listed(conf: &CorosyncFacts, plan: &Plan, report: &mut Report) {
+    let members = plan.nodes.iter().filter(|node| node.kind == NodeKind::Cluster);
+    for name in members.filter(|node| conf.excludes(&node.id, &node.name)).map(|node| &node.name) {
+        report.warn(
+            "unlisted-node",
+            format!("{name} is in the CIB but not in Corosync's node list, so it cannot join."),
+            &format!("Add it to corosync.conf, or run `crm_node --force --remove {name}`."),
+        );
+    }
+}
+
+fn check_resources(plan: &Plan, report: &mut Report) {
+    let mut is_served: BTreeMap<&str, bool> = BTreeMap::new();
+    for rsc in
+        (0..plan.resources.len()).map(RscIdx::new).filter(|rsc| plan[*rsc].children.is_empty())
+    {
+        let resource = &plan[rsc];
+        let is_wanted =
+            resource.is(RscFlags::MANAGED) && !plan.is_removed(rsc) && !plan.is_disabled(rsc);
+        // An agent sets its promotion score only once it has started.
+        let lacks_promotion = plan.wants_promotion(rsc)
+            && !resource.running_on.is_empty()
+            && resource.next_role != Role::Promoted;
+        if is_wanted || resource.is(RscFlags::BLOCKED) {
+            *is_served.entry(&resource.def.id).or_default() |=
+                is_wanted && plan.final_node(rsc).is_some() && !lacks_promotion;
+        }
+    }
+    let down: Vec<&str> =
+        is_served.into_iter().filter(|(_, is_served)| !is_served).map(|(id, _)| id).collect();
+    if let Some(first) = down.first() {
+        let message = format!(
+            "These resources are blocked, or cannot start or be promoted: {}.",
+            list(&down)
+        );
+        report.warn("resource-down", message, &format!("Run `systole why {first}`."));
+    }
+}
+
+/// Completes every action at once, so that only a loop can leave any behind.
+struct Succeeding;
+
+impl Executor for Succeeding {
+    fn allows(&mut self, _: &Walk, _: &Action) -> bool {
+        true
+    }
+
+    fn initiate(&mut self, _: &Graph, _: ActionIx, _: &Action) -> Initiated {
+        Initiated::Done
+    }
+}

@@ -1,0 +1,186 @@
+//! The nodes and resources of one CIB, as plain rows.
+
+use std::collections::BTreeMap;
+
+use crate::diagnosis::Diagnosis;
+use pcmk_types::boolean::is_true;
+use pcmk_types::key::clone_strip;
+use pcmk_types::score::{add_scores, parse_score};
+use sched_model::attributes::value;
+use sched_model::node::Node;
+use sched_model::{Cluster, Role, RscFlags, RscIdx};
+use serde::Serialize;
+
+use crate::dashboard::RingSample;
+
+/// What the CIB says about the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Overview {
+    /// The cluster's name.
+    pub name: String,
+    /// The version of the configuration.
+    pub epoch: u64,
+    /// Whether fencing is enabled.
+    pub fencing_enabled: bool,
+    /// Whether maintenance-mode is set.
+    pub maintenance: bool,
+    /// Whether ACLs may be hiding a part of the CIB.
+    pub restricted: bool,
+    /// The nodes by name.
+    pub nodes: Vec<NodeRow>,
+    /// The primitives and their instances.
+    pub resources: Vec<ResourceRow>,
+}
+
+/// A node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct NodeRow {
+    /// Its name.
+    pub name: String,
+    /// Its Corosync node ID. Remote and guest nodes have none.
+    pub id: Option<u32>,
+    /// One of [`NodeRow::STATES`].
+    pub state: &'static str,
+    /// Whether the CIB names it as the DC.
+    pub dc: bool,
+    /// The fail counts above zero, by resource.
+    pub fail_counts: BTreeMap<String, i32>,
+}
+
+/// A primitive, or one instance of it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct ResourceRow {
+    /// Its ID, with the instance number in a clone.
+    pub id: String,
+    /// The outermost group, clone or bundle that contains it.
+    pub parent: Option<String>,
+    /// The type of its agent.
+    pub agent: String,
+    /// Its role, which is `Unknown` while its node is lost.
+    pub role: &'static str,
+    /// Where it is active.
+    pub nodes: Vec<String>,
+    /// Whether its target-role lets it run.
+    pub enabled: bool,
+    /// Whether one of its instances should be promoted.
+    pub promotable: bool,
+    /// Whether the cluster manages it.
+    pub managed: bool,
+    /// Whether it has failed and is not recovered yet.
+    pub failed: bool,
+    /// Whether it has failed, or should run and has no active or no promoted instance.
+    pub needs_attention: bool,
+    /// Its last failure, with the exit reason.
+    pub last_failure: Option<String>,
+}
+
+impl Overview {
+    /// Takes the rows from the scheduler's view of the CIB.
+    pub fn of(diagnosis: &Diagnosis) -> Self {
+        let cluster = diagnosis.plan().cluster();
+        let option = |name| value(&cluster.options.all, name);
+        let mut resources: Vec<ResourceRow> =
+            diagnosis.primitives().map(|rsc| ResourceRow::of(cluster, rsc)).collect();
+        // A clone has an instance for every node, including those that are not meant to run one.
+        let mut is_served: BTreeMap<String, bool> = BTreeMap::new();
+        for row in &resources {
+            *is_served.entry(clone_strip(&row.id).to_owned()).or_default() |=
+                row.is_active() && (!row.promotable || row.is_promoted());
+        }
+        for row in &mut resources {
+            row.needs_attention = row.failed || (row.enabled && !is_served[clone_strip(&row.id)]);
+        }
+        Self {
+            name: option("cluster-name").unwrap_or_default().to_owned(),
+            epoch: cluster
+                .document
+                .root()
+                .attr("epoch")
+                .and_then(|it| it.parse().ok())
+                .unwrap_or(0),
+            fencing_enabled: cluster.options.fencing,
+            maintenance: cluster.options.maintenance,
+            restricted: is_true(option("enable-acl")) || option("dc-version").is_none(),
+            nodes: cluster.node_order.iter().map(|node| NodeRow::of(&cluster[*node])).collect(),
+            resources,
+        }
+    }
+
+    pub(crate) fn node(&self, id: u32) -> Option<&NodeRow> {
+        self.nodes.iter().find(|node| node.id == Some(id))
+    }
+
+    /// The CIB keeps naming a lost DC until the next one is elected.
+    pub(crate) fn live_dc(&self, ring: &RingSample, has_controller: bool) -> Option<&str> {
+        let responds = |node: &NodeRow| has_controller || node.id != Some(ring.local);
+        self.nodes
+            .iter()
+            .find(|node| node.dc && node.is_up(ring) && responds(node))
+            .map(|node| node.name.as_str())
+    }
+}
+
+impl NodeRow {
+    /// The states of a node. The first that applies is shown.
+    pub const STATES: [&str; 6] =
+        ["unclean", "pending", "offline", "maintenance", "standby", "online"];
+
+    fn of(node: &Node) -> Self {
+        let applies = [node.unclean, node.pending, !node.online, node.maintenance, node.standby];
+        let mut fail_counts: BTreeMap<String, i32> = BTreeMap::new();
+        for (name, count) in node.attrs.iter() {
+            let resource = name.strip_prefix("fail-count-").and_then(|rest| rest.split('#').next());
+            if let Some((resource, count)) =
+                resource.zip(parse_score(count).filter(|count| *count > 0))
+            {
+                let sum = fail_counts.entry(resource.to_owned()).or_default();
+                *sum = add_scores(*sum, count);
+            }
+        }
+        Self {
+            name: node.name.to_string(),
+            id: node.id.parse().ok().filter(|_| !node.is_remote()),
+            state: Self::STATES[applies.iter().take_while(|applies| !**applies).count()],
+            dc: node.is_dc,
+            fail_counts,
+        }
+    }
+
+    pub(crate) fn is_up(&self, ring: &RingSample) -> bool {
+        !matches!(self.state, "unclean" | "pending" | "offline")
+            && self.id.is_none_or(|id| ring.members.contains(&id))
+    }
+}
+
+impl ResourceRow {
+    fn of(cluster: &Cluster, rsc: RscIdx) -> Self {
+        let resource = &cluster[rsc];
+        let nodes = || resource.running_on.iter().map(|node| &cluster[*node]);
+        let role = match nodes().next() {
+            None => Role::Stopped,
+            Some(_) if nodes().all(|node| !node.online) => Role::Unknown,
+            Some(_) => resource.role,
+        };
+        Self {
+            id: resource.id.to_string(),
+            parent: resource.parent.map(|_| cluster[cluster.outermost(rsc)].id.to_string()),
+            agent: resource.def.attr("type").unwrap_or_default().to_owned(),
+            role: role.text(),
+            nodes: nodes().map(|node| node.name.to_string()).collect(),
+            enabled: !cluster.is_disabled(rsc),
+            promotable: cluster.wants_promotion(rsc),
+            managed: resource.is(RscFlags::MANAGED),
+            failed: resource.is(RscFlags::FAILED),
+            needs_attention: false,
+            last_failure: cluster.latest_failure(rsc).map(|cause| cause.text),
+        }
+    }
+
+    pub(crate) fn is_promoted(&self) -> bool {
+        self.role == Role::Promoted.text()
+    }
+
+    pub(crate) fn is_active(&self) -> bool {
+        !self.failed && Role::parse(Some(self.role)) > Role::Stopped
+    }
+}

@@ -1,0 +1,180 @@
+//! The actions of the transition, each with its subject and cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sched_model::reasons::Cause;
+use sched_model::{ActionIdx, RscIdx};
+use scheduler::Plan;
+use serde::Serialize;
+use transition::{Header, Input, Kind};
+
+use crate::diagnosis::{Diagnosis, PlannedAction, Subject};
+
+/// The tasks that change the state of a resource or node.
+const CHANGES: [&str; 10] = [
+    "start",
+    "stop",
+    "promote",
+    "demote",
+    "migrate_to",
+    "migrate_from",
+    "reload",
+    "reload-agent",
+    "stonith",
+    "do_shutdown",
+];
+
+/// A vertex of the transition graph.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct GraphAction {
+    /// Its ID in the graph.
+    pub id: u32,
+    /// For example "start of web on n1".
+    pub name: String,
+    /// The resource or node that it acts on.
+    pub subject: String,
+    /// The IDs of the actions that it waits for.
+    pub after: BTreeSet<u32>,
+}
+
+pub(crate) fn by_subject(plan: &Plan) -> BTreeMap<Subject, Vec<ActionIdx>> {
+    let headers =
+        plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions).map(|it| &it.header);
+    // The fencing of a guest node is a pseudo-action, because stopping its container does the work.
+    let is_real = |header: &&Header| header.kind != Kind::Pseudo || &*header.operation == "stonith";
+    let numbers: BTreeSet<u32> = headers.filter(is_real).map(|header| header.id).collect();
+    let mut found: BTreeMap<Subject, Vec<ActionIdx>> = BTreeMap::new();
+    for at in
+        (0..plan.actions.len()).map(ActionIdx::new).filter(|at| numbers.contains(&at.number()))
+    {
+        let action = &plan.actions[at];
+        if let Some(subject) = action.rsc.map(Subject::Resource).or(action.node.map(Subject::Node))
+        {
+            found.entry(subject).or_default().push(at);
+        }
+    }
+    found
+}
+
+impl Diagnosis {
+    /// The resources and nodes that have an action in the transition.
+    pub fn busy_subjects(&self) -> impl Iterator<Item = Subject> {
+        self.actions.keys().copied()
+    }
+
+    /// Whether the transition changes the state of a subject. Probes and monitors do not.
+    pub fn is_changed(&self, subject: Subject) -> bool {
+        // Fencing stops a resource without an action of its own.
+        let is_lost = matches!(subject, Subject::Resource(rsc)
+            if self.plan[rsc].running_on.iter().any(|node| self.plan[*node].unclean));
+        is_lost || self.actions_of(subject).iter().any(|at| self.is_change(*at))
+    }
+
+    /// The actions that change a state. A dependency through other actions becomes a direct one.
+    pub fn graph(&self, limit: usize) -> Vec<GraphAction> {
+        let shown: BTreeMap<u32, (Subject, ActionIdx)> =
+            self.changes().take(limit).map(|it| (it.1.number(), it)).collect();
+        let synapses = self.plan.graph().synapses.iter();
+        let inputs: BTreeMap<u32, &[Input]> = synapses
+            .filter_map(|it| Some((it.actions.first()?.header.id, &it.inputs[..])))
+            .collect();
+        let vertex = |(&id, &(subject, at)): (&u32, &(Subject, ActionIdx))| {
+            let (mut after, mut open) = (BTreeSet::new(), vec![id]);
+            while let Some(next) = open.pop() {
+                for input in inputs.get(&next).copied().unwrap_or_default() {
+                    let before = match input {
+                        Input::Action(id) => *id,
+                        Input::Other(header) => header.id,
+                    };
+                    if after.insert(before) && !shown.contains_key(&before) {
+                        open.push(before);
+                    }
+                }
+            }
+            after.retain(|id| shown.contains_key(id));
+            GraphAction {
+                id,
+                name: self.action_name(at),
+                subject: self.name(subject).to_owned(),
+                after,
+            }
+        };
+        shown.iter().map(vertex).collect()
+    }
+
+    /// The names of all actions that change a state.
+    pub fn change_names(&self) -> BTreeSet<String> {
+        self.changes().map(|(_, at)| self.action_name(at)).collect()
+    }
+
+    pub(crate) fn actions_of(&self, subject: Subject) -> &[ActionIdx] {
+        self.actions.get(&subject).map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn planned_actions(&self, subject: Subject) -> Vec<PlannedAction> {
+        let planned = |at: &ActionIdx| {
+            let action = &self.plan.actions[*at];
+            let cause = match subject {
+                Subject::Resource(rsc) => self.housekeeping_cause(rsc, *at),
+                Subject::Node(_) if action.meta("stonith_action") == Some("on") => {
+                    Some(Cause::new(
+                        "unfencing",
+                        action.reason.as_deref().unwrap_or("a resource requires it"),
+                    ))
+                }
+                Subject::Node(_) => None,
+            };
+            let cause = cause.map(|cause| self.cite(subject, &cause));
+            PlannedAction { id: at.number(), name: self.action_name(*at), cause }
+        };
+        self.actions_of(subject).iter().map(planned).collect()
+    }
+
+    /// The cause of an action that does not follow from the placement of its resource.
+    fn housekeeping_cause(&self, rsc: RscIdx, at: ActionIdx) -> Option<Cause> {
+        let (plan, action) = (&self.plan, &self.plan.actions[at]);
+        let (kind, text) = match &*action.task {
+            "cancel" => (
+                "operation",
+                "the operation is removed, disabled, for another role, or suspended for \
+                 maintenance",
+            ),
+            _ if action.is_recurring() => ("operation", "this recurring operation is configured"),
+            "monitor" => ("probe", "its state on this node is not known"),
+            "notify" => ("notify", "its clone has notify set, and an instance changes its role"),
+            "clear_failcount" => {
+                ("cleanup", "its failure-timeout has expired, or its definition has changed")
+            }
+            "delete" | "lrm_delete" => ("cleanup", "its history on this node is obsolete"),
+            _ => return None,
+        };
+        let operation = action
+            .op
+            .filter(|_| kind == "operation")
+            .and_then(|op| plan[rsc].def.ops.get(op)?.id.as_deref());
+        Some(operation.into_iter().fold(Cause::new(kind, text).of(plan, rsc), Cause::from))
+    }
+
+    fn changes(&self) -> impl Iterator<Item = (Subject, ActionIdx)> {
+        let all =
+            self.actions.iter().flat_map(|(subject, all)| all.iter().map(|at| (*subject, *at)));
+        all.filter(|(_, at)| self.is_change(*at))
+    }
+
+    fn is_change(&self, at: ActionIdx) -> bool {
+        CHANGES.contains(&&*self.plan.actions[at].task)
+    }
+
+    fn action_name(&self, at: ActionIdx) -> String {
+        let (action, name) = (&self.plan.actions[at], self.plan.action_name(at));
+        match &*action.task {
+            "stonith" if action.meta("stonith_action") == Some("on") => {
+                name.replacen("stonith on", "unfencing of", 1)
+            }
+            "stonith" => name.replacen("stonith on", "fencing of", 1),
+            "do_shutdown" => name.replacen("do_shutdown on", "shutdown of", 1),
+            "monitor" if !action.is_recurring() => name.replacen("monitor", "probe", 1),
+            _ => name,
+        }
+    }
+}

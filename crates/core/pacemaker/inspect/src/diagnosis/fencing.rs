@@ -1,0 +1,135 @@
+//! Adds what only the fencer knows: who requested a fencing, and whether it has failed.
+
+use pcmk_proto::fencer::{HistoryEntry, HistoryState};
+
+use crate::diagnosis::{Answer, Cause, Source, SourceKind};
+
+/// The latest completed attempt to fence a node.
+pub fn last_fencing<'a>(
+    history: impl IntoIterator<Item = &'a HistoryEntry>,
+    node: &str,
+) -> Option<&'a HistoryEntry> {
+    let completed =
+        history.into_iter().filter(|entry| !matches!(entry.state, HistoryState::Pending(_)));
+    completed
+        .filter(|entry| entry.target == node && entry.action != "on")
+        .max_by_key(|entry| entry.completed)
+}
+
+impl From<&HistoryEntry> for Source {
+    fn from(entry: &HistoryEntry) -> Self {
+        let HistoryEntry { target, action, client, origin, .. } = entry;
+        let result = match entry.state {
+            HistoryState::Done if entry.delegate.as_deref() == Some("a human") => {
+                "was confirmed to be down".to_owned()
+            }
+            HistoryState::Done => format!("was fenced ({action})"),
+            _ => format!("could not be fenced ({})", entry.reason.as_ref().unwrap_or(action)),
+        };
+        let text = format!("{target} {result} at the request of {client} on {origin}");
+        Self { kind: SourceKind::Event, id: None, text, line: None, time: Some(entry.completed.0) }
+    }
+}
+
+impl Answer {
+    /// The scheduler assumes that fencing will succeed. If the answer depends on one that has
+    /// failed and is not being retried, that becomes its last cause.
+    pub fn note_failed_fencing(&mut self, history: &[HistoryEntry]) {
+        self.note_failed_unfencing(history);
+        let targets = self.causes.iter().filter(|cause| cause.kind == "fencing");
+        let attempts = targets.filter_map(|cause| last_fencing(history, &cause.subject));
+        let (retried, abandoned): (Vec<_>, Vec<_>) = attempts
+            .filter(|entry| entry.state == HistoryState::Failed)
+            .partition(|entry| is_pending(history, &entry.target));
+        let Some(&failed) = abandoned.first() else {
+            // The failure may belong to an earlier incident, so it is no cause of this one.
+            if let Some(node) = retried.first().map(|entry| &entry.target) {
+                self.answer += &format!(" An attempt to fence {node} is pending.");
+                self.next_step = format!(
+                    "Wait for its result. An earlier attempt has failed; \
+                     `stonith_admin --history {node}` shows when and why."
+                );
+            }
+            return;
+        };
+        let node = &failed.target;
+        self.answer += &format!(" The last attempt to fence {node} has failed.");
+        self.next_step = format!(
+            "Repair the fence device (`systole check`) and run `stonith_admin --reboot {node}`, \
+             or power {node} off and then run `stonith_admin --confirm {node}`."
+        );
+        let text = "fencing has failed, and all recovery waits for it".to_owned();
+        self.causes.push(Cause {
+            subject: node.clone(),
+            kind: "fencing-failed".into(),
+            text,
+            sources: vec![failed.into()],
+        });
+    }
+
+    fn note_failed_unfencing(&mut self, history: &[HistoryEntry]) {
+        let Some(cause) = self.causes.iter().find(|cause| cause.kind == "unfencing") else {
+            return;
+        };
+        let node = &cause.subject;
+        let attempts = history.iter().filter(|it| it.target == *node && it.action == "on");
+        let completed = attempts.filter(|it| !matches!(it.state, HistoryState::Pending(_)));
+        if completed
+            .max_by_key(|it| it.completed)
+            .is_some_and(|it| it.state == HistoryState::Failed)
+        {
+            self.answer += &format!(" The last attempt to unfence {node} has failed.");
+            self.next_step = format!(
+                "Repair the fence device (`stonith_admin --history {node}` shows the failure), \
+                 and run `stonith_admin --unfence {node}`."
+            );
+        }
+    }
+}
+
+fn is_pending(history: &[HistoryEntry], node: &str) -> bool {
+    let mut pending = history.iter().filter(|it| matches!(it.state, HistoryState::Pending(_)));
+    pending.any(|entry| entry.target == node && entry.action != "on")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer_after(attempts: &[(&str, HistoryState)]) -> Answer {
+        answer_about("fencing", "reboot", attempts)
+    }
+
+    fn answer_about(kind: &str, action: &str, attempts: &[(&str, HistoryState)]) -> Answer {
+        let entry = |&(target, state): &(&str, HistoryState)| HistoryEntry {
+            target: target.into(),
+            action: action.into(),
+            origin: "n1".into(),
+            client: "pacemaker-controld".into(),
+            delegate: None,
+            reason: None,
+            state,
+            completed: (0, 0),
+        };
+        let (subject, kind) = ("n2".into(), kind.into());
+        let cause = Cause { subject, kind, text: String::new(), sources: Vec::new() };
+        let mut answer = Answer { causes: vec![cause], ..Answer::default() };
+        answer.note_failed_fencing(&attempts.iter().map(entry).collect::<Vec<_>>());
+        answer
+    }
+
+    #[test]
+    fn a_failed_unfencing_needs_a_repair() {
+        let next_step = |state| answer_about("unfencing", "on", &[("n2", state)]).next_step;
+        assert!(next_step(HistoryState::Failed).contains("--unfence n2"));
+        assert_eq!(next_step(HistoryState::Done), "");
+    }
+
+    #[test]
+    fn a_failure_is_no_cause_while_a_new_attempt_is_pending() {
+        let (failed, pending) = (("n2", HistoryState::Failed), HistoryState::Pending(1));
+        let retried = answer_after(&[failed, ("n2", pending)]);
+        assert!(retried.causes.len() == 1 && retried.answer.contains("is pending"), "{retried:?}");
+        assert_eq!(answer_after(&[failed, ("n3", pending)]).causes[1].kind, "fencing-failed");
+    }
+}

@@ -1,0 +1,284 @@
+//! Finds the CIB elements behind a cause.
+
+use cib_status::Entry;
+use ha_xml::NodeRef;
+use pcmk_types::ExecStatus;
+use pcmk_types::key::clone_strip;
+use pcmk_types::ocf::agent_status_text;
+use sched_model::reasons::{self, Origin};
+use sched_model::{NodeIdx, RscIdx};
+
+use crate::diagnosis::redact::MASK;
+use crate::diagnosis::{Cause, Diagnosis, Source, SourceKind, Subject};
+
+const SOURCES_MAX: usize = 6;
+/// Attributes that explain nothing. A description is free text.
+const OMITTED: [&str; 3] = ["crm-debug-origin", "description", "node_in_maintenance"];
+const RESOURCES: [&str; 5] = ["primitive", "group", "clone", "master", "bundle"];
+
+impl Diagnosis {
+    pub(crate) fn cite(&self, subject: Subject, cause: &reasons::Cause) -> Cause {
+        let mut found = self.settings(subject, cause);
+        found.extend(cause.origins.iter().flat_map(|origin| self.resolve(origin)));
+        found.extend(self.implied(subject, cause));
+        // A resource's own definition is worth citing only if nothing more exact is known.
+        if found.iter().any(|element| !RESOURCES.contains(&element.name())) {
+            found.retain(|element| !RESOURCES.contains(&element.name()));
+        }
+        let unique =
+            found.iter().enumerate().filter(|(at, element)| !found[..*at].contains(element));
+        Cause {
+            subject: self.name(subject).to_owned(),
+            kind: cause.kind.to_owned(),
+            text: cause.text.clone(),
+            sources: unique.take(SOURCES_MAX).map(|(_, element)| self.source(*element)).collect(),
+        }
+    }
+
+    /// The options, meta-attributes and node attributes that a cause mentions. The scheduler
+    /// refers to each by its name in the CIB.
+    fn settings(&self, subject: Subject, cause: &reasons::Cause) -> Vec<NodeRef<'_>> {
+        let is_separator = |c: char| !c.is_alphanumeric() && c != '-';
+        let mut names: Vec<&str> = cause.text.split(is_separator).collect();
+        names.extend(match cause.kind {
+            "node" => &["shutdown"][..],
+            "fencing" => &["terminate"],
+            "instances" => &["clone-max", "clone-node-max"],
+            "order" => &["clone-min"],
+            "capacity" => &["placement-strategy"],
+            "health" => &["node-health-strategy"],
+            _ => &[],
+        });
+        let nodes = self.nodes_of(cause);
+        let mut scopes: Vec<NodeRef<'_>> =
+            nodes.flat_map(|node| self.attribute_sets(node)).collect();
+        if let Subject::Resource(rsc) = subject {
+            let template = self.plan[rsc].def.template.as_ref().and_then(|id| self.configured(id));
+            let holders = self.definitions(rsc).chain(template).chain(self.section("rsc_defaults"));
+            scopes.extend(
+                holders.flat_map(NodeRef::elements).filter(|set| set.is("meta_attributes")),
+            );
+        }
+        scopes.extend(self.section("crm_config").into_iter().flat_map(NodeRef::elements));
+        let is_mentioned = |pair: &NodeRef<'_>| match pair.attr("name") {
+            Some("shutdown") if pair.attr("value") == Some("0") => false,
+            Some(name) => {
+                names.contains(&name) || (cause.kind == "health" && name.starts_with("#health"))
+            }
+            None => false,
+        };
+        let pairs = scopes.into_iter().flat_map(NodeRef::elements).filter(is_mentioned);
+        // A rule decides whether its set applies.
+        let with_rules = pairs.flat_map(|pair| {
+            let rule = pair.parent().and_then(|set| set.child("rule"));
+            std::iter::once(pair).chain(rule.into_iter().flat_map(NodeRef::descendants))
+        });
+        with_rules.filter(|node| node.is_element()).collect()
+    }
+
+    fn resolve(&self, origin: &Origin) -> Vec<NodeRef<'_>> {
+        match origin {
+            Origin::History(node, id) => {
+                let state = self.plan.node_named(node).and_then(|node| self.node_state(node));
+                state
+                    .into_iter()
+                    .flat_map(NodeRef::descendants)
+                    .filter(|entry| entry.xml_id() == Some(id))
+                    .take(1)
+                    .collect()
+            }
+            Origin::Configuration(id) => match self.configured(id) {
+                Some(rule) if rule.is("rule") => std::iter::once(rule)
+                    .chain(rule.descendants().filter(|it| it.is_element()))
+                    .collect(),
+                Some(node) if node.is("node") => {
+                    let state =
+                        self.plan.node_with(id, None).and_then(|node| self.node_state(node));
+                    vec![state.unwrap_or(node)]
+                }
+                other => other.into_iter().collect(),
+            },
+        }
+    }
+
+    /// The sources that follow from the kind of a cause, so that the scheduler records none.
+    fn implied(&self, subject: Subject, cause: &reasons::Cause) -> Vec<NodeRef<'_>> {
+        if cause.text.contains("no quorum") {
+            return vec![self.plan.document.root()];
+        }
+        match (subject, cause.kind) {
+            (_, "unfencing") => {
+                let pairs =
+                    self.section("resources").into_iter().chain(self.section("rsc_defaults"));
+                pairs
+                    .flat_map(NodeRef::descendants)
+                    .filter(|pair| {
+                        matches!(pair.attr("name"), Some("provides" | "requires"))
+                            && pair.attr("value") == Some("unfencing")
+                    })
+                    .collect()
+            }
+            (Subject::Node(node), _) => self.node_state(node).into_iter().collect(),
+            (Subject::Resource(rsc), "order" | "colocation" | "follows") => self.links(rsc, cause),
+            (Subject::Resource(rsc), "removed" | "multiple-active") => {
+                self.role_changes(rsc).collect()
+            }
+            (Subject::Resource(rsc), "promotion") => {
+                self.promotion_scores(rsc).chain(self.definitions(rsc).last()).collect()
+            }
+            (Subject::Resource(rsc), "capacity") => {
+                let nodes = self.nodes_of(cause).filter_map(|node| {
+                    self.section("nodes")?.child_with_id("node", &self.plan[node].id)
+                });
+                let sets = self.definitions(rsc).chain(nodes).flat_map(NodeRef::elements);
+                sets.filter(|set| set.is("utilization")).flat_map(NodeRef::elements).collect()
+            }
+            (Subject::Resource(rsc), "placement" | "changed" | "instances") => {
+                self.definitions(rsc).take(1).collect()
+            }
+            (Subject::Resource(_), _) => Vec::new(),
+        }
+    }
+
+    /// The constraints, or else the group or container, that tie a resource to the one that it depends on.
+    fn links(&self, rsc: RscIdx, cause: &reasons::Cause) -> Vec<NodeRef<'_>> {
+        let Some(other) = cause.depends_on else { return Vec::new() };
+        let tag = if cause.kind == "order" { "rsc_order" } else { "rsc_colocation" };
+        let [ours, theirs] = [rsc, other].map(|rsc| self.aliases(rsc));
+        let relates = |constraint: &NodeRef<'_>| {
+            let values = || {
+                let members = constraint.descendants().filter_map(NodeRef::xml_id);
+                constraint.attrs().map(|attr| attr.value).chain(members)
+            };
+            constraint.is(tag)
+                && values().any(|id| ours.contains(&id) && !theirs.contains(&id))
+                && values().any(|id| theirs.contains(&id) && !ours.contains(&id))
+        };
+        let constraints = self.section("constraints").into_iter().flat_map(NodeRef::elements);
+        let shared =
+            self.definitions(rsc).find(|it| it.xml_id().is_some_and(|id| theirs.contains(&id)));
+        constraints.filter(relates).chain(shared).collect()
+    }
+
+    /// All IDs by which a constraint can refer to a resource.
+    fn aliases(&self, rsc: RscIdx) -> Vec<&str> {
+        let mut ids: Vec<&str> = self.lineage(rsc).map(|rsc| &*self.plan[rsc].def.id).collect();
+        for (name, members) in self.plan.tags.iter().chain(&self.plan.templates) {
+            if members.iter().any(|member| ids.contains(&&**member)) {
+                ids.push(name);
+            }
+        }
+        ids
+    }
+
+    fn promotion_scores(&self, rsc: RscIdx) -> impl Iterator<Item = NodeRef<'_>> {
+        let sets = self.plan.node_order.iter().flat_map(|node| self.attribute_sets(*node));
+        sets.flat_map(NodeRef::elements).filter(move |pair| {
+            let id = pair.attr("name").and_then(|name| name.strip_prefix("master-"));
+            id.map(clone_strip) == Some(&self.plan[rsc].def.id)
+        })
+    }
+
+    /// The history entries of a resource that show it active or that changed its role.
+    pub(crate) fn role_changes(&self, rsc: RscIdx) -> impl Iterator<Item = NodeRef<'_>> {
+        let id = clone_strip(&self.plan[rsc].id);
+        let states =
+            self.plan.document.root().child("status").into_iter().flat_map(NodeRef::elements);
+        let lists = states.filter_map(|state| state.child("lrm")?.child("lrm_resources"));
+        let histories = lists
+            .flat_map(NodeRef::elements)
+            .filter(move |it| it.xml_id().map(clone_strip) == Some(id));
+        histories.flat_map(NodeRef::elements).filter(|entry| {
+            let found_nothing =
+                entry.attr("operation") == Some("monitor") && entry.attr("rc-code") == Some("7");
+            entry.attr("interval").is_none_or(|interval| interval == "0") && !found_nothing
+        })
+    }
+
+    /// The nodes that a cause cites.
+    pub(crate) fn nodes_of<'a>(
+        &'a self,
+        cause: &'a reasons::Cause,
+    ) -> impl Iterator<Item = NodeIdx> {
+        cause.origins.iter().filter_map(|origin| match origin {
+            Origin::Configuration(id) => self.plan.node_with(id, None),
+            Origin::History(..) => None,
+        })
+    }
+
+    fn attribute_sets(&self, node: NodeIdx) -> impl Iterator<Item = NodeRef<'_>> {
+        let permanent =
+            self.section("nodes").and_then(|all| all.child_with_id("node", &self.plan[node].id));
+        let transient = self.node_state(node).and_then(|state| state.child("transient_attributes"));
+        permanent.into_iter().chain(transient).flat_map(NodeRef::elements)
+    }
+
+    fn node_state(&self, node: NodeIdx) -> Option<NodeRef<'_>> {
+        self.plan.document.root().child("status")?.child_with_id("node_state", &self.plan[node].id)
+    }
+
+    fn lineage(&self, rsc: RscIdx) -> impl Iterator<Item = RscIdx> {
+        std::iter::successors(Some(rsc), |rsc| {
+            self.plan[*rsc].parent.or(self.plan[*rsc].container.filter(|it| it < rsc))
+        })
+    }
+
+    /// The elements that define a resource and those that contain it, from the inside out.
+    fn definitions(&self, rsc: RscIdx) -> impl Iterator<Item = NodeRef<'_>> {
+        self.lineage(rsc).filter_map(|rsc| self.configured(&self.plan[rsc].def.id))
+    }
+
+    fn configured(&self, id: &str) -> Option<NodeRef<'_>> {
+        // A remote node has the ID of its connection, which is the more telling of the two.
+        let sections =
+            ["resources", "nodes", "constraints", "crm_config"].map(|name| self.section(name));
+        sections
+            .into_iter()
+            .flatten()
+            .flat_map(NodeRef::descendants)
+            .find(|it| it.xml_id() == Some(id))
+    }
+
+    fn section(&self, name: &str) -> Option<NodeRef<'_>> {
+        self.plan.document.root().child("configuration")?.child(name)
+    }
+
+    pub(crate) fn source(&self, element: NodeRef<'_>) -> Source {
+        let is_configured = element.ancestors().any(|above| above.is("configuration"));
+        Source {
+            kind: if is_configured { SourceKind::Configuration } else { SourceKind::Event },
+            id: element.xml_id().map(str::to_owned),
+            text: Entry::of(element).map_or_else(|| start_tag(element), result),
+            line: self.cites_lines.then(|| element.line()).flatten(),
+            time: Entry::of(element).and_then(Entry::recorded_s),
+        }
+    }
+}
+
+fn start_tag(element: NodeRef<'_>) -> String {
+    let setting = element.attr("name").or(element.attr("attribute"));
+    let is_shown = |name: &str| {
+        if element.is("cib") { name == "have-quorum" } else { !OMITTED.contains(&name) }
+    };
+    let attrs = element.attrs().filter(|attr| is_shown(attr.name)).map(|attr| {
+        let is_secret = attr.name == "value" && pcmk_types::secret::is_secret(setting, attr.value);
+        format!(" {}=\"{}\"", attr.name, if is_secret { MASK } else { attr.value })
+    });
+    format!("<{}{}/>", element.name(), attrs.collect::<String>())
+}
+
+fn result(entry: Entry<'_>) -> String {
+    let outcome = match entry.status() {
+        Some(ExecStatus::Pending) => "pending",
+        Some(ExecStatus::Timeout) => "timed out",
+        _ => agent_status_text(entry.rc().unwrap_or(0)),
+    };
+    let task = Some(entry.task()).filter(|task| !task.is_empty()).unwrap_or("operation");
+    let resource = entry.history().map_or("", cib_status::History::id);
+    let node =
+        entry.history().and_then(cib_status::History::node).map_or("", cib_status::NodeState::name);
+    match entry.reason() {
+        Some(reason) => format!("{task} of {resource} on {node}: {outcome} ({reason})"),
+        None => format!("{task} of {resource} on {node}: {outcome}"),
+    }
+}

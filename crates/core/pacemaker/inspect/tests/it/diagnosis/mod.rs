@@ -1,0 +1,66 @@
+//! Every action and every stopped resource of the golden cases has a cause in the CIB.
+
+#![allow(clippy::disallowed_methods, reason = "the test reads its cases")]
+
+use std::collections::BTreeSet;
+
+use ha_xml::Document;
+use inspect::diagnosis::{Cause, Diagnosis, Subject};
+use sched_model::View;
+use transition::Kind;
+
+/// The start of 2027, for the cases that have no date.
+const DEFAULT_DATE: i64 = 1_798_761_600;
+
+fn ends_in_the_cib(causes: &[Cause]) -> bool {
+    causes.iter().all(|cause| cause.kind != "unknown")
+        && causes.last().is_some_and(|cause| !cause.sources.is_empty())
+}
+
+#[test]
+#[ignore = "needs upstream's scheduler cases"]
+fn golden_cases_end_in_a_cause() {
+    let (mut faults, mut actions, mut stopped) = (Vec::new(), 0, 0);
+    for file in testkit::scheduler_inputs() {
+        let cib = Document::parse(&std::fs::read(&file).unwrap()).unwrap();
+        let now =
+            cib.root().attr("execution-date").map_or(DEFAULT_DATE, |date| date.parse().unwrap());
+        let view = View { now, patterns: Some(&sched_cases::Extended), ..View::default() };
+        let diagnosis = Diagnosis::new(&cib, view).unwrap();
+        let case = file.file_stem().unwrap().display();
+
+        let graph = diagnosis.plan().graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+        let mut unexplained: BTreeSet<u32> =
+            graph.filter(|it| it.header.kind != Kind::Pseudo).map(|it| it.header.id).collect();
+        actions += unexplained.len();
+        let mut subjects: BTreeSet<Subject> =
+            diagnosis.primitives().map(Subject::Resource).collect();
+        subjects.retain(|subject| diagnosis.is_stopped(*subject));
+        stopped += subjects.len();
+        subjects.extend(diagnosis.busy_subjects());
+        for subject in subjects {
+            let answer = diagnosis.explain(subject);
+            if !ends_in_the_cib(&answer.causes) || answer.next_step.is_empty() {
+                faults.push(format!("{case}: {} {:?}", answer.subject, answer.causes.last()));
+            }
+            if let Subject::Resource(rsc) = subject {
+                let plan = diagnosis.plan();
+                let is_stuck = plan.final_node(rsc).is_none() && !plan.is_removed(rsc);
+                let is_idle = answer.answer.contains(" will stay there");
+                if (is_stuck && answer.next_step == scheduler::NO_ACTION)
+                    || (is_idle && diagnosis.is_changed(subject))
+                {
+                    faults.push(format!("{case}: {} {}", answer.answer, answer.next_step));
+                }
+            }
+            for action in answer.actions {
+                if action.cause.is_none() || ends_in_the_cib(action.cause.as_slice()) {
+                    unexplained.remove(&action.id);
+                }
+            }
+        }
+        faults.extend(unexplained.iter().map(|id| format!("{case}: action {id}")));
+    }
+    println!("{actions} actions and {stopped} stopped resources");
+    assert!(faults.is_empty(), "{} have no cause:\n{}", faults.len(), faults.join("\n"));
+}

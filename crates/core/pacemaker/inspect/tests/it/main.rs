@@ -1,0 +1,3 @@
+//! Integration tests of `inspect`.
+
+mod diagnosis;

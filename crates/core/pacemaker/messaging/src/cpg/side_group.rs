@@ -1,0 +1,141 @@
+//! Membership of a CPG group that the cluster does not depend on.
+//!
+//! Unlike [`crate::cpg::Cluster`], it carries plain bytes, may lose messages, and reconnects after
+//! any error instead of ending its owner.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use crate::cluster::Member;
+use corosync_proto::Status;
+use sansio::cluster::Node;
+use sansio::edge::{Channel, Conn, Frame, Input, Output};
+use sansio::{Mono, NoJob};
+
+use crate::cpg::layout::cpg;
+
+const RETRY: Duration = Duration::from_secs(1);
+
+/// What happens in the group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SideEvent {
+    /// The processes that are in the group now, including this one.
+    Members(Vec<Member>),
+    /// A message and its sender.
+    Message(Member, Vec<u8>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum LinkState {
+    Down { retry_at: Mono },
+    Connecting,
+    AskingNodeId,
+    Joining(Node),
+    Joined(Node),
+}
+
+/// The connection to one group.
+#[derive(Debug)]
+pub struct SideGroup {
+    name: &'static str,
+    pid: u32,
+    conn: Conn,
+    state: LinkState,
+    out: VecDeque<Output<NoJob>>,
+}
+
+impl SideGroup {
+    /// Connects at the first timeout. Each attempt uses the next connection number after `conn`.
+    pub fn new(now: Mono, name: &'static str, pid: u32, conn: Conn) -> Self {
+        Self { name, pid, conn, state: LinkState::Down { retry_at: now }, out: VecDeque::new() }
+    }
+
+    /// This process, while it is a member.
+    pub fn local(&self) -> Option<Member> {
+        let LinkState::Joined(node) = self.state else { return None };
+        Some(Member { node, pid: self.pid })
+    }
+
+    /// Whether the input concerns this group's connection.
+    pub fn owns(&self, input: &Input<NoJob>) -> bool {
+        matches!(input, Input::Connected { conn, .. } | Input::Frame { conn, .. }
+            | Input::Closed { conn, .. } if *conn == self.conn)
+    }
+
+    /// Handles an input. Those of other connections are ignored.
+    pub fn handle(&mut self, now: Mono, input: &Input<NoJob>) -> Option<SideEvent> {
+        match input {
+            _ if !self.owns(input) => {}
+            Input::Connected { peer, .. } if peer.uid == 0 => {
+                self.state = LinkState::AskingNodeId;
+                self.request(cpg::LOCAL_GET, Vec::new());
+            }
+            Input::Frame { frame, .. } if frame.channel == Channel::Event => {
+                return self.on_event(frame);
+            }
+            Input::Frame { frame, .. } if frame.error == Status::Ok as i32 => {
+                if let (LinkState::AskingNodeId, Ok(node)) =
+                    (self.state, cpg::local_node(&frame.body))
+                {
+                    self.state = LinkState::Joining(node);
+                    self.request(cpg::JOIN, cpg::join(self.name, self.pid));
+                }
+            }
+            _ => {
+                let why = format!("rejoining the group {}", self.name);
+                self.out.push_back(Output::Close { conn: self.conn, why });
+                self.state = LinkState::Down { retry_at: now + RETRY };
+            }
+        }
+        None
+    }
+
+    /// Sends a message to all members. It is dropped unless this process is one.
+    pub fn send(&mut self, bytes: &[u8]) {
+        if self.local().is_some() {
+            self.request(cpg::MCAST, cpg::mcast(bytes));
+        }
+    }
+
+    /// The next output for the driver.
+    pub fn poll_output(&mut self) -> Option<Output<NoJob>> {
+        self.out.pop_front()
+    }
+
+    /// When the next attempt to connect is due.
+    pub fn poll_timeout(&self) -> Option<Mono> {
+        let LinkState::Down { retry_at } = self.state else { return None };
+        Some(retry_at)
+    }
+
+    /// Connects if that is due.
+    pub fn handle_timeout(&mut self, now: Mono) {
+        if self.poll_timeout().is_some_and(|due| due <= now) {
+            (self.conn, self.state) = (Conn(self.conn.0 + 1), LinkState::Connecting);
+            self.out.push_back(Output::Connect { conn: self.conn, service: "cpg".into() });
+        }
+    }
+
+    fn on_event(&mut self, frame: &Frame) -> Option<SideEvent> {
+        let (LinkState::Joining(node) | LinkState::Joined(node)) = self.state else { return None };
+        match frame.id {
+            cpg::CONFCHG => {
+                let members = cpg::change(&frame.body).ok()?.members;
+                members.contains(&Member { node, pid: self.pid }).then(|| {
+                    self.state = LinkState::Joined(node);
+                    SideEvent::Members(members)
+                })
+            }
+            cpg::DELIVER => {
+                let delivery = cpg::delivery(&frame.body).ok()?;
+                Some(SideEvent::Message(delivery.from, delivery.bytes.to_vec()))
+            }
+            _ => None,
+        }
+    }
+
+    fn request(&mut self, id: i32, body: Vec<u8>) {
+        let frame = Frame { channel: Channel::Request, id, error: 0, body };
+        self.out.push_back(Output::Frame { conn: self.conn, frame });
+    }
+}

@@ -1,0 +1,551 @@
+//! Against a membership daemon that a test plays.
+
+use crate::cluster::{Reason, State};
+use sansio::{Rng, Wall};
+
+use super::*;
+use crate::cpg::layout::cpg::{FIRST, LAST, PART_MAX};
+use corosync_proto::Layout;
+
+const OK: i32 = 1;
+const TRY_AGAIN: i32 = 6;
+const NOT_EXIST: i32 = 12;
+const INTERRUPT: i32 = 16;
+
+const ROOT: Credentials = Credentials { pid: 1, uid: 0, gid: 0 };
+
+fn at(ms: u64) -> Now {
+    Now { mono: Mono(ms * 1_000_000), wall: Wall(0), utc_offset_s: 0 }
+}
+
+fn config() -> Config {
+    Config {
+        kind: Some(Kind::CIB),
+        pid: 77,
+        host_name: "host".into(),
+        quorum: false,
+        watch: false,
+        admit_gid: None,
+        reaping: true,
+        first_conn: 1,
+    }
+}
+
+/// The daemon under test with the map that is read to it.
+struct Play {
+    cluster: Cluster,
+    map: Vec<(&'static str, &'static str)>,
+    now: u64,
+    log: Vec<String>,
+    /// Requests that the test answers itself.
+    held: Vec<(Conn, Frame)>,
+    hold: Vec<(u64, i32)>,
+}
+
+impl Play {
+    fn new(config: Config) -> Self {
+        let map = vec![
+            ("totem.cluster_name", "c"),
+            ("nodelist.node.0.nodeid", "#1"),
+            ("nodelist.node.0.name", "n1"),
+            ("nodelist.node.0.ring0_addr", "10.0.0.1"),
+            ("nodelist.node.1.nodeid", "#2"),
+            ("nodelist.node.1.ring0_addr", "n2"),
+        ];
+        let cluster = Cluster::new(config);
+        Self { cluster, map, now: 0, log: Vec::new(), held: Vec::new(), hold: Vec::new() }
+    }
+
+    fn started(config: Config) -> Self {
+        let mut play = Self::new(config);
+        play.cluster.start();
+        play.run();
+        play
+    }
+
+    /// In the group with node 2.
+    fn joined(config: Config) -> Self {
+        let mut play = Self::started(config);
+        play.change(&[(1, 77), (2, 20)], &[], &[(1, 77, 1)]);
+        play.log.clear();
+        play
+    }
+
+    fn input(&mut self, input: edge::Input<()>) {
+        assert_eq!(self.cluster.take(at(self.now), input), None);
+        self.run();
+    }
+
+    fn event(&mut self, conn: u64, id: i32, body: Vec<u8>) {
+        let frame = Frame { channel: Channel::Event, id, error: OK, body };
+        self.input(edge::Input::Frame { conn: Conn(conn), frame });
+    }
+
+    fn answer(&mut self, conn: Conn, id: i32, error: i32, body: Vec<u8>) {
+        let frame = Frame { channel: Channel::Response, id, error, body };
+        self.input(edge::Input::Frame { conn, frame });
+    }
+
+    /// Does what the daemon wants and writes the rest down.
+    fn run(&mut self) {
+        while let Some(output) = self.cluster.poll_output() {
+            match output {
+                Output::Connect { conn, service } => {
+                    self.log.push(format!("connect {service}"));
+                    if !self.hold.contains(&(conn.0, -1)) {
+                        self.input(edge::Input::Connected { conn, peer: ROOT });
+                    }
+                }
+                Output::Frame { conn, frame } => self.request(conn, frame),
+                Output::Close { conn, .. } => self.log.push(format!("close {}", conn.0)),
+                Output::Log { level, text } if level <= Level::Warning => {
+                    self.log.push(format!("{level:?}: {text}"));
+                }
+                Output::Log { .. } => {}
+                Output::Event(event) => self.log.push(shown(&event)),
+            }
+        }
+    }
+
+    fn request(&mut self, conn: Conn, frame: Frame) {
+        if self.hold.contains(&(conn.0, frame.id)) {
+            self.held.push((conn, frame));
+            return;
+        }
+        match (conn.0, frame.id) {
+            (1, layout::cmap::GET) => {
+                let (error, body) = self.lookup(&frame.body);
+                self.answer(conn, 0, error, body);
+            }
+            (1, _) => self.answer(conn, 0, OK, Vec::new()),
+            (2, layout::cpg::LOCAL_GET) => {
+                self.answer(conn, 7, OK, Layout::response(32).u32(24, 1).finish());
+            }
+            (2, layout::cpg::MCAST) => self.log.push("mcast".into()),
+            (2, id) => self.answer(conn, id, OK, Vec::new()),
+            (3, layout::quorum::KIND | layout::quorum::IS_QUORATE) => {
+                self.answer(conn, 0, OK, Layout::response(32).u32(24, 1).finish());
+            }
+            (_, _) => self.answer(conn, 0, OK, Vec::new()),
+        }
+    }
+
+    fn lookup(&self, body: &[u8]) -> (i32, Vec<u8>) {
+        let key: Vec<u8> = body[8..].iter().copied().take_while(|byte| *byte != 0).collect();
+        assert_eq!(usize::from(body[0]), key.len());
+        let key = String::from_utf8(key).expect("a text");
+        let Some((_, value)) = self.map.iter().find(|(known, _)| *known == key) else {
+            return (NOT_EXIST, Layout::response(40).finish());
+        };
+        let (kind, bytes) = match value.strip_prefix('#') {
+            Some(number) => (6, number.parse::<u32>().expect("a number").to_le_bytes().to_vec()),
+            None => (11, value.bytes().chain([0]).collect()),
+        };
+        let layout = Layout::response(40).u64(24, bytes.len() as u64).u8(32, kind);
+        (OK, layout.then(&bytes).finish())
+    }
+
+    fn change(
+        &mut self,
+        members: &[(u32, u32)],
+        left: &[(u32, u32, u32)],
+        joined: &[(u32, u32, u32)],
+    ) {
+        self.event(2, layout::cpg::CONFCHG, change(members, left, joined));
+    }
+
+    fn deliver(&mut self, node: u32, pid: u32, bytes: &[u8]) {
+        let layout = Layout::response(184).count(24, 4).text(32, 128, "cib");
+        let layout = layout.count(160, bytes.len()).u32(168, node).u32(176, pid);
+        self.event(2, layout::cpg::DELIVER, layout.then(bytes).finish());
+    }
+
+    fn pass(&mut self, ms: u64) {
+        let end = self.now + ms;
+        while let Some(due) = self.cluster.poll_timeout().filter(|due| *due <= at(end).mono) {
+            self.now = self.now.max(due.0 / 1_000_000);
+            self.cluster.handle_timeout(at(self.now));
+            self.run();
+        }
+        self.now = end;
+    }
+
+    fn send(&mut self, text: &[u8]) -> Result<u32, SendError> {
+        let number = self.cluster.send(at(self.now), Destination::All, Kind::CIB, text);
+        self.run();
+        number
+    }
+
+    fn logged(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.log)
+    }
+}
+
+fn change(members: &[(u32, u32)], left: &[(u32, u32, u32)], joined: &[(u32, u32, u32)]) -> Vec<u8> {
+    let members = members.iter().map(|(node, pid)| (*node, *pid, 0));
+    let all: Vec<_> =
+        members.clone().chain(left.iter().copied()).chain(joined.iter().copied()).collect();
+    let list: Vec<u8> = all
+        .iter()
+        .flat_map(|(node, pid, reason)| {
+            let words = [*node, 0, *pid, 0, *reason, 0];
+            words.into_iter().flat_map(u32::to_le_bytes).collect::<Vec<u8>>()
+        })
+        .collect();
+    let layout = Layout::response(184).count(24, 4).text(32, 128, "cib");
+    let layout = layout.count(160, members.count()).count(168, joined.len()).count(176, left.len());
+    layout.then(&list).finish()
+}
+
+fn shown(event: &Event) -> String {
+    match event {
+        Event::NodeList { nodes, cluster_name } => {
+            let name = |n: &Option<String>| n.clone().unwrap_or_else(|| "?".into());
+            let nodes: Vec<String> =
+                nodes.iter().map(|(node, n)| format!("{}={}", node.0, name(n))).collect();
+            format!("list {} {}", cluster_name.as_deref().unwrap_or("-"), nodes.join(" "))
+        }
+        Event::Joined { node, name } => format!("joined as {} {name}", node.0),
+        Event::Message(received) => {
+            let name = received.name.as_deref().unwrap_or("?");
+            format!("message {name} {}", String::from_utf8_lossy(&received.text))
+        }
+        Event::Group { members, left, joined } => {
+            format!("group {} -{} +{}", members.len(), left.len(), joined.len())
+        }
+        Event::Peer(PeerEvent::State { peer, .. }) => {
+            let name = peer.name.as_deref().unwrap_or("?");
+            format!("{name} {}", peer.state.map_or("?", State::name))
+        }
+        Event::Peer(_) => "peer".into(),
+        Event::Quorum { quorate, members, .. } => format!("quorum {quorate} {}", members.len()),
+        Event::Congested(many) => format!("congested {many}"),
+        Event::Refused { why } => format!("refused: {why}"),
+        Event::Lost { why } => format!("lost: {why}"),
+        Event::Left => "left".into(),
+    }
+}
+
+fn without_peers(log: Vec<String>) -> Vec<String> {
+    log.into_iter().filter(|line| line != "peer").collect()
+}
+
+fn from_node_2(number: u32, text: &[u8]) -> Vec<u8> {
+    let from = crate::cluster::Sender { kind: Kind::CIB, pid: 20, name: "n2".into() };
+    let to = Destination::All;
+    let message =
+        crate::cluster::Message { number, from, to, kind: Kind::CIB, text: text.to_vec() };
+    message.encode().expect("well formed")
+}
+
+#[test]
+fn names_first_then_the_group() {
+    let mut play = Play::started(config());
+    let expected = ["connect cmap", "list c 1=n1 2=n2", "connect cpg", "n1 member"];
+    assert_eq!(without_peers(play.logged()), expected);
+    play.change(&[(1, 77), (2, 20)], &[], &[(1, 77, 1)]);
+    let expected = ["n2 member", "joined as 1 n1", "group 2 -0 +1"];
+    assert_eq!(without_peers(play.logged()), expected);
+    assert_eq!(play.cluster.local(), Some((Node(1), "n1")));
+    play.deliver(2, 20, &from_node_2(1, b"<a/>"));
+    assert_eq!(play.logged(), ["message n2 <a/>"]);
+    play.change(&[(1, 77)], &[(2, 20, 3)], &[]);
+    assert_eq!(without_peers(play.logged()), ["n2 lost", "group 1 -1 +0"]);
+}
+
+#[test]
+fn a_node_without_a_listed_name_takes_the_machines() {
+    let mut play = Play::new(config());
+    play.map = vec![("nodelist.node.0.nodeid", "#1"), ("nodelist.node.0.ring0_addr", "10.0.0.1")];
+    play.cluster.start();
+    play.run();
+    play.change(&[(1, 77)], &[], &[(1, 77, 1)]);
+    let log = without_peers(play.logged());
+    assert_eq!(log[1], "list - 1=?");
+    assert_eq!(log[4], "joined as 1 host");
+}
+
+#[test]
+fn a_join_that_is_not_possible_yet_is_tried_again() {
+    let mut play = Play::new(config());
+    play.hold = vec![(2, layout::cpg::JOIN)];
+    play.cluster.start();
+    play.run();
+    for _ in 0..3 {
+        let (conn, _) = play.held.pop().expect("a join");
+        play.answer(conn, 0, TRY_AGAIN, Vec::new());
+        assert!(play.held.is_empty());
+        play.pass(5000);
+    }
+    let (conn, _) = play.held.pop().expect("a join");
+    play.answer(conn, 0, 14, Vec::new());
+    let last = play.logged().pop().expect("an event");
+    assert_eq!(last, "refused: could not join process group 'cib': error 14");
+}
+
+#[test]
+fn without_a_membership_daemon_the_start_is_given_up() {
+    let mut play = Play::new(config());
+    play.hold = (1..10).map(|conn| (conn, -1)).collect();
+    play.cluster.start();
+    play.run();
+    for conn in 1..=5 {
+        let why = "refused".to_string();
+        play.input(edge::Input::Closed { conn: Conn(conn), why });
+        play.pass(5000);
+    }
+    let log = play.logged();
+    assert_eq!(log.iter().filter(|line| *line == "connect cmap").count(), 5);
+    assert!(log.last().expect("an event").starts_with("refused: Corosync's CMAP service"));
+}
+
+#[test]
+fn only_root_is_believed_to_be_the_membership_daemon() {
+    let mut play = Play::new(config());
+    play.hold = vec![(1, -1)];
+    play.cluster.start();
+    play.run();
+    let peer = Credentials { pid: 9, uid: 1000, gid: 1000 };
+    play.input(edge::Input::Connected { conn: Conn(1), peer });
+    let last = play.logged().pop().expect("an event");
+    assert!(
+        last.starts_with("refused: the Corosync IPC provider is not running as root"),
+        "{last}"
+    );
+}
+
+#[test]
+fn an_evicted_daemon_is_told_so_and_nothing_more() {
+    let mut play = Play::joined(config());
+    play.change(&[(2, 20)], &[(1, 77, 3)], &[]);
+    let last = play.logged().pop().expect("an event");
+    assert_eq!(last, "lost: the local node was evicted from process group cib");
+    play.deliver(2, 20, &from_node_2(1, b"<a/>"));
+    assert_eq!(play.logged(), [""; 0]);
+    assert_eq!(play.send(b"<b/>"), Err(SendError::Over));
+}
+
+#[test]
+fn the_end_of_the_connection_is_the_end() {
+    let mut play = Play::joined(config());
+    play.input(edge::Input::Closed { conn: Conn(2), why: "hung up".into() });
+    assert_eq!(
+        play.logged(),
+        ["lost: the connection to Corosync's CPG service was closed: hung up"]
+    );
+}
+
+#[test]
+fn the_map_may_go_and_come_back() {
+    let mut play = Play::joined(config());
+    play.hold.push((3, -1));
+    play.input(edge::Input::Closed { conn: Conn(1), why: "hung up".into() });
+    play.pass(1000);
+    assert_eq!(play.logged(), ["connect cmap"]);
+}
+
+#[test]
+fn a_changed_node_list_is_read_when_it_is_quiet() {
+    let mut play = Play::joined(config());
+    play.map.extend([("nodelist.node.2.nodeid", "#3"), ("nodelist.node.2.name", "n3")]);
+    for _ in 0..3 {
+        play.event(1, layout::cmap::CHANGED, Vec::new());
+        play.pass(100);
+    }
+    assert_eq!(play.logged(), [""; 0]);
+    play.pass(100);
+    assert_eq!(without_peers(play.logged()), ["list c 1=n1 2=n2 3=n3"]);
+}
+
+#[test]
+fn messages_wait_for_those_under_way() {
+    let mut play = Play::joined(config());
+    for number in 1..=300 {
+        assert_eq!(play.send(b"<a/>"), Ok(number));
+    }
+    assert_eq!(play.logged().len(), 256);
+    assert_eq!(play.cluster.queued(), 300);
+    for number in 1..=300 {
+        let own = from_node_2(number, b"<a/>");
+        play.deliver(1, 77, &own);
+    }
+    assert_eq!(play.cluster.queued(), 0);
+    assert_eq!(play.logged().iter().filter(|line| *line == "mcast").count(), 44);
+    assert_eq!(play.cluster.poll_timeout(), None);
+}
+
+#[test]
+fn messages_that_do_not_come_back_are_reported() {
+    let mut play = Play::joined(config());
+    assert_eq!(play.send(b"<a/>"), Ok(1));
+    play.pass(9_999);
+    assert_eq!(play.logged(), ["mcast"]);
+    play.pass(1);
+    let warning = "Warning: Corosync is not delivering this daemon's CPG messages (1 in flight";
+    assert!(play.logged()[0].starts_with(warning));
+}
+
+#[test]
+fn long_messages_go_in_parts_and_come_back_whole() {
+    let mut rng = Rng::new(5);
+    let text: Vec<u8> =
+        (0..3 << 20).map(|_| 33 + u8::try_from(rng.below(90)).expect("a byte")).collect();
+    let mut play = Play::joined(config());
+    play.hold = vec![(2, layout::cpg::PARTIAL_MCAST)];
+    assert_eq!(play.send(&text), Ok(1));
+    assert_eq!(play.send(b"<behind/>"), Ok(2));
+    let mut whole = Vec::new();
+    let mut failures = vec![INTERRUPT, TRY_AGAIN];
+    while let Some((conn, frame)) = play.held.pop() {
+        let number = |at: usize| u32::from_le_bytes(frame.body[at..at + 4].try_into().expect("4"));
+        let (len, part_len, kind) = (number(16), number(24), number(32));
+        let part = &frame.body[40..];
+        assert_eq!((usize::try_from(part_len), part.len() <= PART_MAX), (Ok(part.len()), true));
+        if kind == FIRST {
+            whole.clear();
+        } else if let Some(error) = failures.pop() {
+            play.answer(conn, 18, error, Vec::new());
+            play.pass(100);
+            continue;
+        }
+        whole.extend_from_slice(part);
+        assert_eq!(kind == LAST, whole.len() == usize::try_from(len).expect("small"));
+        assert!(!play.logged().contains(&"mcast".to_string()));
+        play.answer(conn, 18, OK, Vec::new());
+    }
+    // It is longer than the window.
+    assert_eq!(play.logged(), [""; 0]);
+    play.deliver(1, 77, &whole);
+    assert_eq!(play.logged()[0], "mcast");
+    let local = crate::cluster::Local { node: Node(1), name: "n1" };
+    let read = crate::cluster::Message::decode(&whole, Node(1), 77, local).expect("well formed");
+    assert!(read.expect("for us").text == text);
+}
+
+#[test]
+fn leaving_waits_for_what_is_queued() {
+    let mut play = Play::joined(config());
+    assert_eq!(play.send(b"<a/>"), Ok(1));
+    play.hold = vec![(2, layout::cpg::LEAVE)];
+    play.cluster.leave(at(0));
+    play.run();
+    assert_eq!(play.send(b"<b/>"), Err(SendError::Over));
+    assert!(play.held.is_empty());
+    play.deliver(1, 77, &from_node_2(1, b"<a/>"));
+    let (conn, _) = play.held.pop().expect("a leave");
+    play.log.clear();
+    play.answer(conn, 1, OK, Vec::new());
+    assert_eq!(play.logged(), ["close 2", "close 1", "left"]);
+    assert_eq!(play.cluster.poll_timeout(), None);
+}
+
+#[test]
+fn leaving_does_not_wait_for_ever() {
+    let mut play = Play::joined(config());
+    assert_eq!(play.send(b"<a/>"), Ok(1));
+    play.hold = vec![(2, layout::cpg::LEAVE)];
+    play.cluster.leave(at(0));
+    play.run();
+    play.pass(2000);
+    assert_eq!(play.held.len(), 1);
+    play.pass(3000);
+    assert_eq!(play.logged().last().map(String::as_str), Some("left"));
+}
+
+#[test]
+fn quorum_is_asked_for_once_the_group_is_joined() {
+    let mut play = Play::joined(Config { quorum: true, reaping: false, ..config() });
+    let view = |members: &[u32], quorate| {
+        let list: Vec<u8> = members.iter().flat_map(|node| node.to_le_bytes()).collect();
+        let mut body =
+            Layout::response(48).u32(24, quorate).u64(32, 8).count(40, members.len()).finish();
+        body.truncate(20);
+        body.extend(list);
+        body
+    };
+    play.event(3, layout::quorum::NOTIFICATION, view(&[], 0));
+    assert_eq!(play.logged(), ["Warning: Quorum lost | membership=8 members=0"]);
+    play.event(3, layout::quorum::NOTIFICATION, view(&[1, 2], 1));
+    assert_eq!(without_peers(play.logged()), ["n1 member", "n2 member", "quorum true 2"]);
+    assert!(play.cluster.is_quorate());
+    play.input(edge::Input::Closed { conn: Conn(3), why: "hung up".into() });
+    assert_eq!(
+        play.logged(),
+        ["lost: the connection to Corosync's quorum service was closed: hung up"]
+    );
+}
+
+#[test]
+fn pacemakerd_lets_the_group_in_and_objects_to_shutdowns() {
+    let config = Config { kind: None, watch: true, admit_gid: Some(115), ..config() };
+    let mut play = Play::new(config);
+    play.hold = vec![(1, layout::cmap::SET), (2, layout::cfg::REPLY_TO_SHUTDOWN)];
+    play.cluster.start();
+    play.run();
+    let (conn, frame) = play.held.pop().expect("a value to set");
+    let key: Vec<u8> = frame.body[8..].iter().copied().take_while(|byte| *byte != 0).collect();
+    assert_eq!(key, b"uidgid.gid.115");
+    assert_eq!(&frame.body[264..], [1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1]);
+    play.answer(conn, 0, OK, Vec::new());
+    assert_eq!(without_peers(play.logged()), ["connect cmap", "connect cfg", "list c 1=n1 2=n2"]);
+    play.event(2, layout::cfg::TEST_SHUTDOWN, vec![0; 8]);
+    let (_, frame) = play.held.pop().expect("a reply");
+    assert_eq!(frame.body, [0; 8]);
+}
+
+#[test]
+fn mutated_frames_never_panic() {
+    let mut rng = Rng::new(0x6c69_6e6b);
+    let bodies = [
+        (2, layout::cpg::CONFCHG, change(&[(1, 77), (2, 20)], &[(3, 1, 3)], &[(1, 77, 1)])),
+        (2, layout::cpg::DELIVER, Layout::response(184).count(160, 8).then(&[1; 8]).finish()),
+        (
+            2,
+            layout::cpg::PARTIAL_DELIVER,
+            Layout::response(200).count(160, 8).then(&[1; 8]).finish(),
+        ),
+        (3, layout::quorum::NOTIFICATION, Layout::response(48).u32(40, 1).finish()),
+        (1, layout::cmap::CHANGED, vec![0; 300]),
+    ];
+    for round in 0..3000 {
+        let mut play = Play::joined(Config { quorum: true, ..config() });
+        for _ in 0..4 {
+            let (conn, id, mut body) = bodies[round % bodies.len()].clone();
+            let at = usize::try_from(rng.below(body.len() as u64)).expect("small");
+            match rng.below(3) {
+                0 => body[at] = u8::try_from(rng.below(256)).expect("a byte"),
+                1 => body.truncate(at),
+                _ => body.push(0),
+            }
+            let channel = if rng.chance(100) { Channel::Response } else { Channel::Event };
+            let frame = Frame { channel, id, error: OK, body };
+            let _ =
+                play.cluster.take::<()>(at_zero(), edge::Input::Frame { conn: Conn(conn), frame });
+            while play.cluster.poll_output().is_some() {}
+        }
+    }
+}
+
+fn at_zero() -> Now {
+    at(0)
+}
+
+#[test]
+fn reasons_have_their_numbers() {
+    assert_eq!(Reason::from_number(3), Reason::NodeDown);
+    assert_eq!(Reason::from_number(9), Reason::Other(9));
+}
+
+/// Every planted mistake makes one of the rules' tests fail.
+#[cfg(debug_assertions)]
+#[test]
+fn every_mutant_is_found() {
+    let rules: [fn(); 2] =
+        [the_end_of_the_connection_is_the_end, long_messages_go_in_parts_and_come_back_whole];
+    for mutant in crate::cpg::MUTANTS {
+        sansio::mutant::set(Some(mutant));
+        let found = rules.iter().any(|rule| std::panic::catch_unwind(rule).is_err());
+        sansio::mutant::set(None);
+        assert!(found, "{mutant} survives");
+    }
+}

@@ -1,0 +1,270 @@
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::cluster::{Processes, State as Membership};
+use ha_xml::Document;
+use sansio::Wall;
+
+use super::*;
+
+struct Age(AtomicU64);
+
+impl ProcessorTime for Age {
+    fn user_time(&self) -> Duration {
+        Duration::from_micros(self.0.load(Ordering::Relaxed))
+    }
+}
+
+const LEVEL: FeatureSet = FeatureSet::LOWEST;
+
+fn at(ms: u64) -> Now {
+    Now {
+        mono: Mono(10_000_000_000 + ms * 1_000_000),
+        wall: Wall(1_700_000_000 * 1_000_000_000),
+        utc_offset_s: 0,
+    }
+}
+
+fn peers(active: &[u32]) -> Peers {
+    let mut peers = Peers::new(false);
+    for node in active {
+        let key = peers.get(*node, Some(&format!("n{node}")));
+        peers.set_state(at(0), key, Membership::Member, 1);
+        peers.set_processes(at(0), key, Processes::CPG, true);
+    }
+    peers
+}
+
+fn election(node: u32, age_us: u64) -> Election {
+    Election::new(Config {
+        office: "DC",
+        name: format!("n{node}"),
+        uuid: node.to_string(),
+        timeout: Duration::from_secs(60),
+        age: Arc::new(Age(AtomicU64::new(age_us))),
+    })
+}
+
+/// What is to be sent, logs left out; `WON` among them.
+fn sent(election: &mut Election) -> Vec<(Option<String>, String)> {
+    let outputs = std::iter::from_fn(|| election.poll_output());
+    outputs
+        .filter_map(|output| match output {
+            Output::Send { to, text } => Some((to, text)),
+            Output::Won => Some((None, "WON".into())),
+            Output::Log { .. } => None,
+        })
+        .collect()
+}
+
+/// All nodes hear all messages until nobody says any more; who has won at last.
+fn settle(nodes: &mut [(u32, Election)], now: Now) -> Vec<u32> {
+    let names: Vec<u32> = nodes.iter().map(|(node, _)| *node).collect();
+    let peers = peers(&names);
+    let mut won = std::collections::BTreeSet::new();
+    for _ in 0..100 {
+        let mut said = Vec::new();
+        for (node, election) in nodes.iter_mut() {
+            said.extend(sent(election).into_iter().map(|(to, text)| (*node, to, text)));
+        }
+        if said.is_empty() {
+            break;
+        }
+        for (from, to, text) in said {
+            if text == "WON" {
+                won.insert(from);
+                continue;
+            }
+            let doc = Document::parse(text.as_bytes()).expect("XML");
+            for (node, election) in nodes.iter_mut() {
+                if to.as_ref().is_some_and(|to| *to != format!("n{node}")) {
+                    continue;
+                }
+                let from = format!("n{from}");
+                match election.count(now, &peers, LEVEL, &from, doc.root(), true) {
+                    Verdict::Better => election.vote(now, &peers, LEVEL),
+                    Verdict::Counted => election.check(&peers),
+                    Verdict::Lost => {
+                        won.remove(node);
+                    }
+                    Verdict::Nothing => {}
+                }
+            }
+        }
+    }
+    won.into_iter()
+        .filter(|node| nodes.iter().any(|(n, e)| n == node && e.state() == State::Won))
+        .collect()
+}
+
+fn message(text: &str) -> Document {
+    Document::parse(text.as_bytes()).expect("XML")
+}
+
+#[test]
+fn a_vote_is_the_controllers_request() {
+    let mut election = election(2, 1_234_567);
+    election.vote(at(0), &peers(&[1, 2]), LEVEL);
+    let text = r#"<create_request_adv origin="election" t="crmd" version="3.16.1" subt="request" reference="vote-crmd-1700000000-1" crm_task="vote" crm_sys_to="crmd" crm_sys_from="crmd" election-owner="2" election-id="1" election-age-sec="1" election-age-nano-sec="234567"/>"#;
+    assert_eq!(sent(&mut election), [(None, text.to_string())]);
+    assert_eq!((election.state(), election.poll_timeout()), (State::Voting, Some(at(60_000).mono)));
+}
+
+#[test]
+fn the_oldest_wins_then_the_first_name() {
+    let mut nodes = [(1, election(1, 5)), (2, election(2, 900_000)), (3, election(3, 5))];
+    nodes[0].1.vote(at(0), &peers(&[1, 2, 3]), LEVEL);
+    assert_eq!(settle(&mut nodes, at(0)), [2]);
+    let mut nodes = [(1, election(1, 5)), (2, election(2, 5)), (3, election(3, 5))];
+    nodes[2].1.vote(at(0), &peers(&[1, 2, 3]), LEVEL);
+    assert_eq!(settle(&mut nodes, at(0)), [1]);
+}
+
+#[test]
+fn all_vote_at_once_and_one_wins() {
+    let peers = peers(&[1, 2, 3, 4, 5]);
+    let mut nodes: Vec<_> = (1..=5).map(|node| (node, election(node, u64::from(node)))).collect();
+    for (_, election) in &mut nodes {
+        election.vote(at(0), &peers, LEVEL);
+    }
+    assert_eq!(settle(&mut nodes, at(0)), [5]);
+}
+
+#[test]
+fn who_speaks_the_older_feature_set_wins() {
+    let peers = peers(&[1, 2]);
+    let vote = |version: &str| {
+        message(&format!(
+            r#"<x crm_task="vote" version="{version}" election-owner="2" election-id="1" election-age-sec="9" election-age-nano-sec="0"/>"#
+        ))
+    };
+    for (theirs, verdict) in
+        [("3.16.1", Verdict::Better), ("3.1.0", Verdict::Lost), ("3.19.6", Verdict::Better)]
+    {
+        let mut election = election(1, 10_000_000);
+        let vote = vote(theirs);
+        assert_eq!(
+            election.count(at(0), &peers, LEVEL, "n2", vote.root(), true),
+            verdict,
+            "{theirs}"
+        );
+    }
+    let mut election = election(1, 1);
+    assert_eq!(
+        election.count(at(0), &peers, LEVEL, "n2", vote("3.19.6").root(), true),
+        Verdict::Better
+    );
+    assert_eq!(
+        election.count(at(0), &peers, LEVEL, "n2", vote("3.16.1").root(), true),
+        Verdict::Lost
+    );
+    let (to, text) = sent(&mut election).pop().expect("consent");
+    assert_eq!(to.as_deref(), Some("n2"));
+    assert!(
+        text.contains(r#"crm_task="no-vote""#)
+            && text.contains(r#"crm_host_to="n2" election-owner="2" election-id="1"/>"#)
+    );
+}
+
+#[test]
+fn a_loser_rests_unless_the_winner_is_gone() {
+    let peers = peers(&[1, 2, 3]);
+    let vote = |age: u32| {
+        message(&format!(
+            r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="1" election-age-sec="{age}" election-age-nano-sec="0"/>"#
+        ))
+    };
+    let mut election = election(1, 5_000_000);
+    let mut count = |ms, age| election.count(at(ms), &peers, LEVEL, "n2", vote(age).root(), true);
+    assert_eq!(
+        (count(0, 9), count(100, 1), count(2050, 1)),
+        (Verdict::Lost, Verdict::Lost, Verdict::Lost)
+    );
+    assert_eq!(count(4100, 1), Verdict::Better);
+    assert_eq!(count(4200, 9), Verdict::Lost);
+    election.clear_dampening();
+    assert_eq!(
+        election.count(at(4300), &peers, LEVEL, "n3", vote(1).root(), true),
+        Verdict::Better
+    );
+}
+
+#[test]
+fn who_may_not_win_agrees_with_everybody() {
+    let peers = peers(&[1, 2]);
+    let vote = message(
+        r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="1" election-age-sec="0" election-age-nano-sec="0"/>"#,
+    );
+    let mut election = election(1, 5_000_000);
+    assert_eq!(election.count(at(0), &peers, LEVEL, "n2", vote.root(), false), Verdict::Lost);
+    assert_eq!(sent(&mut election).len(), 1);
+}
+
+#[test]
+fn answers_count_once_for_this_round_and_from_members() {
+    let members = peers(&[1, 2, 3]);
+    let answer = |owner: u32, round: u32| {
+        message(&format!(
+            r#"<x crm_task="no-vote" version="3.16.1" election-owner="{owner}" election-id="{round}"/>"#
+        ))
+    };
+    let mut election = election(1, 1);
+    election.vote(at(0), &members, LEVEL);
+    election.vote(at(0), &members, LEVEL);
+    let mut count =
+        |from, doc: Document| election.count(at(0), &members, LEVEL, from, doc.root(), true);
+    assert_eq!(count("n2", answer(1, 1)), Verdict::Nothing);
+    assert_eq!(count("n9", answer(1, 2)), Verdict::Nothing);
+    assert_eq!(count("n2", answer(2, 2)), Verdict::Nothing);
+    assert_eq!(count("n2", answer(1, 2)), Verdict::Counted);
+    assert_eq!(count("N2", answer(1, 2)), Verdict::Counted);
+    assert_eq!(count("n3", answer(1, 2)), Verdict::Counted);
+    election.check(&members);
+    assert_eq!(election.state(), State::Voting);
+    // The last that was awaited is gone.
+    election.check(&peers(&[1, 2]));
+    assert_eq!(election.state(), State::Won);
+    let outputs: Vec<_> = sent(&mut election);
+    assert_eq!(outputs.last(), Some(&(None, "WON".to_string())));
+}
+
+#[test]
+fn silence_is_consent_in_the_end() {
+    let members = peers(&[1, 2]);
+    let mut election = election(1, 1);
+    election.vote(at(0), &members, LEVEL);
+    election.handle_timeout(at(59_000));
+    assert_eq!(election.state(), State::Voting);
+    election.handle_timeout(at(60_000));
+    assert_eq!((election.state(), election.poll_timeout()), (State::Won, None));
+}
+
+#[test]
+fn nonsense_changes_nothing() {
+    let members = peers(&[1, 2]);
+    let mut election = election(1, 1);
+    election.vote(at(0), &members, LEVEL);
+    for text in [
+        "<x/>",
+        r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="1"/>"#,
+        r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="-1" election-age-sec="0" election-age-nano-sec="0"/>"#,
+        r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="1" election-age-sec="-1" election-age-nano-sec="0"/>"#,
+        r#"<x crm_task="vote" version="3.16.1" election-owner="2" election-id="1" election-age-sec="18446744073709551615" election-age-nano-sec="18446744073709551615"/>"#,
+        r#"<x crm_task="join_offer" version="3.16.1" election-owner="2" election-id="1"/>"#,
+        r#"<x crm_task="vote" election-owner="2" election-id="1" election-age-sec="0" election-age-nano-sec="0"/>"#,
+    ] {
+        let doc = message(text);
+        assert_eq!(
+            election.count(at(0), &members, LEVEL, "n2", doc.root(), true),
+            Verdict::Nothing,
+            "{text}"
+        );
+    }
+    assert_eq!(election.state(), State::Voting);
+}
+
+#[test]
+fn who_is_not_in_the_cluster_does_not_vote() {
+    let mut election = election(1, 1);
+    election.vote(at(0), &peers(&[2]), LEVEL);
+    assert_eq!((election.state(), sent(&mut election)), (State::Open, vec![]));
+}

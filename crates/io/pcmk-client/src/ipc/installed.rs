@@ -1,0 +1,47 @@
+//! Finds out which IPC header the upstream daemons on this machine would expect [IPC-5].
+//!
+//! A client speaks first, and no request is valid in both headers. Systole's daemons accept both,
+//! so a client uses the header of the installed libcrmcommon.
+
+use std::path::Path;
+use std::sync::OnceLock;
+
+use messaging::ipc::Header;
+
+/// The library of all releases of Pacemaker 3.0.
+const LIBRARY: &str = "libcrmcommon.so.68";
+
+/// The header for connections that this process opens. `SYSTOLE_IPC_HEADER` overrides it.
+pub fn header() -> Header {
+    static HEADER: OnceLock<Header> = OnceLock::new();
+    *HEADER.get_or_init(|| match std::env::var("SYSTOLE_IPC_HEADER").as_deref() {
+        Ok("classic") => Header::Classic,
+        Ok("multipart") => Header::Multipart,
+        _ => installed_file().map_or(Header::Classic, |file| header_of(&file)),
+    })
+}
+
+/// The name of the file that the library's link points to.
+fn installed_file() -> Option<String> {
+    let multiarch = format!("/usr/lib/{}-linux-gnu", std::env::consts::ARCH);
+    let directories = ["/usr/local/lib", "/usr/lib64", &multiarch, "/usr/lib"];
+    let target = directories.iter().find_map(|it| Path::new(it).join(LIBRARY).read_link().ok())?;
+    Some(target.file_name()?.to_string_lossy().into_owned())
+}
+
+/// The number after the soname is 0 in Pacemaker 3.0.0, and grows with each release.
+fn header_of(file: &str) -> Header {
+    if file.starts_with(&format!("{LIBRARY}.0.")) { Header::Classic } else { Header::Multipart }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_header_changed_in_pacemaker_3_0_1() {
+        assert_eq!(header_of("libcrmcommon.so.68.0.0"), Header::Classic);
+        assert_eq!(header_of("libcrmcommon.so.68.1.0"), Header::Multipart);
+        assert_eq!(header_of("libcrmcommon.so.68.2.1"), Header::Multipart);
+    }
+}

@@ -1,0 +1,4 @@
+//! Integration tests of `pcmk-client`.
+
+mod cib;
+mod cib_files;

@@ -1,0 +1,67 @@
+//! A daemon that takes part in a process group and tells what it sees, one line
+//! an event, for tests and for looking at a cluster by hand:
+//!
+//! ```text
+//! cluster-probe group=cib user=hacluster out=/tmp/events send=1000 size=500 quorum=yes
+//! ```
+//!
+//! `send` messages of `size` bytes follow each other as fast as the link lets
+//! them, once `start` members are in the group; with `noise=yes` they do not get
+//! shorter by compression. `only=pacemakerd` joins no group
+//! and lets the cluster's group of users in. It ends at SIGTERM with 0, and with
+//! a daemon's exit statuses when the link ends: 100 refused, 102 lost.
+
+mod probe;
+
+use std::process::ExitCode;
+
+use host::privileges::Role;
+use host::{Config, Made};
+
+use probe::{Probe, Setup};
+
+fn main() -> ExitCode {
+    let mut setup = Setup::default();
+    let mut config = Config::new("cluster-probe");
+    for argument in std::env::args().skip(1) {
+        let Some((key, value)) = argument.split_once('=') else {
+            eprintln!("cluster-probe: '{argument}' is no KEY=VALUE");
+            return ExitCode::FAILURE;
+        };
+        if let Err(why) = apply(&mut config, &mut setup, key, value) {
+            eprintln!("cluster-probe: {argument}: {why}");
+            return ExitCode::FAILURE;
+        }
+    }
+    let host_name = nix::unistd::gethostname().unwrap_or_default().to_string_lossy().into_owned();
+    setup.cluster.host_name = host_name;
+    setup.cluster.pid = std::process::id();
+    host::run(config, |_, _| Ok(Made { core: Probe::new(setup), setup: Vec::new() }))
+}
+
+fn apply(config: &mut Config, setup: &mut Setup, key: &str, value: &str) -> Result<(), String> {
+    let number = || value.parse::<usize>().map_err(|why| why.to_string());
+    match key {
+        "group" => setup.cluster.kind = Some(messaging::cluster::Kind::named(value)),
+        "only" => {
+            let group = nix::unistd::Group::from_name("haclient").ok().flatten();
+            setup.cluster.admit_gid = group.map(|group| group.gid.as_raw());
+            setup.cluster.watch = true;
+            setup.cluster.kind = None;
+        }
+        "user" => {
+            let mut privileges = Role::Based.privileges();
+            privileges.user = Some(value.into());
+            config.privileges = Some(privileges);
+        }
+        "out" => setup.out = Some(std::fs::File::create(value).map_err(|why| why.to_string())?),
+        "quorum" => setup.cluster.quorum = true,
+        "reaping" => setup.cluster.reaping = value == "yes",
+        "send" => setup.send = number()?,
+        "size" => setup.size = number()?,
+        "noise" => setup.noise = value == "yes",
+        "start" => setup.start = number()?,
+        _ => return Err("no such key".into()),
+    }
+    Ok(())
+}

@@ -1,0 +1,95 @@
+//! With wait_for_all a node that has started, or has lost quorum, acts only when
+//! all votes are there, or beside a member that acts already.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sansio::observe::{Event, Node, Observation, RingId};
+
+use crate::checkers::{Checker, Finding, Interval, Report, Settings};
+
+pub(crate) struct Waiting {
+    votes: BTreeMap<Node, u32>,
+    members: BTreeMap<RingId, BTreeSet<Node>>,
+    /// Who acts.
+    acting: BTreeSet<Node>,
+    paused: Vec<Interval>,
+}
+
+impl Waiting {
+    /// None: the cluster does not wait.
+    pub(crate) fn new(settings: &Settings) -> Option<Self> {
+        let (members, acting) = (BTreeMap::new(), BTreeSet::new());
+        let votes = settings.votes.clone();
+        let paused = settings.paused.clone();
+        settings.wait_for_all.then_some(Self { votes, members, acting, paused })
+    }
+
+    fn stood_still(&self, node: Node, at: u64) -> bool {
+        self.paused.iter().any(|pause| pause.node == node && pause.to == at)
+    }
+}
+
+impl Checker for Waiting {
+    fn name(&self) -> &'static str {
+        super::NAME
+    }
+
+    fn see(&mut self, index: usize, seen: &Observation, report: &mut Report<'_>) {
+        let node = seen.node;
+        match &seen.event {
+            Event::View { ring, members } => {
+                self.members.insert(*ring, members.clone());
+            }
+            // Who stood still may act again in its next ring, as if it had not.
+            Event::Quorum { quorate: false, .. } if self.stood_still(node, seen.at) => {}
+            Event::Quorum { quorate: false, .. } | Event::RingUp | Event::Left => {
+                self.acting.remove(&node);
+            }
+            Event::Power { target, on: false, .. } => {
+                self.acting.remove(target);
+            }
+            Event::Quorum { ring, quorate: true } => {
+                let none = BTreeSet::new();
+                let members = self.members.get(ring).unwrap_or(&none);
+                let all = self.votes.keys().all(|node| members.contains(node));
+                let vouched = members.iter().any(|member| self.acting.contains(member));
+                if !all && !vouched && !self.acting.contains(&node) {
+                    let what = format!("{node} acts in ring {ring} and should wait for all");
+                    let (at, nodes, evidence) = (seen.at, vec![node], vec![index]);
+                    report.add(Finding { at, what, nodes, evidence, rsc: None });
+                }
+                self.acting.insert(node);
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::checkers::testing::{caught, settings};
+
+    fn verdict(text: &str) -> Vec<&'static str> {
+        let mut settings = settings(3);
+        settings.wait_for_all = true;
+        caught(&settings, text)
+    }
+
+    const PAIR: &str = "1 n1 view 1.1 1,2\n1 n2 view 1.1 1,2\n";
+
+    #[test]
+    fn a_majority_that_has_started_waits() {
+        assert_eq!(verdict(&format!("{PAIR}2 n1 quorum 1.1 yes\n")), ["quorum"]);
+        assert_eq!(verdict(&format!("{PAIR}2 n1 quorum 1.1 no\n")), [""; 0]);
+    }
+
+    #[test]
+    fn whoever_has_seen_all_goes_on_and_vouches() {
+        let all = "1 n1 view 1.1 1,2,3\n1 n2 view 1.1 1,2,3\n1 n3 view 1.1 1,2,3\n\
+                   2 n1 quorum 1.1 yes\n2 n2 quorum 1.1 yes\n2 n3 quorum 1.1 yes\n";
+        let back = "5 n2 ring-up\n6 n1 view 1.5 1,2\n6 n2 view 1.5 1,2\n7 n2 quorum 1.5 yes\n";
+        assert_eq!(verdict(&format!("{all}{back}")), [""; 0]);
+        let lost = "4 n1 quorum 1.1 no\n";
+        assert_eq!(verdict(&format!("{all}{lost}{back}")), ["quorum"]);
+    }
+}

@@ -1,0 +1,221 @@
+//! Draws faults: what can happen to any cluster.
+
+use std::collections::BTreeSet;
+
+use sansio::Rng;
+use sansio::observe::Node;
+
+use super::plan::{Fault, Timed};
+use crate::{DiskWeather, Weather};
+
+pub(super) const SECOND: u64 = 1_000_000_000;
+pub(super) const MILLI: u64 = 1_000_000;
+
+/// Draws faults.
+#[derive(Debug)]
+pub struct Maker {
+    /// The nodes that there are.
+    pub nodes: Vec<Node>,
+    /// Their daemons; the first has the network.
+    pub daemons: Vec<&'static str>,
+    /// What chance there is.
+    pub rng: Rng,
+    /// What has been drawn, in no order.
+    pub faults: Vec<Timed>,
+    /// How long the phase with faults lasts, in nanoseconds.
+    pub length: u64,
+}
+
+/// Draws one fault of a kind, with its end, for a time in nanoseconds.
+pub type Draw = fn(&mut Maker, u64);
+
+impl Maker {
+    /// Draws faults of some kinds of a menu: a seed uses a few, so that rare
+    /// combinations occur often enough.
+    pub fn make(&mut self, menu: &[Draw]) {
+        let mut menu: Vec<Draw> = menu.to_vec();
+        let keep = self.rng.range(2, 6);
+        while menu.len() as u64 > keep {
+            let index = usize::try_from(self.rng.below(menu.len() as u64)).unwrap_or(0);
+            menu.swap_remove(index);
+        }
+        // Most clusters form in peace first.
+        let first = if self.rng.chance(800) { 3 * SECOND } else { 0 };
+        let mut at = first + self.rng.below(SECOND);
+        while at < self.length {
+            if let Some(draw) = self.rng.pick(&menu).copied() {
+                draw(self, at);
+            }
+            at += self.pause_between();
+        }
+    }
+
+    /// Sometimes one thing on top of the other, sometimes room to recover.
+    fn pause_between(&mut self) -> u64 {
+        match self.rng.below(3) {
+            0 => self.rng.range(MILLI, 400 * MILLI),
+            1 => self.rng.range(300 * MILLI, 3 * SECOND),
+            _ => self.rng.range(2 * SECOND, 8 * SECOND),
+        }
+    }
+
+    /// Something happens at this time.
+    pub fn add(&mut self, at: u64, fault: Fault) {
+        self.faults.push(Timed { at, fault });
+    }
+
+    /// One of the nodes.
+    pub fn node(&mut self) -> Node {
+        // The lowest node coordinates, and often has the resource.
+        if self.rng.chance(250) {
+            return Node(1);
+        }
+        self.rng.pick(&self.nodes).copied().unwrap_or(Node(1))
+    }
+
+    /// A time that many milliseconds after another one.
+    pub fn later(&mut self, at: u64, least_ms: u64, most_ms: u64) -> u64 {
+        at + self.rng.range(least_ms, most_ms) * MILLI
+    }
+
+    fn draw_weather(&mut self) -> Weather {
+        let rng = &mut self.rng;
+        let mut share =
+            |most| if rng.chance(500) { u32::try_from(rng.below(most)).unwrap_or(0) } else { 0 };
+        let (loss, duplicate, reorder, garble) = (share(400), share(300), share(500), share(100));
+        let slowest = [300_000, 5 * MILLI, 60 * MILLI, 300 * MILLI];
+        let most = self.rng.pick(&slowest).copied().unwrap_or(MILLI);
+        Weather { loss, duplicate, reorder, garble, delay_ns: (50_000, most) }
+    }
+
+    pub(super) fn weather(&mut self, at: u64) {
+        let weather = self.draw_weather();
+        self.add(at, Fault::Weather(weather));
+        let end = self.later(at, 500, 10_000);
+        self.add(end, Fault::HealNetwork);
+    }
+
+    pub(super) fn local_weather(&mut self, at: u64) {
+        let (from, to, weather) = (self.node(), self.node(), self.draw_weather());
+        self.add(at, Fault::LocalWeather(from, to, weather));
+    }
+
+    /// The network falls into parts.
+    pub fn cut(&mut self, at: u64) {
+        let mut sides = vec![BTreeSet::new(); if self.rng.chance(800) { 2 } else { 3 }];
+        for node in self.nodes.clone() {
+            let side = usize::try_from(self.rng.below(sides.len() as u64)).unwrap_or(0);
+            sides[side].insert(node);
+        }
+        self.add(at, Fault::Cut(sides));
+        let end = self.later(at, 100, 12_000);
+        self.add(end, Fault::HealNetwork);
+    }
+
+    /// Nothing goes from a node to another one.
+    pub fn one_way(&mut self, at: u64) {
+        let (from, to) = (self.node(), self.node());
+        self.add(at, Fault::OneWay(from, to));
+        let end = self.later(at, 100, 10_000);
+        self.add(end, Fault::HealNetwork);
+    }
+
+    /// A node loses its power for a while.
+    pub fn kill(&mut self, at: u64) {
+        let node = self.node();
+        self.add(at, Fault::Kill(node));
+        let end = self.later(at, 50, 12_000);
+        self.add(end, Fault::Boot(node));
+    }
+
+    /// A node stands still for a while.
+    pub fn freeze(&mut self, at: u64) {
+        let node = self.node();
+        self.add(at, Fault::Freeze(node));
+        let end = self.later(at, 50, 8_000);
+        self.add(end, Fault::Thaw(node));
+    }
+
+    fn daemon(&mut self) -> &'static str {
+        self.rng.pick(&self.daemons).copied().unwrap_or(self.daemons[0])
+    }
+
+    /// A process is killed.
+    pub fn kill_daemon(&mut self, at: u64) {
+        let (node, daemon) = (self.node(), self.daemon());
+        self.add(at, Fault::KillDaemon(node, daemon));
+    }
+
+    /// A process stands still for a while.
+    pub fn pause(&mut self, at: u64) {
+        let (node, daemon) = (self.node(), self.daemon());
+        self.add(at, Fault::Pause(node, daemon));
+        let end = self.later(at, 20, 6_000);
+        self.add(end, Fault::Resume(node, daemon));
+    }
+
+    /// A disk is slow, fails, or is full.
+    pub fn disk(&mut self, at: u64) {
+        let node = self.node();
+        let mut weather = DiskWeather::default();
+        match self.rng.below(3) {
+            0 => weather.latency_ns.1 = self.rng.range(10, 1500) * MILLI,
+            1 => weather.fail = u32::try_from(self.rng.range(50, 1000)).unwrap_or(1000),
+            _ => weather.full = true,
+        }
+        self.add(at, Fault::Disk(node, weather));
+        let end = self.later(at, 300, 8_000);
+        self.add(end, Fault::Disk(node, DiskWeather::default()));
+    }
+
+    pub(super) fn calendar(&mut self, at: u64) {
+        let node = self.node();
+        let by = i64::try_from(self.rng.below(200 * SECOND)).unwrap_or(0) - 100_000_000_000;
+        self.add(at, Fault::Calendar(node, by));
+        self.add(at + MILLI, Fault::Reload(node));
+    }
+
+    /// A node is stopped in good order, and started again.
+    pub fn leave(&mut self, at: u64) {
+        let node = self.node();
+        self.add(at, Fault::Stop(node));
+        let end = self.later(at, 500, 12_000);
+        self.add(end, Fault::Start(node));
+    }
+
+    /// What processes of a node say to each other takes its time.
+    pub fn slow_local(&mut self, at: u64) {
+        let node = self.node();
+        let most = self.rng.range(20, 1500) * MILLI;
+        self.add(at, Fault::SlowLocal(node, most));
+        let end = self.later(at, 1_000, 8_000);
+        self.add(end, Fault::SlowLocal(node, 0));
+    }
+
+    /// A membership must be formed while a disk is slow, and its node dies
+    /// before the disk has answered.
+    pub(super) fn crash_while_writing(&mut self, at: u64) {
+        let (node, other) = (self.node(), self.node());
+        let slow = DiskWeather { latency_ns: (200 * MILLI, 2 * SECOND), ..DiskWeather::default() };
+        self.add(at, Fault::Disk(node, slow));
+        self.add(at, Fault::KillDaemon(other, self.daemons[0]));
+        let crash = self.later(at, 200, 2_500);
+        if self.rng.chance(500) {
+            self.add(crash, Fault::KillDaemon(node, self.daemons[0]));
+        } else {
+            self.add(crash, Fault::Kill(node));
+            self.add(crash + 50 * MILLI, Fault::Boot(node));
+        }
+        self.add(crash + MILLI, Fault::Disk(node, DiskWeather::default()));
+    }
+
+    /// No side has a majority, for longer than a node may take to stop its
+    /// resources: nobody can fence anybody.
+    pub fn all_apart(&mut self, at: u64) {
+        let alone = self.nodes.iter().map(|node| BTreeSet::from([*node])).collect();
+        self.add(at, Fault::Cut(alone));
+        let end = self.later(at, 16_000, 22_000);
+        self.add(end, Fault::HealNetwork);
+        self.length = self.length.max(end);
+    }
+}

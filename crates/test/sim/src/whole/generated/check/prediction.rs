@@ -1,0 +1,29 @@
+//! Checks the answer of `crm_simulate --live-check`: while the DC is idle, it must predict no
+//! action. The scheduler is the subject of this check, and no other checker uses it.
+
+use crate::World;
+use sched_model::{Cluster, View};
+use scheduler::{Plan, Telling};
+
+use super::{Checker, Partition, Violation};
+
+pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violation> {
+    let clock = world.clock(partition.dc);
+    let view = View {
+        now: clock.wall.0 / 1_000_000_000,
+        utc_offset_s: clock.utc_offset_s,
+        patterns: Some(&system_libs::regex::Extended),
+        ..View::default()
+    };
+    let input = planner::predicted(partition.status.root().document(), view);
+    let cluster = Cluster::unpack_at(&input, view);
+    let plan = Plan::make(cluster.expect("the DC supports its feature set"), Telling::default());
+    let ready = plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions);
+    let (action, resource) =
+        ready.filter_map(|it| Some((it, it.resource.as_ref()?))).find(|(it, _)| {
+            it.header.kind != transition::Kind::Pseudo
+                && ["start", "stop", "promote", "demote"].contains(&&*it.header.operation)
+        })?;
+    let text = format!("the tools predict {} while the DC is idle", action.header.key);
+    Some(Violation::of(Checker::Prediction, resource.id.split(':').next()?, text))
+}

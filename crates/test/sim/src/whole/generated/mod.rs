@@ -1,0 +1,155 @@
+//! Generated clusters, judged by what really happened to their services.
+//!
+//! ```text
+//!   seed ─▶ draw or sweep ─▶ Case ─▶ Driver ◀─▶ the product's daemons in a World
+//!                                      │
+//!                                    Truth ─▶ check ─▶ Violation ─▶ shrink
+//! ```
+
+mod case;
+mod check;
+mod client;
+mod config;
+mod draw;
+mod driver;
+mod mutants;
+mod service;
+mod shrink;
+mod stack;
+mod sweep;
+mod tap;
+#[cfg(test)]
+mod tests;
+mod truth;
+mod upstream_peer;
+mod xml;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use crate::campaign::{
+    Explanation, Failure, Of, Plan, Run, Runner, SHRINK_RUNS, Subject, panic_text,
+};
+use crate::{Keep, Stack};
+
+use case::Case;
+use driver::Driver;
+
+/// The environment variable that makes `--seed` run the result of an earlier `--shrink`.
+const RECIPE: &str = "WHOLE_SHRUNK";
+
+/// The campaigns on generated clusters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Generated {
+    /// A seed draws the configuration and the steps.
+    Random,
+    /// A seed selects one fault at one action of a standard operation.
+    Sweep,
+}
+
+impl Generated {
+    fn case(self, plan: &Plan) -> Case {
+        match self {
+            Self::Random => draw::case(plan.seed, plan.nodes),
+            Self::Sweep => sweep::case(plan.seed),
+        }
+    }
+}
+
+/// Unless the whole trace is wanted, the run's lines are its steps, actions and fencings.
+fn run(case: &Case, keep: Keep) -> Run {
+    let mut driver =
+        Driver::new(case, &case.config, if keep == Keep::All { keep } else { Keep::Hash });
+    let fault = match catch_unwind(AssertUnwindSafe(|| driver.run(case))) {
+        Ok(Ok(())) => None,
+        Ok(Err(violation)) => {
+            Some(Failure::Named(format!("{:?}", violation.checker), violation.text))
+        }
+        Err(panic) => Some(Failure::Panic(panic_text(panic.as_ref()))),
+    };
+    let Driver { world, story, .. } = driver;
+    Run {
+        fault,
+        hash: world.trace().hash(),
+        node_seconds: world.now() as f64 / 1e9 * case.config.nodes.len() as f64,
+        lines: if keep == Keep::All {
+            world.trace().lines().map(String::from).collect()
+        } else {
+            story
+        },
+        converged_ns: 0,
+        observations: Vec::new(),
+        counters: world.counters,
+    }
+}
+
+impl Subject for Generated {
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Random => "generated",
+            Self::Sweep => "sweep",
+        }
+    }
+
+    fn plan(&self, seed: u64, nodes: Option<u32>) -> Plan {
+        let of = Of::Other(if *self == Self::Random { &Self::Random } else { &Self::Sweep });
+        let nodes = nodes.unwrap_or_else(|| draw::node_count(seed));
+        Plan { seed, nodes, of, local_bound: 0, shadow: false, faults: Vec::new(), heal_at: 0 }
+    }
+
+    fn runner(&self) -> Runner<'_> {
+        Runner::Own(match self {
+            Self::Random => |plan, keep| run(&Self::Random.case(plan), keep),
+            Self::Sweep => |plan, keep| run(&Self::Sweep.case(plan), keep),
+        })
+    }
+
+    fn seed_count(&self) -> Option<u64> {
+        (*self == Self::Sweep).then(sweep::size)
+    }
+
+    fn explain(&self, plan: &Plan, keep: Keep, shrinks: bool) -> Explanation {
+        let mut case = self.case(plan);
+        let failure = |case: &Case| run(case, Keep::Hash).fault.map(|it| it.name().to_owned());
+        let mut hint = String::new();
+        if let Ok(recipe) = std::env::var(RECIPE) {
+            let Some(replayed) = shrink::replay(case, &recipe) else {
+                eprintln!("sim: {RECIPE} does not fit this seed; get a new value with --shrink");
+                std::process::exit(2);
+            };
+            case = replayed;
+        } else if shrinks && let Some(name) = failure(&case) {
+            let shrunk =
+                shrink::shrink(case, SHRINK_RUNS, |it| failure(it).as_ref() == Some(&name));
+            hint = format!("to repeat this case, set {RECIPE}={}\n", shrunk.recipe.join(","));
+            case = shrunk.case;
+        }
+        let second_hash = run(&case, Keep::Hash).hash;
+        Explanation { run: run(&case, keep), second_hash, description: format!("{case}{hint}") }
+    }
+
+    fn stack(&self, plan: &Plan) -> Box<dyn Stack> {
+        let case = self.case(plan);
+        Box::new(stack::GeneratedStack::new(&case, &case.config))
+    }
+
+    fn lives_twice(&self, seed: u64) -> bool {
+        seed.is_multiple_of(10)
+    }
+
+    fn faults(&self) -> &'static [&'static str] {
+        &["checked: fencing result", "checked: settled cluster", "fault: service died"]
+    }
+
+    fn mutants(&self) -> Vec<&'static str> {
+        mutants::MUTANTS
+            .iter()
+            .filter(|(_, campaign, _)| campaign == self)
+            .map(|(name, ..)| *name)
+            .collect()
+    }
+
+    fn first_hunting_seed(&self, mutant: &str) -> u64 {
+        let found = mutants::MUTANTS.iter().find(|(name, ..)| *name == mutant);
+        found.map_or(1, |(.., seed)| *seed)
+    }
+}

@@ -1,0 +1,253 @@
+//! Plants a violation for each checker in the real stack. Most plants give the cluster another
+//! configuration than the one that the checkers expect.
+
+use crate::Keep;
+use pcmk_types::ocf::{NOT_RUNNING, UNKNOWN_ERROR};
+use pcmk_types::score::INFINITY;
+use sansio::observe::Node;
+use scenario::PowerMode;
+
+use super::case::{Action, Case, Edit, Site, Software, Step, Target, Trigger, Which};
+use super::check::Checker;
+use super::config::{
+    Colocation, Config, Constraint, Fencing, Location, NodeConfig, NodeKind, Op, Order, Resource,
+    Role, Verb, options,
+};
+use super::driver::Driver;
+use super::{draw, shrink};
+
+/// The primitives `a` on n1 and `b` on n2, and the promotable clone `db`, on three nodes.
+fn case(actions: &[Action]) -> Case {
+    let node = |id| (Node(id), NodeConfig::new(Node(id), NodeKind::Cluster));
+    let mut config = Config { nodes: (1..=3).map(node).collect(), ..Config::default() };
+    config.resources =
+        vec![Resource::primitive("a"), Resource::primitive("b"), Resource::promotable("db")];
+    config.constraints = vec![locate("a", 1, 100), locate("b", 2, 100)];
+    let steps = actions.iter().map(|action| Step(Trigger::Settled, action.clone())).collect();
+    Case { seed: 1, config, site: Site::default(), steps }
+}
+
+fn locate(rsc: &str, node: u32, score: i32) -> Constraint {
+    Constraint::Location(Location::new(rsc, Node(node), score))
+}
+
+fn set_meta(config: &mut Config, index: usize, name: &'static str, value: &str) {
+    config.resources[index].meta.insert(name, value.into());
+}
+
+fn set_property(config: &mut Config, name: &'static str, value: &str) {
+    config.properties.insert(name, value.into());
+}
+
+fn crash() -> Action {
+    Action::Crash(Which::Id("a".into()), NOT_RUNNING)
+}
+
+const N1: Target = Target::Node(Node(1));
+
+/// The checker that fails the run.
+fn verdict(case: &Case, installed: &Config) -> Option<Checker> {
+    Driver::new(case, installed, Keep::Hash).run(case).err().map(|violation| violation.checker)
+}
+
+fn assert_caught(checker: Checker, case: &Case, installed: &Config) {
+    assert_eq!(verdict(case, &case.config), None, "without the plant for {checker:?}");
+    assert_eq!(verdict(case, installed), Some(checker));
+}
+
+/// The cluster has a setting that the checkers do not know.
+fn hidden(checker: Checker, actions: &[Action], change: impl Fn(&mut Config)) {
+    let case = case(actions);
+    let mut installed = case.config.clone();
+    change(&mut installed);
+    assert_caught(checker, &case, &installed);
+}
+
+/// The cluster lacks a setting that the checkers expect.
+fn ignored(checker: Checker, change: impl Fn(&mut Config)) {
+    let mut case = case(&[]);
+    let installed = case.config.clone();
+    change(&mut case.config);
+    assert_caught(checker, &case, &installed);
+}
+
+#[test]
+fn too_many_instances_and_promotions_are_caught() {
+    ignored(Checker::InstanceCount, |it| set_meta(it, 2, "clone-max", "2"));
+    hidden(Checker::InstanceCount, &[Action::PowerOff(N1)], |it| {
+        set_meta(it, 0, "requires", "quorum");
+    });
+    hidden(Checker::PromotionCount, &[], |it| set_meta(it, 2, "promoted-max", "2"));
+}
+
+#[test]
+fn false_missing_and_needless_fencings_are_caught() {
+    let lying = case(&[Action::BreakFencingS(PowerMode::Lie, 60), Action::Isolate(N1)]);
+    let steps = vec![lying.steps[0].clone(), Step(Trigger::AfterMs(0), lying.steps[1].1.clone())];
+    assert_eq!(
+        verdict(&Case { steps, ..lying.clone() }, &lying.config),
+        Some(Checker::FencingResult)
+    );
+    ignored(Checker::Unfencing, |it| it.fencing = Fencing::Unfencing);
+    hidden(Checker::NeedlessFencing, &[crash()], |it| {
+        _ = it.op_defaults.insert("on-fail", "fence".into());
+    });
+}
+
+#[test]
+fn broken_constraints_are_caught() {
+    for (checker, constraint) in [
+        (Checker::Order, Constraint::Order(Order::starts("a", "b"))),
+        (Checker::Colocation, Constraint::Colocation(Colocation::together("b", "a"))),
+        (Checker::Ban, locate("a", 1, -INFINITY)),
+        (Checker::Ticket, Constraint::Ticket { rsc: "a".into(), loss_policy: "stop" }),
+    ] {
+        ignored(checker, |it| it.constraints.push(constraint.clone()));
+    }
+    ignored(Checker::Notification, |it| set_meta(it, 2, "notify", "true"));
+    ignored(Checker::Orphan, |it| it.remove_resource("b"));
+    let others = [2, 3].map(|id| Action::Run(Target::Node(Node(id)), Software::Nothing));
+    hidden(Checker::QuorumLoss, &others, |it| set_property(it, "no-quorum-policy", "freeze"));
+}
+
+#[test]
+fn a_false_status_and_a_missing_monitor_are_caught() {
+    let mut dying = case(&[crash()]);
+    dying.steps[0].0 = Trigger::AfterMs(22_000);
+    let mut unmonitored = dying.config.clone();
+    unmonitored.resources[0].members[0].ops.clear();
+    assert_caught(Checker::Status, &dying, &unmonitored);
+    assert_caught(Checker::Monitor, &case(&[]), &unmonitored);
+}
+
+/// With this mutant, the graph keeps a stop that waits for one on the lost node.
+#[cfg(debug_assertions)]
+#[test]
+fn a_false_prediction_is_caught() {
+    let mut case = case(&[Action::PowerOff(N1)]);
+    case.config.resources[2] = Resource::primitive("c");
+    let orders = [Order::starts("a", "b"), Order::starts("b", "c")].map(Constraint::Order);
+    case.config.constraints.extend(orders.into_iter().chain([locate("c", 1, 100)]));
+    set_property(&mut case.config, "stonith-enabled", "false");
+    set_property(&mut case.config, "shutdown-lock", "true");
+    assert_eq!(verdict(&case, &case.config), None);
+    sansio::mutant::set(Some("SCHED-40/remove"));
+    let found = verdict(&case, &case.config);
+    sansio::mutant::set(None);
+    assert_eq!(found, Some(Checker::Prediction));
+}
+
+/// [CTRL-40] The failed stop expires neither for the DC nor for the tools.
+#[test]
+fn the_tools_predict_no_start_after_a_failed_stop() {
+    let a = || Which::Id("a".into());
+    let mut case = case(&[
+        Action::FailNext(a(), Verb::Stop, Some(UNKNOWN_ERROR)),
+        Action::Edit(Edit::Locate(a(), N1, Role::Started, -INFINITY)),
+    ]);
+    set_property(&mut case.config, "stonith-enabled", "false");
+    set_meta(&mut case.config, 0, "failure-timeout", "1s");
+    assert_eq!(verdict(&case, &case.config), None);
+}
+
+#[test]
+fn needless_outages_are_caught() {
+    hidden(Checker::Availability, &[], |it| set_meta(it, 0, "target-role", "Stopped"));
+    hidden(Checker::Availability, &[], |it| set_meta(it, 2, "target-role", "Unpromoted"));
+    let mut sticky = case(&[crash()]);
+    sticky.config.constraints.clear();
+    set_meta(&mut sticky.config, 1, "resource-stickiness", "100");
+    let mut ordered = sticky.config.clone();
+    ordered.constraints.push(Constraint::Order(Order::starts("a", "b")));
+    assert_caught(Checker::NeedlessStop, &sticky, &ordered);
+}
+
+#[test]
+fn a_cluster_that_does_not_start_settle_or_stop_is_caught() {
+    hidden(Checker::Membership, &[], |it| set_property(it, "dc-deadtime", "1h"));
+    hidden(Checker::Convergence, &[], |it| {
+        set_property(it, "start-failure-is-fatal", "false");
+        let options = options([("timeout", "1ms")]);
+        it.resources[0].members[0].ops.push(Op { verb: Verb::Start, interval_s: 0, options });
+    });
+    hidden(Checker::Shutdown, &[Action::StopCluster], |it| {
+        let options = options([("start-delay", "10min")]);
+        it.resources[0].members[0].ops.push(Op { verb: Verb::Stop, interval_s: 0, options });
+    });
+}
+
+#[test]
+fn a_failure_shrinks_to_what_it_needs() {
+    let mut cases = (1..).map(|seed| draw::case(seed, 4));
+    let mut case = cases
+        .find(|it| {
+            it.config.resources.len() > 3
+                && it.config.fencing == Fencing::Switch
+                && it.config.properties.is_empty()
+        })
+        .unwrap();
+    let lie = Step(Trigger::Settled, Action::BreakFencingS(PowerMode::Lie, 60));
+    case.steps.splice(..0, [lie, Step(Trigger::AfterMs(0), Action::Isolate(N1))]);
+    let fails =
+        |it: &Case| super::run(it, Keep::Hash).fault.is_some_and(|it| it.name() == "FencingResult");
+    assert!(fails(&case));
+    let shrink::Shrunk { case: small, recipe } = shrink::shrink(case.clone(), 100, fails);
+    assert_eq!(shrink::replay(case.clone(), &recipe.join(",")).as_ref(), Some(&small));
+    assert_eq!(shrink::replay(case, "99.0"), None);
+    assert_eq!(
+        (small.steps.len(), small.config.resources.len(), small.config.nodes.len()),
+        (2, 1, 2)
+    );
+}
+
+#[test]
+fn the_host_of_a_remote_node_in_maintenance_stops_without_being_fenced() {
+    let far = Node(101);
+    let maintenance = Edit::NodeAttribute(Target::Node(far), "maintenance", Some("true"));
+    for host in 1..=3 {
+        let stop = Action::Run(Target::Node(Node(host)), Software::Nothing);
+        let mut case = case(&[Action::Edit(maintenance.clone()), stop, Action::Repair]);
+        case.config.nodes.insert(far, NodeConfig::new(far, NodeKind::Remote { reconnect_s: 0 }));
+        case.config.constraints.push(locate("b", far.0, 500));
+        assert_eq!(verdict(&case, &case.config), None, "n{host}");
+    }
+}
+
+/// [FENCE-34]
+#[test]
+fn a_watchdog_fences_a_connected_remote_node_after_a_failed_stop() {
+    let (far, b) = (Node(101), || Which::Id("b".into()));
+    let mut case = case(&[
+        Action::FailNext(b(), Verb::Stop, Some(UNKNOWN_ERROR)),
+        Action::Edit(Edit::Locate(b(), Target::Node(far), Role::Started, -INFINITY)),
+    ]);
+    case.config.fencing = Fencing::Watchdog;
+    set_property(&mut case.config, "stonith-watchdog-timeout", "10s");
+    case.config.nodes.insert(far, NodeConfig::new(far, NodeKind::Remote { reconnect_s: 0 }));
+    case.config.constraints.push(locate("b", far.0, 500));
+    let mut driver = Driver::new(&case, &case.config, Keep::Hash);
+    assert!(driver.run(&case).is_ok());
+    assert!(driver.story.iter().any(|it| it.ends_with("the fencing of n101 succeeded")));
+}
+
+/// [CTRL-64] The failed monitor was started by the previous DC.
+#[cfg(debug_assertions)]
+#[test]
+fn a_new_dc_cancels_a_monitor_that_has_only_a_failure_entry() {
+    let mut case = case(&[
+        Action::Crash(Which::Acting, pcmk_types::ocf::DEGRADED),
+        Action::Kill(Target::Dc, super::stack::BASED),
+        Action::Crash(Which::Acting, UNKNOWN_ERROR),
+    ]);
+    case.config.nodes.remove(&Node(3));
+    case.config.resources = vec![Resource::promotable("db")];
+    set_meta(&mut case.config, 0, "notify", "true");
+    let ban = Location { role: Role::Promoted, ..Location::new("db-clone", Node(1), -INFINITY) };
+    case.config.constraints = vec![Constraint::Location(ban)];
+    case.seed = 680;
+    assert_eq!(verdict(&case, &case.config), None);
+    sansio::mutant::set(Some("CTRL-64/remove"));
+    let found = verdict(&case, &case.config);
+    sansio::mutant::set(None);
+    assert_eq!(found, Some(Checker::Membership));
+}

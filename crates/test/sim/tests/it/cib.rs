@@ -1,0 +1,48 @@
+//! The CIB manager in the simulator: seeds and replay.
+
+use sim::Keep;
+use sim::campaign::{self, Extent, Plan, Subject};
+
+fn subject() -> &'static dyn Subject {
+    campaign::subject(campaign::SUBJECTS, "cib").expect("it is a subject")
+}
+
+#[test]
+fn a_seed_is_one_trace() {
+    for seed in 1..=3 {
+        let plan = subject().plan(seed, None);
+        let (one, two) = (campaign::run(&plan, Keep::All), campaign::run(&plan, Keep::All));
+        let differs = one.lines.iter().zip(&two.lines).find(|(a, b)| a != b);
+        assert_eq!(differs, None, "seed {seed}");
+        assert_eq!((one.hash, one.lines.len()), (two.hash, two.lines.len()));
+    }
+}
+
+#[test]
+#[ignore = "long: a full campaign"]
+fn a_short_campaign_finds_nothing() {
+    let summary = campaign::campaign(subject(), 7001, Extent::Seeds(6), None, |_| {});
+    assert_eq!((summary.seeds, summary.failed), (6, vec![]));
+}
+
+/// Seeds that found something once: a client of a transaction that was shared with
+/// older peers was answered twice (1), so was one on the primary whose upgrade was
+/// refused (3).
+#[test]
+fn seeds_that_found_something_find_nothing_any_more() {
+    for seed in [1, 3] {
+        let run = campaign::run(&subject().plan(seed, None), Keep::Hash);
+        assert_eq!(run.fault, None, "seed {seed}");
+    }
+}
+
+#[test]
+fn recordings_replay_to_the_same_outputs() {
+    for seed in 1..=2 {
+        let plan = Plan { shadow: true, ..subject().plan(seed, None) };
+        let run = campaign::run(&plan, Keep::Hash);
+        assert_eq!(run.fault, None, "seed {seed}");
+        let alone = campaign::run(&Plan { shadow: false, ..plan }, Keep::Hash);
+        assert_eq!(run.hash, alone.hash, "the shadow changes nothing");
+    }
+}

@@ -1,0 +1,159 @@
+//! The membership daemon in the simulator: seeds, replay, sizes, what a frozen node
+//! says, and datagrams that nobody should send.
+
+use sansio::observe::{Event, Node, RingId};
+use sim::campaign::{self, Extent, Plan, Subject};
+use sim::corosync::Corosync;
+use sim::corosync::shape::Shape;
+use sim::{Config, Keep, World};
+
+const SECOND: u64 = 1_000_000_000;
+
+fn subject() -> &'static dyn Subject {
+    campaign::subject(campaign::SUBJECTS, "corosync").expect("it is a subject")
+}
+
+pub(crate) fn world(seed: u64, nodes: u32, shape: Shape) -> World {
+    let config = Config { tape: true, ..Config::new(seed, nodes, "none") };
+    let mut world = World::new(config, Box::new(Corosync { shape }));
+    world.nodes().into_iter().for_each(|node| world.start(node));
+    world
+}
+
+/// The last membership and verdict of a node.
+pub(crate) fn standing(world: &World, node: Node) -> (Option<(RingId, usize)>, bool) {
+    let mut last = (None, false);
+    for seen in world.observations().iter().filter(|seen| seen.node == node) {
+        match &seen.event {
+            Event::View { ring, members } => last.0 = Some((*ring, members.len())),
+            Event::Quorum { quorate, .. } => last.1 = *quorate,
+            _ => {}
+        }
+    }
+    last
+}
+
+/// Lets time pass until all nodes are in one quorate ring; gives how long it took.
+pub(crate) fn form(world: &mut World, within_ns: u64) -> u64 {
+    let begun = world.now();
+    let nodes = world.nodes();
+    let whole = |world: &World| {
+        let all: Vec<_> = nodes.iter().map(|node| standing(world, *node)).collect();
+        all.iter().all(|one| *one == all[0] && one.1)
+            && all[0].0.is_some_and(|(_, count)| count == nodes.len())
+    };
+    while !whole(world) {
+        assert!(world.now() < begun + within_ns, "no ring of all in {within_ns} ns");
+        world.run_until_observed(begun + within_ns);
+    }
+    world.now() - begun
+}
+
+#[test]
+fn a_seed_is_one_trace() {
+    for seed in 1..=6 {
+        let plan = subject().plan(seed, None);
+        let (one, two) = (campaign::run(&plan, Keep::All), campaign::run(&plan, Keep::All));
+        let differs = one.lines.iter().zip(&two.lines).find(|(a, b)| a != b);
+        assert_eq!(differs, None, "seed {seed}");
+        assert_eq!((one.hash, one.lines.len()), (two.hash, two.lines.len()));
+    }
+}
+
+#[test]
+fn a_short_campaign_finds_nothing() {
+    let summary = campaign::campaign(subject(), 5001, Extent::Seeds(12), None, |_| {});
+    assert_eq!((summary.seeds, summary.failed), (12, vec![]));
+}
+
+/// Seeds that found something once: a repeated token that was used while the first
+/// one waited (200, 10460), half of the votes with one that had just come back (57),
+/// a ring of before a pause that was completed behind it (10091).
+#[test]
+fn seeds_that_found_something_find_nothing_any_more() {
+    for seed in [200, 10460, 57, 10091] {
+        let run = campaign::run(&subject().plan(seed, None), Keep::Hash);
+        assert_eq!(run.fault, None, "seed {seed}");
+    }
+}
+
+#[test]
+fn recordings_replay_to_the_same_outputs() {
+    for seed in 1..=3 {
+        let plan = Plan { shadow: true, ..subject().plan(seed, None) };
+        let run = campaign::run(&plan, Keep::Hash);
+        assert_eq!(run.fault, None, "seed {seed}");
+        let alone = campaign::run(&Plan { shadow: false, ..plan }, Keep::Hash);
+        assert_eq!(run.hash, alone.hash, "the shadow changes nothing");
+    }
+}
+
+/// All at once, with a token timeout of 500 ms.
+#[test]
+fn thirty_two_nodes_form_one_ring() {
+    let took = form(&mut world(1, 32, Shape::plain()), 15 * SECOND);
+    assert!(took < 5 * SECOND, "{took} ns");
+}
+
+/// [VQ-7] Others have gone on without it and may have fenced it.
+#[test]
+fn a_frozen_node_that_thaws_claims_no_quorum() {
+    for seed in 1..=5 {
+        let mut world = world(seed, 3, Shape::plain());
+        form(&mut world, 10 * SECOND);
+        let frozen = Node(u32::try_from(seed % 3).unwrap() + 1);
+        let (ring, was_quorate) = standing(&world, frozen);
+        assert!(was_quorate);
+        world.freeze(frozen);
+        world.run_until(world.now() + 5 * SECOND);
+        let others = world.nodes().into_iter().filter(|node| *node != frozen);
+        assert!(others.into_iter().all(|node| standing(&world, node) != (ring, true)));
+        let thawed = world.now();
+        world.thaw(frozen);
+        world.run_until(thawed + 1);
+        assert!(!standing(&world, frozen).1, "seed {seed}: it still calls itself quorate");
+        form(&mut world, 10 * SECOND);
+        // Within the instant of the thaw, what was due before comes first.
+        let old = ring.map(|(ring, _)| ring);
+        let lied = world.observations().iter().find(|seen| {
+            let of_old =
+                matches!(&seen.event, Event::Quorum { ring, quorate: true } if Some(*ring) == old);
+            seen.at > thawed && seen.node == frozen && of_old
+        });
+        let said = world.observations().iter().filter(|seen| seen.node == frozen);
+        let said: Vec<String> = said.map(ToString::to_string).collect();
+        assert_eq!(lied, None, "seed {seed}, thawed at {thawed}: {said:#?}");
+    }
+}
+
+/// Less than the others wait for: nothing has happened.
+#[test]
+fn a_short_pause_costs_no_quorum() {
+    let mut world = world(1, 3, Shape::plain());
+    form(&mut world, 10 * SECOND);
+    world.run_until(world.now() + SECOND);
+    let before = standing(&world, Node(2));
+    world.freeze(Node(2));
+    world.run_until(world.now() + SECOND * 3 / 10);
+    world.thaw(Node(2));
+    world.run_until(world.now() + 5 * SECOND);
+    assert_eq!(standing(&world, Node(2)), before);
+}
+
+/// [TOTEM-2] Spoilt and repeated datagrams change nothing in a ring that stands.
+#[test]
+fn hostile_datagrams_change_nothing() {
+    let mut world = world(3, 3, Shape::plain());
+    form(&mut world, 10 * SECOND);
+    world.run_until(world.now() + SECOND);
+    let (before, _) = standing(&world, Node(1));
+    for (from, to) in [(1, 2), (2, 3), (3, 1)] {
+        world.inject(Node(from), Node(to), 300, 5 * SECOND);
+    }
+    world.run_until(world.now() + 10 * SECOND);
+    for node in world.nodes() {
+        assert_eq!(standing(&world, node), (before, true), "{node}");
+    }
+    let kinds = world.counters.things.keys().filter(|name| name.starts_with("hostile: "));
+    assert_eq!(kinds.count(), 5);
+}

@@ -1,0 +1,283 @@
+//! Scenario files on simulated clusters, and the DC killed in each of its states.
+
+use std::path::Path;
+
+use sansio::observe::{Event, Node, PowerCause, Step};
+use scenario::Scenario;
+use sim::whole::campaign::DECIDES;
+use sim::whole::{RESOURCE, Whole, run_scenario};
+use sim::{Config, Keep, Outcome, World};
+
+const SECOND: u64 = 1_000_000_000;
+
+/// How many seeds each test plays; more by `WHOLE_SEEDS`.
+fn seeds() -> std::ops::RangeInclusive<u64> {
+    let count = std::env::var("WHOLE_SEEDS").ok().and_then(|text| text.parse().ok());
+    1..=count.unwrap_or(4)
+}
+
+fn scenario(name: &str) -> Scenario {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/scenarios");
+    let text = std::fs::read_to_string(folder.join(name)).expect("the file is there");
+    scenario::parse(&text).expect("it is a scenario")
+}
+
+fn write_down<'a>(lines: impl Iterator<Item = &'a str>) {
+    if let Ok(file) = std::env::var("WHOLE_TRACE") {
+        let lines: Vec<&str> = lines.collect();
+        let name = std::thread::current().name().unwrap_or("x").replace("::", ".");
+        let file = format!("{file}.{name}");
+        std::fs::write(file, lines.join("\n")).expect("the trace is written");
+    }
+}
+
+fn plays(name: &str) {
+    for seed in seeds() {
+        passes(&scenario(name), seed);
+    }
+}
+
+fn passes(scenario: &Scenario, seed: u64) -> Outcome {
+    let outcome = run_scenario(scenario, seed, Keep::All).expect("it can be simulated");
+    write_down(outcome.lines.iter().map(String::as_str));
+    let (title, Outcome { failure, violations, missed, .. }) = (&scenario.title, &outcome);
+    assert!(
+        outcome.passed(),
+        "{title}, seed {seed}: {failure:?}, {violations:?}, missed {missed:?}"
+    );
+    outcome
+}
+
+#[test]
+fn nodes_form_a_cluster() {
+    plays("01-quorum.scn");
+}
+
+#[test]
+fn a_service_starts() {
+    plays("02-service.scn");
+}
+
+#[test]
+fn a_killed_node_is_fenced_and_comes_back() {
+    plays("03-node-killed.scn");
+}
+
+#[test]
+fn a_minority_is_fenced() {
+    plays("04-minority-cut.scn");
+}
+
+#[test]
+fn a_minority_gives_its_resources_up() {
+    plays("05-minority-no-fencing.scn");
+}
+
+#[test]
+fn each_daemon_is_killed() {
+    plays("daemons/01-killed.scn");
+}
+
+#[test]
+fn nodes_stop_and_start() {
+    plays("daemons/02-stop-and-start.scn");
+}
+
+fn three_nodes(text: &str) -> Scenario {
+    scenario::parse(&format!("title inline\nnodes 3\n{text}")).expect("it is a scenario")
+}
+
+#[test]
+fn the_members_of_a_group_start_in_order() {
+    let trace = passes(&scenario("02-service.scn"), 1).trace;
+    let starts = trace.iter().filter_map(|seen| match &seen.event {
+        Event::Start { rsc, step } => Some(format!("{rsc} {step:?}")),
+        _ => None,
+    });
+    assert_eq!(starts.collect::<Vec<_>>(), ["dummy Begin", "dummy Ok", "vip Begin", "vip Ok"]);
+}
+
+#[test]
+fn clones_run_everywhere_and_a_lost_promoted_instance_is_replaced() {
+    let text = "resource a ocf:heartbeat:Dummy
+        resource b ocf:pacemaker:Stateful
+        clone a-clone a
+        promotable b-clone b
+        start all
+        within 60s active a:n1
+        within 60s active a:n2
+        within 60s active a:n3
+        within 60s active b@promoted
+        name victim = holder(b@promoted)
+        kill $victim
+        within 60s fenced $victim
+        within 60s active b@promoted";
+    passes(&three_nodes(text), 1);
+}
+
+#[test]
+fn a_header_changes_the_result() {
+    let (dummy, two_start) = ("resource a ocf:heartbeat:Dummy", "start n1,n2\npass 10s");
+    for (header, rest) in [
+        ("property stop-all-resources=true", format!("{dummy}\nstart all\nhold 20s inactive a")),
+        (
+            "corosync quorum.wait_for_all=1",
+            format!("pacemaker off\n{two_start}\nnow inquorate all"),
+        ),
+        ("members n1", "start n1\nwithin 10s quorate n1".into()),
+        ("fencing off because test", "start all\npass 10s\nkill n3\nhold 20s down n3".into()),
+        ("pacemaker off", "start all\npass 10s\nkill n3\nhold 20s down n3".into()),
+    ] {
+        passes(&three_nodes(&format!("{header}\n{rest}")), 1);
+        let without = run_scenario(&three_nodes(&rest), 1, Keep::Hash).unwrap();
+        assert!(without.failure.is_some(), "{header}");
+    }
+}
+
+#[test]
+fn each_transport_forms_a_ring_with_its_own_packets() {
+    let [knet, udpu, udp] = ["knet", "udpu", "udp"].map(|transport| {
+        let text = format!("transport {transport}\npacemaker off\nstart all\nwithin 20s view all");
+        passes(&three_nodes(&text), 1).hash
+    });
+    assert!(knet != udpu && udpu != udp && udp != knet);
+}
+
+#[test]
+fn only_the_chosen_nodes_write() {
+    let text = "start all\npass 10s\nwrite n2\npass 3s\nwrite nobody\npass 6s";
+    let mut writes = passes(&three_nodes(text), 1).trace;
+    writes.retain(|seen| matches!(seen.event, Event::Write { step: Step::Ok, .. }));
+    assert!((5..10).contains(&writes.len()), "{writes:?}");
+    assert!(writes.iter().all(|seen| seen.node == Node(2)), "{writes:?}");
+}
+
+#[test]
+fn what_cannot_be_simulated_is_an_error() {
+    for (text, expected) in [
+        ("stacks miniature", "only for the stacks miniature"),
+        ("within 5s run n1 true", "line 3 (within 5s run n1 true): simulated nodes cannot run"),
+        ("ambush n1 power text", "no log files"),
+        ("upgrade n1", "only the current programs"),
+        ("pacemaker off\nwrite all", "no CIB without Pacemaker"),
+        ("plant double-start n1", "needs a first resource"),
+        ("resource a systemd:cron", "the agent systemd:cron is not simulated"),
+        ("resource a ocf:pacemaker:Dummy op_sleep=5", "the parameter op_sleep is not simulated"),
+        ("resource a ocf:pacemaker:Dummy\npromotable b a", "cannot be promoted"),
+        ("resource a ocf:pacemaker:Dummy\ngroup b a\nclone c a", "valid CIB"),
+        ("corosync logging.debug=on", "logging.debug is not simulated"),
+        ("corosync totem.token=soon\nstart all", "n1 rejects corosync.conf"),
+        ("members n1,n2\nstart n3", "n3 rejects corosync.conf"),
+        ("kill-daemon n1 pacemakerd", "no daemon is called"),
+    ] {
+        let why = match run_scenario(&three_nodes(text), 1, Keep::Hash) {
+            Ok(outcome) => outcome.failure.expect(text).why,
+            Err(why) => why,
+        };
+        assert!(why.contains(expected), "{text}: {why}");
+    }
+}
+
+/// Lets time pass until `is`, in steps that are shorter than the steps of a join.
+fn until(world: &mut World, seconds: u64, what: &str, is: impl Fn(&World) -> bool) {
+    let end = world.now() + seconds * SECOND;
+    while !is(world) {
+        if world.now() >= end {
+            write_down(world.trace().lines());
+            panic!("{what}: not within {seconds} s");
+        }
+        world.run_until(world.now() + 20_000);
+    }
+}
+
+/// The one that decides is idle, and all others follow.
+fn is_settled(world: &World) -> bool {
+    let nodes = world.nodes();
+    let state = |node: &Node| world.daemon_state(*node, "pacemaker-controld");
+    let idle = nodes.iter().filter(|node| state(node) == Some("S_IDLE")).count();
+    let members = nodes.iter().filter(|node| state(node) == Some("S_NOT_DC")).count();
+    idle == 1 && members + 1 == nodes.len()
+}
+
+fn killed_in(state: &str, kill: impl Fn(&mut World, Node)) {
+    for seed in seeds() {
+        let config = Config { keep: Keep::All, ..Config::new(seed, 3, RESOURCE) };
+        let mut world = World::new(config, Box::new(Whole::default()));
+        world.nodes().into_iter().for_each(|node| world.start(node));
+        let find = |world: &World| {
+            let nodes = world.nodes();
+            nodes
+                .into_iter()
+                .find(|node| world.daemon_state(*node, "pacemaker-controld") == Some(state))
+        };
+        until(&mut world, 60, state, |world| find(world).is_some());
+        let victim = find(&world).expect("it is in this state");
+        kill(&mut world, victim);
+        world.run_until(world.now() + 10 * SECOND);
+        // Nobody fences a node that was lost before it had ever joined.
+        if !world.has_power(victim) {
+            world.power_on(victim, PowerCause::Operator);
+            world.run_until(world.now() + SECOND);
+        }
+        until(&mut world, 120, &format!("seed {seed}: settled after {state}"), is_settled);
+        let violations = scenario::checkers::check(
+            &scenario::checkers::Settings::majority(3),
+            world.observations(),
+        );
+        assert!(violations.is_empty(), "seed {seed}, {state}: {violations:?}");
+    }
+}
+
+#[test]
+fn the_dc_loses_its_power_in_each_state() {
+    for state in DECIDES {
+        killed_in(state, |world, node| world.power_off(node, PowerCause::Fault));
+    }
+}
+
+#[test]
+fn the_dc_process_is_killed_in_each_state() {
+    for state in DECIDES {
+        killed_in(state, |world, node| {
+            world.kill_daemon(node, "pacemaker-controld").expect("it is a daemon");
+        });
+    }
+}
+
+fn holders(world: &World) -> Vec<Node> {
+    let mut picture = scenario::Picture::default();
+    world.observations().iter().for_each(|seen| picture.apply(seen));
+    picture.holders(RESOURCE).into_iter().collect()
+}
+
+/// [ATTR-17] Every node is in standby until it reboots, so a lost attribute starts the resource.
+#[test]
+fn transient_attributes_survive_a_respawn_of_attrd_but_not_a_reboot() {
+    for seed in seeds() {
+        let mut world = World::new(Config::new(seed, 3, RESOURCE), Box::new(Whole::default()));
+        world.nodes().into_iter().for_each(|node| world.start(node));
+        until(&mut world, 60, "a settled cluster", is_settled);
+        for node in world.nodes() {
+            world.order(node, sim::corosync::CLIENT, "standby-until-reboot").unwrap();
+        }
+        world.run_until(world.now() + 10 * SECOND);
+        assert_eq!(holders(&world), [], "seed {seed}");
+
+        let in_standby = world.observations().len();
+        for node in world.nodes() {
+            world.kill_daemon(node, "pacemaker-attrd").unwrap();
+            world.run_until(world.now() + 10 * SECOND);
+        }
+        let mut since = world.observations()[in_standby..].iter();
+        let start = since.find(|seen| matches!(seen.event, Event::Start { .. }));
+        assert_eq!(start, None, "seed {seed}");
+
+        world.power_off(Node(2), PowerCause::Fault);
+        world.run_until(world.now() + 20 * SECOND);
+        if !world.has_power(Node(2)) {
+            world.power_on(Node(2), PowerCause::Operator);
+        }
+        world.run_until(world.now() + 30 * SECOND);
+        assert_eq!(holders(&world), [Node(2)], "seed {seed}");
+    }
+}

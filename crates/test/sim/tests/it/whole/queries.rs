@@ -1,0 +1,161 @@
+//! Queries to peers over simulated Corosync daemons, with faults at random moments.
+
+use std::collections::BTreeMap;
+use std::sync::mpsc::{Sender, channel};
+use std::time::Duration;
+
+use messaging::peer_query::{Answer, Inquiry, NoAnswer, Responder};
+use sansio::edge::{self, Conn, Daemon, Input, Output, Spawn};
+use sansio::observe::{Node, PowerCause};
+use sansio::{Core, Elided, Mono, NoJob, Now, Record, RecordError, Recorded, Rng, Secrets};
+use sim::corosync::Corosync;
+use sim::corosync::shape::Shape;
+use sim::{AgentCall, Boot, Config, Coverage, DaemonSpec, Machine, Stack, World};
+
+const SECOND: u64 = 1_000_000_000;
+const TIMEOUT_S: u64 = 30;
+const NODES: u32 = 5;
+const HOUR_MS: i64 = 3_600_000;
+
+type Results = BTreeMap<Node, Result<Answer, NoAnswer>>;
+
+/// A responder, and a command that runs once it is ordered to.
+struct QueryNode {
+    node: Node,
+    responder: Responder,
+    inquiry: Option<Inquiry>,
+    report: Sender<(Node, Option<Results>)>,
+}
+
+impl Core for QueryNode {
+    type Input = Input<NoJob>;
+    type Output = Output<NoJob>;
+
+    fn handle(&mut self, now: Now, input: Self::Input) {
+        if let Input::ConfigRead(Ok(question)) = input {
+            let timeout = Duration::from_secs(TIMEOUT_S);
+            self.inquiry = Some(Inquiry::new(now, 2, self.node.0.into(), question, timeout));
+        } else if self.responder.owns(&input) {
+            self.responder.handle(now, input);
+        } else if let Some(inquiry) = &mut self.inquiry {
+            inquiry.handle(now, input);
+        }
+    }
+
+    fn handle_timeout(&mut self, now: Now) {
+        self.responder.handle_timeout(now);
+        self.inquiry.iter_mut().for_each(|inquiry| inquiry.handle_timeout(now));
+    }
+
+    fn poll_output(&mut self) -> Option<Self::Output> {
+        if let Some(done) = self.inquiry.take_if(|inquiry| inquiry.poll_timeout().is_none()) {
+            self.report.send((self.node, done.into_results())).unwrap();
+        }
+        self.responder.poll_output().or_else(|| self.inquiry.as_mut()?.poll_output())
+    }
+
+    fn poll_timeout(&self) -> Option<Mono> {
+        self.inquiry
+            .iter()
+            .filter_map(Core::poll_timeout)
+            .chain(self.responder.poll_timeout())
+            .min()
+    }
+}
+
+impl Recorded for QueryNode {
+    fn redact(input: &Self::Input, _: &mut Secrets) -> Record {
+        edge::record(input, |outcome| match *outcome {})
+    }
+
+    fn restore(kind: &str, body: &[u8], cut: Option<Elided>) -> Result<Self::Input, RecordError> {
+        edge::restore_whole(kind, body, cut)
+    }
+}
+
+impl Daemon for QueryNode {
+    type Jobs = NoJob;
+}
+
+struct QueryStack(Corosync, Sender<(Node, Option<Results>)>);
+
+impl Stack for QueryStack {
+    fn name(&self) -> &'static str {
+        "queries"
+    }
+
+    fn daemons(&self) -> &[DaemonSpec] {
+        &[
+            DaemonSpec { name: "corosync", services: &["cpg"], datagrams: true },
+            DaemonSpec { name: "queries", services: &[], datagrams: false },
+        ]
+    }
+
+    fn boot(&self, slot: usize, boot: &Boot<'_>) -> Box<dyn Machine> {
+        if slot == 0 {
+            return self.0.boot(0, boot);
+        }
+        let responder = Responder::new(boot.now, 1, Conn(1000), boot.node.to_string(), Vec::new());
+        sim::whole::driven(QueryNode {
+            node: boot.node,
+            responder,
+            inquiry: None,
+            report: self.1.clone(),
+        })
+    }
+
+    fn coverage(&self, _: usize) -> Coverage {
+        Coverage { states: Vec::new(), timers: Vec::new() }
+    }
+
+    fn agent(&self, spawn: &Spawn) -> Option<AgentCall> {
+        let text = format!("{} to {}", spawn.program, String::from_utf8_lossy(&spawn.stdin));
+        Some(AgentCall::Says { text })
+    }
+}
+
+/// Four nodes ask at once, which is more than a responder runs. The fifth suffers a fault.
+fn play(seed: u64) -> Vec<(Node, Option<Results>)> {
+    let (report, reports) = channel();
+    let stack = QueryStack(Corosync { shape: Shape::plain() }, report);
+    let mut world = World::new(Config::new(seed, NODES, "none"), Box::new(stack));
+    world.nodes().into_iter().for_each(|node| world.start(node));
+    world.jump_calendar(Node(2), 1000 * HOUR_MS * 1_000_000);
+    world.run_until(20 * SECOND);
+    for node in (1..NODES).map(Node) {
+        world.order(node, "queries", &node.to_string()).unwrap();
+    }
+    world.run_until(world.now() + Rng::new(seed).below(SECOND / 50));
+    let victim = Node(NODES);
+    match seed % 5 {
+        0 => world.power_off(victim, PowerCause::Fault),
+        1 => world.pause_daemon(victim, "queries").unwrap(),
+        2 => world.kill_daemon(victim, "corosync").unwrap(),
+        3 => world.network.partition(vec![(1..NODES).map(Node).collect(), [victim].into()]),
+        _ => world.freeze(victim),
+    }
+    world.run_until(world.now() + (TIMEOUT_S + 1) * SECOND);
+    reports.try_iter().collect()
+}
+
+#[test]
+fn every_healthy_node_answers_its_own_question() {
+    let mut failures = Vec::new();
+    for seed in 0..100 {
+        let reports = play(seed);
+        assert_eq!(reports.len(), 4, "seed {seed}: an inquiry did not complete");
+        for (asker, results) in reports {
+            let mut results = results.expect("the group was joined");
+            failures.extend(results.remove(&Node(NODES)).and_then(Result::err));
+            assert_eq!(results.len(), 4, "seed {seed}");
+            for (node, result) in results {
+                let answer = result.unwrap_or_else(|why| panic!("seed {seed}, {node}: {why}"));
+                assert_eq!(answer.bytes, format!("{node} to {asker}").as_bytes(), "seed {seed}");
+                let is_skewed = (node == Node(2)) != (asker == Node(2));
+                assert_eq!(answer.clock.exceeds(500 * HOUR_MS), is_skewed, "seed {seed}");
+                assert!(node != asker || !answer.clock.exceeds(0), "seed {seed}");
+            }
+        }
+    }
+    assert!(failures.contains(&NoAnswer::Left) && failures.contains(&NoAnswer::TimedOut));
+}

@@ -1,9 +1,0 @@
-//! The simulator: scenario files, plants, seeds; on the miniature, the CIB manager and the
-//! membership daemon.
-
-mod cib;
-mod corosync;
-mod ideal;
-mod knet;
-mod scenarios;
-mod seeds;
