@@ -55,7 +55,9 @@ mod chars;
 mod corpus;
 pub mod digest;
 mod document;
+mod element;
 mod error;
+mod escape;
 pub mod file;
 mod names;
 mod paged;
@@ -68,7 +70,9 @@ pub mod xpath;
 pub use document::{
     Attr, Attrs, Changes, Children, Descendants, Document, Kind, NodeId, NodeRef, Outer, Savepoint,
 };
+pub use element::Element;
 pub use error::{EditError, ParseError};
+pub use escape::{Escape, escape_controls};
 pub use names::Name;
 pub use parse::{ParseOptions, TextMode};
 pub use write::{Escaping, Form};

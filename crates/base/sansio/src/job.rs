@@ -2,6 +2,12 @@
 
 use std::fmt;
 
+/// The stack size of every thread that runs a job or the scheduler.
+///
+/// The scheduler recurses once for each member of a group or chain of constraints. Only the pages
+/// in use take memory.
+pub const STACK_BYTES: usize = 256 << 20;
+
 /// Number of a job, unique in its daemon's life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct JobId(pub u64);

@@ -28,7 +28,7 @@ mod time;
 mod timer;
 pub mod wire;
 
-pub use job::{Cancel, Job, JobId, JobSlot, NoJob};
+pub use job::{Cancel, Job, JobId, JobSlot, NoJob, STACK_BYTES};
 pub use outbox::Outbox;
 pub use record::{Elided, Record, RecordError, Recorded, Secrets};
 pub use rng::Rng;

@@ -3,8 +3,8 @@
 use crate::arguments::{Opt, Parsed, parse};
 use crate::output::{Output, Render};
 use crate::print::{print, print_error};
-use crate::xml::Element;
 use cli_help::section;
+use ha_xml::Element;
 use pcmk_types::FeatureSet;
 use pcmk_types::codes::ExitCode;
 

@@ -10,7 +10,7 @@ use scheduler::{
 };
 use status::Entry;
 
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// Which resources are explained.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,7 +73,7 @@ pub(crate) fn explained(
     };
     let elements = explanation.fencing.iter().map(fencing_xml);
     let elements = elements.chain(chosen.iter().map(|report| resource_xml(report)));
-    Ok((entries, Element::new("explanation").containing(elements)))
+    Ok((entries, Element::new("explanation").with_children(elements)))
 }
 
 /// Why a cluster does what it does now; nothing where there is nothing to tell.
@@ -118,7 +118,7 @@ fn entry(summary: Summary) -> Entry {
 
 fn cause_xml(name: &'static str, cause: &Cause) -> Element {
     let element = Element::new(name).with("kind", cause.kind).with("text", &*cause.text);
-    element.containing(cause.origins.iter().map(|origin| match origin {
+    element.with_children(cause.origins.iter().map(|origin| match origin {
         Origin::Configuration(id) => Element::new("configuration").with("id", &**id),
         Origin::History(node, entry) => {
             Element::new("history").with("node", &**node).with("id", &**entry)
@@ -138,8 +138,8 @@ fn fencing_xml(report: &FenceReport) -> Element {
     Element::new("fencing")
         .with("node", &*report.node)
         .with("op", &*report.task)
-        .given("reason", report.reason.as_deref())
-        .containing(report.causes.iter().map(|cause| cause_xml("cause", cause)))
+        .with_opt("reason", report.reason.as_deref())
+        .with_children(report.causes.iter().map(|cause| cause_xml("cause", cause)))
 }
 
 fn resource_xml(report: &ResourceReport) -> Element {
@@ -147,13 +147,13 @@ fn resource_xml(report: &ResourceReport) -> Element {
         .with("id", &*report.id)
         .with("role", report.role.text())
         .with("next-role", report.next_role.text())
-        .given("dest", report.to.as_deref())
-        .given("function", report.phase);
+        .with_opt("dest", report.to.as_deref())
+        .with_opt("function", report.phase);
     let from = report.from.iter().map(|node| Element::new("active").with("node", &**node));
     let refusals = report.refusals.iter().map(|cause| cause_xml("refused", cause));
     let nodes = report.nodes.iter().map(node_xml);
     let actions = report.actions.iter().map(action_xml);
-    element.containing(from.chain(refusals).chain(nodes).chain(actions))
+    element.with_children(from.chain(refusals).chain(nodes).chain(actions))
 }
 
 fn node_xml(report: &NodeReport) -> Element {
@@ -165,12 +165,12 @@ fn node_xml(report: &NodeReport) -> Element {
     let steps = report.steps.iter().map(|step| step_xml("contribution", step));
     let later = report.later.iter().map(|step| step_xml("later", step));
     let ruled_out = report.ruled_out.iter().map(|cause| cause_xml("ruled-out", cause));
-    element.containing(steps.chain(later).chain(ruled_out))
+    element.with_children(steps.chain(later).chain(ruled_out))
 }
 
 fn action_xml(report: &ActionReport) -> Element {
     let element = Element::new("action").with("name", &*report.name);
     let waits = report.waits_for.iter().map(|name| Element::new("after").with("name", &**name));
     let blocked = report.blocked.iter().map(|cause| cause_xml("blocked", cause));
-    element.given("reason", report.reason.as_deref()).containing(waits.chain(blocked))
+    element.with_opt("reason", report.reason.as_deref()).with_children(waits.chain(blocked))
 }

@@ -30,7 +30,6 @@ mod sched_view;
 mod schemas;
 mod times;
 mod users;
-mod xml;
 
 use std::process::ExitCode;
 

@@ -7,7 +7,7 @@ use pcmk_types::FeatureSet;
 use pcmk_types::options::{OptionSpec, Usage, cluster, fencing, primitive};
 
 use crate::output::Output;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// What can be listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -122,22 +122,22 @@ fn element(topic: Topic, feature_set: FeatureSet) -> Element {
         let successor =
             option.replacement().map(|name| Element::new("replaced-with").with("name", name));
         let deprecated =
-            option.is_deprecated().then(|| Element::new("deprecated").containing(successor));
+            option.is_deprecated().then(|| Element::new("deprecated").with_children(successor));
         let long =
             if option.description().is_empty() { option.summary() } else { option.description() };
         let values =
             option.choices().iter().map(|value| Element::new("option").with("value", *value));
         let content = Element::new("content")
             .with("type", option.value_type().name())
-            .given("default", option.default());
+            .with_opt("default", option.default());
         Element::new("parameter")
             .with("name", option.name())
             .with("advanced", is(Usage::Advanced))
             .with("generated", is(Usage::Generated))
-            .containing(deprecated)
+            .with_children(deprecated)
             .child(described("longdesc", long))
             .child(described("shortdesc", option.summary()))
-            .child(content.containing(values))
+            .child(content.with_children(values))
     });
     Element::new("resource-agent")
         .with("name", name)
@@ -145,7 +145,7 @@ fn element(topic: Topic, feature_set: FeatureSet) -> Element {
         .child(Element::new("version").text("1.1"))
         .child(described("longdesc", about))
         .child(described("shortdesc", title))
-        .child(Element::new("parameters").containing(parameters))
+        .child(Element::new("parameters").with_children(parameters))
 }
 
 fn described(name: &'static str, text: &str) -> Element {

@@ -10,7 +10,7 @@ use std::io::Write;
 use pcmk_types::codes::ExitCode;
 
 use crate::print::print_error;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// The version of the schema that XML output follows, as of Pacemaker 2.1.5.
 const API_VERSION: &str = "2.25";

@@ -6,8 +6,6 @@ use scheduler::{Plan, Telling};
 /// The scheduler recurses along groups and chains of constraints. With more resources than this,
 /// the main thread's stack might not be enough.
 const MANY_RESOURCES: usize = 2000;
-/// As much as pacemaker-schedulerd has. Only the pages in use take memory.
-const STACK_BYTES: usize = 256 << 20;
 
 /// [`Plan::make`], on a stack that is large enough for the cluster.
 pub(crate) fn plan(cluster: Cluster, telling: Telling) -> Plan {
@@ -24,7 +22,7 @@ fn run(cluster: Cluster, schedule: impl FnOnce(Cluster) -> Plan + Send) -> Plan 
         return schedule(cluster);
     }
     std::thread::scope(|scope| {
-        let builder = std::thread::Builder::new().stack_size(STACK_BYTES);
+        let builder = std::thread::Builder::new().stack_size(sansio::STACK_BYTES);
         let thread = builder.spawn_scoped(scope, || schedule(cluster));
         let result = thread.expect("no memory for the scheduler's stack").join();
         result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))

@@ -110,7 +110,7 @@ impl<J: Job> Jobs<J> {
         let inbox = self.inbox.clone();
         let work = move || drop(inbox.send(run(id, &job, &flag)));
         let thread = std::thread::Builder::new().name(format!("job-{name}"));
-        let thread = thread.stack_size(STACK_BYTES);
+        let thread = thread.stack_size(sansio::STACK_BYTES);
         if let Err(error) = thread.spawn(work) {
             self.fail(id, format!("cannot start a thread: {error}"));
         }
@@ -120,10 +120,6 @@ impl<J: Job> Jobs<J> {
         let _ = self.inbox.send(Input::JobFailed { id, why });
     }
 }
-
-/// Address space for a job's stack, of which only what is used is taken: jobs walk over
-/// what users have configured, and that can be deep.
-const STACK_BYTES: usize = 256 << 20;
 
 const CANCELLED: &str = "cancelled";
 

@@ -237,7 +237,7 @@ fn nvpair(f: &mut fmt::Formatter<'_>, owner: &str, name: &str, value: &str) -> f
 }
 
 pub(crate) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    ha_xml::Escape::DoubleQuoted.apply(text)
 }
 
 #[cfg(test)]

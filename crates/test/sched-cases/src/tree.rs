@@ -111,7 +111,7 @@ impl Element {
     fn write(&self, depth: usize, text: &mut String) {
         let _ = write!(text, "{:1$}<{2}", "", depth * 2, self.name);
         for (name, value) in &self.attrs {
-            let value = value.replace('&', "&amp;").replace('<', "&lt;").replace('"', "&quot;");
+            let value = ha_xml::Escape::DoubleQuoted.apply(value);
             let _ = write!(text, " {name}=\"{value}\"");
         }
         if self.children.is_empty() {

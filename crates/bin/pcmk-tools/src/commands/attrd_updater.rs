@@ -13,7 +13,7 @@ use crate::enquiry::ask_attributes;
 use crate::nodes;
 use crate::output::Output;
 use crate::print::print_error;
-use crate::xml::Element;
+use ha_xml::Element;
 
 const TOOL: &str = "attrd_updater";
 
@@ -254,7 +254,7 @@ fn tell(asked: &Asked) -> Result<(), ReturnCode> {
     }
     let deletes = asked.command == Command::Delete;
     // Without a value, the request would delete the attribute.
-    let value = asked.value.as_deref().map(crate::xml::storable);
+    let value = asked.value.as_deref().map(ha_xml::escape_controls);
     let update = Update {
         kind: match asked.command {
             Command::Both => UpdateKind::Both,
@@ -301,7 +301,7 @@ fn show(answer: &Document, output: &mut Output) -> usize {
         let of_host = host.map(|host| format!("host=\"{host}\" ")).unwrap_or_default();
         output.line(&format!("name=\"{name}\" {of_host}value=\"{value}\""));
         let element = Element::new("attribute").with("name", name).with("value", value);
-        output.element(element.given("host", host));
+        output.element(element.with_opt("host", host));
     }
     nodes.len()
 }

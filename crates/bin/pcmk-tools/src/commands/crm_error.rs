@@ -6,7 +6,7 @@ use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 
 use crate::arguments::Opt;
 use crate::common::{OUTPUT_GROUP, Started, Tool};
-use crate::xml::Element;
+use ha_xml::Element;
 
 const OPTIONS: &[Opt] = &[
     Opt {

@@ -18,7 +18,7 @@ use crate::cib_source::CibSource;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::enquiry::{Silence, Whom, ask, ask_attributes, tell, tell_fencer};
 use crate::output::Output;
-use crate::xml::Element;
+use ha_xml::Element;
 
 const NAME: &str = "crm_node";
 
@@ -156,7 +156,7 @@ fn list(all: bool, output: &mut Output) -> Result<(), End> {
     let elements = nodes.iter().map(|(name, id, state)| {
         Element::new("node").with("id", id).with("name", name).with("state", state)
     });
-    output.element(Element::new("nodes").containing(elements));
+    output.element(Element::new("nodes").with_children(elements));
     if all {
         nodes.iter().for_each(|(name, id, state)| output.line(&format!("{id} {name} {state}")));
     } else if !nodes.is_empty() {

@@ -14,7 +14,7 @@ use crate::input::Origin;
 use crate::output::Output;
 use crate::print::print_error;
 use crate::times::here;
-use crate::xml::Element;
+use ha_xml::Element;
 
 const OPTIONS: &[Opt] = &[
     Opt {

@@ -15,8 +15,8 @@ use pcmk_types::codes::{ExitCode, LegacyCode, ReturnCode};
 use crate::cib_source::{ACTIVE, CibSource, Place, shadow_path};
 use crate::output::{Format, Output};
 use crate::print::{print, print_error};
-use crate::xml::Element;
 use crate::{changes, common, input, schemas};
+use ha_xml::Element;
 
 const GENERAL: &[Opt] = &[
     Opt::new("help", '?', "Print this help"),

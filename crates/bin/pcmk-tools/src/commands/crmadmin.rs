@@ -16,7 +16,7 @@ use crate::cib_source::CibSource;
 use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::enquiry::{Silence, Whom, ask};
 use crate::output::Output;
-use crate::xml::Element;
+use ha_xml::Element;
 
 const NAME: &str = "crmadmin";
 /// `EAGAIN`: it can be tried again when the nodes can follow.
@@ -275,7 +275,7 @@ impl Asker {
             output,
         );
         let element = Element::new("pacemakerd").with("sys_from", system).with("state", word);
-        output.element(element.given("last_updated", updated.as_deref()));
+        output.element(element.with_opt("last_updated", updated.as_deref()));
     }
 
     fn nodes(&self, types: &str, export: bool, output: &mut Output) -> Result<(), ReturnCode> {
@@ -316,7 +316,7 @@ impl Asker {
         if elements.is_empty() {
             output.info("No nodes configured");
         }
-        output.element(Element::new("nodes").containing(elements));
+        output.element(Element::new("nodes").with_children(elements));
         cib.finish().map_err(pcmk_types::codes::LegacyCode::modern)
     }
 }

@@ -11,7 +11,7 @@ use crate::common::{OUTPUT_GROUP, Started, Tool};
 use crate::output::Output;
 use crate::reports::tell;
 use crate::times::here;
-use crate::xml::Element;
+use ha_xml::Element;
 
 const OPTIONS: &[Opt] = &[
     Opt { long: "now", short: Some('n'), value: None, help: "Print the current date and time" },

@@ -4,11 +4,8 @@ use std::thread::{Builder, scope};
 
 use super::InspectError;
 
-/// As much as pacemaker-schedulerd has. Only the pages that are used take memory.
-const STACK_BYTES: usize = 256 << 20;
-
 pub(crate) fn builder() -> Builder {
-    Builder::new().stack_size(STACK_BYTES)
+    Builder::new().stack_size(sansio::STACK_BYTES)
 }
 
 /// Runs `work` on a large stack, and waits for its result.

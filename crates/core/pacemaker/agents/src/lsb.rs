@@ -32,8 +32,12 @@ const SHORT: usize = 7;
 /// The description of the init script `name`, whose text is `script`.
 pub fn metadata(name: &str, script: &str) -> String {
     let header = Header::read(script);
-    let long = header.description.as_deref().map_or_else(|| name.to_owned(), escaped);
-    let short = header.single[SHORT].map_or_else(|| name.to_owned(), escaped);
+    let long = header
+        .description
+        .as_deref()
+        .map_or_else(|| name.to_owned(), |text| ha_xml::Escape::AsciiText.apply(text));
+    let short = header.single[SHORT]
+        .map_or_else(|| name.to_owned(), |text| ha_xml::Escape::AsciiText.apply(text));
     let mut text = format!(
         "<?xml version='1.0'?>\n<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\n\
          <resource-agent name='{name}' version='0.1'>\n  <version>1.0</version>\n  \
@@ -54,7 +58,7 @@ pub fn metadata(name: &str, script: &str) -> String {
     text.push_str("    <action name='monitor'      timeout='15' interval='15' />\n  </actions>\n");
     text.push_str("  <special tag='LSB'>\n");
     for (name, value) in SINGLE.iter().zip(header.single).take(SHORT) {
-        let value = value.map(escaped).unwrap_or_default();
+        let value = value.map(|text| ha_xml::Escape::AsciiText.apply(text)).unwrap_or_default();
         let _ = writeln!(text, "    <{name}>{value}</{name}>");
     }
     text.push_str("  </special>\n</resource-agent>\n");
@@ -114,24 +118,6 @@ fn cut(line: &str) -> &str {
         end -= 1;
     }
     &line[..end]
-}
-
-/// As libxml2 escapes a text that may go into a document of any encoding.
-fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '&' => out.push_str("&amp;"),
-            '\r' => out.push_str("&#13;"),
-            c if c.is_ascii() => out.push(c),
-            c => {
-                let _ = write!(out, "&#x{:X};", u32::from(c));
-            }
-        }
-    }
-    out
 }
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ pub fn metadata(name: &str, about: &str) -> String {
          <longdesc lang=\"en\">\n    {}\n  </longdesc>\n  \
          <shortdesc lang=\"en\">systemd unit file for {name}</shortdesc>\n  \
          <parameters/>\n  <actions>\n",
-        escaped(about)
+        ha_xml::Escape::AnyQuoted.apply(about)
     );
     for (action, timeout_s, interval_s) in ACTIONS {
         let (action, timeout) = (format!("\"{action}\""), format!("\"{timeout_s}\""));
@@ -38,22 +38,6 @@ pub fn metadata(name: &str, about: &str) -> String {
     }
     text.push_str("  </actions>\n  <special tag=\"systemd\"/>\n</resource-agent>\n");
     text
-}
-
-/// Also quotes, which need not be.
-fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '&' => out.push_str("&amp;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&apos;"),
-            c => out.push(c),
-        }
-    }
-    out
 }
 
 #[cfg(test)]

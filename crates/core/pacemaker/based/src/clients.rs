@@ -158,10 +158,10 @@ impl Based {
             session.waiting = None;
         }
         if text.flags.has(Flags::CLIENT_RESPONSE) {
-            let answer = crate::words::Element::new("cib_common_callback_worker")
+            let answer = ha_xml::Element::new("cib_common_callback_worker")
                 .with("cib_op", "register")
                 .with("cib_clientid", id);
-            self.respond(conn, text.id, text.flags, answer.empty().as_bytes());
+            self.respond(conn, text.id, text.flags, answer.to_message().as_bytes());
         }
     }
 

@@ -10,8 +10,8 @@ use sansio::edge::{Conn, Level};
 use crate::daemon::Timer;
 use crate::perform::Done;
 use crate::request::Request;
-use crate::words::Element;
 use crate::{Based, rc};
+use ha_xml::Element;
 
 /// How long a peer may take to answer our farewell.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -51,7 +51,7 @@ impl Based {
         let leaving =
             Element::new("exit-notification").with("t", "cib").with("cib_op", "cib_shutdown_req");
         self.timers.arm(Timer::Exit, now.mono + PATIENCE);
-        if self.send(now, Destination::All, leaving.empty().as_bytes()).is_err() {
+        if self.send(now, Destination::All, leaving.to_message().as_bytes()).is_err() {
             self.leave(now);
         }
     }

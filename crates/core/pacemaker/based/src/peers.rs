@@ -12,8 +12,9 @@ use crate::perform::{Done, reply};
 use crate::ping::Pong;
 use crate::request::Request;
 use crate::route::{Peer, peer};
-use crate::words::{Element, wrapped};
+use crate::words::wrapped;
 use crate::{Based, rc};
+use ha_xml::Element;
 
 /// What an answer with a whole CIB keeps of the request for it.
 const KEPT: [&str; 17] = [
@@ -201,7 +202,7 @@ impl Based {
             .with("cib_op", "ping")
             .with("cib_ping_id", number.to_string().as_str())
             .with("crm_feature_set", self.level().to_string().as_str());
-        if self.send(now, Destination::All, ping.empty().as_bytes()).is_err() {
+        if self.send(now, Destination::All, ping.to_message().as_bytes()).is_err() {
             self.timers.arm(Timer::Digest, now.mono + crate::daemon::QUIET);
         }
     }
@@ -227,12 +228,13 @@ impl Based {
         let level = self.level();
         let digest = self.cib.digest(level);
         let root = self.cib.document().root();
-        let shallow = Element::new(root.name()).with_all(root);
+        let shallow = Element::new(root.name().to_owned()).with_attrs_of(root);
         let answer = Element::new("ping_response")
             .with("crm_feature_set", level.to_string().as_str())
             .with("digest", digest.as_str())
-            .with("cib_ping_id", request.attr("cib_ping_id"));
-        let answer = answer.around(&format!("<cib_calldata>{}</cib_calldata>", shallow.empty()));
+            .with_opt("cib_ping_id", request.attr("cib_ping_id"));
+        let answer = answer
+            .to_message_around(&format!("<cib_calldata>{}</cib_calldata>", shallow.to_message()));
         let text = format!(
             "Reporting our current digest to {}: {digest} for {}",
             request.attr("src").unwrap_or("?"),
@@ -260,16 +262,16 @@ impl Based {
                 "cib_host" if host.is_none() => None,
                 _ => request.attr(name),
             };
-            replace = replace.with(name, value);
+            replace = replace.with_opt(name, value);
         }
         let level = self.level();
         let digest = self.cib.digest(level);
         let replace = replace
-            .with("original_cib_op", request.attr("cib_op"))
+            .with_opt("original_cib_op", request.attr("cib_op"))
             .with("cib_update", "true")
             .with("crm_feature_set", level.to_string().as_str())
             .with("digest", digest.as_str());
-        let text = replace.around(&wrapped("cib_calldata", self.cib.document().root()));
+        let text = replace.to_message_around(&wrapped("cib_calldata", self.cib.document().root()));
         let whom = host.unwrap_or("all peers");
         self.log(Level::Debug, format!("Syncing CIB to {whom}"));
         match self.send(now, to, text.as_bytes()) {
@@ -295,7 +297,7 @@ impl Based {
             ask.with("cib_op", "cib_sync_one")
         };
         let ask = ask.with("cib_delegated_from", own.as_str());
-        self.send_to(now, host, ask.empty().as_bytes());
+        self.send_to(now, host, ask.to_message().as_bytes());
     }
 
     /// Asks for the whole CIB of others; patches are of no use until it is there.
@@ -308,6 +310,6 @@ impl Based {
             .with("cib_op", "cib_sync_one")
             .with("cib_delegated_from", own.as_str());
         // What is not sent has been logged; the next patch that fails asks again.
-        let _ = self.send(now, Destination::All, ask.empty().as_bytes());
+        let _ = self.send(now, Destination::All, ask.to_message().as_bytes());
     }
 }

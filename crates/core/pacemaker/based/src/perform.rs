@@ -15,8 +15,9 @@ use crate::daemon::{QUIET, Timer};
 use crate::request::Request;
 use crate::session::Notice;
 use crate::stamp::stamp;
-use crate::words::{Element, wrapped};
+use crate::words::wrapped;
 use crate::{Based, rc};
+use ha_xml::Element;
 
 /// So many patches are ignored while a whole CIB is awaited; then it may have
 /// been lost.
@@ -66,19 +67,19 @@ impl Done {
 pub(crate) fn reply(request: &Request, done: &Done) -> String {
     let head = Element::new("cib-reply")
         .with("t", "cib")
-        .with("cib_op", request.attr("cib_op"))
-        .with("cib_callid", request.attr("cib_callid"))
-        .with("cib_clientid", request.attr("cib_clientid"))
+        .with_opt("cib_op", request.attr("cib_op"))
+        .with_opt("cib_callid", request.attr("cib_callid"))
+        .with_opt("cib_clientid", request.attr("cib_clientid"))
         .with_number("cib_callopt", request.options().0)
         .with_number("cib_rc", done.code);
     match &done.answer {
         Some(answer) => {
             // The answer can be the whole CIB, so it is copied only once.
-            let envelope = head.around("");
+            let envelope = head.to_message_around("");
             let (start, end) = envelope.split_at(envelope.len() - "</cib-reply>".len());
             [start, "<cib_calldata>", answer, "</cib_calldata>", end].concat()
         }
-        None => head.empty(),
+        None => head.to_message(),
     }
 }
 
@@ -459,12 +460,12 @@ impl Based {
             .with("t", "cib_notify")
             .with("subt", Notice::Diff.name())
             .with("cib_op", operation.name())
-            .with("cib_clientid", request.attr("cib_clientid"))
-            .with("cib_clientname", request.attr("cib_clientname"))
-            .with("cib_callid", request.attr("cib_callid"))
-            .with("src", request.attr("src"))
+            .with_opt("cib_clientid", request.attr("cib_clientid"))
+            .with_opt("cib_clientname", request.attr("cib_clientname"))
+            .with_opt("cib_callid", request.attr("cib_callid"))
+            .with_opt("src", request.attr("src"))
             .with_number("cib_rc", code)
-            .with("cib_object", patch.root().attr("id"))
+            .with_opt("cib_object", patch.root().attr("id"))
             .with("cib_object_type", object);
         let mut inner = format!("<cib_generation>{}</cib_generation>", self.generation());
         // The patch says all. With a large input beside it the news might not fit a connection,
@@ -472,12 +473,12 @@ impl Based {
         let input = update.map(|update| wrapped("cib_update", update));
         inner.extend(input.filter(|text| text.len() < messaging::ipc::BUFFER_DEFAULT / 2));
         inner.push_str(&wrapped("cib_update_result", patch.root()));
-        let text = notice.around(&inner);
+        let text = notice.to_message_around(&inner);
         let Some(before) = before else { return self.notify(audience, &text) };
         self.notify_each(audience, &text, before, |part| {
             let part = wrapped("cib_update_result", part.root());
             let generation = "<cib_generation><generation_tuple/></cib_generation>";
-            notice.around(&format!("{generation}{part}"))
+            notice.to_message_around(&format!("{generation}{part}"))
         });
     }
 
@@ -510,12 +511,12 @@ impl Based {
             .with_number("cib_change_section", sections);
         let generation = self.generation();
         let inner = format!("<cib-replace-generation>{generation}</cib-replace-generation>");
-        self.notify(Notice::Refresh, &notice.around(&inner));
+        self.notify(Notice::Refresh, &notice.to_message_around(&inner));
     }
 
     /// The attributes of the CIB's element.
     fn generation(&self) -> String {
-        Element::new("generation_tuple").with_all(self.cib.document().root()).empty()
+        Element::new("generation_tuple").with_attrs_of(self.cib.document().root()).to_message()
     }
 }
 
@@ -540,13 +541,13 @@ fn upgrade_message(request: &Request, host: &str, words: &[(&str, &str)]) -> Str
         .with("t", "cib")
         .with("cib_op", "cib_upgrade")
         .with("cib_delegated_from", host)
-        .with("cib_clientid", request.attr("cib_clientid"))
-        .with("cib_callopt", request.attr("cib_callopt"))
-        .with("cib_callid", request.attr("cib_callid"));
+        .with_opt("cib_clientid", request.attr("cib_clientid"))
+        .with_opt("cib_callopt", request.attr("cib_callopt"))
+        .with_opt("cib_callid", request.attr("cib_callid"));
     for (name, value) in words {
-        message = message.with(name, *value);
+        message = message.with((*name).to_owned(), *value);
     }
-    message.empty()
+    message.to_message()
 }
 
 /// `<schemas>` with the files of each version after one; nothing where the

@@ -24,8 +24,8 @@ pub use self::ports::PORT_ATTRIBUTES;
 use self::ports::Ports;
 use crate::request::Request;
 use crate::session::{Session, Waiting, is_daemon};
-use crate::words::Element;
 use crate::{Based, login_check, rc};
+use ha_xml::Element;
 
 /// How many connections may be logged in. libcib opens two for each client.
 pub(crate) const SESSIONS_MAX: usize = 128;
@@ -274,7 +274,7 @@ impl Based {
         self.log(Level::Notice, text);
         let reply =
             Element::new("cib_result").with("cib_op", "register").with("cib_clientid", id.as_str());
-        self.out.push(Output::Frame { conn, frame: Frame::stream(0, reply.empty()) });
+        self.out.push(Output::Frame { conn, frame: Frame::stream(0, reply.to_message()) });
     }
 
     /// The controller trusts changes by clients with a daemon's name, so these names are ignored.

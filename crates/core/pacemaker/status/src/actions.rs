@@ -47,7 +47,7 @@ pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> 
     let node = header.node.as_ref().map(|node| &*node.name);
     Some(match header.kind {
         Kind::Pseudo => {
-            Element::new("pseudo_action").with("task", &*header.key).given("node", node)
+            Element::new("pseudo_action").with("task", &*header.key).with_opt("node", node)
         }
         Kind::Resource => {
             let interval = action.interval_ms();
@@ -55,16 +55,16 @@ pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> 
             Element::new("rsc_action")
                 .with("resource", resource.unwrap_or_default())
                 .with("op", &*header.operation)
-                .given("node", node)
-                .given("interval", interval)
+                .with_opt("node", node)
+                .with_opt("interval", interval)
         }
         Kind::Cluster if is_fencing(action) => Element::new("fencing_action")
-            .given("target", node)
-            .given("op", action.meta("stonith_action")),
+            .with_opt("target", node)
+            .with_opt("op", action.meta("stonith_action")),
         Kind::Cluster => Element::new("cluster_action")
             .with("task", &*header.operation)
-            .given("node", node)
-            .given("id", action.resource.as_ref().map(|resource| &*resource.id)),
+            .with_opt("node", node)
+            .with_opt("id", action.resource.as_ref().map(|resource| &*resource.id)),
     })
 }
 

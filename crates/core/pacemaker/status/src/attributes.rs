@@ -60,12 +60,12 @@ pub fn attribute_list_xml(cluster: &mut Cluster, only: &Only) -> Option<Element>
         let attributes = attributes.into_iter().map(|Attribute { name, value, expected }| {
             let expected = expected.map(|expected| expected.to_string());
             let element = Element::new("attribute").with("name", name).with("value", value);
-            element.given("expected", expected)
+            element.with_opt("expected", expected)
         });
-        Element::new("node").with("name", &*cluster[node].name).containing(attributes)
+        Element::new("node").with("name", &*cluster[node].name).with_children(attributes)
     });
     let nodes: Vec<Element> = nodes.collect();
-    (!nodes.is_empty()).then(|| Element::new("node_attributes").containing(nodes))
+    (!nodes.is_empty()).then(|| Element::new("node_attributes").with_children(nodes))
 }
 
 struct Attribute {
@@ -173,15 +173,15 @@ pub fn failure_list_xml(
             Element::new("resource_history")
                 .with("id", failure.name)
                 .flag("orphan", false)
-                .given("removed", crate::xml::removed(cluster, false))
+                .with_opt("removed", crate::xml::removed(cluster, false))
                 .with("migration-threshold", failure.threshold.to_string())
                 .with("fail-count", failure.count.to_string())
-                .given("last-failure", failure.last)
+                .with_opt("last-failure", failure.last)
         });
-        Element::new("node").with("name", &*cluster[node].name).containing(resources)
+        Element::new("node").with("name", &*cluster[node].name).with_children(resources)
     });
     let nodes: Vec<Element> = nodes.collect();
-    Some(Element::new("node_history").containing(nodes))
+    Some(Element::new("node_history").with_children(nodes))
 }
 
 struct Failure {

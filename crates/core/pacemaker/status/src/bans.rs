@@ -58,6 +58,6 @@ impl Report<'_> {
                 .flag("master_only", ban.promoted_only)
         });
         let elements: Vec<Element> = elements.collect();
-        (!elements.is_empty()).then(|| Element::new("bans").containing(elements))
+        (!elements.is_empty()).then(|| Element::new("bans").with_children(elements))
     }
 }

@@ -111,7 +111,7 @@ pub fn failed_action_list_xml(
     }
     let failures: Vec<Element> =
         shown(cluster, only).map(|failed| element(cluster, failed, local)).collect();
-    (!failures.is_empty()).then(|| Element::new("failures").containing(failures))
+    (!failures.is_empty()).then(|| Element::new("failures").with_children(failures))
 }
 
 fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> Element {
@@ -119,21 +119,21 @@ fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) 
     let rc = entry.rc.unwrap_or(0);
     let name = if entry.key().is_some() { "op_key" } else { "id" };
     let element = Element::new("failure")
-        .given(name, entry.history_key())
+        .with_opt(name, entry.history_key())
         .with("node", &*failed.node)
         .with("exitstatus", agent_status_text_at(cluster.feature_set, rc))
         .with("exitreason", entry.exit_reason().unwrap_or("none"))
         .with("exitcode", rc.to_string())
-        .given("call", entry.call_id_text())
+        .with_opt("call", entry.call_id_text())
         .with("status", entry.status.unwrap_or(ExecStatus::Done).text_at(cluster.feature_set));
     let Some(when) = entry.recorded_change().filter(|when| *when > 0) else { return element };
     let times = times(cluster, failed);
     element
         .with("last-rc-change", local(when))
-        .given("queued", times.queued)
-        .given("exec", times.ran)
+        .with_opt("queued", times.queued)
+        .with_opt("exec", times.ran)
         .with("interval", entry.interval_ms.to_string())
-        .given("task", entry.task.as_deref())
+        .with_opt("task", entry.task.as_deref())
 }
 
 /// Those that are asked for; of probes only what means more than that nothing is there.

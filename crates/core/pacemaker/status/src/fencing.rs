@@ -199,7 +199,7 @@ impl Report<'_> {
         };
         let shown = history.iter().filter(|event| self.only.has_node(&event.target));
         let elements: Vec<Element> = shown.map(|event| self.fenced_xml(event)).collect();
-        (!elements.is_empty()).then(|| Element::new("fence_history").containing(elements))
+        (!elements.is_empty()).then(|| Element::new("fence_history").with_children(elements))
     }
 
     fn fenced_xml(&self, event: &FenceEvent) -> Element {
@@ -211,15 +211,15 @@ impl Report<'_> {
         let element = match event.state {
             FenceState::Succeeded => element.with("status", "success"),
             FenceState::Failed => {
-                element.with("status", "failed").given("exit-reason", event.reason.as_deref())
+                element.with("status", "failed").with_opt("exit-reason", event.reason.as_deref())
             }
             FenceState::Pending(number) => {
                 element.with("status", "pending").with("extended-status", number.to_string())
             }
         };
         element
-            .given("delegate", event.delegate.as_deref())
-            .given("completed", self.completed(event))
+            .with_opt("delegate", event.delegate.as_deref())
+            .with_opt("completed", self.completed(event))
     }
 }
 

@@ -92,34 +92,34 @@ impl Report<'_> {
                 Element::new("resource_history")
                     .with("id", resource.shown_id())
                     .flag("orphan", false)
-                    .given("removed", crate::xml::removed(cluster, false))
+                    .with_opt("removed", crate::xml::removed(cluster, false))
                     .with("migration-threshold", resource.migration_threshold.to_string())
-                    .given("fail-count", count)
-                    .given("last-failure", last)
-                    .containing(done.operations.into_iter().map(|one| self.operation_xml(one)))
+                    .with_opt("fail-count", count)
+                    .with_opt("last-failure", last)
+                    .with_children(done.operations.into_iter().map(|one| self.operation_xml(one)))
             };
             let element = Element::new("node").with("name", &*cluster[node].name);
-            element.containing(resources.into_iter().map(of_resource))
+            element.with_children(resources.into_iter().map(of_resource))
         };
         let nodes = nodes.into_iter().filter(|(_, resources)| !resources.is_empty());
-        Some(Element::new("node_history").containing(nodes.map(of_node)))
+        Some(Element::new("node_history").with_children(nodes.map(of_node)))
     }
 
     fn operation_xml(&self, one: Operation) -> Element {
         let milliseconds = |time: Option<String>| time.map(|time| format!("{time}ms"));
         let element = Element::new("operation_history")
-            .given("call", one.call)
+            .with_opt("call", one.call)
             .with("task", one.task)
             .with("rc", one.rc.to_string())
             .with("rc_text", one.rc_text)
-            .given("interval", milliseconds(one.interval));
+            .with_opt("interval", milliseconds(one.interval));
         if !self.timing {
             return element;
         }
         element
-            .given("last-rc-change", one.last_change.map(|when| (self.clock.ctime)(when)))
-            .given("exec-time", milliseconds(one.ran))
-            .given("queue-time", milliseconds(one.queued))
+            .with_opt("last-rc-change", one.last_change.map(|when| (self.clock.ctime)(when)))
+            .with_opt("exec-time", milliseconds(one.ran))
+            .with_opt("queue-time", milliseconds(one.queued))
     }
 
     /// What was done on each node of the status that is online; nothing where none is.

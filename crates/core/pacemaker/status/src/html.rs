@@ -69,7 +69,7 @@ impl Node {
     /// the only child stays with its parent.
     fn write(&self, into: &mut String) {
         let (name, class, children) = match self {
-            Self::Text(text) => return escape(text, into),
+            Self::Text(text) => return ha_xml::Escape::Text.push(text, into),
             Self::Element { name, class, children } => (*name, class, children),
         };
         into.push('<');
@@ -94,17 +94,5 @@ impl Node {
             into.push('\n');
         }
         into.push_str(&format!("</{name}>"));
-    }
-}
-
-fn escape(text: &str, into: &mut String) {
-    for c in text.chars() {
-        match c {
-            '&' => into.push_str("&amp;"),
-            '<' => into.push_str("&lt;"),
-            '>' => into.push_str("&gt;"),
-            '\r' => into.push_str("&#13;"),
-            c => into.push(c),
-        }
     }
 }

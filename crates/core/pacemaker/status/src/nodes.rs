@@ -194,7 +194,7 @@ fn state_spans(
 pub fn node_list_xml(cluster: &Cluster, only: &Only, show: Show) -> Element {
     let shown = |node: &&NodeIdx| only.has_node(&cluster[**node].name);
     let nodes = cluster.node_order.iter().filter(shown);
-    Element::new("nodes").containing(nodes.map(|node| node_xml(cluster, *node, only, show)))
+    Element::new("nodes").with_children(nodes.map(|node| node_xml(cluster, *node, only, show)))
 }
 
 fn node_xml(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Element {
@@ -221,16 +221,16 @@ fn node_xml(cluster: &Cluster, node: NodeIdx, only: &Only, show: Show) -> Elemen
         .flag("pending", of.pending)
         .flag("unclean", of.unclean)
         .with("health", health)
-        .given("feature_set", feature_set(of))
+        .with_opt("feature_set", feature_set(of))
         .flag("shutdown", of.shutdown)
         .flag("expected_up", of.expected_up)
         .flag("is_dc", of.is_dc)
         .with("resources_running", of.running.len().to_string())
         .with("type", kind)
-        .given("id_as_resource", container);
+        .with_opt("id_as_resource", container);
     if !show.by_node {
         return element;
     }
     let show = Show { resource_only: true, ..show };
-    element.containing(of.running.iter().flat_map(|rsc| resource_xml(cluster, *rsc, only, show)))
+    element.with_children(of.running.iter().flat_map(|rsc| resource_xml(cluster, *rsc, only, show)))
 }

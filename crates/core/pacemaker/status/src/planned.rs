@@ -64,9 +64,9 @@ pub fn planned_xml(planned: &Planned<'_>) -> Element {
     let same_role = planned.role == planned.next_role;
     let element = match (planned.from, planned.to) {
         (None, to) if with_role => {
-            element.with("role", role).with("next-role", next).given("dest", to)
+            element.with("role", role).with("next-role", next).with_opt("dest", to)
         }
-        (None, to) => element.given("node", to),
+        (None, to) => element.with_opt("node", to),
         (Some(from), None) if with_role => element.with("role", role).with("node", from),
         (Some(from), None) => element.with("node", from),
         (Some(from), Some(to)) => match (same_role, from == to) {
@@ -86,7 +86,7 @@ pub fn planned_xml(planned: &Planned<'_>) -> Element {
                 .with("dest", to),
         },
     };
-    let element = element.given("reason", planned.reason);
+    let element = element.with_opt("reason", planned.reason);
     if planned.blocked { element.flag("blocked", true) } else { element }
 }
 

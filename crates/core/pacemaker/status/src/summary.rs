@@ -145,7 +145,7 @@ impl Report<'_> {
             let state =
                 self.launcher.filter(|_| self.show.has_newer_api(cluster)).map(Launcher::name);
             let stack = Element::new("stack").with("type", facts.stack);
-            elements.push(stack.given("pacemakerd-state", state));
+            elements.push(stack.with_opt("pacemakerd-state", state));
         }
         if has(Sections::DC) || facts.dc.is_none() {
             elements.push(coordinator_xml(cluster, &facts));
@@ -153,7 +153,7 @@ impl Report<'_> {
         if has(Sections::TIMES) {
             let here = self.here.filter(|_| self.show.has_newer_api(cluster));
             let updated = Element::new("last_update").with("time", (self.clock.ctime)(self.now));
-            elements.push(updated.given("origin", here));
+            elements.push(updated.with_opt("origin", here));
             let [time, user, client, origin] = facts.changed.map(Option::unwrap_or_default);
             let changed = Element::new("last_change").with("time", time).with("user", user);
             elements.push(changed.with("client", client).with("origin", origin));
@@ -164,7 +164,7 @@ impl Report<'_> {
         if has(Sections::OPTIONS) {
             elements.push(options_xml(cluster));
         }
-        (!elements.is_empty()).then(|| Element::new("summary").containing(elements))
+        (!elements.is_empty()).then(|| Element::new("summary").with_children(elements))
     }
 }
 
@@ -280,17 +280,17 @@ fn options_xml(cluster: &Cluster) -> Element {
     // API 2.42 moves the old names to the end.
     let (old, new) = (pair(!is_renamed), pair(is_renamed));
     Element::new("cluster_options")
-        .given("fencing-enabled", new.0.clone())
-        .given("fencing-timeout-ms", new.1.clone())
-        .given("stonith-enabled", old.0)
+        .with_opt("fencing-enabled", new.0.clone())
+        .with_opt("fencing-timeout-ms", new.1.clone())
+        .with_opt("stonith-enabled", old.0)
         .flag("symmetric-cluster", options.symmetric)
         .with("no-quorum-policy", policy)
         .flag("maintenance-mode", options.maintenance)
         .flag("stop-all-resources", options.stop_all)
-        .given("stonith-timeout-ms", old.1)
+        .with_opt("stonith-timeout-ms", old.1)
         .with("priority-fencing-delay-ms", (options.priority_fencing_delay * 1000).to_string())
-        .given("stonith-enabled", new.0)
-        .given("stonith-timeout-ms", new.1)
+        .with_opt("stonith-enabled", new.0)
+        .with_opt("stonith-timeout-ms", new.1)
 }
 
 /// What is told in large letters where nothing is managed; a blank line first.

@@ -65,16 +65,16 @@ impl Report<'_> {
                 .with("id", name)
                 .with("status", if ticket.granted { "granted" } else { "revoked" })
                 .flag("standby", ticket.standby)
-                .given("last-granted", granted);
+                .with_opt("last-granted", granted);
             let known = ["last-granted", "expires", "standby", "id", "status"];
             if self.show.has_newer_api(cluster) {
                 let more = told.attributes.iter().filter(|(name, _)| !known.contains(name));
-                let more = more.map(|(name, value)| (name.to_owned().into(), value.clone()));
-                element.attributes.extend(more);
+                element = more
+                    .fold(element, |element, (name, value)| element.with(name.to_owned(), value));
             }
             element
         };
         let elements: Vec<Element> = tickets.iter().map(element).collect();
-        (!elements.is_empty()).then(|| Element::new("tickets").containing(elements))
+        (!elements.is_empty()).then(|| Element::new("tickets").with_children(elements))
     }
 }

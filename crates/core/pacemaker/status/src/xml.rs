@@ -13,7 +13,7 @@ pub fn resource_list_xml(cluster: &Cluster, only: &Only, show: Show) -> Option<E
     }
     let listed = resources::listed(cluster, only, show);
     let elements = listed.iter().flat_map(|rsc| resource_xml(cluster, *rsc, only, show));
-    (!listed.is_empty()).then(|| Element::new("resources").containing(elements))
+    (!listed.is_empty()).then(|| Element::new("resources").with_children(elements))
 }
 
 /// A resource alone.
@@ -60,20 +60,20 @@ fn primitive_xml(cluster: &Cluster, rsc: RscIdx, show: Show) -> Element {
         .with("id", resource.shown_id())
         .with("resource_agent", agent)
         .with("role", primitive::shown_state(cluster, rsc, show))
-        .given("target_role", resource.meta("target-role"))
+        .with_opt("target_role", resource.meta("target-role"))
         .flag("active", cluster.is_active(rsc, true))
         .flag("orphaned", resource.is(RscFlags::REMOVED))
-        .given("removed", removed(cluster, resource.is(RscFlags::REMOVED)))
+        .with_opt("removed", removed(cluster, resource.is(RscFlags::REMOVED)))
         .flag("blocked", resource.is(RscFlags::BLOCKED))
-        .given("maintenance", maintenance(cluster, resource, show))
+        .with_opt("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("failed", resource.is(RscFlags::FAILED))
         .flag("failure_ignored", resource.is(RscFlags::IGNORE_FAILURE))
         .with("nodes_running_on", resource.running_on.len().to_string())
-        .given("pending", primitive::shown_task(resource, show))
-        .given("locked_to", locked)
-        .given("description", description(resource, show));
-    element.containing(resource.running_on.iter().map(|node| {
+        .with_opt("pending", primitive::shown_task(resource, show))
+        .with_opt("locked_to", locked)
+        .with_opt("description", description(resource, show));
+    element.with_children(resource.running_on.iter().map(|node| {
         let node = &cluster[*node];
         Element::new("node")
             .with("name", &*node.name)
@@ -92,12 +92,12 @@ fn group_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<
     let element = Element::new("group")
         .with("id", &*resource.id)
         .with("number_resources", counted.count().to_string())
-        .given("maintenance", maintenance(cluster, resource, show))
+        .with_opt("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("disabled", cluster.is_disabled(rsc))
-        .given("description", description(resource, show));
+        .with_opt("description", description(resource, show));
     let members = members.iter().filter_map(|child| resource_xml(cluster, *child, only, show));
-    Some(element.containing(members))
+    Some(element.with_children(members))
 }
 
 fn clone_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Element> {
@@ -109,16 +109,16 @@ fn clone_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<
         .with("id", &*resource.id)
         .flag("multi_state", resource.is(RscFlags::PROMOTABLE))
         .flag("unique", resource.is(RscFlags::UNIQUE))
-        .given("maintenance", maintenance(cluster, resource, show))
+        .with_opt("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("disabled", cluster.is_disabled(rsc))
         .flag("failed", resource.is(RscFlags::FAILED))
         .flag("failure_ignored", resource.is(RscFlags::IGNORE_FAILURE))
-        .given("target_role", resource.meta("target-role").or_else(of_instance))
-        .given("description", description(resource, show));
+        .with_opt("target_role", resource.meta("target-role").or_else(of_instance))
+        .with_opt("description", description(resource, show));
     let all = only.all_resources();
     let instances = children.iter().filter_map(|child| resource_xml(cluster, *child, &all, show));
-    (!children.is_empty()).then(|| element.containing(instances))
+    (!children.is_empty()).then(|| element.with_children(instances))
 }
 
 fn bundle_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option<Element> {
@@ -128,18 +128,18 @@ fn bundle_xml(cluster: &Cluster, rsc: RscIdx, only: &Only, show: Show) -> Option
     let element = Element::new("bundle")
         .with("id", &*resource.id)
         .with("type", configured.agent.name())
-        .given("image", configured.image.as_deref())
+        .with_opt("image", configured.image.as_deref())
         .flag("unique", resource.is(RscFlags::UNIQUE))
-        .given("maintenance", maintenance(cluster, resource, show))
+        .with_opt("maintenance", maintenance(cluster, resource, show))
         .flag("managed", resource.is(RscFlags::MANAGED))
         .flag("failed", resource.is(RscFlags::FAILED))
-        .given("description", description(resource, show));
+        .with_opt("description", description(resource, show));
     let inside = replicas.iter().map(|replica| {
         let parts = bundles::shown_parts(cluster, rsc, replica, only);
         let parts = parts.into_iter().filter_map(|part| resource_xml(cluster, part, only, show));
-        Element::new("replica").with("id", replica.offset.to_string()).containing(parts)
+        Element::new("replica").with("id", replica.offset.to_string()).with_children(parts)
     });
-    (!replicas.is_empty()).then(|| element.containing(inside))
+    (!replicas.is_empty()).then(|| element.with_children(inside))
 }
 
 /// The value of `removed`, which XML API 2.42 has beside the older `orphan` and `orphaned`.

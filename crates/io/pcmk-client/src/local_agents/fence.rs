@@ -109,7 +109,7 @@ fn element(node: NodeRef<'_>, is_agent: bool, added: &[&str], depth: usize, text
         let end = if inner.trim().is_empty() {
             "/>".to_owned()
         } else {
-            format!(">{}</{name}>", escaped(&inner))
+            format!(">{}</{name}>", ha_xml::Escape::DoubleQuoted.apply(&inner))
         };
         text.push_str(&format!("{indent}<{name}{attributes}{end}\n"));
         return;
@@ -131,18 +131,15 @@ fn element(node: NodeRef<'_>, is_agent: bool, added: &[&str], depth: usize, text
 fn attributes(node: NodeRef<'_>, is_agent: bool) -> String {
     let is_filled_in = matches!(node.attr("name"), Some("action" | "plug" | "port"));
     let is_free = is_agent && node.is("parameter") && is_filled_in;
-    let value =
-        |name: &str, value: &str| escaped(if is_free && name == "required" { "0" } else { value });
+    let value = |name: &str, value: &str| {
+        ha_xml::Escape::DoubleQuoted.apply(if is_free && name == "required" { "0" } else { value })
+    };
     let given = node.attrs().map(|a| format!(" {}=\"{}\"", a.name, value(a.name, a.value)));
     let mut text: String = given.collect();
     if is_free && node.attr("required").is_none() {
         text.push_str(" required=\"0\"");
     }
     text
-}
-
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
-//! Base and core crates stay pure: no system, no clock, no environment, nothing
-//! unordered, and no proc-macros, which dominate the build on two cores.
+//! Base and core crates stay pure: no system calls, clock, environment or unordered maps.
+//!
+//! They also depend on no proc-macro crate, because those dominate the build on two cores. The
+//! derives of serde and thiserror are allowed: those crates re-export them, and share one syn.
 //!
 //! Three nets: direct dependencies by name and kind, clippy's disallowed lists
 //! (whose configuration must be there, be alike, and not be switched off
@@ -26,6 +28,7 @@ const SYSTEM_CRATES: &[&str] = &[
     "signal-hook",
     "smol",
     "socket2",
+    "tempfile",
     "tokio",
     "tokio-util",
     "zbus",

@@ -20,7 +20,7 @@ use crate::common;
 use crate::output::{Format, Output};
 use crate::print::print_error;
 use crate::schemas::{self, Verdict};
-use crate::xml::Element;
+use ha_xml::Element;
 use options::{Asked, OutputOptions, Request};
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {

@@ -238,7 +238,7 @@ impl Secret<'_> {
         self.check_names()?;
         let of = format!("resource {} parameter {}", self.rsc, self.parameter);
         let bytes = self.kept();
-        let kept = crate::xml::storable(&String::from_utf8_lossy(&bytes));
+        let kept = ha_xml::escape_controls(&String::from_utf8_lossy(&bytes));
         if kept.is_empty() {
             return Err(End::new(ExitCode::NOSUCH, format!("nothing to unstash for {of}")).into());
         }

@@ -20,7 +20,7 @@ use crate::nodes;
 use crate::option_lists::{self, Topic};
 use crate::output::Output;
 use crate::print::{hint, print_error};
-use crate::xml::Element;
+use ha_xml::Element;
 
 const SELECTIONS: Group = Group {
     help: "help-selections",
@@ -214,7 +214,8 @@ fn read(given: &Parsed) -> Asked {
             "delete" | "delete-attr" => asked.action = Action::Delete,
             "query" | "get-value" => asked.action = Action::Query,
             "update" | "attr-value" => {
-                asked.action = Action::Update(crate::xml::storable(&value().unwrap_or_default()));
+                asked.action =
+                    Action::Update(ha_xml::escape_controls(&value().unwrap_or_default()));
             }
             "list-options" => asked.action = Action::List(value().unwrap_or_default()),
             "all" => asked.all = true,

@@ -24,7 +24,7 @@ use crate::common::{Tool, release, request};
 use crate::output::{self, Output, Target};
 use crate::print::{print, print_error};
 use crate::times::with_offset;
-use crate::xml::Element;
+use ha_xml::Element;
 use live::{Cluster, Unreachable};
 use options::{Format, GROUPS, MAIN, Mode, Settings};
 use page::Head;
@@ -221,7 +221,7 @@ impl Screen {
             // This format has no element for errors.
             errors.iter().for_each(|why| print_error(&format!("{why}\n")));
             let root = Element::new("crm_mon").with("version", release());
-            return self.write(&root.containing(elements).print(0), code);
+            return self.write(&root.with_children(elements).print(0), code);
         }
         let mut output = Output::new(output::Format::Xml, Target::Standard, self.request.clone());
         elements.into_iter().for_each(|element| output.element(element));

@@ -36,14 +36,14 @@ pub(super) fn page(head: &Head, entries: &[Entry], errors: &[String]) -> String 
         text.push_str("Content-Type: text/html\n\n");
     }
     text.push_str("<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n");
-    text.push_str(&format!("<title>{}</title>\n", escaped(&head.title)));
+    text.push_str(&format!("<title>{}</title>\n", ha_xml::Escape::Markup.apply(&head.title)));
     text.push_str("<meta charset=\"utf-8\">\n");
     if let Some(seconds) = head.refresh_s {
         text.push_str(&format!("<meta http-equiv=\"refresh\" content=\"{seconds}\">\n"));
     }
     text.push_str(&format!("<style>{STYLE}</style>\n"));
     if let Some(address) = &head.stylesheet {
-        let address = escaped(address).replace('"', "&quot;");
+        let address = ha_xml::Escape::Markup.apply(address).replace('"', "&quot;");
         text.push_str(&format!("<link rel=\"stylesheet\" href=\"{address}\">\n"));
     }
     text.push_str("</head>\n");
@@ -54,7 +54,10 @@ pub(super) fn page(head: &Head, entries: &[Entry], errors: &[String]) -> String 
 
 /// As libxml2 lays it out: what stands alone in an element has no line of its own.
 fn body(entries: &[Entry], errors: &[String]) -> String {
-    let list: Vec<String> = errors.iter().map(|why| format!("<li>{}</li>", escaped(why))).collect();
+    let list: Vec<String> = errors
+        .iter()
+        .map(|why| format!("<li>{}</li>", ha_xml::Escape::Markup.apply(why)))
+        .collect();
     let list = match &list[..] {
         [] => String::new(),
         [one] => format!("<ul>{one}</ul>"),
@@ -68,10 +71,6 @@ fn body(entries: &[Entry], errors: &[String]) -> String {
         _ if errors.is_empty() => format!("<body>\n{}</body>\n", status::html(entries)),
         _ => format!("<body>\n{}{list}\n</body>\n", status::html(entries)),
     }
-}
-
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
 #[cfg(test)]

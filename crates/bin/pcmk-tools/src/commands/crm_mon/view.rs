@@ -11,8 +11,8 @@ use super::page::{Head, page};
 use crate::commands::crm_simulate::usable;
 use crate::reports::tell;
 use crate::times::CLOCK;
-use crate::xml::Element;
 use crate::{explain, resources};
+use ha_xml::Element;
 
 /// What is known of a cluster at a moment.
 pub(super) struct Seen {
@@ -96,8 +96,8 @@ pub(super) fn show(settings: &Settings, head: &Head, seen: Seen) -> Result<Shown
     };
     Ok(match settings.format {
         _ if is_xml => {
-            let elements = report.xml(&mut cluster).into_iter().map(Element::from);
-            Shown::Elements(elements.chain(why_xml).collect())
+            let elements = report.xml(&mut cluster);
+            Shown::Elements(elements.into_iter().chain(why_xml).collect())
         }
         Format::Html => {
             let mut entries = report.html(&mut cluster);

@@ -16,7 +16,7 @@ use super::options::{Asked, SetKind};
 use super::scene::Scene;
 use crate::attributes::{ENOTUNIQ, ENXIO, search};
 use crate::output::{Format, Output, Target};
-use crate::xml::Element;
+use ha_xml::Element;
 
 const EINVAL: ReturnCode = ReturnCode(22);
 const RESOURCES: &str = "resources";
@@ -89,11 +89,11 @@ fn tell(done: &[Set], output: &mut Output) {
     }
     let elements = done.iter().map(|one| {
         let pair = Element::new("nvpair").with("id", &*one.id).with("value", &*one.value);
-        let set = Element::new(one.kind).given("id", one.set.as_deref());
+        let set = Element::new(one.kind).with_opt("id", one.set.as_deref());
         let set = set.child(pair.with("name", &*one.name));
         Element::named(&one.element).with("id", &*one.rsc).child(set)
     });
-    output.element(Element::new("resource-settings").containing(elements));
+    output.element(Element::new("resource-settings").with_children(elements));
 }
 
 /// An attribute in the setting: on one resource, and perhaps on what depends on it.

@@ -13,7 +13,7 @@ use super::scene::Scene;
 use super::show::places;
 use crate::output::Output;
 use crate::tables::Table;
-use crate::xml::Element;
+use ha_xml::Element;
 
 const EOPNOTSUPP: ReturnCode = ReturnCode(95);
 const DEFAULT_TIMEOUT_MS: u64 = 20_000;

@@ -14,7 +14,7 @@ use super::options::{Asked, Given};
 use crate::output::{Format, Output};
 use crate::print::print_error;
 use crate::schemas::initial_feature_set;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// The resource's name, as it has none.
 const NAME: &str = "test";
@@ -187,7 +187,7 @@ fn show(wanted: &Wanted<'_>, done: &Done, output: &mut Output) {
     }
     if output.format() == Format::Xml {
         let mut element = Element::new("resource-agent-action").with("action", wanted.shown);
-        element = element.with("class", class).with("type", agent).given("rsc", wanted.rsc);
+        element = element.with("class", class).with("type", agent).with_opt("rsc", wanted.rsc);
         if let Some(provider) = provider {
             element = element.with("provider", provider.as_str());
         }
@@ -218,7 +218,7 @@ fn line(shown: &str, of: &str, outcome: &Outcome) -> String {
 fn overrides(given: &[(String, String)], rsc: Option<&str>) -> Element {
     let one = |(name, value): &(String, String)| {
         let element = Element::new("override").with("name", name.as_str());
-        element.with("value", value.as_str()).given("rsc", rsc)
+        element.with("value", value.as_str()).with_opt("rsc", rsc)
     };
     given.iter().map(one).fold(Element::new("overrides"), Element::child)
 }

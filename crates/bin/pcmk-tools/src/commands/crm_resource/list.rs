@@ -5,7 +5,7 @@ use pcmk_types::codes::ExitCode;
 use super::execute::environment;
 use super::{End, installed};
 use crate::output::Output;
-use crate::xml::Element;
+use ha_xml::Element;
 
 pub(super) fn standards(output: &mut Output) -> Result<ExitCode, End> {
     let all = installed().standards();

@@ -425,7 +425,7 @@ impl Asked {
             "element" => self.set_kind = SetKind::Element,
             "set-name" => self.set = given(),
             "nvpair" => self.pair = given(),
-            "parameter-value" => self.value = Some(crate::xml::storable(value)),
+            "parameter-value" => self.value = Some(ha_xml::escape_controls(value)),
             "get-parameter" | "get-property" | "set-parameter" | "delete-parameter"
             | "set-property" => self.property = given(),
             "xml-file" => self.xml_file = given(),

@@ -15,7 +15,7 @@ use super::options::Asked;
 use super::scene::Scene;
 use crate::explain::Asked as Wanted;
 use crate::output::{Format, Output};
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// `--constraints`, of what the resource is in unless `--force` is given.
 pub(super) fn constraints(
@@ -41,7 +41,7 @@ pub(super) fn constraints(
         told.seen.clear();
         told.chain_xml(rsc, dependents, &mut elements);
     }
-    output.element(Element::new("constraints").containing(elements));
+    output.element(Element::new("constraints").with_children(elements));
     Ok(ExitCode::OK)
 }
 
@@ -152,9 +152,9 @@ impl<'a> Told<'a> {
                     .with("rsc", self.id(one.dependent.0))
                     .with("with-rsc", self.id(one.primary.0))
                     .with("score", readable_score(one.score))
-                    .given("node-attribute", Some(one.attribute).filter(is_shown))
-                    .given("rsc-role", role(one.dependent.1))
-                    .given("with-rsc-role", role(one.primary.1));
+                    .with_opt("node-attribute", Some(one.attribute).filter(is_shown))
+                    .with_opt("rsc-role", role(one.dependent.1))
+                    .with_opt("with-rsc-role", role(one.primary.1));
                 (other, element)
             })
             .collect();
@@ -191,7 +191,7 @@ pub(super) fn why(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<E
                 let element = element.flag("running", is_running(*rsc));
                 elements.push(element.child(check(cluster, *rsc, None, output)));
             }
-            reason = reason.child(Element::new("resources").containing(elements));
+            reason = reason.child(Element::new("resources").with_children(elements));
         }
         (Some(rsc), None) => {
             output.line(&format!("Resource {} is {}", cluster[rsc].id, runs(rsc)));
@@ -203,7 +203,7 @@ pub(super) fn why(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<E
             let not = if is_here { "" } else { "not " };
             let (id, host) = (&cluster[rsc].id, &cluster[node].name);
             output.line(&format!("Resource {id} is {not}running on host {host}"));
-            reason = reason.given("running_on", is_here.then_some(&**host));
+            reason = reason.with_opt("running_on", is_here.then_some(&**host));
             reason = reason.child(check(cluster, rsc, Some(node), output));
         }
         (None, Some(node)) => {
@@ -216,7 +216,7 @@ pub(super) fn why(scene: &Scene, asked: &Asked, output: &mut Output) -> Result<E
                 let checked = check(cluster, *rsc, Some(node), output);
                 elements.push(element.with("host", &**host).child(checked));
             }
-            reason = reason.child(Element::new("resources").containing(elements));
+            reason = reason.child(Element::new("resources").with_children(elements));
         }
     }
     output.element(reason);

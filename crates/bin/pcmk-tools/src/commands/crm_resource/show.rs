@@ -15,7 +15,7 @@ use super::scene::Scene;
 use crate::output::Output;
 use crate::resources::{BaseName, find};
 use crate::times::like_ctime;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// `--list`
 pub(super) fn list(scene: &Scene, output: &mut Output) -> Result<ExitCode, End> {
@@ -24,7 +24,7 @@ pub(super) fn list(scene: &Scene, output: &mut Output) -> Result<ExitCode, End> 
     let entries = status::resource_list(cluster, &only, show, true);
     print(&entries, output, true);
     match status::resource_list_xml(cluster, &only, show) {
-        Some(list) => output.element(list.into()),
+        Some(list) => output.element(list),
         None if output.is_xml() => return Err(End::code(ExitCode::NOSUCH)),
         None => {}
     }
@@ -59,7 +59,7 @@ pub(super) fn names(scene: &Scene, output: &mut Output) -> Result<ExitCode, End>
     names.iter().for_each(|name| output.line(name));
     let items = names.iter().map(|name| Element::new("item").with("name", "resource").text(name));
     let list = Element::new("list").with("name", "resource names");
-    output.element(list.with("count", names.len().to_string()).containing(items));
+    output.element(list.with("count", names.len().to_string()).with_children(items));
     Ok(ExitCode::OK)
 }
 
@@ -173,7 +173,7 @@ pub(super) fn operations(
         }
     }
     if !elements.is_empty() {
-        output.element(Element::new("operations").containing(elements));
+        output.element(Element::new("operations").with_children(elements));
     }
     Ok(ExitCode::OK)
 }
@@ -223,10 +223,10 @@ fn operation_line(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -
 fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) -> Element {
     let key = entry.attr("operation_key").or(entry.attr("id"));
     let element = Element::new("operation")
-        .given("op", key)
+        .with_opt("op", key)
         .with("node", node)
-        .given("call", entry.attr("call-id"))
-        .given("rc", entry.attr("rc-code"))
+        .with_opt("call", entry.attr("call-id"))
+        .with_opt("rc", entry.attr("rc-code"))
         .with("status", status_of(cluster, entry));
     let element = match find(cluster, id, BaseName::Nothing) {
         Some(rsc) => {
@@ -242,7 +242,7 @@ fn operation_xml(cluster: &Cluster, id: &str, node: &str, entry: NodeRef<'_>) ->
     match when {
         Some(when) => {
             let element = element.with("last-rc-change", like_ctime(when));
-            element.given("exec-time", entry.attr("exec-time"))
+            element.with_opt("exec-time", entry.attr("exec-time"))
         }
         None => element,
     }
@@ -262,8 +262,8 @@ pub(super) fn configuration(
     }
     print(&status::resource_entry(cluster, rsc, show), output, false);
     output.text(&format!("Resource XML:\n{text}"));
-    let shown = status::resource_xml(cluster, rsc, show).into_iter().map(Element::from);
-    let config = Element::new("resource_config").containing(shown);
+    let shown = status::resource_xml(cluster, rsc, show);
+    let config = Element::new("resource_config").with_children(shown);
     output.element(config.child(Element::new("xml").cdata(&text)));
     Ok(ExitCode::OK)
 }
@@ -339,9 +339,9 @@ pub(super) fn locate(scene: &Scene, asked: &Asked, output: &mut Output) -> Resul
     }
     let elements = places.iter().map(|(node, is_promoted)| {
         let element = Element::new("node").text(&cluster[*node].name);
-        element.given("state", is_promoted.then_some("promoted"))
+        element.with_opt("state", is_promoted.then_some("promoted"))
     });
-    output.element(Element::new("nodes").with("resource", name).containing(elements));
+    output.element(Element::new("nodes").with("resource", name).with_children(elements));
     Ok(ExitCode::OK)
 }
 

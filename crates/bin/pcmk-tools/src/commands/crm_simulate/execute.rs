@@ -9,7 +9,7 @@ use super::Failure;
 use super::imagined::{Agent, Imagined, Outcome};
 use super::inject;
 use super::show::{Lines, Said};
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// What runs the transition: nothing but notes in a document.
 struct Thought<'a> {
@@ -100,7 +100,7 @@ impl Thought<'_> {
 
     fn tell(&mut self, action: &Action, name: Option<&str>) {
         if let Some(text) = status::executed(action, name) {
-            let element = status::executed_xml(action, name).map(Element::from);
+            let element = status::executed_xml(action, name);
             self.said.item(text, element.unwrap_or(Element::new("action")));
         }
     }

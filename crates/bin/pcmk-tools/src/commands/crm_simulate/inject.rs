@@ -12,7 +12,7 @@ use super::options::Settings;
 use super::show::{Lines, Said};
 use crate::attributes::{self, Trouble, Wanted};
 use crate::cib_source::CibSource;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// Options that change what the cluster is; quorum counts only beside one of them, as in
 /// the reference.

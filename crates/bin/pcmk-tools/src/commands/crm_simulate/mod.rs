@@ -21,7 +21,7 @@ use scheduler::{Plan, Telling};
 use crate::common::{Started, Tool};
 use crate::output::Output;
 use crate::print::print_error;
-use crate::xml::Element;
+use ha_xml::Element;
 use imagined::Imagined;
 use options::{Extent, GROUPS, OPTIONS, Settings, Source};
 use show::{Lines, Log, Screen, Sections};
@@ -314,7 +314,7 @@ fn tell(settings: &Settings<'_>, plan: &Plan, screen: &mut Screen<'_>) {
         (false, false) => return,
     };
     let (entries, elements) = show::told(plan.told(), screen.quiet);
-    screen.list(title, entries, Element::new(name).containing(elements));
+    screen.list(title, entries, Element::new(name).with_children(elements));
 }
 
 fn save_graph(settings: &Settings<'_>, plan: &Plan) -> Result<(), Failure> {

@@ -12,7 +12,7 @@ use super::options::Settings;
 use super::show::{self, Screen};
 use super::{Moment, source};
 use crate::print::print_error;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// Works out each CIB of a folder, in the reverse order of their names as the reference,
 /// and prints how much of the processor's time that took.
@@ -34,7 +34,7 @@ pub(super) fn run(folder: &str, settings: &Settings<'_>, screen: &mut Screen<'_>
             elements.push(element.with("duration", format!("{seconds:.6}")));
         }
     }
-    screen.output.element(Element::new("timings").containing(elements));
+    screen.output.element(Element::new("timings").with_children(elements));
 }
 
 fn line(screen: &mut Screen<'_>, text: &str) {

@@ -11,7 +11,7 @@ use crate::arguments::Parsed;
 use crate::output::Output;
 use crate::reports::tell_from;
 use crate::times::{like_ctime, with_offset};
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// What is said while something is done.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -128,7 +128,7 @@ impl Screen<'_> {
                 Said::Item(_) => {}
             }
         }
-        let element = Element::new(name).containing(lines.elements);
+        let element = Element::new(name).with_children(lines.elements);
         let element = lines
             .attributes
             .into_iter()
@@ -187,7 +187,7 @@ pub(super) fn cluster(
         elements.extend(status::failure_list_xml(cluster, &only, &like_ctime));
         elements.extend(status::failed_action_list_xml(cluster, &only, &with_offset));
     }
-    (entries, Element::new(name).containing(elements.into_iter().map(Element::from)))
+    (entries, Element::new(name).with_children(elements))
 }
 
 fn join(entries: &mut Vec<Entry>, section: Vec<Entry>) {
@@ -211,7 +211,7 @@ fn told_xml(told: &Told) -> Option<Element> {
     let with = |element: Element, amounts: &sched_model::node::Capacity| {
         let amount =
             |(name, value): (&Arc<str>, &i32)| Element::named(name).text(&value.to_string());
-        element.containing(amounts.iter().map(amount))
+        element.with_children(amounts.iter().map(amount))
     };
     Some(match told {
         Told::Score { phase, rsc, node, score } => Element::new("node_weight")
@@ -222,7 +222,7 @@ fn told_xml(told: &Told) -> Option<Element> {
         Told::Promotion { rsc, node, score } => Element::new("promotion_score")
             .with("id", &**rsc)
             .with("score", readable_score(*score))
-            .given("node", node.as_deref()),
+            .with_opt("node", node.as_deref()),
         Told::Utilization { phase, rsc, node, taken } => {
             let element = Element::new("utilization").with("resource", &**rsc);
             with(element.with("node", &**node).with("function", *phase), taken)
@@ -262,9 +262,9 @@ pub(super) fn summary(plan: &mut Plan) -> (Vec<Entry>, Element) {
             blocked: change.blocked,
         })
         .collect();
-    elements.extend(lines.iter().map(|line| Element::from(status::planned_xml(line))));
+    elements.extend(lines.iter().map(|line| status::planned_xml(line)));
     entries.extend(status::planned(&lines));
-    (entries, Element::new("actions").containing(elements))
+    (entries, Element::new("actions").with_children(elements))
 }
 
 /// A line of a list.

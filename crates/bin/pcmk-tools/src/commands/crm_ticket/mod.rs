@@ -18,7 +18,7 @@ use crate::common::{Group, OUTPUT_GROUP, Started, Tool, VERBOSE_IGNORED};
 use crate::input;
 use crate::output::Output;
 use crate::tables::Table;
-use crate::xml::Element;
+use ha_xml::Element;
 
 use tickets::{Ticket, Tickets};
 
@@ -202,7 +202,7 @@ fn read(given: &Parsed) -> Asked {
             "activate" => asked.set.insert("standby", "false".to_owned()),
             "delete-attr" => asked.delete.extend(value()),
             "set-attr" => asked.name = value(),
-            "attr-value" => asked.value = value().as_deref().map(crate::xml::storable),
+            "attr-value" => asked.value = value().as_deref().map(ha_xml::escape_controls),
             "default" => asked.default = value(),
             "force" => asked.force = true,
             "ticket" => asked.ticket = value(),
@@ -295,7 +295,7 @@ fn list(asked: &Asked, tickets: &Tickets, output: &mut Output) -> Result<(), End
     }
     if !shown.is_empty() {
         let elements = shown.into_iter().map(|(name, ticket)| tickets::element(name, ticket));
-        output.element(Element::new("tickets").containing(elements));
+        output.element(Element::new("tickets").with_children(elements));
     }
     Ok(())
 }
@@ -323,7 +323,7 @@ fn query_xml(ticket: Option<&str>, cib: &mut CibSource, output: &mut Output) -> 
     let found = found.map_err(|code| End::because("Could not query ticket XML", code))?;
     output.text(&format!("State XML:\n\n{}", found.to_text(ha_xml::Form::FORMATTED)));
     let elements = each(&found, "ticket_state").map(|state| attributes("ticket", state));
-    output.element(Element::new("tickets").containing(elements));
+    output.element(Element::new("tickets").with_children(elements));
     Ok(())
 }
 
@@ -337,11 +337,11 @@ fn constraints(ticket: Option<&str>, cib: &mut CibSource, output: &mut Output) -
         let inner = Element::new("constraints").child(whole_element(constraint));
         Element::new("ticket").with("id", text(constraint, "ticket")).child(inner)
     });
-    output.element(Element::new("tickets").containing(tickets));
+    output.element(Element::new("tickets").with_children(tickets));
     // What constraints refer to must be in the same document, by its schema.
     let resources = each(&found, "rsc_ticket")
         .map(|constraint| Element::new("resource").with("id", text(constraint, "rsc")));
-    output.element(Element::new("resources").containing(resources));
+    output.element(Element::new("resources").with_children(resources));
     Ok(())
 }
 
@@ -359,7 +359,7 @@ fn attributes(name: &str, node: NodeRef<'_>) -> Element {
 }
 
 fn whole_element(node: NodeRef<'_>) -> Element {
-    attributes(node.name(), node).containing(node.elements().map(whole_element))
+    attributes(node.name(), node).with_children(node.elements().map(whole_element))
 }
 
 fn get(asked: &Asked, tickets: &Tickets, output: &mut Output) -> Result<(), End> {

@@ -6,7 +6,7 @@ use pcmk_types::number::integer;
 
 use crate::tables::Table;
 use crate::times::like_ctime;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// What is known of a ticket.
 #[derive(Clone, Debug, Default)]
@@ -95,7 +95,7 @@ pub(super) fn element(name: &str, ticket: &Ticket) -> Element {
         .with("id", name)
         .with("status", if ticket.granted { "granted" } else { "revoked" })
         .flag("standby", ticket.standby)
-        .given("last-granted", granted_at.as_deref());
+        .with_opt("last-granted", granted_at.as_deref());
     let told = ["status", "standby", "last-granted", "expires"];
     let more = ticket.state.iter().filter(|(name, _)| !told.contains(name));
     more.fold(element, |element, (name, value)| element.with(name.to_owned(), value))

@@ -12,7 +12,7 @@ use sansio::edge::{ChildEvent, Said};
 
 use super::options::Asked;
 use crate::output::{Format, Output};
-use crate::xml::Element;
+use ha_xml::Element;
 
 const ENODEV: ReturnCode = ReturnCode(19);
 const ENOENT: ReturnCode = ReturnCode(2);

@@ -8,7 +8,7 @@ use pcmk_types::time::{Here, Style, Time};
 use super::client::{Client, printable};
 use super::options::Asked;
 use crate::output::Output;
-use crate::xml::Element;
+use ha_xml::Element;
 
 /// A history is asked for with this timeout where nobody gives one.
 const TIMEOUT_S: i64 = 120;
@@ -82,7 +82,7 @@ impl Event {
         let element = match self.0.state {
             Done => element.with("status", "success"),
             Failed => {
-                element.with("status", "failed").given("exit-reason", self.0.reason.as_deref())
+                element.with("status", "failed").with_opt("exit-reason", self.0.reason.as_deref())
             }
             Pending(state) => {
                 element.with("status", "pending").with("extended-status", state.to_string())
@@ -90,8 +90,8 @@ impl Event {
         };
         let completed = self.is_over().then(|| self.time());
         element
-            .given("delegate", self.0.delegate.as_deref())
-            .given("completed", completed.as_deref())
+            .with_opt("delegate", self.0.delegate.as_deref())
+            .with_opt("completed", completed.as_deref())
     }
 }
 

@@ -1,7 +1,7 @@
 //! `--output-as=html`: a page rendered from the elements of the command's result.
 
 use super::client::printable;
-use crate::xml::Element;
+use ha_xml::Element;
 
 pub(super) fn page(result: &Element) -> String {
     let body: String = result.children().iter().map(section).collect();
@@ -63,7 +63,7 @@ fn preformatted(element: &Element) -> String {
 /// As the value of an attribute.
 fn escaped(text: &str) -> String {
     let text = printable(text);
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    ha_xml::Escape::DoubleQuoted.apply(&text)
 }
 
 #[cfg(test)]

@@ -13,8 +13,8 @@ use pcmk_proto::fencer::options as flags;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 
 use crate::output::Output;
-use crate::xml::Element;
 use client::{Client, Order};
+use ha_xml::Element;
 use options::{Action, Asked};
 
 pub(crate) fn run(called: &str, args: &[String]) -> ExitCode {

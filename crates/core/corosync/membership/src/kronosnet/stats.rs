@@ -74,10 +74,10 @@ impl Membership {
         for prefix in prefixes {
             match (before.get(prefix), after.get(prefix)) {
                 (Some(link), None) => {
-                    self.announce_stats(services::cmap::Event::Delete, link.values(prefix))
+                    self.announce_stats(services::cmap::Event::Delete, link.values(prefix));
                 }
                 (None, Some(link)) => {
-                    self.announce_stats(services::cmap::Event::Add, link.values(prefix))
+                    self.announce_stats(services::cmap::Event::Add, link.values(prefix));
                 }
                 _ => {}
             }

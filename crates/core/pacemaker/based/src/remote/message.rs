@@ -1,7 +1,7 @@
 //! The messages of remote clients, and what a recording may keep of them.
 
 use crate::request::Request;
-use crate::words::Element;
+use ha_xml::Element;
 
 /// The longest name of a user or a client, in bytes.
 const NAME_MAX: usize = 256;
@@ -47,8 +47,8 @@ impl Message {
                     .with("op", "authenticate")
                     .with("user", login.user.as_str())
                     .with("password", "*****")
-                    .with("name", login.name.as_deref())
-                    .empty(),
+                    .with_opt("name", login.name.as_deref())
+                    .to_message(),
             ),
             Self::Request(_) => None,
             Self::Invalid => Some("<withheld/>".into()),

@@ -52,7 +52,7 @@ fn roles_are_told_of_promotable_instances() {
         "Promoted n1 -> Unpromoted n2"
     );
     let xml = planned_xml(&promoted("Promote", Unpromoted, Promoted, one, one));
-    let names: Vec<&str> = xml.attributes.iter().map(|(name, _)| &**name).collect();
+    let names: Vec<&str> = xml.attrs().map(|(name, _)| name).collect();
     assert_eq!(names, ["action", "resource", "role", "next-role", "source"]);
-    assert_eq!(xml.attributes[0].1, "promote");
+    assert_eq!(xml.attr("action"), Some("promote"));
 }

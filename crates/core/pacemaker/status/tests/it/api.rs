@@ -1,8 +1,9 @@
 //! What differs between the XML of API versions 2.25 and 2.38.
 
 use ha_xml::Document;
+use ha_xml::Element;
 use sched_model::Cluster;
-use status::{Element, Names, Only, Show, resource_list_xml};
+use status::{Names, Only, Show, resource_list_xml};
 
 const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1"
     num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources>
@@ -19,11 +20,11 @@ fn group(newer_api: bool) -> Element {
     let cluster = Cluster::unpack(&cib, 0, false).expect("a known version");
     let only = Only { resources: Names::Only(vec!["web".to_owned()]), ..Only::default() };
     let show = Show { newer_api, ..Show::SIMULATION };
-    resource_list_xml(&cluster, &only, show).expect("a list").children.remove(0)
+    resource_list_xml(&cluster, &only, show).expect("a list").children()[0].clone()
 }
 
 fn attribute<'a>(element: &'a Element, name: &str) -> Option<&'a str> {
-    element.attributes.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
+    element.attr(name)
 }
 
 #[test]
@@ -31,7 +32,7 @@ fn only_the_newer_api_has_the_maintenance_attribute() {
     for (newer_api, maintenance, count) in [(true, Some("true"), "1"), (false, None, "2")] {
         let group = group(newer_api);
         assert_eq!(attribute(&group, "maintenance"), maintenance);
-        assert_eq!(attribute(&group.children[0], "maintenance"), maintenance);
+        assert_eq!(attribute(&group.children()[0], "maintenance"), maintenance);
         assert_eq!(attribute(&group, "number_resources"), Some(count));
     }
 }

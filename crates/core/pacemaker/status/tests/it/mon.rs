@@ -6,10 +6,11 @@ use std::fmt::Write;
 use std::path::Path;
 use std::process::Command;
 
+use ha_xml::Element;
 use ha_xml::{Document, Form};
 use sched_model::Cluster;
 use status::{
-    Element, Names, Only, Show, cluster_status, cluster_status_for_html, cluster_status_xml, html,
+    Names, Only, Show, cluster_status, cluster_status_for_html, cluster_status_xml, html,
 };
 
 use super::{cluster, name};
@@ -139,16 +140,16 @@ fn text_of_crm_mon() {
 }
 
 fn print(element: &Element, into: &mut String) {
-    let _ = write!(into, "<{}", element.name);
-    for (name, value) in &element.attributes {
+    let _ = write!(into, "<{}", element.name());
+    for (name, value) in element.attrs() {
         let value = value.replace('&', "&amp;").replace('<', "&lt;").replace('"', "&quot;");
         let _ = write!(into, " {name}=\"{value}\"");
     }
     into.push('>');
-    for child in &element.children {
+    for child in element.children() {
         print(child, into);
     }
-    let _ = write!(into, "</{}>", element.name);
+    let _ = write!(into, "</{}>", element.name());
 }
 
 #[test]

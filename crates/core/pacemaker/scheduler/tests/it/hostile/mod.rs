@@ -155,6 +155,7 @@ fn many_constraints_and_such_as_go_round() {
         }
         survives(&cluster_with(&primitives(30), &constraints), "ten thousand");
     };
-    let thread = std::thread::Builder::new().stack_size(256 << 20).spawn(test).expect("a thread");
+    let thread =
+        std::thread::Builder::new().stack_size(sansio::STACK_BYTES).spawn(test).expect("a thread");
     thread.join().expect("it ends well");
 }
