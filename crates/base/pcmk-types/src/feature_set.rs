@@ -182,18 +182,14 @@ gates! {
     has_tools_of_3_0_2: (3, 20, 5),
 }
 
-/// A text that [`FeatureSet::parse_supported`] refuses.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The error of [`FeatureSet::parse_supported`]. It holds the rejected input.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "'{0}' is not a supported feature set; use one from {lowest} to {highest}",
+    lowest = FeatureSet::LOWEST,
+    highest = FeatureSet::HIGHEST
+)]
 pub struct UnsupportedFeatureSet(String);
-
-impl fmt::Display for UnsupportedFeatureSet {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (lowest, highest) = (FeatureSet::LOWEST, FeatureSet::HIGHEST);
-        write!(f, "'{}' is not a supported feature set; use one from {lowest} to {highest}", self.0)
-    }
-}
-
-impl std::error::Error for UnsupportedFeatureSet {}
 
 impl fmt::Display for FeatureSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

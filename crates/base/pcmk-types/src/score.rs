@@ -7,24 +7,21 @@ pub const INFINITY: i32 = 1_000_000;
 
 /// The scores of the node health colours, which `node-health-strategy` determines.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Colours {
-    /// The score of `red`.
+pub struct HealthScores {
     pub red: i32,
-    /// The score of `yellow`.
     pub yellow: i32,
-    /// The score of `green`.
     pub green: i32,
 }
 
 /// Parses a score in which every colour is 0. Upstream assigns scores to the colours only when
 /// the scheduler unpacks the cluster options, so this is how all other daemons read a score.
 pub fn parse_score(text: &str) -> Option<i32> {
-    parse_score_with(text, &Colours::default())
+    parse_score_with(text, &HealthScores::default())
 }
 
 /// Parses a score as `pcmk_parse_score` does. `INFINITY` is case-sensitive and the colours are
 /// not. Numbers are clipped to the range of scores.
-pub fn parse_score_with(text: &str, colours: &Colours) -> Option<i32> {
+pub fn parse_score_with(text: &str, colours: &HealthScores) -> Option<i32> {
     let named = [("red", colours.red), ("yellow", colours.yellow), ("green", colours.green)];
     let colour = || named.iter().find(|(name, _)| text.eq_ignore_ascii_case(name));
     parse_infinity(text)
@@ -102,7 +99,7 @@ mod tests {
     fn colours_are_zero_unless_the_caller_has_scores_for_them() {
         let names = ["red", "Yellow", "GREEN"];
         assert_eq!(names.map(parse_score), [Some(0); 3]);
-        let colours = Colours { red: -INFINITY, yellow: -5, green: 1 };
+        let colours = HealthScores { red: -INFINITY, yellow: -5, green: 1 };
         assert_eq!(
             names.map(|name| parse_score_with(name, &colours)),
             [-INFINITY, -5, 1].map(Some)

@@ -13,22 +13,24 @@ pub use self::masker::Masker;
 /// What is shown in place of a secret.
 pub const MASK: &str = "*****";
 
-/// A name that contains one of these names a secret wherever it appears.
+/// A name that contains one of these strings denotes a secret in any context.
 const CERTAIN_PARTS: [&str; 5] = ["passw", "passphrase", "passcode", "secret", "credential"];
-/// So does a name with a word that ends in one of these.
+/// So does a name in which a word ends with one of these strings.
 const CERTAIN_ENDINGS: [&str; 2] = ["pswd", "psk"];
-/// These count only in parameters. Protocols and logs have other keys and tokens.
+/// These denote a secret only in a parameter's name. Protocols and logs use "key" and "token" for
+/// values that are not secret.
 const LIKELY_PARTS: [&str; 2] = ["token", "community"];
 const LIKELY_ENDINGS: [&str; 4] = ["pass", "pw", "pwd", "key"];
 
 /// Whether the name of a parameter, or its value, suggests a secret.
 pub fn is_secret(parameter: Option<&str>, value: &str) -> bool {
-    parameter.is_some_and(names_secret)
-        || !credentials(value.as_bytes(), names_secret).is_empty()
+    parameter.is_some_and(is_secret_name)
+        || !credentials(value.as_bytes(), is_secret_name).is_empty()
         || suggests_credentials(value)
 }
 
-/// What a log may show of a value.
+/// The value for a log line: [`MASK`] if it is secret, and otherwise the value itself.
+#[deprecated = "later:shown=redact"]
 pub fn shown<'a>(parameter: Option<&str>, value: &'a str) -> &'a str {
     if is_secret(parameter, value) { MASK } else { value }
 }
@@ -39,10 +41,10 @@ fn suggests_credentials(value: &str) -> bool {
     let is_assignment = |(at, _): (usize, &str)| {
         let before = value[..at].trim_end_matches([' ', '"', '\'']).trim_end_matches("&quot;");
         let name = name_before(before.as_bytes(), before.len());
-        let word = run(value.as_bytes(), at + 1, |byte| byte > b' ' && byte != b',');
+        let word = span_while(value.as_bytes(), at + 1, |byte| byte > b' ' && byte != b',');
         let has_percent = || name.ends_with("username") && value[word.clone()].contains('%');
         at + 1 < value.len()
-            && (names_secret(name) || name.eq_ignore_ascii_case("authorization") || has_percent())
+            && (is_secret_name(name) || name.eq_ignore_ascii_case("authorization") || has_percent())
     };
     let has_login = |url: &str| {
         let login = url.split_once(':').filter(|(user, _)| !user.contains('/'));
@@ -55,11 +57,11 @@ fn suggests_credentials(value: &str) -> bool {
             .any(|it| has_login(it.1))
 }
 
-fn names_secret(name: &str) -> bool {
-    is_certain(name) || has_any(name, &LIKELY_PARTS, &LIKELY_ENDINGS)
+fn is_secret_name(name: &str) -> bool {
+    is_certainly_secret_name(name) || has_any(name, &LIKELY_PARTS, &LIKELY_ENDINGS)
 }
 
-fn is_certain(name: &str) -> bool {
+fn is_certainly_secret_name(name: &str) -> bool {
     has_any(name, &CERTAIN_PARTS, &CERTAIN_ENDINGS)
 }
 
@@ -70,11 +72,13 @@ fn has_any(name: &str, parts: &[&str], endings: &[&str]) -> bool {
         || words.any(|word| endings.iter().any(|ending| word.ends_with(ending)))
 }
 
-/// The place of each `x` in `password=x`, `--password x` and `https://user:x@host`.
+/// The byte range of each `x` in `password=x`, `--password x` and `https://user:x@host`.
 fn credentials(text: &[u8], is_named: impl Fn(&str) -> bool) -> Vec<Range<usize>> {
     let value_from = |start: usize| match text.get(start) {
-        Some(quote @ (b'"' | b'\'')) => run(text, start + 1, |byte| byte != *quote && byte >= b' '),
-        _ => run(text, start, |byte| byte > b' ' && !b",;&\"'<>".contains(&byte)),
+        Some(quote @ (b'"' | b'\'')) => {
+            span_while(text, start + 1, |byte| byte != *quote && byte >= b' ')
+        }
+        _ => span_while(text, start, |byte| byte > b' ' && !b",;&\"'<>".contains(&byte)),
     };
     let mut found = Vec::new();
     for (at, byte) in text.iter().enumerate() {
@@ -82,7 +86,8 @@ fn credentials(text: &[u8], is_named: impl Fn(&str) -> bool) -> Vec<Range<usize>
         if (*byte == b'=' || *byte == b' ' && is_option()) && is_named(name_before(text, at)) {
             found.push(value_from(at + 1));
         } else if text[at..].starts_with(b"://") {
-            let authority = run(text, at + 3, |byte| byte > b' ' && !b"/\"'<".contains(&byte));
+            let authority =
+                span_while(text, at + 3, |byte| byte > b' ' && !b"/\"'<".contains(&byte));
             let inside = &text[authority.clone()];
             let colon = inside.iter().position(|byte| *byte == b':');
             let both = colon.zip(inside.iter().rposition(|byte| *byte == b'@'));
@@ -95,8 +100,8 @@ fn credentials(text: &[u8], is_named: impl Fn(&str) -> bool) -> Vec<Range<usize>
     found
 }
 
-/// The bytes from `start` on that all pass the test.
-fn run(text: &[u8], start: usize, test: impl Fn(u8) -> bool) -> Range<usize> {
+/// The longest range from `start` in which every byte passes the test.
+fn span_while(text: &[u8], start: usize, test: impl Fn(u8) -> bool) -> Range<usize> {
     let rest = text.get(start..).unwrap_or_default();
     start..start + rest.iter().take_while(|byte| test(**byte)).count()
 }
@@ -105,7 +110,8 @@ fn is_name_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-'
 }
 
-/// The name that ends at `end`, up to a length that keeps a scan linear.
+/// The name that ends at `end`. It is cut off at 128 bytes, so that scanning a text takes linear
+/// time.
 fn name_before(text: &[u8], end: usize) -> &str {
     let len = text[..end].iter().rev().take(128).take_while(|byte| is_name_byte(**byte)).count();
     std::str::from_utf8(&text[end - len..end]).unwrap_or_default()

@@ -1,9 +1,9 @@
-//! Exit statuses of the suite's programs (`crm_exit_t`): tools and daemons end
-//! with them, clients and scripts read them.
+//! Exit statuses of Pacemaker's tools and daemons (`crm_exit_t`).
 //!
-//! Names and texts as `crm_error -X` of Pacemaker 2.1.5 prints them. 114 is from 3.0.1.
+//! The names and descriptions are those that `crm_error -X` of Pacemaker 2.1.5 prints. Status 114
+//! is from Pacemaker 3.0.1.
 
-/// An exit status; also one that has no name.
+/// An exit status. It can hold any number, including one without a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ExitCode(pub i32);
 
@@ -70,32 +70,31 @@ exit_codes! {
 
 /// The highest exit status of a process.
 const MAX: i32 = 255;
-/// From here on shells report signals.
-const SIGNALS: i32 = 128;
+/// Shells report a process that a signal has killed as this number plus the signal's.
+const SIGNAL_BASE: i32 = 128;
 
 impl ExitCode {
-    /// All that have a name, in order.
+    /// All named exit statuses, in ascending order.
     pub fn all() -> impl Iterator<Item = Self> {
         Self::TABLE.iter().map(|(number, _, _)| Self(*number))
     }
 
-    /// Its name in C; `CRM_EX_UNKNOWN` for one that has none.
+    /// The name of the C constant, or `CRM_EX_UNKNOWN` if there is none.
     pub fn name(self) -> &'static str {
         self.row().map_or("CRM_EX_UNKNOWN", |(_, name, _)| name)
     }
 
-    /// What it means.
+    /// The description that tools print.
     pub fn text(self) -> &'static str {
         match self.row() {
             Some((_, _, text)) => text,
             None if self.0 == MAX => "Error occurred",
-            None if self.0 > SIGNALS && self.0 < MAX => "Interrupted by signal",
+            None if self.0 > SIGNAL_BASE && self.0 < MAX => "Interrupted by signal",
             None => "Unknown exit status",
         }
     }
 
-    /// As a process ends with it; one that is out of range becomes
-    /// [`ExitCode::ERROR`].
+    /// The status to pass to `exit`. A number outside 0 to 255 becomes [`ExitCode::ERROR`].
     pub fn status(self) -> u8 {
         u8::try_from(self.0).unwrap_or(1)
     }

@@ -1,31 +1,30 @@
-//! Return codes of functions: Pacemaker's own and the system's, in two forms.
+//! Return codes of functions, which are either Pacemaker's own codes or `errno` values.
 //!
-//! The newer form ([`ReturnCode`]) has negative numbers for Pacemaker's own and
-//! positive ones for the system's. The legacy form ([`LegacyCode`]), which
-//! stands in messages (`cib_rc`), has numbers from 201 for Pacemaker's own; both
-//! kinds are negative there.
+//! There are two encodings. In a [`ReturnCode`], Pacemaker's codes are negative and `errno` values
+//! are positive. In a [`LegacyCode`], which messages carry (`cib_rc`), both are negative, and
+//! Pacemaker's codes start at -201.
 //!
-//! Names and texts as `crm_error` of Pacemaker 2.1.5 prints them; numbers and
-//! correspondences as in `lib/common/results.c`.
+//! The names and descriptions are those that `crm_error` of Pacemaker 2.1.5 prints. The numbers and
+//! the conversions follow `lib/common/results.c`.
 
 use sansio::cluster::errno;
 
 use super::exit::ExitCode;
 
-/// A return code in the newer form; also one that has no name.
+/// A standard return code (`pcmk_rc_*` or an `errno` value). It can hold any number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReturnCode(pub i32);
 
-/// A return code in the legacy form: 0, or negative.
+/// A legacy return code (`pcmk_err_*` or an `errno` value, negated). 0 means success.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LegacyCode(pub i32);
 
-/// One of Pacemaker's own.
-struct Own {
+/// A return code that Pacemaker defines, as opposed to an `errno` value.
+struct PacemakerCode {
     number: i32,
     name: &'static str,
     text: &'static str,
-    /// Without the sign.
+    /// The absolute value of the equivalent legacy code.
     legacy: i32,
     exit: ExitCode,
 }
@@ -39,7 +38,7 @@ macro_rules! return_codes {
             )+
         }
 
-        const OWN: &[Own] = &[$(Own {
+        const PACEMAKER_CODES: &[PacemakerCode] = &[$(PacemakerCode {
             number: $number,
             name: $c_name,
             text: $text,
@@ -85,7 +84,7 @@ return_codes! {
     -1001 ERROR "pcmk_rc_error" "Error" 201 ERROR,
 }
 
-/// The legacy form's own names.
+/// The absolute value, name and description of each legacy code that Pacemaker defines.
 const LEGACY: &[(i32, &str, &str)] = &[
     (201, "pcmk_err_generic", "Error"),
     (202, "pcmk_err_no_quorum", "Operation requires quorum"),
@@ -105,90 +104,89 @@ const LEGACY: &[(i32, &str, &str)] = &[
     (217, "pcmk_err_unknown_format", "Unknown output format"),
 ];
 
-/// Has a text in the legacy form, but no name.
+/// This legacy code has a description but no name.
 const SCHEMA_UNCHANGED: (i32, &str) = (211, "Schema is already the latest available");
 
 const OK_NAME: &str = "pcmk_rc_ok";
 const OK_TEXT: &str = "OK";
 const UNKNOWN: &str = "Unknown";
-/// What codes without a meaning of their own are in the legacy form.
+/// The legacy code of every return code that has no legacy equivalent.
 const GENERIC: i32 = 201;
 
 impl ReturnCode {
-    /// Success.
     pub const OK: Self = Self(0);
 
-    /// All that have a name, in order.
+    /// All named return codes, in ascending order.
     pub fn all() -> impl Iterator<Item = Self> {
-        let own = OWN.iter().map(|own| Self(own.number));
-        own.chain([Self::OK]).chain(errno::named().map(Self))
+        let codes = PACEMAKER_CODES.iter().map(|code| Self(code.number));
+        codes.chain([Self::OK]).chain(errno::named().map(Self))
     }
 
-    /// Its name in C; `Unknown` for one that has none.
+    /// The name of the C constant, or `Unknown` if there is none.
     pub fn name(self) -> &'static str {
-        match self.own() {
-            Some(own) => own.name,
+        match self.definition() {
+            Some(code) => code.name,
             None if self.0 == 0 => OK_NAME,
             None => errno_name(self.0),
         }
     }
 
-    /// What it means.
+    /// The description that tools print.
     pub fn text(self) -> String {
-        match self.own() {
-            Some(own) => own.text.into(),
+        match self.definition() {
+            Some(code) => code.text.into(),
             None if self.0 == 0 => OK_TEXT.into(),
             None if self.0 < 0 => Self::ERROR.text(),
             None => errno::text(self.0),
         }
     }
 
-    /// The exit status of a tool that fails with it.
+    /// The exit status of a tool that fails with this code.
     pub fn exit(self) -> ExitCode {
-        match self.own() {
-            Some(own) => own.exit,
+        match self.definition() {
+            Some(code) => code.exit,
             None if self.0 == 0 => ExitCode::OK,
             None => errno_exit(self.0),
         }
     }
 
-    /// In the legacy form.
+    /// Converts to the legacy encoding. Codes without an equivalent become `pcmk_err_generic`.
     pub fn legacy(self) -> LegacyCode {
-        match self.own() {
-            Some(own) => LegacyCode(-own.legacy),
+        match self.definition() {
+            Some(code) => LegacyCode(-code.legacy),
             None if self.0 < 0 => LegacyCode(-GENERIC),
             None => LegacyCode(self.0.saturating_neg()),
         }
     }
 
-    fn own(self) -> Option<&'static Own> {
-        OWN.iter().find(|own| own.number == self.0)
+    fn definition(self) -> Option<&'static PacemakerCode> {
+        PACEMAKER_CODES.iter().find(|code| code.number == self.0)
     }
 }
 
 impl LegacyCode {
-    /// All that have a name, without their signs, in order.
+    /// All named legacy codes, as absolute values in ascending order.
     pub fn all() -> impl Iterator<Item = Self> {
-        let own = LEGACY.iter().map(|(number, _, _)| Self(*number));
-        [Self(0)].into_iter().chain(errno::named().map(Self)).chain(own)
+        let codes = LEGACY.iter().map(|(number, _, _)| Self(*number));
+        [Self(0)].into_iter().chain(errno::named().map(Self)).chain(codes)
     }
 
-    /// Its name in C, whatever its sign; `Unknown` for one that has none.
+    /// The name of the C constant, or `Unknown` if there is none. The sign is ignored.
     pub fn name(self) -> &'static str {
         let number = self.magnitude();
-        let own = LEGACY.iter().find(|(own, _, _)| *own == number);
-        match own {
+        let code = LEGACY.iter().find(|(code, _, _)| *code == number);
+        match code {
             Some((_, name, _)) => name,
             None if number == 0 => OK_NAME,
             None => errno_name(number),
         }
     }
 
-    /// What it means, whatever its sign.
+    /// The description that tools print. The sign is ignored.
     pub fn text(self) -> String {
         let number = self.magnitude();
-        let own = LEGACY.iter().find(|(own, _, _)| *own == number);
-        match own {
+        let code = LEGACY.iter().find(|(code, _, _)| *code == number);
+        match code {
             Some((_, _, text)) => (*text).into(),
             None if number == 0 => OK_TEXT.into(),
             None if self.0 == i32::MIN => ReturnCode::ERROR.text(),
@@ -197,11 +195,12 @@ impl LegacyCode {
         }
     }
 
-    /// In the newer form.
+    /// Converts to a standard return code. The sign is ignored.
     pub fn modern(self) -> ReturnCode {
         let number = self.magnitude();
-        let own = OWN.iter().rev().find(|own| own.legacy == number);
-        ReturnCode(own.map_or(number, |own| own.number))
+        // Many codes share `pcmk_err_generic`. Searching backwards maps it to `pcmk_rc_error`.
+        let code = PACEMAKER_CODES.iter().rev().find(|code| code.legacy == number);
+        ReturnCode(code.map_or(number, |code| code.number))
     }
 
     fn magnitude(self) -> i32 {

@@ -2,14 +2,14 @@
 
 use std::ops::Range;
 
-use super::{is_name_byte, name_before, run};
+use super::{is_name_byte, name_before, span_while};
 
-/// Attributes that follow each other.
+/// The attributes of one XML tag, or of a fragment of one.
 #[derive(Debug, Default)]
 pub(super) struct Tag<'a> {
-    /// `None` if the text begins within the tag, or if it is no XML.
+    /// The element's name. `None` if the text begins within the tag, or if it is not XML.
     pub(super) name: Option<&'a [u8]>,
-    /// Each name with the place of its value.
+    /// The name of each attribute, with the byte range of its value.
     pub(super) attributes: Vec<(&'a str, Range<usize>)>,
 }
 
@@ -28,12 +28,13 @@ pub(super) fn tags(text: &[u8]) -> Vec<Tag<'_>> {
     while let Some(byte) = text.get(at) {
         match (byte, text.get(at + 1)) {
             (b'=', Some(quote @ (b'"' | b'\''))) => {
-                let value = run(text, at + 2, |byte| ![*quote, b'<', b'\n', 0].contains(&byte));
+                let value =
+                    span_while(text, at + 2, |byte| ![*quote, b'<', b'\n', 0].contains(&byte));
                 tag.attributes.push((name_before(text, at), value.clone()));
                 at = value.end - usize::from(text.get(value.end) != Some(quote));
             }
             (b'<' | b'>', _) => {
-                let name = (*byte == b'<').then(|| &text[run(text, at + 1, is_name_byte)]);
+                let name = (*byte == b'<').then(|| &text[span_while(text, at + 1, is_name_byte)]);
                 let ended = std::mem::replace(&mut tag, Tag { name, attributes: Vec::new() });
                 found.extend(Some(ended).filter(|ended| !ended.attributes.is_empty()));
             }

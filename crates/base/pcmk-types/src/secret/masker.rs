@@ -4,38 +4,42 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::markup::{Tag, tags};
-use super::{MASK, credentials, is_certain, is_secret, names_secret, run};
+use super::{MASK, credentials, is_certainly_secret_name, is_secret, is_secret_name, span_while};
 
 /// Shorter values, such as the 1 of `use_key=1`, would match all over the text.
-const LEN_MIN: usize = 4;
-/// Bounds the time for a search. Further secrets are still masked beside their names.
-const VALUES_MAX: usize = 4096;
+const MIN_SECRET_LEN: usize = 4;
+/// Limits the time that a search takes. Further secrets are masked only next to their names.
+const MAX_SECRETS: usize = 4096;
 const ENTITIES: [(&str, &str); 5] =
     [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")];
 
-/// See the module's header. `P` says whether an agent marks a parameter as private.
+/// Finds and masks secrets in a sequence of texts.
+///
+/// A value that was once seen with a secret's name is also masked in later texts, such as an
+/// agent's error message. `P` returns whether an agent marks a parameter as private.
 #[derive(Clone)]
 pub struct Masker<P> {
     is_private: P,
     values: BTreeSet<Vec<u8>>,
-    /// The names that the history's `op-secure-params` has listed.
-    listed: BTreeSet<String>,
+    /// The parameter names seen in `op-secure-params` of history entries.
+    private_names: BTreeSet<String>,
 }
 
 impl<P: Fn(&str) -> bool> Masker<P> {
-    /// A masker that knows no value yet.
     pub fn new(is_private: P) -> Self {
-        Self { is_private, values: BTreeSet::new(), listed: BTreeSet::new() }
+        Self { is_private, values: BTreeSet::new(), private_names: BTreeSet::new() }
     }
 
-    /// Whether it knows a value.
-    pub fn knows_any(&self) -> bool {
+    pub fn has_secrets(&self) -> bool {
         !self.values.is_empty()
     }
 
     /// Remembers a value that is secret whatever its name.
     pub fn add_value(&mut self, value: &[u8]) {
-        if value.len() >= LEN_MIN && self.values.len() < VALUES_MAX && !is_placeholder(value) {
+        if value.len() >= MIN_SECRET_LEN
+            && self.values.len() < MAX_SECRETS
+            && !is_placeholder(value)
+        {
             let text = String::from_utf8_lossy(value).into_owned();
             let plain = ENTITIES.iter().fold(text, |text, (entity, it)| text.replace(entity, it));
             self.values.extend([value.to_vec(), plain.into_bytes()]);
@@ -44,8 +48,8 @@ impl<P: Fn(&str) -> bool> Masker<P> {
 
     /// Remembers a parameter's value, or the credentials in it. Returns whether it is secret.
     pub fn add_parameter(&mut self, name: &str, value: &[u8]) -> bool {
-        let is_named = names_secret(name) || self.is_marked(name);
-        let inside = credentials(value, names_secret);
+        let is_named = is_secret_name(name) || self.is_marked(name);
+        let inside = credentials(value, is_secret_name);
         inside.iter().for_each(|range| self.add_value(&value[range.clone()]));
         let is_whole =
             is_named || inside.is_empty() && is_secret(None, &String::from_utf8_lossy(value));
@@ -60,29 +64,29 @@ impl<P: Fn(&str) -> bool> Masker<P> {
         for line in String::from_utf8_lossy(text).lines() {
             let Some((name, value)) = line.split_once([':', '=']) else { continue };
             let name = name.trim().trim_start_matches("export ");
-            if name == "key" || is_certain(name) || self.is_marked(name) {
+            if name == "key" || is_certainly_secret_name(name) || self.is_marked(name) {
                 self.add_value(value.trim().trim_matches(['"', '\'']).as_bytes());
             }
         }
     }
 
-    /// Remembers the secrets in XML, and returns their places.
+    /// Remembers the secrets in XML, and returns their byte ranges.
     pub fn learn(&mut self, text: &[u8]) -> Vec<Range<usize>> {
         let tags = tags(text);
         for list in tags.iter().filter_map(|tag| tag.value(&["op-secure-params"])) {
             let list = String::from_utf8_lossy(&text[list]);
             // Pacemaker lists `user` for every agent that marks nothing.
             let names = list.split_whitespace().filter(|name| *name != "user");
-            let room = VALUES_MAX.saturating_sub(self.listed.len());
-            self.listed.extend(names.take(room).map(str::to_owned));
+            let room = MAX_SECRETS.saturating_sub(self.private_names.len());
+            self.private_names.extend(names.take(room).map(str::to_owned));
         }
         tags.iter().flat_map(|tag| self.learn_tag(text, tag)).collect()
     }
 
     /// Replaces each secret with [`MASK`].
     pub fn mask(&mut self, text: &[u8]) -> Vec<u8> {
-        let places = self.find(text);
-        replace(text, places)
+        let ranges = self.find(text);
+        replace(text, ranges)
     }
 
     /// Replaces only the remembered values.
@@ -92,32 +96,33 @@ impl<P: Fn(&str) -> bool> Masker<P> {
 
     /// Overwrites each secret without changing any length. Returns whether there was one.
     pub fn overwrite(&mut self, text: &mut [u8]) -> bool {
-        let places = self.find(text);
-        places.iter().for_each(|place| text[place.clone()].fill(b'*'));
-        !places.is_empty()
+        let ranges = self.find(text);
+        ranges.iter().for_each(|range| text[range.clone()].fill(b'*'));
+        !ranges.is_empty()
     }
 
     fn find(&mut self, text: &[u8]) -> Vec<Range<usize>> {
-        let mut places = self.learn(text);
-        places.extend(credentials(text, is_certain));
-        places.extend(self.logged_changes(text));
-        places.extend(self.occurrences(text));
-        places.retain(|place| !place.is_empty() && !is_placeholder(&text[place.clone()]));
-        places
+        let mut ranges = self.learn(text);
+        ranges.extend(credentials(text, is_certainly_secret_name));
+        ranges.extend(self.logged_changes(text));
+        ranges.extend(self.occurrences(text));
+        ranges.retain(|range| !range.is_empty() && !is_placeholder(&text[range.clone()]));
+        ranges
     }
 
     fn is_marked(&self, name: &str) -> bool {
-        self.listed.contains(name) || (self.is_private)(name)
+        self.private_names.contains(name) || (self.is_private)(name)
     }
 
     fn learn_tag(&mut self, text: &[u8], tag: &Tag<'_>) -> Vec<Range<usize>> {
         // A datagram may begin in the middle of a tag.
-        let is_cut = tag.name.is_none() && self.knows_any();
-        let mut places = Vec::new();
-        for (attribute, place) in &tag.attributes {
-            let value = &text[place.clone()];
+        let is_cut = tag.name.is_none() && self.has_secrets();
+        let mut ranges = Vec::new();
+        for (attribute, range) in &tag.attributes {
+            let value = &text[range.clone()];
             let is_found = match (*attribute, tag.value(&["name", "attr_name"])) {
-                // It names an XML attribute, such as `transition-key`. The changed element follows.
+                // Its `name` is an XML attribute, such as `transition-key`, and not a parameter.
+                // The patch also contains the changed element, which is checked instead.
                 _ if tag.is("change-attr") => false,
                 ("value" | "attr_value", Some(name)) => {
                     self.add_parameter(&String::from_utf8_lossy(&text[name]), value)
@@ -134,27 +139,28 @@ impl<P: Fn(&str) -> bool> Masker<P> {
                     is_cut && (is_secret(Some(name), "") || name.is_empty() || self.is_marked(name))
                 }
             };
-            places.extend(is_found.then(|| place.clone()));
+            ranges.extend(is_found.then(|| range.clone()));
         }
-        places
+        ranges
     }
 
-    /// Upstream logs a change as `nvpair[@id='db-passwd']:  @value=x`.
+    /// Finds secret values in upstream's log of CIB changes: `nvpair[@id='db-passwd']:  @value=x`.
     fn logged_changes(&self, text: &[u8]) -> Vec<Range<usize>> {
         const START: &[u8] = b"nvpair[@id='";
         let change = |at: usize| {
-            let id = run(text, at + START.len(), |byte| byte != b'\'' && byte >= b' ');
-            let line = run(text, id.end, |byte| byte >= b' ');
+            let id = span_while(text, at + START.len(), |byte| byte != b'\'' && byte >= b' ');
+            let line = span_while(text, id.end, |byte| byte >= b' ');
             let id = String::from_utf8_lossy(&text[id]);
-            let value = starts(&text[line.clone()], b"@value=").next()?;
-            let is_named = names_secret(&id) || id.rsplit('-').take(1).any(|it| self.is_marked(it));
+            let value = match_offsets(&text[line.clone()], b"@value=").next()?;
+            let is_named =
+                is_secret_name(&id) || id.rsplit('-').take(1).any(|it| self.is_marked(it));
             is_named.then_some(line.start + value + b"@value=".len()..line.end)
         };
-        starts(text, START).filter_map(change).collect()
+        match_offsets(text, START).filter_map(change).collect()
     }
 
     fn occurrences(&self, text: &[u8]) -> Vec<Range<usize>> {
-        let mut places = Vec::new();
+        let mut ranges = Vec::new();
         for value in &self.values {
             // A password such as "cluster" must not match within other words.
             let is_word = value.len() < 8 || value.iter().all(u8::is_ascii_lowercase);
@@ -162,19 +168,20 @@ impl<P: Fn(&str) -> bool> Masker<P> {
                 let beside = [at.checked_sub(1), Some(at + value.len())].into_iter().flatten();
                 beside.filter_map(|at| text.get(at)).any(|it| super::is_name_byte(*it))
             };
-            let found = starts(text, value).filter(|at| !(is_word && is_inside(*at)));
-            places.extend(found.map(|at| at..at + value.len()));
+            let found = match_offsets(text, value).filter(|at| !(is_word && is_inside(*at)));
+            ranges.extend(found.map(|at| at..at + value.len()));
         }
-        places
+        ranges
     }
 }
 
-fn starts<'a>(text: &'a [u8], part: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
+fn match_offsets<'a>(text: &'a [u8], part: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
     let is_part = move |window: &[u8]| window[0] == part[0] && window == part;
     text.windows(part.len()).enumerate().filter(move |(_, it)| is_part(it)).map(|(at, _)| at)
 }
 
-/// A mask, the marker of `cibsecret`, or a numbered placeholder of the fencer's recording.
+/// Whether a value only represents a secret: a mask, the marker of `cibsecret`, or a numbered
+/// placeholder in the fencer's recording.
 fn is_placeholder(value: &[u8]) -> bool {
     let number = value.strip_prefix(b"secret-").filter(|it| (1..6).contains(&it.len()));
     value == b"lrm://"
@@ -182,15 +189,15 @@ fn is_placeholder(value: &[u8]) -> bool {
         || number.is_some_and(|it| it.iter().all(u8::is_ascii_digit))
 }
 
-fn replace(text: &[u8], mut places: Vec<Range<usize>>) -> Vec<u8> {
-    places.sort_by_key(|place| place.start);
+fn replace(text: &[u8], mut ranges: Vec<Range<usize>>) -> Vec<u8> {
+    ranges.sort_by_key(|range| range.start);
     let (mut masked, mut end) = (Vec::with_capacity(text.len()), None);
-    for place in places {
-        if end.is_none_or(|end| place.start > end) {
-            masked.extend_from_slice(&text[end.unwrap_or(0)..place.start]);
+    for range in ranges {
+        if end.is_none_or(|end| range.start > end) {
+            masked.extend_from_slice(&text[end.unwrap_or(0)..range.start]);
             masked.extend_from_slice(MASK.as_bytes());
         }
-        end = end.max(Some(place.end));
+        end = end.max(Some(range.end));
     }
     masked.extend_from_slice(&text[end.unwrap_or(0)..]);
     masked
@@ -262,8 +269,8 @@ mod tests {
     fn a_secret_is_recognized_later_without_its_name() {
         let cib = "<nvpair name='passwd' value='a&amp;b-123'/><nvpair name='pin' value='cluster'/>\
                    <nvpair name='options' value='ro,pass=Tr0ub4dor'/>";
-        let said = "a&b-123 failed: -pTr0ub4dor, cluster, clusters";
-        assert_eq!(masked(&[cib, said]), "***** failed: -p*****, *****, clusters");
+        let output = "a&b-123 failed: -pTr0ub4dor, cluster, clusters";
+        assert_eq!(masked(&[cib, output]), "***** failed: -p*****, *****, clusters");
         assert_eq!(masked(&[cib, "wd\" value=\"new\"/>"]), "wd\" value=\"*****\"/>");
     }
 

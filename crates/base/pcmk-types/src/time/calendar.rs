@@ -1,8 +1,8 @@
-//! The Gregorian calendar, also before it was made: years may be 0 or less.
+//! The proleptic Gregorian calendar, in which years may be 0 or negative.
 
-/// Days of the months of a year that is no leap year.
-const MONTHS: [i32; 12] = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
-/// Days after which the calendar repeats.
+/// The length of each month in a common year.
+const MONTH_LENGTHS: [i32; 12] = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+/// The length of the 400-year cycle after which the calendar repeats.
 const CYCLE_DAYS: i64 = 146_097;
 const CYCLE_YEARS: i64 = 400;
 
@@ -40,24 +40,22 @@ fn abbreviation(names: &[&'static str], index: u32) -> &'static str {
     name.map_or("???", |name| &name[..3])
 }
 
-/// Whether February has 29 days.
 pub fn is_leap_year(year: i32) -> bool {
     year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
 }
 
-/// 365 or 366.
 pub fn days_in_year(year: i32) -> i32 {
     365 + i32::from(is_leap_year(year))
 }
 
-/// Days of a month, counted from 1; 0 for a month that is none.
+/// The length of month 1 to 12, and 0 for any other number.
 pub fn days_in_month(month: u32, year: i32) -> i32 {
     let index = usize::try_from(month).unwrap_or(0).wrapping_sub(1);
-    let days = MONTHS.get(index).copied().unwrap_or(0);
+    let days = MONTH_LENGTHS.get(index).copied().unwrap_or(0);
     days + i32::from(month == 2 && is_leap_year(year))
 }
 
-/// Day of the year on which a month begins, less one.
+/// The number of days in the year before the first day of a month.
 pub fn days_before_month(month: u32, year: i32) -> i32 {
     (1..month.min(13)).map(|before| days_in_month(before, year)).sum()
 }
@@ -68,8 +66,8 @@ pub(crate) fn days_before_year(year: i32) -> i64 {
     past * 365 + past.div_euclid(4) - past.div_euclid(100) + past.div_euclid(400)
 }
 
-/// The year that a day lies in and its number there from 1; days are counted
-/// from 0001-01-01. Beyond the years that a number holds: the last, the first day.
+/// Converts days since 0001-01-01 to a year and a day of that year, counted from 1. The result
+/// saturates at the first and last day that an `i32` year can represent.
 pub(crate) fn year_and_day(day: i64) -> (i32, i32) {
     let cycles = day.div_euclid(CYCLE_DAYS);
     let within = day.rem_euclid(CYCLE_DAYS);
@@ -82,7 +80,9 @@ pub(crate) fn year_and_day(day: i64) -> (i32, i32) {
     }
 }
 
-/// A first guess may be too high by one at most; `back` takes it lower.
+/// The year and the zero-based day for day `within` of a 400-year cycle, or `None` if the estimate
+/// of the year is wrong. The estimate ignores leap days and can be one too high, which the caller
+/// corrects with `back`.
 fn year_in_cycle(within: i64, back: i64) -> Option<(i64, i32)> {
     let year = within / 365 + 1 - back;
     let start = days_before_year(i32::try_from(year).ok()?);
@@ -91,10 +91,9 @@ fn year_in_cycle(within: i64, back: i64) -> Option<(i64, i32)> {
     (0..length).contains(&left).then_some((year, left))
 }
 
-/// Day of the week of the first of January: 1 is Monday, 7 Sunday. Before year
-/// 1 what comes out of counting with quotients that are cut towards 0, as the
-/// reference does; it may be 0 or less there.
-pub(crate) fn january_first(year: i32) -> i32 {
+/// The weekday of January 1, from 1 for Monday to 7 for Sunday. The divisions truncate towards 0 as
+/// in Pacemaker, so the result may be 0 or negative before year 1.
+pub(crate) fn weekday_of_january_1(year: i32) -> i32 {
     let past = year.saturating_sub(1);
     let (centuries, years) = (past / 100, past % 100);
     1 + (centuries % 4 * 5 + years + years / 4) % 7
@@ -102,7 +101,7 @@ pub(crate) fn january_first(year: i32) -> i32 {
 
 /// 52 or 53: a year has as many ISO weeks as Thursdays.
 pub(crate) fn weeks_in_year(year: i32) -> i32 {
-    let first = january_first(year);
+    let first = weekday_of_january_1(year);
     52 + i32::from(first == 4 || (first == 3 && is_leap_year(year)))
 }
 
@@ -146,8 +145,8 @@ mod tests {
 
     #[test]
     fn weeks() {
-        assert_eq!(january_first(2024), 1);
-        assert_eq!(january_first(1), 1);
+        assert_eq!(weekday_of_january_1(2024), 1);
+        assert_eq!(weekday_of_january_1(1), 1);
         for (year, weeks) in
             [(2004, 53), (2009, 53), (2015, 53), (2020, 53), (2024, 52), (2026, 53)]
         {

@@ -1,54 +1,52 @@
-//! Moments, and arithmetic on them.
+//! Points in time, and calendar arithmetic on them.
 
 use std::cmp::Ordering;
 
 use crate::time::calendar::{
-    days_before_month, days_before_year, days_in_month, days_in_year, january_first, weeks_in_year,
-    year_and_day,
+    days_before_month, days_before_year, days_in_month, days_in_year, weekday_of_january_1,
+    weeks_in_year, year_and_day,
 };
 use crate::time::{Duration, Here};
 
-/// Seconds of a day.
 pub(crate) const DAY_S: i64 = 86_400;
 
-/// A moment by its date, its time of day, and the offset from UTC that both
-/// are in.
+/// A point in time, stored as a local date, a local time of day and their offset from UTC.
 ///
-/// Moments are ordered by when they are, whatever their offsets
-/// ([`Time::compare`]); `==` asks whether they are written alike.
+/// [`Time::compare`] orders instants regardless of their offsets, whereas `==` also requires the
+/// same offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Time {
     pub(crate) year: i32,
-    /// Day of the year from 1. May be 366 in a short year after years were
-    /// added, until something else is.
+    /// The day of the year, from 1. After [`Time::plus_years`] it can be 366 in a common year,
+    /// until the next addition normalizes it.
     pub(crate) day: i32,
-    /// Second of the day.
+    /// Seconds since midnight.
     pub(crate) second: i32,
     /// Seconds east of UTC.
     pub(crate) offset_s: i32,
 }
 
-/// A date by year, week and day of the week as ISO 8601 counts them.
+/// An ISO 8601 week date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IsoWeek {
-    /// The year that the week belongs to.
+    /// The year that the week belongs to. Around January 1 it can differ from the calendar year.
     pub year: i32,
-    /// From 1.
+    /// The week number, from 1.
     pub week: u32,
     /// 1 is Monday, 7 Sunday.
     pub weekday: u32,
 }
 
 impl Time {
-    /// A moment by the clock, in local time. Seconds of the offset are dropped.
-    pub fn at(here: Here) -> Self {
-        let offset_s = here.utc_offset_s / 60 * 60;
-        let local = here.epoch_s.saturating_add(i64::from(here.utc_offset_s));
+    /// The clock's time in its local time zone. The stored offset is truncated to whole minutes.
+    pub fn at(clock: Here) -> Self {
+        let offset_s = clock.utc_offset_s / 60 * 60;
+        let local = clock.epoch_s.saturating_add(i64::from(clock.utc_offset_s));
         let (year, day) = year_and_day(days_before_year(1970) + local.div_euclid(DAY_S));
-        Self { year, day, second: small(local.rem_euclid(DAY_S)), offset_s }
+        Self { year, day, second: exact_i32(local.rem_euclid(DAY_S)), offset_s }
     }
 
-    /// A moment in UTC, in seconds since 1970.
+    /// The UTC time for a number of seconds since 1970.
     pub fn from_epoch(epoch_s: i64) -> Self {
         Self::at(Here { epoch_s, utc_offset_s: 0 })
     }
@@ -58,7 +56,8 @@ impl Time {
         self.utc_s() - days_before_year(1970) * DAY_S
     }
 
-    /// Seconds since the beginning of year 1, in UTC; earlier years count nothing.
+    /// Seconds since 0001-01-01 UTC. For an earlier time, only the day of the year and the time of
+    /// day count.
     pub fn era_s(self) -> i64 {
         let utc = self.utc();
         let years = if utc.year > 0 { days_before_year(utc.year) } else { 0 };
@@ -66,7 +65,7 @@ impl Time {
         (years + days) * DAY_S + i64::from(utc.second)
     }
 
-    /// The same moment, written in UTC.
+    /// The same instant with offset 0.
     pub fn utc(self) -> Self {
         match self.offset_s {
             0 => self,
@@ -74,7 +73,7 @@ impl Time {
         }
     }
 
-    /// Earlier or later, as moments.
+    /// Compares two instants, regardless of their offsets.
     pub fn compare(self, other: Self) -> Ordering {
         let key = |time: Self| {
             let utc = time.utc();
@@ -83,8 +82,8 @@ impl Time {
         key(self).cmp(&key(other))
     }
 
-    /// Year, month and day of the month, both from 1. Year 0 has no months: the
-    /// day is that of the year then, as in the reference.
+    /// The year, month and day of the month, the last two from 1. As in Pacemaker, year 0 gives
+    /// month 0 and the day of the year.
     pub fn gregorian(self) -> (i32, u32, u32) {
         if self.year == 0 {
             return (0, 0, unsigned(self.day));
@@ -109,9 +108,8 @@ impl Time {
         self.offset_s
     }
 
-    /// The date by week.
     pub fn iso_week(self) -> IsoWeek {
-        let first = january_first(self.year);
+        let first = weekday_of_january_1(self.year);
         let weekday = (self.day + first - 2).rem_euclid(7) + 1;
         let week = (self.day + 6 - weekday + first) / 7 - i32::from(first > 4);
         let (year, week) = if week < 1 {
@@ -125,8 +123,8 @@ impl Time {
         IsoWeek { year, week: unsigned(week), weekday: unsigned(weekday) }
     }
 
-    /// Later by a duration: first its years, then months, days, seconds. A day
-    /// of the month that is not there becomes the last one.
+    /// Adds a duration in the order years, months, days, seconds. If the resulting month does not
+    /// have the day, its last day is used.
     pub fn plus(self, duration: Duration) -> Self {
         self.plus_years(i64::from(duration.years))
             .plus_months(i64::from(duration.months))
@@ -134,7 +132,7 @@ impl Time {
             .plus_seconds(i64::from(duration.seconds))
     }
 
-    /// Earlier by a duration, in the same order.
+    /// Subtracts a duration, in the same order as [`Self::plus`].
     pub fn minus(self, duration: Duration) -> Self {
         let earlier = self.plus_years(-i64::from(duration.years));
         let earlier = match duration.months {
@@ -144,58 +142,54 @@ impl Time {
         earlier.plus_days(-i64::from(duration.days)).plus_seconds(-i64::from(duration.seconds))
     }
 
-    /// The same day of another year. The 366th day stays one, until days or
-    /// months are added.
+    /// Adds years and keeps the day of the year. Day 366 remains 366 even in a common year, until
+    /// days or months are added.
     pub fn plus_years(self, years: i64) -> Self {
-        Self { year: bounded(i64::from(self.year).saturating_add(years)), ..self }
+        Self { year: saturating_i32(i64::from(self.year).saturating_add(years)), ..self }
     }
 
-    /// The same day of another month, or its last.
+    /// Adds months and keeps the day of the month, or uses the last day if the month is shorter.
     pub fn plus_months(self, months: i64) -> Self {
         if self.day > days_in_year(self.year) && months >= 0 {
-            // The reference counts the months of such a day from a thirteenth,
-            // which no other follows.
+            // [TIME-11] Pacemaker puts day 366 of a common year in a thirteenth month, and cannot
+            // count forwards from there.
             return Self { day: days_in_year(self.year), ..self };
         }
         let (month, day) = self.month_and_day();
         let total = i64::from(self.year) * 12 + i64::from(month) - 1 + months;
-        let year = bounded(total.div_euclid(12));
-        let month = unsigned(small(total.rem_euclid(12))) + 1;
+        let year = saturating_i32(total.div_euclid(12));
+        let month = unsigned(exact_i32(total.rem_euclid(12))) + 1;
         let day = days_before_month(month, year) + day.min(days_in_month(month, year));
         Self { year, day, ..self }
     }
 
-    /// Weeks of seven days.
     pub fn plus_weeks(self, weeks: i64) -> Self {
         self.plus_days(weeks.saturating_mul(7))
     }
 
-    /// Days, over the bounds of years.
     pub fn plus_days(self, days: i64) -> Self {
         let day = days_before_year(self.year) + i64::from(self.day) - 1;
         let (year, day) = year_and_day(day.saturating_add(days));
         Self { year, day, ..self }
     }
 
-    /// Hours of 3,600 seconds.
     pub fn plus_hours(self, hours: i64) -> Self {
         self.plus_seconds(hours.saturating_mul(3600))
     }
 
-    /// Minutes of 60 seconds.
     pub fn plus_minutes(self, minutes: i64) -> Self {
         self.plus_seconds(minutes.saturating_mul(60))
     }
 
-    /// Seconds, over the bounds of days; there are no leap seconds.
+    /// Adds seconds, with a carry into the date. Leap seconds are ignored.
     pub fn plus_seconds(self, seconds: i64) -> Self {
         let total = i64::from(self.second).saturating_add(seconds);
-        let time = Self { second: small(total.rem_euclid(DAY_S)), ..self };
+        let time = Self { second: exact_i32(total.rem_euclid(DAY_S)), ..self };
         time.plus_days(total.div_euclid(DAY_S))
     }
 
-    /// Whether such a day and second exist.
-    pub(crate) fn exists(self) -> bool {
+    /// Whether the day of the year and the time of day are in range.
+    pub(crate) fn is_valid(self) -> bool {
         (1..=days_in_year(self.year)).contains(&self.day)
             && (0..DAY_S).contains(&i64::from(self.second))
     }
@@ -205,7 +199,7 @@ impl Time {
         day * DAY_S + i64::from(self.second) - i64::from(self.offset_s)
     }
 
-    /// The day behind a short year is the first of a thirteenth month.
+    /// The month and the day of the month. Day 366 of a common year is day 1 of month 13.
     fn month_and_day(self) -> (u32, i32) {
         let mut left = self.day;
         for month in 1..=12 {
@@ -219,14 +213,14 @@ impl Time {
     }
 }
 
-fn bounded(value: i64) -> i32 {
+fn saturating_i32(value: i64) -> i32 {
     i32::try_from(value).unwrap_or(if value < 0 { i32::MIN } else { i32::MAX })
 }
 
-/// For what is known to be small.
-fn small(value: i64) -> i32 {
+/// Converts a value that the caller has already reduced to the range of `i32`.
+fn exact_i32(value: i64) -> i32 {
     debug_assert!(i32::try_from(value).is_ok());
-    bounded(value)
+    saturating_i32(value)
 }
 
 fn unsigned(value: i32) -> u32 {

@@ -1,54 +1,50 @@
-//! Amounts of time by calendar units.
+//! ISO 8601 durations.
 
+use crate::number::is_space;
 use crate::time::ParseError;
-use crate::time::error::{Subject, excerpt};
-use crate::time::scan::is_space;
+use crate::time::error::{Expected, Reason, excerpt};
 
-/// An amount of time. What a year or a month is depends on the day that it is
-/// added to, so the four parts are kept apart; weeks are days, hours and
-/// minutes seconds.
+/// A duration in calendar units. The length of a year or a month depends on the date that it is
+/// added to, so the four fields are not converted into each other.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Duration {
-    /// Years.
     pub years: i32,
-    /// Months.
     pub months: i32,
-    /// Days, and weeks of seven.
+    /// Days, including 7 for each week.
     pub days: i32,
-    /// Seconds, and minutes and hours of them.
+    /// Seconds, including those of hours and minutes.
     pub seconds: i32,
 }
 
 impl Duration {
-    /// Reads `P1Y2M3W4DT5H6M7S` up to a blank, a `/` or the end: units in any
-    /// order (the last year and month count, others add up), numbers with sign.
-    /// A fraction without whole part counts as 0, one with it is refused.
+    /// [TIME-5] Parses a duration such as `P1Y2M3W4DT5H6M7S`, up to white space or a `/`.
+    ///
+    /// The units may come in any order, and numbers may be signed. If years or months are repeated,
+    /// the last value applies; repetitions of other units add up. A fraction without an integer
+    /// part counts as 0, and any other fraction is rejected.
     ///
     /// # Errors
-    /// Something else, no unit behind a number, a number beyond 31 bits.
+    /// The text has another form, a number has no unit, or an amount needs more than 31 bits.
     pub fn parse(text: &str) -> Result<Self, ParseError> {
-        let refuse = |why: &str| ParseError::new(text, Subject::Duration, why);
-        let units = text.strip_prefix('P').ok_or_else(|| refuse("it does not begin with 'P'"))?;
+        let error = |reason| ParseError::new(text, Expected::Duration, reason);
+        let units = text.strip_prefix('P').ok_or_else(|| error(Reason::MissingDurationPrefix))?;
         if units.is_empty() || units.starts_with(is_space) {
-            return Err(refuse("nothing follows 'P'"));
+            return Err(error(Reason::EmptyDuration));
         }
         let end = units.find(|c| c == '/' || is_space(c)).unwrap_or(units.len());
         let mut rest = &units[..end];
         let mut amount = Self::default();
         let mut in_time = false;
         while !rest.is_empty() {
-            if let Some(behind) = rest.strip_prefix('T') {
+            if let Some(after) = rest.strip_prefix('T') {
                 in_time = true;
-                rest = behind;
+                rest = after;
                 continue;
             }
-            let (value, behind) = number(rest).map_err(|why| {
-                refuse(&format!("{why} at '{}'", excerpt(&units[end - rest.len()..])))
-            })?;
-            let unit =
-                behind.chars().next().ok_or_else(|| refuse("the last number has no unit"))?;
-            amount.add(value, unit, in_time).map_err(|why| refuse(&why))?;
-            rest = &behind[unit.len_utf8()..];
+            let (value, after) = number(rest, &units[end - rest.len()..]).map_err(error)?;
+            let unit = after.chars().next().ok_or_else(|| error(Reason::MissingUnit))?;
+            amount.add(value, unit, in_time).map_err(error)?;
+            rest = &after[unit.len_utf8()..];
         }
         Ok(amount)
     }
@@ -62,7 +58,7 @@ impl Duration {
         (years + months + days) * crate::time::datetime::DAY_S + i64::from(self.seconds)
     }
 
-    fn add(&mut self, value: i32, unit: char, in_time: bool) -> Result<(), String> {
+    fn add(&mut self, value: i32, unit: char, in_time: bool) -> Result<(), Reason> {
         let (part, factor) = match unit {
             'Y' => {
                 self.years = value;
@@ -77,32 +73,31 @@ impl Duration {
             'H' => (&mut self.seconds, 3600),
             'M' => (&mut self.seconds, 60),
             'S' => (&mut self.seconds, 1),
-            _ => return Err(format!("'{unit}' is not a valid time unit")),
+            _ => return Err(Reason::Unit(unit)),
         };
         let sum = i64::from(*part) + i64::from(value) * factor;
-        *part = i32::try_from(sum).map_err(|_| TOO_LARGE.to_owned())?;
+        *part = i32::try_from(sum).map_err(|_| Reason::AmountTooLarge)?;
         Ok(())
     }
 }
 
-const TOO_LARGE: &str = "a number is too large";
-const NO_NUMBER: &str = "no valid integer";
-
-/// At most ten digits with a sign; or a fraction, which counts as nothing.
-fn number(text: &str) -> Result<(i32, &str), &'static str> {
+/// Splits off a signed number of at most ten digits, or a fraction, which counts as 0. `context` is
+/// the rest of the input, which an error quotes.
+fn number<'a>(text: &'a str, context: &str) -> Result<(i32, &'a str), Reason> {
+    let missing = || Reason::MissingNumber { at: excerpt(context) };
     let digits_of = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
     let fraction = text.strip_prefix(['.', ',']);
     if let Some(fraction) = fraction {
         let digits = digits_of(fraction);
-        return if digits == 0 { Err(NO_NUMBER) } else { Ok((0, &fraction[digits..])) };
+        return if digits == 0 { Err(missing()) } else { Ok((0, &fraction[digits..])) };
     }
     let unsigned = text.strip_prefix(['-', '+', ':']).unwrap_or(text);
     let digits = digits_of(unsigned).min(10);
     if digits == 0 {
-        return Err(NO_NUMBER);
+        return Err(missing());
     }
     let (number, rest) = unsigned.split_at(digits);
-    let value: i32 = number.parse().map_err(|_| TOO_LARGE)?;
+    let value: i32 = number.parse().map_err(|_| Reason::NumberTooLarge { at: excerpt(context) })?;
     Ok((if text.starts_with('-') { -value } else { value }, rest))
 }
 

@@ -1,13 +1,13 @@
-//! Times and durations as text.
+//! Formats times and durations as Pacemaker prints them.
 
 use std::fmt::Write;
 
 use crate::time::calendar::{month_abbreviation, weekday_abbreviation};
 use crate::time::{Duration, Time};
 
-/// How a date is written.
+/// The representation of a date.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Form {
+pub enum DateFormat {
     /// `2024-02-28`
     #[default]
     Calendar,
@@ -15,52 +15,54 @@ pub enum Form {
     Ordinal,
     /// `2024-W09-3`
     Week,
-    /// Seconds since the beginning of year 1, without date and time.
-    Era,
-    /// Seconds since 1970, likewise.
+    /// Seconds since 0001-01-01, instead of a date and a time of day.
+    SinceYearOne,
+    /// Seconds since 1970-01-01, instead of a date and a time of day.
     Epoch,
 }
 
-/// What is written of a time.
+/// The options of [`Time::format`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[deprecated = "later:Style=TimeFormat"]
 pub struct Style {
-    /// How the date is written.
-    pub form: Form,
-    /// In the time's own offset, and with it; else in UTC.
+    pub form: DateFormat,
+    /// Whether to print the time with its own offset instead of in UTC.
     pub local: bool,
-    /// The date.
+    /// Whether to print the date.
     pub date: bool,
-    /// The time of day.
+    /// Whether to print the time of day.
     pub time: bool,
-    /// Millionths of a second that belong to the time.
+    /// Microseconds to print after the seconds. A [`Time`] does not store them.
     pub micros: Option<u32>,
 }
 
 impl Style {
     /// `2024-02-28 12:30:00Z`
     pub const UTC: Self =
-        Self { form: Form::Calendar, local: false, date: true, time: true, micros: None };
+        Self { form: DateFormat::Calendar, local: false, date: true, time: true, micros: None };
     /// `2024-02-28 13:30:00 +01:00`
     pub const LOCAL: Self = Self { local: true, ..Self::UTC };
 
-    /// With another form.
-    pub fn form(self, form: Form) -> Self {
+    /// The same options with another representation of the date.
+    pub fn form(self, form: DateFormat) -> Self {
         Self { form, ..self }
     }
 }
 
 impl Time {
-    /// As text. Years before year 1 are written as C's unsigned numbers.
+    /// [TIME-20] Formats the time. As in Pacemaker, a negative year is printed as the unsigned
+    /// 32-bit number with the same bits.
+    #[deprecated = "later:show=format"]
     pub fn show(self, style: Style) -> String {
         match style.form {
-            Form::Era => with_micros(self.era_s(), style.micros),
-            Form::Epoch if self.year < 1 => with_micros(self.era_s() - EPOCH_S, style.micros),
-            Form::Epoch => with_micros(self.epoch_s(), style.micros),
-            _ => self.readable(style),
+            DateFormat::SinceYearOne => with_micros(self.era_s(), style.micros),
+            DateFormat::Epoch if self.year < 1 => with_micros(self.era_s() - EPOCH_S, style.micros),
+            DateFormat::Epoch => with_micros(self.epoch_s(), style.micros),
+            _ => self.format_date_and_time(style),
         }
     }
 
-    fn readable(self, style: Style) -> String {
+    fn format_date_and_time(self, style: Style) -> String {
         let time = if style.local { self } else { self.utc() };
         let mut text = String::new();
         if style.date {
@@ -88,24 +90,25 @@ impl Time {
         text
     }
 
-    fn date(self, form: Form) -> String {
+    fn date(self, form: DateFormat) -> String {
         match form {
-            Form::Week => {
+            DateFormat::Week => {
                 let week = self.iso_week();
-                format!("{}-W{:02}-{}", as_c(week.year), week.week, week.weekday)
+                format!("{}-W{:02}-{}", unsigned_year(week.year), week.week, week.weekday)
             }
-            Form::Ordinal => {
+            DateFormat::Ordinal => {
                 let (year, day) = self.ordinal();
-                format!("{}-{day:03}", as_c(year))
+                format!("{}-{day:03}", unsigned_year(year))
             }
             _ => {
                 let (year, month, day) = self.gregorian();
-                format!("{:04}-{month:02}-{day:02}", as_c(year))
+                format!("{:04}-{month:02}-{day:02}", unsigned_year(year))
             }
         }
     }
 
-    /// As C's `ctime` writes the local time: `Wed Feb 28 12:30:00 2024`.
+    /// Formats the local time like C's `ctime`: `Wed Feb 28 12:30:00 2024`.
+    #[deprecated = "later:show_like_ctime=format_ctime"]
     pub fn show_like_ctime(self) -> String {
         let (year, month, day) = self.gregorian();
         let (hour, minute, second) = self.time_of_day();
@@ -116,8 +119,9 @@ impl Time {
 }
 
 impl Duration {
-    /// As text: `1 year  2 months  3 days 14706 seconds (4 hours 5 minutes 6
-    /// seconds)`, with blanks where the reference has them.
+    /// [TIME-21] Formats the duration with Pacemaker's padding, for example as `1 year  2 months  3
+    /// days 14706 seconds (4 hours 5 minutes 6 seconds)`.
+    #[deprecated = "later:show=format"]
     pub fn show(self) -> String {
         let mut text = String::new();
         for (amount, unit, width) in
@@ -155,7 +159,7 @@ fn with_micros(seconds: i64, micros: Option<u32>) -> String {
     micros.map_or_else(|| seconds.to_string(), |micros| format!("{seconds}.{micros:06}"))
 }
 
-fn as_c(year: i32) -> u32 {
+fn unsigned_year(year: i32) -> u32 {
     year.cast_unsigned()
 }
 
@@ -166,14 +170,14 @@ mod tests {
 
     #[test]
     fn times_in_all_forms() {
-        let here = Here { epoch_s: 1_709_123_400, utc_offset_s: 3600 };
-        let time = Time::at(here);
+        let clock = Here { epoch_s: 1_709_123_400, utc_offset_s: 3600 };
+        let time = Time::at(clock);
         assert_eq!(time.show(Style::UTC), "2024-02-28 12:30:00Z");
         assert_eq!(time.show(Style::LOCAL), "2024-02-28 13:30:00 +01:00");
-        assert_eq!(time.show(Style::UTC.form(Form::Ordinal)), "2024-059 12:30:00Z");
-        assert_eq!(time.show(Style::UTC.form(Form::Week)), "2024-W09-3 12:30:00Z");
-        assert_eq!(time.show(Style::UTC.form(Form::Epoch)), "1709123400");
-        assert_eq!(time.show(Style::UTC.form(Form::Era)), "63844720200");
+        assert_eq!(time.show(Style::UTC.form(DateFormat::Ordinal)), "2024-059 12:30:00Z");
+        assert_eq!(time.show(Style::UTC.form(DateFormat::Week)), "2024-W09-3 12:30:00Z");
+        assert_eq!(time.show(Style::UTC.form(DateFormat::Epoch)), "1709123400");
+        assert_eq!(time.show(Style::UTC.form(DateFormat::SinceYearOne)), "63844720200");
         assert_eq!(time.show_like_ctime(), "Wed Feb 28 13:30:00 2024");
         let micros = Style { micros: Some(7), ..Style::UTC };
         assert_eq!(time.show(micros), "2024-02-28 12:30:00.000007Z");

@@ -1,21 +1,20 @@
-//! Dates, times and durations as Pacemaker reads and writes them.
+//! Dates, times and durations as Pacemaker parses and prints them.
 //!
-//! [`Time`] is a moment with the offset that it was given with, [`Duration`] an
-//! amount by calendar units, [`Period`] a span between two moments. They are
-//! read from ISO 8601 as `iso8601` takes it, with what it tolerates beside it;
-//! `docs/spec/time.md` has the rules.
+//! [`Time`] is a point in time with a UTC offset, [`Duration`] an amount in calendar units, and
+//! [`Period`] the span between two times. The parsers accept the same ISO 8601 forms and deviations
+//! as Pacemaker's `iso8601` tool; `docs/spec/time.md` specifies them.
 //!
-//! There is no clock here: what the current time and the local offset are is
-//! said by the caller ([`Here`]).
+//! This module reads no clock. The caller passes the current time and the local UTC offset as a
+//! [`LocalClock`].
 //!
 //! ```
-//! use pcmk_types::time::{Duration, Here, Style, Time};
+//! use pcmk_types::time::{Duration, LocalClock, Time, TimeFormat};
 //!
-//! let here = Here { epoch_s: 0, utc_offset_s: 3600 };
-//! let time = Time::parse("2024-W09-4 23:30:00 -02:00", here).unwrap();
-//! assert_eq!(time.show(Style::UTC), "2024-03-01 01:30:00Z");
+//! let clock = LocalClock { epoch_s: 0, utc_offset_s: 3600 };
+//! let time = Time::parse("2024-W09-4 23:30:00 -02:00", clock).unwrap();
+//! assert_eq!(time.format(TimeFormat::UTC), "2024-03-01 01:30:00Z");
 //! let later = time.plus(Duration::parse("P1MT30M").unwrap());
-//! assert_eq!(later.show(Style::UTC), "2024-03-30 02:00:00Z");
+//! assert_eq!(later.format(TimeFormat::UTC), "2024-03-30 02:00:00Z");
 //! ```
 
 mod calendar;
@@ -34,15 +33,16 @@ pub use calendar::{
 pub use datetime::{IsoWeek, Time};
 pub use duration::Duration;
 pub use error::ParseError;
-pub use format::{Form, Style};
+pub use format::{DateFormat, Style};
 pub use period::Period;
 
-/// The moment and the place in which a text is read: some forms leave out the
+/// A reading of the wall clock with the local UTC offset. Parsers use it when the input omits the
 /// date or the offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Here=LocalClock"]
 pub struct Here {
     /// Seconds since 1970-01-01 UTC.
     pub epoch_s: i64,
-    /// Seconds east of UTC of the local time zone at that moment.
+    /// The offset of the local time zone at that time, in seconds east of UTC.
     pub utc_offset_s: i32,
 }

@@ -1,55 +1,58 @@
-//! Dates and times from text.
+//! Parses ISO 8601 dates and times.
 
+use crate::number::is_space;
 use crate::time::calendar::{
-    days_before_month, days_in_month, days_in_year, january_first, weeks_in_year,
+    days_before_month, days_in_month, days_in_year, weekday_of_january_1, weeks_in_year,
 };
 use crate::time::datetime::DAY_S;
-use crate::time::error::Subject;
-use crate::time::scan::{ANY, is_space, numbers};
+use crate::time::error::{Expected, Reason};
+use crate::time::scan::{ANY_WIDTH, scan_numbers};
 use crate::time::{Here, ParseError, Time};
 
 impl Time {
-    /// Reads a date (`YYYY-MM-DD`, `YYYYMMDD`, `YYYY-DDD`, `YYYY-Www-D`), with
-    /// a time behind `T` or a blank (`HH`, `HH:MM`, `HH:MM:SS`, `HHMMSS`) and an
-    /// offset, with or without a blank (`Z` stands anywhere); a time alone, which
-    /// is of today; or `epoch`. What follows is not looked at.
+    /// [TIME-1] Parses a date with an optional time, a time on the current date, or `epoch`.
     ///
-    /// A date alone is midnight in UTC; a time without offset is local.
+    /// A date is `YYYY-MM-DD`, `YYYYMMDD`, `YYYY-DDD` or `YYYY-Www-D`. A time (`HH`, `HH:MM`,
+    /// `HH:MM:SS` or `HHMMSS`) follows after `T` or a space. An offset may follow the time, with or
+    /// without a space, and a `Z` anywhere after the date means UTC. Trailing text is ignored.
+    ///
+    /// A date without a time means midnight UTC. A time without an offset is local.
     ///
     /// # Errors
-    /// Another form, or a day or time that does not exist.
-    pub fn parse(text: &str, here: Here) -> Result<Self, ParseError> {
-        let refuse = |why: &str| ParseError::new(text, Subject::Date, why);
+    /// The text has another form, or the date or time does not exist.
+    pub fn parse(text: &str, clock: Here) -> Result<Self, ParseError> {
+        let error = |reason| ParseError::new(text, Expected::Date, reason);
         if text.is_empty() {
-            return Err(refuse("it is empty"));
+            return Err(error(Reason::Empty));
         }
         let bare_time = text.strip_prefix('T');
         let bare_time =
             bare_time.or_else(|| (text.as_bytes().get(2) == Some(&b':')).then_some(text));
         let (date, time) = match bare_time {
-            Some(time) => (Self::at(here), Some(time)),
+            Some(time) => (Self::at(clock), Some(time)),
             None if is_epoch(text) => return Ok(Self::from_epoch(0)),
-            None => (date(text).map_err(|why| refuse(&why))?, time_behind(text)),
+            None => (date(text).map_err(error)?, time_after_date(text)),
         };
         let parsed = match time {
-            Some(time) => date.with_time(time, here)?,
+            Some(time) => date.with_time(time, clock)?,
             None => date,
         };
-        if parsed.exists() { Ok(parsed) } else { Err(refuse("there is no such day")) }
+        if parsed.is_valid() { Ok(parsed) } else { Err(error(Reason::NoSuchDay)) }
     }
 
-    fn with_time(self, text: &str, here: Here) -> Result<Self, ParseError> {
+    fn with_time(self, text: &str, clock: Here) -> Result<Self, ParseError> {
         let second = time_of_day(text)?;
         let offset = attached_offset(text)
             .or_else(|| text.find('Z').map(|at| &text[at..]))
             .or_else(|| text.find(' ').map(|at| text[at..].trim_start_matches(is_space)));
         let offset_s = match offset {
             // The current local offset applies, whatever the date.
-            None => here.utc_offset_s,
+            None => clock.utc_offset_s,
             Some(offset) => parse_offset(offset)?,
         };
         let time = Self { second, offset_s, ..self };
         if i64::from(second) < DAY_S {
+            // [TIME-4] 24:00:00 is midnight of the next day.
             return Ok(time);
         }
         Ok(Self { second: 0, ..time }.plus_days(1))
@@ -69,90 +72,92 @@ fn is_epoch(text: &str) -> bool {
     word && text[5..].chars().next().is_none_or(|next| next == '/' || is_space(next))
 }
 
-/// The date at the beginning, at midnight in UTC.
-fn date(text: &str) -> Result<Time, String> {
-    let (mut fields, _) = numbers(text, [ANY; 3], &["-", "-"]);
+/// Parses the date at the start of `text`, as midnight UTC.
+fn date(text: &str) -> Result<Time, Reason> {
+    let (mut fields, _) = scan_numbers(text, [ANY_WIDTH; 3], &["-", "-"]);
     if fields.len() == 1 {
-        fields = numbers(text, [4, 2, 2], &["", ""]).0;
+        fields = scan_numbers(text, [4, 2, 2], &["", ""]).0;
     }
     if let [year, month, day] = fields[..] {
         return calendar_date(year, month, day);
     }
-    if let [year, day] = numbers(text, [ANY; 2], &["-"]).0[..] {
+    if let [year, day] = scan_numbers(text, [ANY_WIDTH; 2], &["-"]).0[..] {
         return ordinal_date(year, day);
     }
-    if let [year, week, day] = numbers(text, [ANY; 3], &["-W", "-"]).0[..] {
+    if let [year, week, day] = scan_numbers(text, [ANY_WIDTH; 3], &["-W", "-"]).0[..] {
         return week_date(year, week, day);
     }
-    Err("it is not in a supported format".to_owned())
+    Err(Reason::UnsupportedFormat)
 }
 
-/// The day may be 0 or less, as in 2.1.5: so many before the first.
-fn calendar_date(year: i32, month: i32, day: i32) -> Result<Time, String> {
+/// As in Pacemaker 2.1.5, a day of 0 or less counts backwards from the first of the month.
+fn calendar_date(year: i32, month: i32, day: i32) -> Result<Time, Reason> {
     if !(1..=12).contains(&month) {
-        return Err(format!("'{month}' is not a valid month"));
+        return Err(Reason::Month(month));
     }
     let month = month.unsigned_abs();
     if day > days_in_month(month, year) {
-        return Err(format!("'{day}' is not a valid day of the month"));
+        return Err(Reason::DayOfMonth(day));
     }
     ordinal_date(year, day.saturating_add(days_before_month(month, year)))
 }
 
-fn ordinal_date(year: i32, day: i32) -> Result<Time, String> {
+fn ordinal_date(year: i32, day: i32) -> Result<Time, Reason> {
     if day > days_in_year(year) {
-        return Err(format!("year {year} has no day {day}"));
+        return Err(Reason::DayOfYear { year, day });
     }
     Ok(Time { year, day, second: 0, offset_s: 0 })
 }
 
-/// The week may be 0 or less, as in 2.1.5: so many before the first.
-fn week_date(year: i32, week: i32, day: i32) -> Result<Time, String> {
+/// As in Pacemaker 2.1.5, a week of 0 or less counts backwards from the first week.
+fn week_date(year: i32, week: i32, day: i32) -> Result<Time, Reason> {
     if week > weeks_in_year(year) {
-        return Err(format!("year {year} has no week {week}"));
+        return Err(Reason::Week { year, week });
     }
     if !(1..=7).contains(&day) {
-        return Err(format!("'{day}' is not a valid day of the week"));
+        return Err(Reason::Weekday(day));
     }
-    let first = i64::from(january_first(year));
+    let first = i64::from(weekday_of_january_1(year));
     let monday = if first <= 4 { 1 - first } else { 8 - first };
     let start = Time { year, day: 1, second: 0, offset_s: 0 };
     Ok(start.plus_days((i64::from(week) - 1) * 7 + monday + i64::from(day) - 1))
 }
 
-/// What stands behind the date and a `T` or a blank.
-fn time_behind(text: &str) -> Option<&str> {
+/// The text after the date and its separator, which is `T` or a space.
+fn time_after_date(text: &str) -> Option<&str> {
     let date_part = |c: char| c.is_ascii_digit() || c == '-' || c == 'W';
     text.trim_start_matches(date_part).strip_prefix([' ', 'T'])
 }
 
-/// Seconds of the day, up to a whole day for 24:00:00. Nothing is midnight.
+/// Parses a time of day into seconds since midnight. 24:00:00 gives a whole day, and an empty text
+/// gives 0.
 fn time_of_day(text: &str) -> Result<i32, ParseError> {
-    let refuse = |why: &str| ParseError::new(text, Subject::TimeOfDay, why);
-    let (mut fields, mut ended) = numbers(text, [ANY; 3], &[":", ":"]);
+    let error = |reason| ParseError::new(text, Expected::TimeOfDay, reason);
+    let (mut fields, mut is_blank) = scan_numbers(text, [ANY_WIDTH; 3], &[":", ":"]);
     if fields.len() == 1 {
-        let (again, _) = numbers(text, [2; 3], &["", ""]);
-        fields = again;
-        ended = false;
+        let (unseparated, _) = scan_numbers(text, [2; 3], &["", ""]);
+        fields = unseparated;
+        is_blank = false;
     }
-    if fields.is_empty() && !ended {
-        return Err(refuse("it does not begin with a number"));
+    if fields.is_empty() && !is_blank {
+        return Err(error(Reason::MissingHour));
     }
     fields.resize(3, 0);
     let (hour, minute, second) = (fields[0], fields[1], fields[2]);
     if !(0..24).contains(&hour) && (hour, minute, second) != (24, 0, 0) {
-        return Err(refuse(&format!("{hour} is not a valid hour")));
+        return Err(error(Reason::Hour(hour)));
     }
     if !(0..60).contains(&minute) {
-        return Err(refuse(&format!("{minute} is not a valid minute")));
+        return Err(error(Reason::Minute(minute)));
     }
     if !(0..60).contains(&second) {
-        return Err(refuse(&format!("{second} is not a valid second")));
+        return Err(error(Reason::Second(second)));
     }
     Ok(hour * 3600 + minute * 60 + second)
 }
 
-/// An offset east of UTC; anything that is none counts as UTC.
+/// Parses an offset into seconds east of UTC. A text that starts with neither a sign nor a digit
+/// means UTC.
 fn parse_offset(text: &str) -> Result<i32, ParseError> {
     match text.chars().next() {
         Some('-') => time_of_day(&text[1..]).map(|seconds| -seconds),
@@ -165,13 +170,13 @@ fn parse_offset(text: &str) -> Result<i32, ParseError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::{Form, Style};
+    use crate::time::{DateFormat, Style};
 
-    const HERE: Here = Here { epoch_s: 1_700_000_000, utc_offset_s: -3 * 3600 - 1800 };
+    const CLOCK: Here = Here { epoch_s: 1_700_000_000, utc_offset_s: -3 * 3600 - 1800 };
 
     fn shown(text: &str) -> String {
-        let time = Time::parse(text, HERE).expect(text);
-        time.show(Style { form: Form::Calendar, local: true, ..Style::UTC })
+        let time = Time::parse(text, CLOCK).expect(text);
+        time.show(Style { form: DateFormat::Calendar, local: true, ..Style::UTC })
     }
 
     #[test]
@@ -230,7 +235,7 @@ mod tests {
             "epochal",
             "\u{e9}\u{e9}",
         ] {
-            let why = Time::parse(text, HERE).expect_err(text).to_string();
+            let why = Time::parse(text, CLOCK).expect_err(text).to_string();
             assert!(why.contains(" ISO 8601 "), "{why}");
         }
     }

@@ -1,55 +1,55 @@
-//! Spans between two moments.
+//! ISO 8601 time periods.
 
-use crate::time::error::Subject;
+use crate::time::error::{Expected, Reason};
 use crate::time::{Duration, Here, ParseError, Time};
 
-/// From one moment to another.
+/// The span between two times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
-    /// Its beginning.
     pub start: Time,
-    /// Its end; may lie before the beginning.
+    /// The end, which may precede the start.
     pub end: Time,
 }
 
 impl Period {
-    /// Reads `START/END`, `START/DURATION`, `DURATION/END`, or a duration from
-    /// now on.
+    /// [TIME-6] Parses `START/END`, `START/DURATION`, `DURATION/END`, or a duration that starts
+    /// now.
     ///
     /// # Errors
-    /// A part that is none, two durations, a start alone, an end that is no day.
-    pub fn parse(text: &str, here: Here) -> Result<Self, ParseError> {
-        let refuse = |why: &str| ParseError::new(text, Subject::Period, why);
+    /// A part is invalid, both parts are durations, there is only a start, or the calculated start
+    /// or end is not a valid date.
+    pub fn parse(text: &str, clock: Here) -> Result<Self, ParseError> {
+        let error = |reason| ParseError::new(text, Expected::Period, reason);
         let second = text.split_once('/').map(|(_, second)| second);
         let is_duration = |part: &str| part.starts_with('P');
         let period = match second {
-            _ if text.is_empty() => return Err(refuse("it is empty")),
+            _ if text.is_empty() => return Err(error(Reason::Empty)),
             Some(end) if is_duration(text) && is_duration(end) => {
-                return Err(refuse("it has two durations"));
+                return Err(error(Reason::TwoDurations));
             }
             Some(end) if is_duration(text) => {
                 let length = Duration::parse(text)?;
-                let end = Time::parse(end, here)?;
+                let end = Time::parse(end, clock)?;
                 Self { start: end.minus(length), end }
             }
             Some(length) if is_duration(length) => {
-                let start = Time::parse(text, here)?;
+                let start = Time::parse(text, clock)?;
                 Self { start, end: start.plus(Duration::parse(length)?) }
             }
-            Some(end) => Self { start: Time::parse(text, here)?, end: Time::parse(end, here)? },
+            Some(end) => Self { start: Time::parse(text, clock)?, end: Time::parse(end, clock)? },
             None if is_duration(text) => {
-                let start = Time::at(here);
+                let start = Time::at(clock);
                 Self { start, end: start.plus(Duration::parse(text)?) }
             }
             None => {
-                Time::parse(text, here)?;
-                return Err(refuse("it has no duration or ending time"));
+                Time::parse(text, clock)?;
+                return Err(error(Reason::MissingEnd));
             }
         };
-        match (period.start.exists(), period.end.exists()) {
+        match (period.start.is_valid(), period.end.is_valid()) {
             (true, true) => Ok(period),
-            (false, _) => Err(refuse("its start is not a valid date")),
-            (_, false) => Err(refuse("its end is not a valid date")),
+            (false, _) => Err(error(Reason::InvalidStart)),
+            (_, false) => Err(error(Reason::InvalidEnd)),
         }
     }
 }
@@ -61,7 +61,7 @@ mod tests {
 
     #[test]
     fn errors_name_the_part_that_is_wrong() {
-        for (text, place, ending) in [
+        for (text, function, ending) in [
             ("", "crm_time_parse_period", "No ISO 8601 time period given"),
             ("2019-01-01/", "parse_date", "No ISO 8601 date/time specification given"),
             ("2019-13-01/P1M", "parse_date", "because '13' is not a valid month"),
@@ -70,14 +70,14 @@ mod tests {
             ("P1YM/2019-02-20", "crm_time_parse_duration", "no valid integer at 'M/2019-02-20'"),
         ] {
             let why = Period::parse(text, Here::default()).expect_err(text);
-            assert_eq!(why.place(), place, "{text}");
+            assert_eq!(why.upstream_function(), function, "{text}");
             assert!(why.to_string().ends_with(ending), "{why}");
         }
     }
 
     #[test]
     fn all_forms() {
-        let here = Here { epoch_s: 86_400, utc_offset_s: 0 };
+        let clock = Here { epoch_s: 86_400, utc_offset_s: 0 };
         for (text, start, end) in [
             ("2005-040/2005-043", "2005-02-09 00:00:00Z", "2005-02-12 00:00:00Z"),
             ("2005-040/P1M", "2005-02-09 00:00:00Z", "2005-03-09 00:00:00Z"),
@@ -85,12 +85,12 @@ mod tests {
             ("PT1H", "1970-01-02 00:00:00Z", "1970-01-02 01:00:00Z"),
             ("epoch/P1D", "1970-01-01 00:00:00Z", "1970-01-02 00:00:00Z"),
         ] {
-            let period = Period::parse(text, here).expect(text);
+            let period = Period::parse(text, clock).expect(text);
             assert_eq!(period.start.show(Style::UTC), start, "{text}");
             assert_eq!(period.end.show(Style::UTC), end, "{text}");
         }
         for text in ["", "P1D/P1D", "2005-040", "2005-040/", "/2005-040", "x/P1D", "P1D/x", "P/"] {
-            assert!(Period::parse(text, here).is_err(), "{text}");
+            assert!(Period::parse(text, clock).is_err(), "{text}");
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Behaviour as of Pacemaker 2.1.5; output as XML as of 2.1.9.
 
 use pcmk_types::codes::ExitCode;
-use pcmk_types::time::{Duration, Form, ParseError, Period, Style, Time};
+use pcmk_types::time::{DateFormat, Duration, ParseError, Period, Style, Time};
 use sched_model::report::Reports;
 
 use crate::arguments::{Opt, Parsed};
@@ -93,7 +93,7 @@ fn print(given: &Parsed, output: &mut Output) -> Result<bool, String> {
     let verbosity = given.options.iter().filter(|(name, _)| *name == "verbose").count();
     let invalid = |what: &str, text: &str, why: ParseError| {
         let reports = Reports::default();
-        reports.complaint(why.place(), why.to_string());
+        reports.complaint(why.upstream_function(), why.to_string());
         tell(&reports, verbosity);
         format!("Invalid {what} specified: {text}")
     };
@@ -151,12 +151,12 @@ fn show(output: &mut Output, label: &str, element: &'static str, text: &str) {
 
 fn style(given: &Parsed) -> Style {
     let forms = [
-        ("seconds", Form::Era),
-        ("epoch", Form::Epoch),
-        ("week", Form::Week),
-        ("ordinal", Form::Ordinal),
+        ("seconds", DateFormat::SinceYearOne),
+        ("epoch", DateFormat::Epoch),
+        ("week", DateFormat::Week),
+        ("ordinal", DateFormat::Ordinal),
     ];
     let form = forms.into_iter().find(|(name, _)| given.has(name));
-    let form = form.map_or(Form::Calendar, |(_, form)| form);
+    let form = form.map_or(DateFormat::Calendar, |(_, form)| form);
     Style { local: given.has("local"), ..Style::UTC.form(form) }
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use sansio::Rng;
 
-/// 2.1.5 misreads half-hour zones west of UTC, so none is listed; `ha-time` tests them.
+/// 2.1.5 misreads half-hour zones west of UTC, so none is listed; `pcmk_types::time` tests them.
 const ZONES: [&str; 5] =
     ["UTC", "Europe/Berlin", "America/Sao_Paulo", "Asia/Kathmandu", "Pacific/Auckland"];
 const MODIFIERS: [&str; 9] = ["", "-s", "-S", "-L", "-O", "-W", "-LO", "-WL", "-sS"];

@@ -6,7 +6,7 @@ use ha_xml::{Document, NodeRef};
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::integer;
 use pcmk_types::options::{OptionSpec, cluster, resolve_names};
-use pcmk_types::score::{Colours, INFINITY};
+use pcmk_types::score::{HealthScores, INFINITY};
 
 use crate::attributes::{AttrSets, Attrs, value};
 use crate::role::NoQuorum;
@@ -88,7 +88,7 @@ pub struct Options {
     /// The base of progressive health.
     pub health_base: i32,
     /// What the colours are worth.
-    pub colours: Colours,
+    pub colours: HealthScores,
     /// How nodes are chosen.
     pub placement: Placement,
     /// Resources are locked to nodes that are shut down.
@@ -220,12 +220,12 @@ fn read_health(all: &Attrs) -> (Health, Arc<str>) {
     (health, option.text(configured(all, option)).into())
 }
 
-fn colours(health: Health, score: impl Fn(&OptionSpec) -> i32) -> Colours {
+fn colours(health: Health, score: impl Fn(&OptionSpec) -> i32) -> HealthScores {
     match health {
-        Health::None => Colours::default(),
-        Health::MigrateOnRed => Colours { red: -INFINITY, ..Colours::default() },
-        Health::OnlyGreen => Colours { red: -INFINITY, yellow: -INFINITY, green: 0 },
-        Health::Progressive | Health::Custom => Colours {
+        Health::None => HealthScores::default(),
+        Health::MigrateOnRed => HealthScores { red: -INFINITY, ..HealthScores::default() },
+        Health::OnlyGreen => HealthScores { red: -INFINITY, yellow: -INFINITY, green: 0 },
+        Health::Progressive | Health::Custom => HealthScores {
             red: score(&cluster::NODE_HEALTH_RED),
             yellow: score(&cluster::NODE_HEALTH_YELLOW),
             green: score(&cluster::NODE_HEALTH_GREEN),

@@ -7,7 +7,7 @@ use pcmk_types::FeatureSet;
 use pcmk_types::boolean::{is_true, parse_boolean};
 use pcmk_types::interval::interval_ms_or_zero;
 use pcmk_types::number::{int_at_least, integer};
-use pcmk_types::score::{Colours, parse_score_with};
+use pcmk_types::score::{HealthScores, parse_score_with};
 
 use crate::attributes::{Attrs, put};
 use crate::cluster::Cluster;
@@ -486,7 +486,7 @@ fn is_unique(meta: &Attrs, feature_set: FeatureSet) -> bool {
 }
 
 /// `None` means the default.
-fn migration_threshold(word: &str, colours: &Colours, feature_set: FeatureSet) -> Option<i32> {
+fn migration_threshold(word: &str, colours: &HealthScores, feature_set: FeatureSet) -> Option<i32> {
     match parse_score_with(word, colours) {
         _ if word.eq_ignore_ascii_case("default") => None,
         Some(threshold @ 0..) => Some(threshold),
