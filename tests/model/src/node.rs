@@ -138,11 +138,11 @@ impl Node {
 
 fn with_call(task: Task, version: Version, apply: impl FnOnce(&Call<'_>)) {
     let action = match task {
-        Task::Probe => "monitor",
-        Task::Start => "start",
-        Task::Stop => "stop",
-        Task::MigrateTo => "migrate_to",
-        Task::MigrateFrom => "migrate_from",
+        Task::Probe => &pcmk_types::Task::Monitor,
+        Task::Start => &pcmk_types::Task::Start,
+        Task::Stop => &pcmk_types::Task::Stop,
+        Task::MigrateTo => &pcmk_types::Task::MigrateTo,
+        Task::MigrateFrom => &pcmk_types::Task::MigrateFrom,
     };
     let parameters = [
         ("version", &*version.to_string()),

@@ -1,13 +1,14 @@
 //! Operation keys (`RESOURCE_TASK_INTERVAL`), transition keys (`ACTION:TRANSITION:TARGET_RC:UUID`)
 //! and transition magic (`STATUS:RC;TRANSITION_KEY`).
 
-use crate::ExecStatus;
+use crate::{ExecStatus, Task};
 
 /// The UUID in the transition key of an operation that no transition requested.
 const NO_TRANSITION: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-/// The key of an operation.
-pub fn op_key(rsc: &str, task: &str, interval_ms: u32) -> String {
+/// The key of an operation, such as `web_monitor_10000`.
+pub fn op_key(rsc: &str, task: &Task, interval_ms: u32) -> String {
+    let task = task.as_str();
     let mut key = String::with_capacity(rsc.len() + task.len() + "__3600000".len());
     key.extend([rsc, "_", task, "_"]);
     match interval_ms {
@@ -17,9 +18,9 @@ pub fn op_key(rsc: &str, task: &str, interval_ms: u32) -> String {
     key
 }
 
-/// Whether a key is that of a task that does not recur, whatever the case of its letters.
-pub fn is_key_of(key: &str, rsc: &str, task: &str) -> bool {
-    let (key, rsc, task) = (key.as_bytes(), rsc.as_bytes(), task.as_bytes());
+/// Whether `key` equals `op_key(rsc, task, 0)`, ignoring case. It does not allocate.
+pub fn is_key_of(key: &str, rsc: &str, task: &Task) -> bool {
+    let (key, rsc, task) = (key.as_bytes(), rsc.as_bytes(), task.as_str().as_bytes());
     key.len() == rsc.len() + task.len() + "__0".len()
         && key.ends_with(b"_0")
         && key[rsc.len()] == b'_'
@@ -27,13 +28,33 @@ pub fn is_key_of(key: &str, rsc: &str, task: &str) -> bool {
         && key[..rsc.len()].eq_ignore_ascii_case(rsc)
 }
 
-/// The key of a notification: `RESOURCE_TYPE_notify_TASK_0`.
-pub fn notify_key(rsc: &str, kind: &str, task: &str) -> String {
+/// The key of a notification: `RESOURCE_TYPE_notify_TASK_0`. `kind` is `pre` or `post`, with the
+/// prefix `confirmed-` for the event that follows all notifications.
+pub fn notify_key(rsc: &str, kind: &str, task: &Task) -> String {
     format!("{rsc}_{kind}_notify_{task}_0")
 }
 
-/// Takes a key apart: resource, task, interval in milliseconds.
-pub fn parse_op_key(key: &str) -> Option<(&str, &str, u32)> {
+/// The ID of the history entry for a resource's latest non-recurring action, migrations excepted.
+pub fn last_entry_id(rsc: &str) -> String {
+    [rsc, "_last_0"].concat()
+}
+
+/// The ID of the history entry for a resource's latest unexpected result.
+pub fn last_failure_id(rsc: &str) -> String {
+    [rsc, "_last_failure_0"].concat()
+}
+
+/// Splits an operation key into the resource ID, the task and the interval in milliseconds.
+pub fn parse_op_key(key: &str) -> Option<(&str, Task, u32)> {
+    split_op_key(key).map(|(rsc, task, interval_ms)| (rsc, task.into(), interval_ms))
+}
+
+/// Like [`parse_op_key`], but borrows the task's name. In the key of a notification, that name is
+/// `TYPE_notify_TASK`.
+///
+/// Resource IDs may contain underscores, so the key is split from the right. The only tasks with
+/// underscores that this recognizes are migrations and notifications.
+pub fn split_op_key(key: &str) -> Option<(&str, &str, u32)> {
     if key.len() < 5 {
         return None;
     }
@@ -58,11 +79,11 @@ pub fn parse_op_key(key: &str) -> Option<(&str, &str, u32)> {
     Some((&key[..action_at], &key[action_at + 1..interval_at], interval))
 }
 
-/// Where the name without an instance's number ends.
+/// The length of a resource ID without its `:N` instance suffix.
 fn base_end(id: &str) -> usize {
     let digits = id.bytes().rev().take_while(u8::is_ascii_digit).count();
     let rest = id.len() - digits;
-    // A name that is all digits, or begins with the colon, has no instance.
+    // An ID that has only digits, or nothing before the colon, has no instance suffix.
     if rest > 1 && id.as_bytes()[rest - 1] == b':' {
         if digits == 0 { id.len() } else { rest - 1 }
     } else {
@@ -70,12 +91,12 @@ fn base_end(id: &str) -> usize {
     }
 }
 
-/// A resource's name without the number of its instance.
+/// A resource ID without its instance suffix: `web` for `web:1`.
 pub fn clone_strip(id: &str) -> &str {
     &id[..base_end(id)]
 }
 
-/// The name of the first instance.
+/// The ID of the first instance of the same clone: `web:0` for `web:1` or `web`.
 pub fn clone_zero(id: &str) -> String {
     format!("{}:0", clone_strip(id))
 }
@@ -95,7 +116,8 @@ pub fn unplanned_transition_key(call_id: impl Into<i64>, target_rc: i32) -> Stri
     transition_key(call_id, -1, target_rc, NO_TRANSITION)
 }
 
-/// A transition key taken apart: action, transition, expected status, UUID.
+/// Splits a transition key into the action ID, the transition ID, the expected exit status and the
+/// DC's UUID.
 pub fn parse_transition_key(key: &str) -> Option<(i64, i64, i32, &str)> {
     let mut parts = key.splitn(4, [':']);
     let action = parts.next()?.parse().ok()?;
@@ -132,7 +154,8 @@ mod tests {
             ("vm_1", "migrate_to", 0),
             ("db", "confirmed-pre_notify_start", 0),
         ] {
-            let key = op_key(rsc, task, interval_ms);
+            let task = Task::from(task);
+            let key = op_key(rsc, &task, interval_ms);
             assert_eq!(parse_op_key(&key), Some((rsc, task, interval_ms)));
         }
     }

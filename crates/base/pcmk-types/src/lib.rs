@@ -24,8 +24,10 @@ pub mod ocf;
 pub mod options;
 pub mod score;
 pub mod secret;
+mod task;
 pub mod time;
 pub mod version;
 
 pub use exec_status::ExecStatus;
 pub use feature_set::{FeatureSet, UnsupportedFeatureSet};
+pub use task::{OtherTask, Task};

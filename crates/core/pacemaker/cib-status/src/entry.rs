@@ -1,8 +1,10 @@
 //! `<lrm_rsc_op>`
 
 use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_types::key::{key_of_magic, op_key, parse_transition_key, unplanned_transition_key};
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::key::{
+    key_of_magic, last_entry_id, op_key, parse_transition_key, unplanned_transition_key,
+};
+use pcmk_types::{ExecStatus, Task, ocf};
 
 use crate::{History, NodeState, Record, Times};
 
@@ -75,8 +77,8 @@ impl<'a> Entry<'a> {
     }
 
     /// The action's name.
-    pub fn task(self) -> &'a str {
-        self.0.attr("operation").unwrap_or_default()
+    pub fn task(self) -> Task {
+        self.0.attr("operation").unwrap_or_default().into()
     }
 
     /// Whether the action has an interval.
@@ -86,7 +88,7 @@ impl<'a> Entry<'a> {
 
     /// Whether the action is a monitor that does not recur.
     pub fn is_probe(self) -> bool {
-        self.task() == "monitor" && !self.is_recurring()
+        self.task() == Task::Monitor && !self.is_recurring()
     }
 
     /// Whether this entry keeps the resource's last unexpected result.
@@ -115,8 +117,8 @@ impl<'a> Entry<'a> {
     }
 
     /// Whether the entry records this task with exit status 0.
-    pub fn is_success_of(self, task: &str) -> bool {
-        self.task() == task && self.rc() == Some(ocf::OK)
+    pub fn is_success_of(self, task: &Task) -> bool {
+        self.task() == *task && self.rc() == Some(ocf::OK)
     }
 
     /// When the result last changed, in seconds since 1970 by the clock of the entry's node.
@@ -177,13 +179,13 @@ impl ClaimEntry {
         let key =
             unplanned_transition_key(0, if self.is_promoted { ocf::PROMOTED } else { ocf::OK });
         let origin = if self.is_refreshed { REFRESHED_CLAIM_ORIGIN } else { CLAIM_ORIGIN };
-        let (id, operation) = (op_key(rsc, "last", 0), op_key(rsc, "monitor", 0));
+        let (id, operation) = (last_entry_id(rsc), op_key(rsc, &Task::Monitor, 0));
         let record = Record {
             origin: Some(origin),
             reason: Some(""),
             on_node: Some(host),
             times: Some(Times::at(now_s)),
-            ..Record::pending(&id, &operation, "monitor", &key)
+            ..Record::pending(&id, &operation, &Task::Monitor, &key)
         };
         record.write(doc, history);
     }

@@ -1,6 +1,7 @@
 //! `<lrm_resource>`
 
 use ha_xml::{Document, NodeId, NodeRef};
+use pcmk_types::Task;
 
 use crate::{Entry, NodeState, add};
 
@@ -9,10 +10,10 @@ use crate::{Entry, NodeState, add};
 pub struct History<'a>(pub NodeRef<'a>);
 
 /// A clone action that was announced to an instance, which has not had the post-notification.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwedNotification<'a> {
     /// The action's name.
-    pub task: &'a str,
+    pub task: Task,
     /// The names of the nodes on which it was to run, separated by spaces.
     pub nodes: &'a str,
 }
@@ -74,7 +75,7 @@ impl<'a> History<'a> {
     pub fn owed_notifications(self) -> impl Iterator<Item = OwedNotification<'a>> {
         let owed = self.0.elements().filter(|element| element.is(OwedNotification::ELEMENT));
         owed.filter_map(|it| {
-            Some(OwedNotification { task: it.xml_id()?, nodes: it.attr("nodes")? })
+            Some(OwedNotification { task: it.xml_id()?.into(), nodes: it.attr("nodes")? })
         })
     }
 }
@@ -84,7 +85,7 @@ impl OwedNotification<'_> {
     pub const ELEMENT: &'static str = "owed_notification";
 
     /// Appends the element to an `<lrm_resource>`.
-    pub fn write(self, doc: &mut Document, history: NodeId) {
-        add(doc, history, Self::ELEMENT, &[("id", self.task), ("nodes", self.nodes)]);
+    pub fn write(&self, doc: &mut Document, history: NodeId) {
+        add(doc, history, Self::ELEMENT, &[("id", self.task.as_str()), ("nodes", self.nodes)]);
     }
 }

@@ -1,8 +1,8 @@
 //! Writes `<lrm_rsc_op>`.
 
 use ha_xml::{Document, NodeId};
-use pcmk_types::ExecStatus;
 use pcmk_types::key::transition_magic;
+use pcmk_types::{ExecStatus, Task};
 
 use crate::{Entry, History, add, set};
 
@@ -14,7 +14,7 @@ pub struct Record<'a> {
     /// The operation key.
     pub key: &'a str,
     /// The action's name.
-    pub task: &'a str,
+    pub task: &'a Task,
     /// The interval of a recurring action, or 0.
     pub interval_ms: u32,
     /// The transition key.
@@ -61,7 +61,7 @@ impl Times {
 
 impl<'a> Record<'a> {
     /// A pending action that does not recur, with none of the optional fields.
-    pub fn pending(id: &'a str, key: &'a str, task: &'a str, transition_key: &'a str) -> Self {
+    pub fn pending(id: &'a str, key: &'a str, task: &'a Task, transition_key: &'a str) -> Self {
         Self {
             id,
             key,
@@ -93,7 +93,7 @@ impl<'a> Record<'a> {
         for (name, value) in [
             ("id", Some(self.id)),
             ("operation_key", Some(self.key)),
-            ("operation", Some(self.task)),
+            ("operation", Some(self.task.as_str())),
             ("crm-debug-origin", self.origin),
             ("crm_feature_set", self.feature_set),
             ("transition-key", Some(self.transition_key)),

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::Task;
 use pcmk_types::key::clone_strip;
 
 use crate::add;
@@ -70,12 +71,12 @@ impl Selection {
 
 impl Held {
     /// The name of the action in a transition graph.
-    pub fn task(self) -> &'static str {
+    pub fn task(self) -> Task {
         match self {
-            Self::Start => "start",
-            Self::Promotion => "promote",
-            Self::Fencing => "stonith",
-            Self::Connection => "connect",
+            Self::Start => Task::Start,
+            Self::Promotion => Task::Promote,
+            Self::Fencing => Task::Stonith,
+            Self::Connection => Task::Connect,
         }
     }
 }
@@ -96,16 +97,17 @@ impl Hold {
     }
 
     /// Whether the hold applies to this task of a resource.
-    pub fn covers(&self, task: &str, rsc: &str) -> bool {
-        self.held.task() == task && self.resources.contains(rsc)
+    pub fn covers(&self, task: &Task, rsc: &str) -> bool {
+        self.held.task() == *task && self.resources.contains(rsc)
     }
 
     fn read(element: NodeRef<'_>) -> Option<Self> {
         let mut kinds = [Held::Start, Held::Promotion, Held::Fencing, Held::Connection].into_iter();
+        let task = Task::from(element.attr("operation")?);
         let text = |name| element.attr(name).map(str::to_owned);
         let only = element.attr("resources").map(words).map(Selection::Only);
         Some(Self {
-            held: kinds.find(|held| Some(held.task()) == element.attr("operation"))?,
+            held: kinds.find(|held| held.task() == task)?,
             resources: only
                 .or_else(|| element.attr("except").map(words).map(Selection::AllExcept))?,
             node: text("node")?,
@@ -150,8 +152,9 @@ impl Verdict {
                 Selection::Only(ids) => ("resources", joined(ids)),
                 Selection::AllExcept(ids) => ("except", joined(ids)),
             };
+            let task = hold.held.task();
             let attributes = [
-                ("operation", hold.held.task()),
+                ("operation", task.as_str()),
                 (selector, &ids),
                 ("node", &hold.node),
                 ("reason", &hold.reason),
@@ -197,6 +200,9 @@ mod tests {
             Document::parse(b"<cib><status><planner idle-nodes='n2'/></status></cib>").unwrap();
         verdict.write(&mut input);
         assert_eq!(Verdict::read(input.root()), verdict);
-        assert!(verdict.holds[0].covers("start", "b:1") && !verdict.holds[0].covers("start", "c"));
+        assert!(
+            verdict.holds[0].covers(&Task::Start, "b:1")
+                && !verdict.holds[0].covers(&Task::Start, "c")
+        );
     }
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use pcmk_types::Task;
+
 pub use pcmk_proto::executor::RegisteredAgent as Agent;
 
 /// An agent's parameters, without the meta-attributes of an action.
@@ -25,7 +27,7 @@ pub enum State {
     /// not see, such as a mounted file system.
     Unfinished {
         /// The action's name.
-        action: String,
+        action: Task,
         /// The action's timeout while it is running, and 0 once it has ended.
         timeout_ms: u32,
     },
@@ -59,7 +61,7 @@ pub struct Claim {
     pub migration: Option<Migration>,
     /// The clone actions that were announced to the instance, and whose post-notifications it has
     /// not received. Each has the names of its nodes, separated by spaces.
-    pub awaited_notifications: BTreeMap<String, String>,
+    pub awaited_notifications: BTreeMap<Task, String>,
 }
 
 /// Whether two sets of parameters name the same service. The scheduler adds some that do not.

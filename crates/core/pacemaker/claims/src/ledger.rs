@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pcmk_types::boolean::is_true;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
 use crate::{Agent, Claim, Migration, Parameters, Role, State, same_parameters};
@@ -20,7 +20,7 @@ pub struct Call<'a> {
     /// The resource's agent.
     pub agent: &'a Agent,
     /// The action's name. `monitor` is a probe.
-    pub action: &'a str,
+    pub action: &'a Task,
     /// The agent's parameters and the action's meta-attributes.
     pub parameters: &'a [(String, String)],
     /// The action's timeout.
@@ -61,9 +61,9 @@ impl Ledger {
     /// [CLAIM-1] Records what an action may do, before it runs.
     pub fn begin(&mut self, call: &Call<'_>) {
         let activates = match call.action {
-            "start" | "promote" => true,
-            "migrate_from" => !mutant::active("CLAIM-1/weaken"),
-            "stop" | "demote" | "migrate_to" => false,
+            Task::Start | Task::Promote => true,
+            Task::MigrateFrom => !mutant::active("CLAIM-1/weaken"),
+            Task::Stop | Task::Demote | Task::MigrateTo => false,
             _ => return,
         };
         if activates && !mutant::active("CLAIM-1/remove") {
@@ -71,13 +71,13 @@ impl Ledger {
         }
         let Some(claim) = self.0.get_mut(call.rsc) else { return };
         claim.state =
-            State::Unfinished { action: call.action.to_owned(), timeout_ms: call.timeout_ms };
+            State::Unfinished { action: call.action.clone(), timeout_ms: call.timeout_ms };
         claim.migration = call.migration();
-        if call.action == "promote" {
+        if *call.action == Task::Promote {
             claim.role = Role::Promoted;
-        } else if call.action == "start" && call.meta("notify").is_some_and(is_true) {
+        } else if *call.action == Task::Start && call.meta("notify").is_some_and(is_true) {
             // A starting instance gets no pre-notification.
-            call.announce("start", claim);
+            call.announce(&Task::Start, claim);
         }
     }
 
@@ -85,18 +85,18 @@ impl Ledger {
     pub fn complete(&mut self, call: &Call<'_>, outcome: Outcome) {
         match call.action {
             _ if outcome.status == ExecStatus::Cancelled => {}
-            "monitor" => self.on_probe(call, outcome),
-            "notify" => self.on_notification(call),
-            "stop" if call.has_stopped(outcome) => self.release(call.rsc),
-            "start" | "promote" | "migrate_from" => self.on_activation(call, outcome),
-            "stop" | "demote" | "migrate_to" => {
+            Task::Monitor => self.on_probe(call, outcome),
+            Task::Notify => self.on_notification(call),
+            Task::Stop if call.has_stopped(outcome) => self.release(call.rsc),
+            Task::Start | Task::Promote | Task::MigrateFrom => self.on_activation(call, outcome),
+            Task::Stop | Task::Demote | Task::MigrateTo => {
                 let Some(claim) = self.0.get_mut(call.rsc) else { return };
                 claim.state = if outcome.is_success() { State::Settled } else { call.unfinished() };
-                if call.action == "demote" && outcome.is_success() {
+                if *call.action == Task::Demote && outcome.is_success() {
                     claim.role = Role::Started;
                 }
             }
-            "reload" | "reload-agent" if outcome.is_success() => {
+            Task::Reload | Task::ReloadAgent if outcome.is_success() => {
                 if let Some(claim) = self.0.get_mut(call.rsc) {
                     claim.parameters = call.agent_parameters();
                 }
@@ -130,7 +130,7 @@ impl Ledger {
             migration: None,
             awaited_notifications: BTreeMap::new(),
         });
-        if call.action != "promote" {
+        if *call.action != Task::Promote {
             (claim.agent, claim.parameters) = (call.agent.clone(), call.agent_parameters());
         }
         Some(claim)
@@ -139,14 +139,14 @@ impl Ledger {
     fn on_activation(&mut self, call: &Call<'_>, outcome: Outcome) {
         let Some(claim) = self.claim(call) else { return };
         // An agent validates its parameters before it changes anything.
-        let is_rejected = call.action == "start"
+        let is_rejected = *call.action == Task::Start
             && matches!(
                 outcome.exit,
                 ocf::INVALID_PARAM | ocf::NOT_INSTALLED | ocf::NOT_CONFIGURED
             );
         let is_settled = outcome.is_success() || is_rejected;
         claim.state = if is_settled { State::Settled } else { call.unfinished() };
-        if call.action == "promote" {
+        if *call.action == Task::Promote {
             claim.role = Role::Promoted;
         }
     }
@@ -185,11 +185,13 @@ impl Ledger {
 
     fn on_notification(&mut self, call: &Call<'_>) {
         let claim = self.0.get_mut(call.rsc);
-        let Some((claim, task)) = claim.zip(call.meta("notify_operation")) else { return };
+        let Some((claim, task)) = claim.zip(call.meta("notify_operation").map(Task::from)) else {
+            return;
+        };
         if call.meta("notify_type") == Some("post") {
-            claim.awaited_notifications.remove(task);
+            claim.awaited_notifications.remove(&task);
         } else {
-            call.announce(task, claim);
+            call.announce(&task, claim);
         }
     }
 }
@@ -205,24 +207,24 @@ impl Call<'_> {
     }
 
     fn unfinished(&self) -> State {
-        State::Unfinished { action: self.action.to_owned(), timeout_ms: 0 }
+        State::Unfinished { action: self.action.clone(), timeout_ms: 0 }
     }
 
     fn migration(&self) -> Option<Migration> {
-        let target = self.meta("migrate_target").filter(|_| self.action == "migrate_to")?;
+        let target = self.meta("migrate_target").filter(|_| *self.action == Task::MigrateTo)?;
         let (source, target) = (self.meta("migrate_source")?.to_owned(), target.to_owned());
         Some(Migration { source, target, began_s: self.began_s })
     }
 
     /// Adds the nodes of a clone action to those for which the instance awaits a notification.
-    fn announce(&self, task: &str, claim: &mut Claim) {
+    fn announce(&self, task: &Task, claim: &mut Claim) {
         let earlier = claim.awaited_notifications.get(task).map(String::as_str);
         let lists = [earlier, self.meta(&format!("notify_{task}_uname"))];
         let nodes: BTreeSet<&str> =
             lists.into_iter().flatten().flat_map(str::split_whitespace).collect();
         if !nodes.is_empty() {
             let nodes = Vec::from_iter(nodes).join(" ");
-            claim.awaited_notifications.insert(task.to_owned(), nodes);
+            claim.awaited_notifications.insert(task.clone(), nodes);
         }
     }
 

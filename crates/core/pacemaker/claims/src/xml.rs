@@ -3,6 +3,7 @@
 use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::executor::Data;
 use pcmk_proto::xml::Text;
+use pcmk_types::Task;
 
 use crate::{Agent, Claim, Ledger, Migration, Role, State};
 
@@ -27,7 +28,7 @@ pub fn write(text: &mut Text, element: NodeId, rsc: &str, claim: &Claim) {
         State::Refreshed => set("state", "refreshed"),
         State::Unfinished { action, timeout_ms } => {
             set("state", "unfinished");
-            set("operation", action);
+            set("operation", action.as_str());
             set("timeout", &timeout_ms.to_string());
         }
     }
@@ -39,7 +40,7 @@ pub fn write(text: &mut Text, element: NodeId, rsc: &str, claim: &Claim) {
     text.parameters(element, &Vec::from_iter(parameters.clone()));
     for (task, nodes) in awaited_notifications {
         let notification = text.add(element, "notification");
-        text.set_of(notification, "operation", task);
+        text.set_of(notification, "operation", task.as_str());
         text.set_of(notification, "nodes", nodes);
     }
 }
@@ -52,7 +53,7 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
         Some("settled") => State::Settled,
         Some("refreshed") => State::Refreshed,
         _ => State::Unfinished {
-            action: data.text("operation").unwrap_or("action").to_owned(),
+            action: data.text("operation").unwrap_or("action").into(),
             timeout_ms: data.milliseconds("timeout"),
         },
     };
@@ -66,7 +67,7 @@ pub fn read(element: NodeRef<'_>) -> Option<(String, Claim)> {
         state,
         migration: ends.map(|(source, target)| Migration { source, target, began_s }),
         awaited_notifications: notifications
-            .filter_map(|it| it.owned("operation").zip(it.owned("nodes")))
+            .filter_map(|it| it.text("operation").map(Task::from).zip(it.owned("nodes")))
             .collect(),
     };
     Some((data.owned("id")?, claim))

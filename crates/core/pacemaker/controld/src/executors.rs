@@ -357,7 +357,7 @@ impl Executors {
             Output::Tell(answer) => return Step::Reply(Box::new(answer)),
             Output::Refresh => options.write_last_refresh(rt, cib),
             Output::ClearFailures { node, rsc, action, interval_ms, is_remote } => {
-                let action = action.as_deref().map(|action| (action, interval_ms));
+                let action = action.as_ref().map(|action| (action, interval_ms));
                 attrd.clear_failures(rt, &node, &rsc, action, is_remote);
             }
             Output::Failed { why } => rt.fail(Level::Error, why),

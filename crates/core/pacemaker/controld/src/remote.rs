@@ -21,7 +21,7 @@ use ha_xml::{Document, NodeRef};
 use messaging::ipc::Codec;
 use pcmk_proto::executor::LACKS_WATCHDOG;
 use pcmk_types::boolean::is_true;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Mono;
 use sansio::edge::{DialError, Frame, Level};
 
@@ -351,9 +351,9 @@ impl Remote<'_> {
         let why = "The ID of a remote connection must be a valid name that no cluster node has";
         let (call, exit, status) = match request {
             ConnectionRequest::Cancel(call) => (*call, ocf::OK, ExecStatus::Cancelled),
-            ConnectionRequest::Execute(action) => match action.task.as_str() {
-                "monitor" => (action.call, ocf::NOT_RUNNING, ExecStatus::Done),
-                "stop" => (action.call, ocf::OK, ExecStatus::Done),
+            ConnectionRequest::Execute(action) => match action.task {
+                Task::Monitor => (action.call, ocf::NOT_RUNNING, ExecStatus::Done),
+                Task::Stop => (action.call, ocf::OK, ExecStatus::Done),
                 _ => (action.call, ocf::NOT_CONFIGURED, ExecStatus::Done),
             },
         };

@@ -9,6 +9,7 @@ use std::time::Duration;
 use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::WatchdogReport;
+use pcmk_types::Task;
 use pcmk_types::interval::{interval_ms, stonith_watchdog_ms};
 use sansio::edge::Level;
 use sansio::mutant;
@@ -88,7 +89,7 @@ impl WatchdogCheck {
         self.foreign.clear();
         for host in cib_status::cluster_nodes(cib).filter(|host| !sends_reports(host.id())) {
             for history in host.histories().filter(|history| history.is_connection()) {
-                let tasks = ["start", "monitor", "migrate_from", "reload"];
+                let tasks = [Task::Start, Task::Monitor, Task::MigrateFrom, Task::Reload];
                 let is_start = |entry: &Entry<'_>| tasks.iter().any(|it| entry.is_success_of(it));
                 let Some(start) = history.last_action().filter(is_start) else { continue };
                 let has_failed =

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use agents::standard::Outcome;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sansio::edge::UnitState;
 use sansio::mutant;
 
@@ -34,12 +34,12 @@ pub(crate) enum Goal {
 
 impl Goal {
     /// By the action's name; None: units have no such action.
-    pub(crate) fn of(action: &str) -> Option<Self> {
+    pub(crate) fn of(action: &Task) -> Option<Self> {
         match action {
-            "monitor" | "status" => Some(Self::Status),
-            "start" => Some(Self::Start),
-            "stop" => Some(Self::Stop),
-            "restart" => Some(Self::Restart),
+            Task::Monitor | Task::Status => Some(Self::Status),
+            Task::Start => Some(Self::Start),
+            Task::Stop => Some(Self::Stop),
+            Task::Restart => Some(Self::Restart),
             _ => None,
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
 use ha_xml::NodeRef;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 
 use crate::remotes::Remotes;
 use crate::status::{is_running, may_be_active};
@@ -81,7 +81,7 @@ fn is_zero(interval: &str) -> bool {
 /// A rejected key does not count. The node accepts connections all the time then.
 fn has_failed_start(connection: History<'_>) -> bool {
     connection.last_failure().is_some_and(|failure| {
-        failure.task() == "start" && failure.rc() != Some(ocf::INVALID_PARAM)
+        failure.task() == Task::Start && failure.rc() != Some(ocf::INVALID_PARAM)
     })
 }
 
@@ -118,6 +118,8 @@ impl<'a> Parameters<'a> {
 
 #[cfg(test)]
 mod tests {
+    use pcmk_types::Task;
+
     use crate::Doubts;
 
     const SERVER: &str = "<nvpair id='s' name='server' value='192.0.2.7'/>";
@@ -153,7 +155,7 @@ mod tests {
             (&rule, STOPPED, down, &stopped, false),
         ] {
             let doubts = doubts(pairs, connection, state, entries);
-            let has_hold = doubts.holds().iter().any(|hold| hold.covers("connect", "far"));
+            let has_hold = doubts.holds().iter().any(|hold| hold.covers(&Task::Connect, "far"));
             let servers: Vec<_> = doubts.absences().iter().map(|it| it.server.as_str()).collect();
             let expected = Vec::from_iter(is_held.then_some("192.0.2.7"));
             assert_eq!((has_hold, servers), (is_held, expected), "{pairs} {connection} {state}");

@@ -3,7 +3,7 @@
 use cib_status::{History, NodeState, Record, histories, nodes, set};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::key::{op_key, unplanned_transition_key};
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 
 use crate::status::{is_failed_probe, may_be_active, runs_on_a_member};
 use crate::{Doubts, Holder};
@@ -99,13 +99,14 @@ pub(crate) fn present_as_failed(input: &mut Document, holders: &[Holder]) {
         let history = history.0.id();
         let rc = if *is_promoted { ocf::FAILED_PROMOTED } else { ocf::UNKNOWN_ERROR };
         let key = unplanned_transition_key(0, ocf::NOT_RUNNING);
-        let (id, operation) = (format!("{rsc}_guard_last_failure_0"), op_key(rsc, "monitor", 0));
+        let (id, operation) =
+            (format!("{rsc}_guard_last_failure_0"), op_key(rsc, &Task::Monitor, 0));
         let record = Record {
             call_id: i32::MAX.into(),
             rc,
             status: ExecStatus::Done,
             reason: Some("An earlier transition overlooked this instance"),
-            ..Record::pending(&id, &operation, "monitor", &key)
+            ..Record::pending(&id, &operation, &Task::Monitor, &key)
         };
         record.write(input, history);
     }

@@ -6,7 +6,7 @@
 
 use cib_status::{Entry, History, RECORDED_TIME, histories, set};
 use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 /// Gives the current time to everything in the scheduler's input that must not expire yet.
@@ -84,8 +84,8 @@ fn connection_loss(history: History<'_>, now_s: i64) -> Option<(NodeId, Vec<Node
 /// old if it is slow, if its node is lost, or if that node's clock is behind.
 fn is_pending_action(entry: Entry<'_>) -> bool {
     let counts = match entry.task() {
-        "monitor" => false,
-        "start" => true,
+        Task::Monitor => false,
+        Task::Start => true,
         _ => !mutant::active("CTRL-52/weaken"),
     };
     counts && entry.is_pending() && !mutant::active("CTRL-52/remove")
@@ -107,8 +107,8 @@ fn open_failures(history: History<'_>) -> Vec<NodeId> {
 fn is_failed_action(entry: Entry<'_>) -> bool {
     match entry.task() {
         // A migration has one entry, whatever its result.
-        "migrate_to" | "migrate_from" => entry.rc() != Some(ocf::OK) && !entry.is_pending(),
-        "start" | "stop" if mutant::active("CTRL-40/weaken") => false,
+        Task::MigrateTo | Task::MigrateFrom => entry.rc() != Some(ocf::OK) && !entry.is_pending(),
+        Task::Start | Task::Stop if mutant::active("CTRL-40/weaken") => false,
         _ => entry.is_last_failure() && leaves_doubt(entry),
     }
 }
@@ -116,7 +116,7 @@ fn is_failed_action(entry: Entry<'_>) -> bool {
 /// Whether the failure may have left the resource active. A recurring monitor changes nothing, and
 /// some results of a probe mean that the agent cannot run on the node.
 fn leaves_doubt(entry: Entry<'_>) -> bool {
-    entry.task() != "monitor" || entry.is_probe() && !matches!(entry.rc(), Some(2..=7))
+    entry.task() != Task::Monitor || entry.is_probe() && !matches!(entry.rc(), Some(2..=7))
 }
 
 /// Whether `entry` is the result of an action that ran after `failure`.

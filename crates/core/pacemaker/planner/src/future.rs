@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use cib_status::{History, histories, set};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::Task;
 
 /// [REM-19] `reconnect_interval` counts from the time that the connection's host has recorded. If
 /// its clock was an hour ahead, the node would stay disconnected for that hour.
@@ -37,7 +38,8 @@ impl FutureFailures {
 }
 
 fn is_stopped_connection(history: History<'_>) -> bool {
-    history.is_connection() && history.last_action().is_some_and(|last| last.is_success_of("stop"))
+    history.is_connection()
+        && history.last_action().is_some_and(|last| last.is_success_of(&Task::Stop))
 }
 
 /// The history entry and the node attributes that hold the time of a connection's last failure.

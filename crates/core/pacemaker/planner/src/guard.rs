@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_status::{Entry, History, NodeState, Selection, cluster_nodes, nodes};
 use ha_xml::NodeRef;
 use pcmk_types::key::clone_strip;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sansio::mutant;
 use transition::{Action, Kind};
 
@@ -70,12 +70,12 @@ impl Guard {
     pub fn objection(&self, action: &Action) -> Option<Vec<Holder>> {
         let (rsc, node) = instance_of(action).filter(|_| action.header.kind == Kind::Resource)?;
         let number = |name| action.meta(name).and_then(|text| text.parse().ok());
-        let is_promotion = &*action.header.operation == "promote";
-        let limit = match &*action.header.operation {
-            "promote" => number("promoted_max").unwrap_or(1),
+        let is_promotion = action.header.operation == Task::Promote;
+        let limit = match action.header.operation {
+            Task::Promote => number("promoted_max").unwrap_or(1),
             // Each instance of a unique clone is a service of its own.
-            "start" if rsc.contains(':') => 1,
-            "start" => number("clone_max").unwrap_or(1),
+            Task::Start if rsc.contains(':') => 1,
+            Task::Start => number("clone_max").unwrap_or(1),
             _ => return None,
         };
         let others = self.holders.get(clone_strip(rsc))?.iter().filter(|holder| {
@@ -88,15 +88,15 @@ impl Guard {
 
     /// The DC has sent an action to its node.
     pub fn on_initiated(&mut self, action: &Action) {
-        let task = &*action.header.operation;
+        let task = &action.header.operation;
         let is_guarded = action.header.kind == Kind::Resource
-            && matches!(task, "start" | "promote")
+            && matches!(task, Task::Start | Task::Promote)
             && action
                 .resource
                 .as_ref()
                 .is_some_and(|it| !is_exempt(it.class.as_deref(), it.agent.as_deref()));
         if let Some((rsc, node)) = instance_of(action).filter(|_| is_guarded) {
-            let is_promoted = task == "promote";
+            let is_promoted = *task == Task::Promote;
             self.add(Holder { rsc: rsc.to_owned(), node: node.to_owned(), is_promoted });
         }
     }
@@ -104,17 +104,17 @@ impl Guard {
     /// An action has had its expected result. Of the pseudo-actions, only a guest's fencing counts.
     pub fn on_success(&mut self, action: &Action) {
         let Some(node) = action.header.node.as_ref().map(|place| &*place.name) else { return };
-        let task = &*action.header.operation;
-        if task == "stonith" && action.meta("stonith_action") != Some("on") {
+        let task = &action.header.operation;
+        if *task == Task::Stonith && action.meta("stonith_action") != Some("on") {
             self.holders.values_mut().for_each(|all| all.retain(|holder| holder.node != node));
         }
         let rsc = instance_of(action).filter(|_| action.header.kind == Kind::Resource);
         let Some((rsc, _)) = rsc else { return };
         let Some(holders) = self.holders.get_mut(clone_strip(rsc)) else { return };
         let probed = action.meta("op_target_rc").filter(|_| action.is_probe());
-        if task == "stop" || task == "migrate_to" || probed == Some("7") {
+        if *task == Task::Stop || *task == Task::MigrateTo || probed == Some("7") {
             holders.retain(|holder| !holder.is(rsc, node));
-        } else if task == "demote" || action.is_probe() && probed != Some("8") {
+        } else if *task == Task::Demote || action.is_probe() && probed != Some("8") {
             let own = holders.iter_mut().filter(|holder| holder.is(rsc, node));
             own.for_each(|holder| holder.is_promoted = false);
         }
@@ -157,7 +157,7 @@ fn is_held(history: History<'_>) -> bool {
             && last.call_id().is_some()
             && entry.call_id() > last.call_id()
     });
-    let has_result = !last.is_pending() || last.task() != "stop";
+    let has_result = !last.is_pending() || last.task() != Task::Stop;
     has_result && !has_ended && !is_exempt(history.0.attr("class"), history.0.attr("type"))
 }
 

@@ -89,7 +89,8 @@ pub(crate) mod tests {
              <node_state uname='n2' in_ccm='5' join='down' {state}</node_state></status></cib>"
         );
         let doubts = Doubts::of(&Document::parse(cib.as_bytes()).unwrap());
-        let is_held = |task: &&str| doubts.holds().iter().any(|hold| hold.covers(task, "db"));
+        let is_held =
+            |task: &&str| doubts.holds().iter().any(|hold| hold.covers(&(*task).into(), "db"));
         let idle = doubts.verdict().idle_nodes.first().map(|_| "idle");
         Vec::from_iter(["start", "promote"].into_iter().filter(is_held).chain(idle)).join(" ")
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use cib_status::{Entry, History, NodeState, Record, histories, nodes, set};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::op_key;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::expiry::advance;
@@ -16,7 +16,7 @@ use crate::status::{is_lost, is_running, runs_on_a_member};
 /// Presents a migration as a pending start on its target, if [CTRL-43] the source's history has
 /// lost the `migrate_to`, or [CTRL-44] the target is lost.
 pub(crate) fn assume_started_on_target(input: &mut Document) {
-    let pending = entries(input, "migrate_from").filter(|(_, entry)| entry.is_pending());
+    let pending = entries(input, &Task::MigrateFrom).filter(|(_, entry)| entry.is_pending());
     let arriving = pending.filter(|(history, entry)| {
         lacks_source_entry(input, *history, *entry) || lost_target(input, *entry).is_some()
     });
@@ -33,11 +33,11 @@ pub(crate) fn assume_started_on_target(input: &mut Document) {
 /// `migrate_to`. The scheduler would take it for the answer, and so the target for stopped.
 pub(crate) fn drop_earlier_arrivals(input: &mut Document) {
     let (mut outdated, mut open) = (Vec::new(), Vec::new());
-    for (source, departure) in entries(input, "migrate_to") {
+    for (source, departure) in entries(input, &Task::MigrateTo) {
         let Some(there) = on_target(input.root(), source, departure) else { continue };
-        let arrival = there.entries().find(|entry| entry.is_success_of("migrate_from"));
+        let arrival = there.entries().find(|entry| entry.is_success_of(&Task::MigrateFrom));
         let Some(arrival) = arrival.filter(|_| !is_running(there)) else { continue };
-        let is_last = source.last_action().is_some_and(|last| last.task() == "migrate_to");
+        let is_last = source.last_action().is_some_and(|last| last.task() == Task::MigrateTo);
         let is_outdated = match order_of_transitions(arrival, departure) {
             Some(order) => order.is_lt(),
             None => {
@@ -63,7 +63,7 @@ pub(crate) fn drop_earlier_arrivals(input: &mut Document) {
 /// has neither completed nor stopped.
 pub(crate) fn open_arrivals(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
     let open = histories(cib).filter_map(|source| {
-        let departure = source.last_action().filter(|last| last.is_success_of("migrate_to"))?;
+        let departure = source.last_action().filter(|last| last.is_success_of(&Task::MigrateTo))?;
         let last = on_target(cib, source, departure)?.last_action()?;
         let is_open = order_of_transitions(last, departure)?.is_lt();
         Some((departure.migration_target()?, source.id())).filter(|_| is_open)
@@ -72,7 +72,7 @@ pub(crate) fn open_arrivals(cib: NodeRef<'_>) -> BTreeSet<(&str, &str)> {
 }
 
 pub(crate) fn pending_departures(cib: &Document) -> BTreeSet<String> {
-    let pending = entries(cib, "migrate_to").filter(|(_, entry)| entry.is_pending());
+    let pending = entries(cib, &Task::MigrateTo).filter(|(_, entry)| entry.is_pending());
     pending.map(|(history, _)| history.id().to_owned()).collect()
 }
 
@@ -100,15 +100,17 @@ fn time_after(there: History<'_>, departure: Entry<'_>) -> Option<(NodeId, i64)>
 /// [PLAN-6] Corrects a `migrate_to` whose target has no `migrate_from`. The scheduler takes it for
 /// open after a refresh of the target, and for past if the target's clock is ahead.
 pub(crate) fn settle_unanswered(input: &mut Document) {
-    let departures = entries(input, "migrate_to").filter(|(_, it)| it.is_success_of("migrate_to"));
+    let departures =
+        entries(input, &Task::MigrateTo).filter(|(_, it)| it.is_success_of(&Task::MigrateTo));
     let (mut finished, mut open) = (Vec::new(), Vec::new());
     for (source, departure) in departures {
         let Some(there) = on_target(input.root(), source, departure) else { continue };
-        if there.entries().any(|entry| entry.task() == "migrate_from") {
+        if there.entries().any(|entry| entry.task() == Task::MigrateFrom) {
             continue;
         }
         let has_left = source.last_action().is_some_and(|last| {
-            last.is_success_of("stop") || last.is_probe() && last.rc() == Some(ocf::NOT_RUNNING)
+            last.is_success_of(&Task::Stop)
+                || last.is_probe() && last.rc() == Some(ocf::NOT_RUNNING)
         });
         let is_earlier =
             |entry| order_of_transitions(entry, departure).is_some_and(Ordering::is_le);
@@ -128,7 +130,7 @@ pub(crate) fn settle_unanswered(input: &mut Document) {
 /// [PLAN-11] Presents a lost source's pending `migrate_to` as a pending start there, once its
 /// target has stopped the resource. Every graph would repeat that stop until the source is fenced.
 pub(crate) fn suspend_until_fencing(input: &mut Document) {
-    let pending = entries(input, "migrate_to").filter(|(source, departure)| {
+    let pending = entries(input, &Task::MigrateTo).filter(|(source, departure)| {
         let stop = on_target(input.root(), *source, *departure).and_then(History::last_action);
         let follows = |stop: Entry<'_>| match order_of_transitions(stop, *departure) {
             Some(order) => order.is_gt(),
@@ -136,7 +138,7 @@ pub(crate) fn suspend_until_fencing(input: &mut Document) {
         };
         departure.is_pending()
             && source.node().is_some_and(is_lost)
-            && stop.is_some_and(|stop| stop.is_success_of("stop") && follows(stop))
+            && stop.is_some_and(|stop| stop.is_success_of(&Task::Stop) && follows(stop))
     });
     present_as_starts(
         pending.map(|(it, entry)| (entry.0.id(), it.id().to_owned())).collect(),
@@ -146,15 +148,15 @@ pub(crate) fn suspend_until_fencing(input: &mut Document) {
 
 fn present_as_starts(entries: Vec<(NodeId, String)>, input: &mut Document) {
     for (entry, rsc) in entries {
-        set(input, entry, "operation", "start");
-        set(input, entry, "operation_key", &op_key(&rsc, "start", 0));
+        set(input, entry, "operation", Task::Start.as_str());
+        set(input, entry, "operation_key", &op_key(&rsc, &Task::Start, 0));
     }
 }
 
 fn lacks_source_entry(input: &Document, history: History<'_>, arrival: Entry<'_>) -> bool {
     let all = nodes(input.root()).filter_map(|node| node.history(history.id()));
     let is_known = all.flat_map(History::entries).any(|entry| {
-        (entry.task() == "migrate_to" || mutant::active("CTRL-43/weaken"))
+        (entry.task() == Task::MigrateTo || mutant::active("CTRL-43/weaken"))
             && entry.node_name() == arrival.migration_source()
     });
     !is_known && !mutant::active("CTRL-43/remove")
@@ -176,7 +178,7 @@ struct UnrecordedArrival {
 
 fn unrecorded_arrivals(input: &Document) -> Vec<UnrecordedArrival> {
     // Even a failed `migrate_to` may have moved the resource.
-    let departures = entries(input, "migrate_to")
+    let departures = entries(input, &Task::MigrateTo)
         .filter(|(_, entry)| !entry.is_pending() && !mutant::active("CTRL-44/weaken"));
     let unrecorded = departures.filter_map(|(history, departure)| {
         let (name, target) = (history.id(), lost_target(input, departure)?);
@@ -200,9 +202,9 @@ fn unrecorded_arrivals(input: &Document) -> Vec<UnrecordedArrival> {
 impl UnrecordedArrival {
     /// Adds a pending start.
     fn write(&self, input: &mut Document) {
-        let id = op_key(&self.name, "migrate_from", 0);
-        let key = op_key(&self.name, "start", 0);
-        let start = Record::pending(&id, &key, "start", &self.key);
+        let id = op_key(&self.name, &Task::MigrateFrom, 0);
+        let key = op_key(&self.name, &Task::Start, 0);
+        let start = Record::pending(&id, &key, &Task::Start, &self.key);
         Record { on_node: Some(&self.target), ..start }.write(input, self.resource);
     }
 }
@@ -210,10 +212,10 @@ impl UnrecordedArrival {
 /// Every entry of a task, with its history.
 pub(crate) fn entries<'a>(
     input: &'a Document,
-    task: &'a str,
+    task: &'a Task,
 ) -> impl Iterator<Item = (History<'a>, Entry<'a>)> {
     let all = histories(input.root()).flat_map(|it| it.entries().map(move |entry| (it, entry)));
-    all.filter(move |(_, entry)| entry.task() == task)
+    all.filter(move |(_, entry)| entry.task() == *task)
 }
 
 #[cfg(test)]
@@ -289,7 +291,7 @@ pub(crate) mod tests {
         let cib = format!("<cib><status>{status}</status></cib>");
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
         drop_earlier_arrivals(&mut cib);
-        (entries(&cib, "migrate_from").count() == 1, !open_arrivals(cib.root()).is_empty())
+        (entries(&cib, &Task::MigrateFrom).count() == 1, !open_arrivals(cib.root()).is_empty())
     }
 
     #[test]
@@ -318,7 +320,7 @@ pub(crate) mod tests {
             let cib = format!("<cib><status>{status}</status></cib>");
             let mut cib = Document::parse(cib.as_bytes()).expect("XML");
             settle_unanswered(&mut cib);
-            assert_eq!(entries(&cib, "migrate_to").count(), departures, "{task} {rc}");
+            assert_eq!(entries(&cib, &Task::MigrateTo).count(), departures, "{task} {rc}");
         }
     }
 

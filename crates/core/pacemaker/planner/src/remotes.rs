@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::{Held, History, Hold, NodeState, Selection, cluster_nodes, nodes};
 use ha_xml::NodeRef;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::members::ids;
@@ -128,7 +128,7 @@ impl Hostless {
 fn has_failed_reconnect(cib: NodeRef<'_>, remote: NodeState<'_>) -> bool {
     let mut failures =
         cluster_nodes(cib).filter_map(|host| host.history(remote.id())?.last_failure());
-    remote.is_fenced() == Some(false) && failures.any(|failure| failure.task() == "start")
+    remote.is_fenced() == Some(false) && failures.any(|failure| failure.task() == Task::Start)
 }
 
 /// Whether a connection was stopped between its start and the probes, as when quorum is lost.
@@ -143,6 +143,8 @@ fn is_installed(history: &History<'_>) -> bool {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use pcmk_types::Task;
+
     use crate::Doubts;
 
     #[test]
@@ -171,7 +173,7 @@ pub(crate) mod tests {
             );
             let awaits = |cib: &str| {
                 let cib = ha_xml::Document::parse(cib.as_bytes()).expect("XML");
-                Doubts::of(&cib).holds().iter().any(|hold| hold.covers("start", "db"))
+                Doubts::of(&cib).holds().iter().any(|hold| hold.covers(&Task::Start, "db"))
             };
             assert_eq!(awaits(&cib), waits, "{host} {remote}");
             assert!(!awaits(&cib.replace("type='remote'", "type='VirtualDomain'")), "a guest");

@@ -2,7 +2,7 @@
 
 use cib_status::{ClaimEntry, Entry, History, NodeState, nodes};
 use ha_xml::NodeRef;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 /// The IDs of the configured `ocf:pacemaker:remote` resources.
@@ -49,7 +49,8 @@ pub(crate) fn running_on<'a>(
 pub(crate) fn is_running(history: History<'_>) -> bool {
     history.last_action().is_some_and(|entry| {
         let is_active = matches!(entry.rc(), Some(ocf::OK | ocf::PROMOTED));
-        is_active && !matches!(entry.task(), "stop" | "migrate_to") || entry.claim().is_some()
+        is_active && !matches!(entry.task(), Task::Stop | Task::MigrateTo)
+            || entry.claim().is_some()
     })
 }
 
@@ -57,7 +58,7 @@ pub(crate) fn is_running(history: History<'_>) -> bool {
 pub fn may_be_active(history: History<'_>) -> bool {
     !is_unprobed(history)
         && history.last_action().is_some_and(|last| {
-            let has_left = last.is_success_of("stop") || last.is_success_of("migrate_to");
+            let has_left = last.is_success_of(&Task::Stop) || last.is_success_of(&Task::MigrateTo);
             let is_absent = matches!(last.rc(), Some(ocf::NOT_INSTALLED | ocf::NOT_RUNNING))
                 || last.is_probe() && last.rc() == Some(ocf::INVALID_PARAM);
             !has_left && !is_absent
@@ -67,8 +68,8 @@ pub fn may_be_active(history: History<'_>) -> bool {
 /// Whether a resource's latest action may have left it promoted.
 pub(crate) fn may_be_promoted(history: History<'_>) -> bool {
     history.last().is_some_and(|entry| match (entry.task(), entry.rc()) {
-        ("promote", _) | (_, Some(ocf::PROMOTED | ocf::FAILED_PROMOTED)) => true,
-        ("demote", rc) => rc != Some(ocf::OK),
+        (Task::Promote, _) | (_, Some(ocf::PROMOTED | ocf::FAILED_PROMOTED)) => true,
+        (Task::Demote, rc) => rc != Some(ocf::OK),
         _ => entry.claim().is_some_and(|claim| claim.is_promoted),
     })
 }
@@ -80,7 +81,7 @@ pub fn carried_claim(shown: History<'_>, reported: Option<History<'_>>) -> Optio
     let mut entries = reported.into_iter().flat_map(History::entries).peekable();
     let is_missing = entries.peek().is_none();
     let is_outdated = last.is_pending()
-        && matches!(last.task(), "start" | "promote" | "migrate_from")
+        && matches!(last.task(), Task::Start | Task::Promote | Task::MigrateFrom)
         && entries.all(|entry| precedes(entry, last));
     let is_refreshed = last.claim().is_some_and(|claim| claim.is_refreshed);
     let claim = ClaimEntry { is_promoted: may_be_promoted(shown), is_refreshed };

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cib_status::{History, NodeState, cluster_nodes, nodes};
 use ha_xml::{Document, NodeRef};
+use pcmk_types::Task;
 use sansio::mutant;
 
 use crate::Doubts;
@@ -16,9 +17,11 @@ pub(crate) fn drop_finished(input: &mut Document) {
     let known = cluster_nodes(input.root()).flat_map(NodeState::histories);
     let finished = known.filter(|history| history.is_connection()).flat_map(|connection| {
         let is_stopped = connection.last_action().is_some_and(|last| {
-            ["stop", "start", "migrate_from"].iter().any(|task| last.is_success_of(task))
+            [Task::Stop, Task::Start, Task::MigrateFrom].iter().any(|task| last.is_success_of(task))
         });
-        connection.entries().filter(move |entry| is_stopped && entry.is_success_of("migrate_to"))
+        connection
+            .entries()
+            .filter(move |entry| is_stopped && entry.is_success_of(&Task::MigrateTo))
     });
     for entry in finished.map(|entry| entry.0.id()).collect::<Vec<_>>() {
         // Only the root element cannot be removed.

@@ -2,7 +2,7 @@
 
 use cib_status::{History, NodeState, nodes};
 use ha_xml::Document;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sansio::mutant;
 
 use crate::Doubts;
@@ -37,7 +37,7 @@ fn is_idle(node: NodeState<'_>) -> bool {
     let probed = node.histories().filter(|history| !is_unprobed(*history));
     probed.flat_map(History::entries).all(|entry| {
         let found_nothing = matches!(entry.rc(), Some(ocf::NOT_INSTALLED | ocf::NOT_RUNNING));
-        entry.is_success_of("stop") || entry.task() == "monitor" && found_nothing
+        entry.is_success_of(&Task::Stop) || entry.task() == Task::Monitor && found_nothing
     })
 }
 

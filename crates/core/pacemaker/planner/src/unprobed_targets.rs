@@ -6,7 +6,7 @@
 use cib_status::{Entry, History, NodeState, Record, Times, add, nodes};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::{clone_strip, op_key, unplanned_transition_key};
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
 use crate::migrations::entries;
@@ -27,7 +27,7 @@ struct Arrival {
 /// Gives each such target the entry from which the scheduler concludes that the resource may be
 /// active there.
 pub(crate) fn assume_arrivals(input: &mut Document) {
-    let departures = entries(input, "migrate_to").filter(|(_, entry)| !entry.is_pending());
+    let departures = entries(input, &Task::MigrateTo).filter(|(_, entry)| !entry.is_pending());
     let found = departures.filter_map(|(source, entry)| Arrival::find(input, source, entry));
     let arrivals: Vec<Arrival> = found.collect();
     if !arrivals.is_empty() && limits_probes(input.root()) && !mutant::active("PLAN-9/remove") {
@@ -40,7 +40,7 @@ impl Arrival {
         let is_target = |node: &NodeState<'_>| Some(node.name()) == departure.migration_target();
         let target = nodes(input.root()).find(is_target).filter(|node| node.is_member())?;
         let is_known = target.history(source.id()).is_some_and(|it| it.entries().next().is_some());
-        let is_abandoned = source.last_action()?.task() != "migrate_to";
+        let is_abandoned = source.last_action()?.task() != Task::MigrateTo;
         // A `migrate_to` stays in the history long after the resource has been recovered.
         let is_past = is_abandoned
             && (runs_on_a_member(input.root(), source.id())
@@ -58,11 +58,14 @@ impl Arrival {
 
     /// Adds a probe from before the departure, or a pending start if the migration is abandoned.
     fn write(&self, input: &mut Document) {
-        let (task, rc) =
-            if self.is_abandoned { ("start", ocf::OK) } else { ("monitor", ocf::NOT_RUNNING) };
-        let (id, key) = (format!("{}_last_0", self.rsc), op_key(&self.rsc, task, 0));
+        let (task, rc) = if self.is_abandoned {
+            (Task::Start, ocf::OK)
+        } else {
+            (Task::Monitor, ocf::NOT_RUNNING)
+        };
+        let (id, key) = (format!("{}_last_0", self.rsc), op_key(&self.rsc, &task, 0));
         let transition = unplanned_transition_key(0, rc);
-        let pending = Record::pending(&id, &key, task, &transition);
+        let pending = Record::pending(&id, &key, &task, &transition);
         let times = Some(Times::at(self.departed_s.saturating_sub(1)));
         let probe = Record { call_id: 0, rc, status: ExecStatus::Done, times, ..pending };
         let history = self.history(input);
@@ -119,7 +122,7 @@ pub(crate) mod tests {
         );
         let mut cib = Document::parse(cib.as_bytes()).expect("XML");
         assume_arrivals(&mut cib);
-        Some(nodes(cib.root()).nth(1)?.history("vm")?.last()?.task().to_owned())
+        Some(nodes(cib.root()).nth(1)?.history("vm")?.last()?.task().to_string())
     }
 
     #[test]

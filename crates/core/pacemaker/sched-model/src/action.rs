@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use pcmk_types::Task;
+
 use crate::attributes::{Attrs, put, value};
 use crate::flags::{ActionFlags, Relation};
 use crate::ids::{ActionIdx, NodeIdx, RscIdx};
@@ -29,9 +31,9 @@ pub struct Action {
     /// The key.
     pub key: Arc<str>,
     /// What is done.
-    pub task: Arc<str>,
+    pub task: Task,
     /// What a cancel cancels.
-    pub cancel_task: Option<Arc<str>>,
+    pub cancel_task: Option<Task>,
     /// Why.
     pub reason: Option<String>,
     /// What is decided about it.
@@ -69,6 +71,11 @@ impl Action {
     /// A meta-attribute.
     pub fn meta(&self, name: &str) -> Option<&str> {
         value(&self.meta, name)
+    }
+
+    /// The task that a notification is about.
+    pub fn notify_operation(&self) -> Task {
+        self.meta("notify_operation").unwrap_or_default().into()
     }
 
     /// Sets a meta-attribute.
@@ -205,14 +212,14 @@ impl Actions {
         &self,
         among: &[ActionIdx],
         key: Option<&str>,
-        task: Option<&str>,
+        task: Option<&Task>,
         node: Option<NodeIdx>,
     ) -> Option<ActionIdx> {
         among.iter().rev().copied().find(|at| {
             let action = &self[*at];
             node.is_none_or(|node| action.node == Some(node))
                 && key.is_none_or(|key| action.key.eq_ignore_ascii_case(key))
-                && task.is_none_or(|task| action.task.eq_ignore_ascii_case(task))
+                && task.is_none_or(|task| action.task.eq_ignore_case(task))
         })
     }
 

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use pcmk_types::key::{is_key_of, op_key, parse_op_key};
+use pcmk_types::Task;
+use pcmk_types::key::{is_key_of, op_key, split_op_key};
 
 use crate::action::Action;
 use crate::attributes::Attrs;
@@ -24,7 +25,7 @@ impl Cluster {
         &mut self,
         rsc: RscIdx,
         key: &str,
-        task: &str,
+        task: Task,
         node: Option<NodeIdx>,
         optional: bool,
     ) -> ActionIdx {
@@ -51,7 +52,7 @@ impl Cluster {
         self.update_runnable(action, rsc);
         let (stops, starts) = {
             let action = &self.actions[action];
-            (action.task.eq_ignore_ascii_case("stop"), action.task.eq_ignore_ascii_case("start"))
+            (action.task.eq_ignore_case(&Task::Stop), action.task.eq_ignore_case(&Task::Start))
         };
         if stops {
             self[rsc].flags.set(RscFlags::STOPPING);
@@ -69,11 +70,11 @@ impl Cluster {
     pub fn task_action(
         &mut self,
         rsc: RscIdx,
-        task: &str,
+        task: Task,
         node: Option<NodeIdx>,
         optional: bool,
     ) -> ActionIdx {
-        let key = op_key(&self[rsc].id, task, 0);
+        let key = op_key(&self[rsc].id, &task, 0);
         self.rsc_action(rsc, &key, task, node, optional)
     }
 
@@ -81,7 +82,7 @@ impl Cluster {
     pub fn pseudo_action(
         &mut self,
         rsc: RscIdx,
-        task: &str,
+        task: Task,
         optional: bool,
         runnable: bool,
     ) -> ActionIdx {
@@ -97,7 +98,7 @@ impl Cluster {
     pub fn actions_for(
         &mut self,
         rsc: RscIdx,
-        task: &str,
+        task: &Task,
         node: Option<NodeIdx>,
     ) -> Vec<ActionIdx> {
         let (id, known) = (Arc::clone(&self[rsc].id), std::mem::take(&mut self[rsc].actions));
@@ -107,7 +108,7 @@ impl Cluster {
     }
 
     /// The actions of a resource for a task that are on this node and no other.
-    pub fn actions_on(&self, rsc: RscIdx, task: &str, node: NodeIdx) -> Vec<ActionIdx> {
+    pub fn actions_on(&self, rsc: RscIdx, task: &Task, node: NodeIdx) -> Vec<ActionIdx> {
         let resource = &self[rsc];
         self.actions.exactly(&resource.actions, |key| is_key_of(key, &resource.id, task), node)
     }
@@ -116,7 +117,7 @@ impl Cluster {
     pub fn latest_action(
         &self,
         rsc: RscIdx,
-        task: &str,
+        task: &Task,
         node: Option<NodeIdx>,
     ) -> Option<ActionIdx> {
         self.actions.latest(&self[rsc].actions, None, Some(task), node)
@@ -126,7 +127,7 @@ impl Cluster {
         &mut self,
         rsc: Option<RscIdx>,
         key: &str,
-        task: &str,
+        task: Task,
         node: Option<NodeIdx>,
         optional: bool,
     ) -> ActionIdx {
@@ -134,7 +135,7 @@ impl Cluster {
             rsc,
             node,
             key: key.into(),
-            task: task.into(),
+            task,
             cancel_task: None,
             reason: None,
             flags: ActionFlags::RUNNABLE,
@@ -152,7 +153,7 @@ impl Cluster {
             before: Vec::new(),
             after: Vec::new(),
         };
-        if task.eq_ignore_ascii_case("lrm_delete") {
+        if action.task.eq_ignore_case(&Task::LrmDelete) {
             action.flags.set(ActionFlags::ON_DC);
         }
         if optional {
@@ -170,11 +171,11 @@ impl Cluster {
 
     /// What the configuration says of an action.
     fn read_operation(&mut self, action: &mut Action, rsc: RscIdx) {
-        let interval_ms = parse_op_key(&action.key).map_or(0, |(_, _, interval)| interval);
+        let interval_ms = split_op_key(&action.key).map_or(0, |(_, _, interval)| interval);
         let def = Arc::clone(&self[rsc].def);
         let mut config = def.op(&action.task, interval_ms, true);
         if config.is_none() && action.key.contains("_notify_") {
-            config = def.op("notify", 0, true);
+            config = def.op(&Task::Notify, 0, true);
         }
         action.op = config.and_then(|op| def.ops.iter().position(|other| std::ptr::eq(other, op)));
         action.meta = self.op_meta(rsc, action.node, &action.task, interval_ms, config);
@@ -210,7 +211,7 @@ impl Cluster {
         };
         let guest = self.is_guest(node);
         if !on_dc && !self[node].online && (!guest || self[node].remote_requires_reset) {
-            let stops = at.task.eq_ignore_ascii_case("stop");
+            let stops = at.task.eq_ignore_case(&Task::Stop);
             let text = format!("{} on {} is unrunnable (node is offline)", at.key, self[node].name);
             self.reports.remark(UNRUNNABLE, text);
             self.actions[action].flags.clear(ActionFlags::RUNNABLE);
@@ -275,7 +276,7 @@ impl Cluster {
     pub fn cluster_action(
         &mut self,
         key: &str,
-        task: &str,
+        task: Task,
         node: Option<NodeIdx>,
         optional: bool,
     ) -> ActionIdx {
@@ -295,11 +296,11 @@ impl Cluster {
     }
 
     /// An action of no resource that nothing is run for.
-    pub fn cluster_pseudo(&mut self, name: &str) -> ActionIdx {
-        if let Some(known) = self.actions.singleton(name) {
+    pub fn cluster_pseudo(&mut self, task: &Task) -> ActionIdx {
+        if let Some(known) = self.actions.singleton(task.as_str()) {
             return known;
         }
-        let action = self.cluster_action(name, name, None, true);
+        let action = self.cluster_action(task.as_str(), task.clone(), None, true);
         self.actions[action].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
         action
     }
@@ -320,7 +321,7 @@ impl Cluster {
         let action = match self.actions.singleton(&key) {
             Some(known) => known,
             None => {
-                let action = self.cluster_action(&key, "stonith", Some(node), true);
+                let action = self.cluster_action(&key, Task::Stonith, Some(node), true);
                 let id = Arc::clone(&self[node].id);
                 let made = &mut self.actions[action];
                 made.set_meta("on_node", &name);
@@ -507,10 +508,10 @@ impl Cluster {
 
     /// Forgets the failures of a resource on a node, and says why.
     pub fn clear_failcount(&mut self, rsc: RscIdx, node: NodeIdx, why: &str) -> ActionIdx {
-        let action = self.task_action(rsc, "clear_failcount", Some(node), false);
+        let action = self.task_action(rsc, Task::ClearFailcount, Some(node), false);
         self.actions[action].set_meta("op_no_wait", "true");
         let (id, host) = (&self[rsc].id, &self[node].name);
-        let key = pcmk_types::key::op_key(id, "clear_failcount", 0);
+        let key = op_key(id, &Task::ClearFailcount, 0);
         let text = format!("Clearing failure of {id} on {host} because {why} | {key}");
         self.reports.notice("pe__clear_failcount", text);
         action
@@ -518,7 +519,7 @@ impl Cluster {
 
     /// Forgets all history of a resource on a node.
     pub fn clear_history(&mut self, rsc: RscIdx, node: NodeIdx) {
-        self.task_action(rsc, "lrm_delete", Some(node), false);
+        self.task_action(rsc, Task::LrmDelete, Some(node), false);
     }
 
     /// Whether a resource is a group, a clone or a bundle.

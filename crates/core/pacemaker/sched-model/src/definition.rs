@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::Task;
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::interval::interval_ms_or_zero;
 
@@ -29,7 +30,7 @@ pub struct OpConfig {
     /// Its id.
     pub id: Option<Arc<str>>,
     /// What is done.
-    pub name: Option<Arc<str>>,
+    pub name: Option<Task>,
     /// How often, in milliseconds; 0 for once.
     pub interval_ms: u32,
     /// The role it is for.
@@ -101,24 +102,24 @@ impl Definition {
     }
 
     /// The operation of this name and interval.
-    pub fn op(&self, name: &str, interval_ms: u32, with_disabled: bool) -> Option<&OpConfig> {
-        let exact = |name: &str, interval_ms: u32| {
+    pub fn op(&self, name: &Task, interval_ms: u32, with_disabled: bool) -> Option<&OpConfig> {
+        let exact = |name: &Task, interval_ms: u32| {
             self.ops.iter().find(|op| {
                 (with_disabled || op.enabled)
                     && op.interval_ms == interval_ms
-                    && op.name.as_deref() == Some(name)
+                    && op.name.as_ref() == Some(name)
             })
         };
-        exact(name, interval_ms).or_else(|| {
-            matches!(name, "migrate_to" | "migrate_from").then(|| exact("migrate", 0)).flatten()
-        })
+        exact(name, interval_ms)
+            .or_else(|| name.is_migration().then(|| exact(&Task::Migrate, 0)).flatten())
     }
 
     /// The recurring monitor with the shortest interval.
     pub fn most_frequent_monitor(&self) -> Option<&OpConfig> {
-        let monitors = self.ops.iter().filter(|op| {
-            op.name.as_deref() == Some("monitor") && op.interval_ms != 0 && op.enabled
-        });
+        let monitors = self
+            .ops
+            .iter()
+            .filter(|op| op.name == Some(Task::Monitor) && op.interval_ms != 0 && op.enabled);
         // The first of those with the shortest.
         monitors.min_by_key(|op| op.interval_ms)
     }
@@ -255,7 +256,7 @@ fn read_ops(
 }
 
 /// What makes an operation override a template's: name and role.
-fn template_key(op: &OpConfig) -> (Option<Arc<str>>, Option<String>) {
+fn template_key(op: &OpConfig) -> (Option<Task>, Option<String>) {
     let role = op.role.as_deref().filter(|role| {
         !["Started", "Unpromoted", "Slave"].iter().any(|r| role.eq_ignore_ascii_case(r))
     });
@@ -263,16 +264,24 @@ fn template_key(op: &OpConfig) -> (Option<Arc<str>>, Option<String>) {
 }
 
 /// Pacemaker 2.1.5 ignores the case of a standard action, so the timeout of `Start` applies.
-fn standard_spelling(name: &str) -> &str {
-    const STANDARD: [&str; 8] =
-        ["start", "stop", "monitor", "promote", "demote", "notify", "migrate_to", "migrate_from"];
-    STANDARD.into_iter().find(|known| known.eq_ignore_ascii_case(name)).unwrap_or(name)
+fn standard_spelling(name: Task) -> Task {
+    const STANDARD: [Task; 8] = [
+        Task::Start,
+        Task::Stop,
+        Task::Monitor,
+        Task::Promote,
+        Task::Demote,
+        Task::Notify,
+        Task::MigrateTo,
+        Task::MigrateFrom,
+    ];
+    STANDARD.into_iter().find(|known| known.eq_ignore_case(&name)).unwrap_or(name)
 }
 
 fn read_op(document: &Arc<Document>, op: NodeRef<'_>) -> OpConfig {
     OpConfig {
         id: op.attr("id").map(Into::into),
-        name: op.attr("name").map(|name| standard_spelling(name).into()),
+        name: op.attr("name").map(|name| standard_spelling(name.into())),
         interval_ms: interval_ms_or_zero(op.attr("interval")),
         role: op.attr("role").map(Into::into),
         enabled: op.attr("enabled").and_then(parse_boolean).unwrap_or(true),

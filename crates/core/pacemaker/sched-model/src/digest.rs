@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use ha_xml::Document;
 use ha_xml::digest::v1_of_attributes;
-use pcmk_types::FeatureSet;
+use pcmk_types::{FeatureSet, Task};
 
 use crate::attributes::{Attrs, put, value};
 use crate::cluster::Cluster;
@@ -40,9 +40,6 @@ pub struct Digest {
     /// Of those that need a restart.
     pub restart: Option<Arc<str>>,
 }
-
-/// The task whose parameters unfencing is judged by.
-const UNFENCING_TASK: &str = "stonith-on";
 
 /// Parameters as they are digested: the first value of a name counts.
 type Parameters = Attrs;
@@ -164,7 +161,7 @@ impl Cluster {
     pub fn calculate_digest(
         &mut self,
         rsc: RscIdx,
-        task: &str,
+        task: &Task,
         interval_ms: u32,
         node: NodeIdx,
         entry: Option<EntryId>,
@@ -187,7 +184,7 @@ impl Cluster {
     pub fn digests_with(
         &mut self,
         rsc: RscIdx,
-        operation: (&str, u32),
+        operation: (&Task, u32),
         node: NodeIdx,
         entry: Option<EntryId>,
         changed: &[(String, String)],
@@ -206,7 +203,7 @@ impl Cluster {
     fn digested(
         &mut self,
         rsc: RscIdx,
-        (task, interval_ms): (&str, u32),
+        (task, interval_ms): (&Task, u32),
         node: NodeIdx,
         changed: &[(String, String)],
     ) -> (Verdict, Parameters) {
@@ -292,7 +289,7 @@ impl Cluster {
             let entry = &self.histories[entry];
             (entry.task.clone().unwrap_or_default(), entry.interval_ms)
         };
-        let operation = (rsc, Arc::clone(&task), interval_ms);
+        let operation = (rsc, task.clone(), interval_ms);
         let mut digest = match self[node].digests.get(&operation) {
             Some(kept) => kept.clone(),
             None => {
@@ -323,11 +320,11 @@ impl Cluster {
 
     /// Compares the parameters of a fence device with those a node was unfenced with.
     pub fn compare_fencing_digest(&mut self, rsc: RscIdx, agent: &str, node: NodeIdx) -> Digest {
-        let operation = (rsc, Arc::from(UNFENCING_TASK), 0);
+        let operation = (rsc, Task::StonithOn, 0);
         let mut digest = match self[node].digests.get(&operation) {
             Some(kept) => kept.clone(),
             None => {
-                let digest = self.calculate_digest(rsc, UNFENCING_TASK, 0, node, None, true);
+                let digest = self.calculate_digest(rsc, &Task::StonithOn, 0, node, None, true);
                 self[node].digests.insert(operation, digest.clone());
                 digest
             }

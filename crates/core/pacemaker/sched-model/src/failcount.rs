@@ -3,7 +3,7 @@
 use std::ops::Bound;
 
 use pcmk_types::FeatureSet;
-use pcmk_types::key::{clone_strip, op_key};
+use pcmk_types::key::{clone_strip, last_failure_id, op_key};
 use pcmk_types::number::integer;
 use pcmk_types::score::{add_scores, parse_score_with};
 
@@ -150,7 +150,7 @@ impl Cluster {
                     let mut entries = histories.flat_map(RscHistory::entries);
                     entries.any(|entry| {
                         let entry = &self.histories[entry];
-                        entry.task.as_deref() == op.name.as_deref()
+                        entry.task == op.name
                             && entry.interval_ms == op.interval_ms
                             && is_failure_of(name, op, entry)
                     })
@@ -236,13 +236,13 @@ impl Cluster {
 
 /// Whether a history entry is a failure of an operation.
 fn is_failure_of(rsc: &str, op: &OpConfig, entry: &Entry) -> bool {
-    let Some(name) = op.name.as_deref() else { return false };
-    let task = entry.task.as_deref().unwrap_or_default();
-    if op.interval_ms != entry.interval_ms || !name.eq_ignore_ascii_case(task) {
+    let Some(name) = op.name.as_ref() else { return false };
+    let task = entry.task.clone().unwrap_or_default();
+    if op.interval_ms != entry.interval_ms || !name.eq_ignore_case(&task) {
         return false;
     }
     let id = entry.id().unwrap_or_default();
-    if id.eq_ignore_ascii_case(&op_key(rsc, "last_failure", 0)) {
+    if id.eq_ignore_ascii_case(&last_failure_id(rsc)) {
         return true;
     }
     id.eq_ignore_ascii_case(&op_key(rsc, name, op.interval_ms))

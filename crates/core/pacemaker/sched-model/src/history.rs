@@ -9,9 +9,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use cib_status::{ClaimEntry, OwedNotification};
-use pcmk_types::FeatureSet;
 use pcmk_types::key::{key_of_magic, parse_transition_key};
 use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{FeatureSet, Task};
 
 use crate::attributes::{AttrSets, Element};
 use crate::sort::merge_sort;
@@ -32,7 +32,7 @@ pub struct EntryId(u32);
 pub struct Entry {
     element: Element,
     /// What was done.
-    pub task: Option<Arc<str>>,
+    pub task: Option<Task>,
     /// Its interval in milliseconds.
     pub interval_ms: u32,
     /// Its number on the node, -1 for none.
@@ -141,7 +141,7 @@ impl Entry {
 
     /// Whether it looked for the resource once.
     pub fn is_probe(&self) -> bool {
-        self.task.as_deref() == Some("monitor") && self.interval_ms == 0
+        self.task == Some(Task::Monitor) && self.interval_ms == 0
     }
 
     /// Whether it is a probe whose failure means no more than that nothing runs there.
@@ -333,18 +333,13 @@ impl Histories {
         let (mut monitor, mut promotion) = (-1_i64, -1_i64);
         for (at, entry) in (0_i64..).zip(sorted) {
             let entry = &self[*entry];
-            let task = entry.task.as_deref().unwrap_or_default();
-            let is = |name: &str| task.eq_ignore_ascii_case(name);
-            if is("stop") && entry.status == Some(ExecStatus::Done) {
-                stop = at;
-            } else if is("start") || is("migrate_from") {
-                start = at;
-            } else if monitor <= stop && is("monitor") {
-                if matches!(entry.rc, Some(ocf::OK | ocf::PROMOTED)) {
-                    monitor = at;
-                }
-            } else if is("promote") || is("demote") {
-                promotion = at;
+            let is_active = matches!(entry.rc, Some(ocf::OK | ocf::PROMOTED));
+            match entry.task.as_ref().map(Task::to_lowercase) {
+                Some(Task::Stop) if entry.status == Some(ExecStatus::Done) => stop = at,
+                Some(Task::Start | Task::MigrateFrom) => start = at,
+                Some(Task::Monitor) if monitor <= stop && is_active => monitor = at,
+                Some(Task::Promote | Task::Demote) => promotion = at,
+                _ => {}
             }
         }
         if start == -1 {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::interval::milliseconds;
 
 use crate::attributes::{Attrs, put, value};
@@ -131,7 +132,7 @@ impl Cluster {
         &mut self,
         rsc: RscIdx,
         node: Option<NodeIdx>,
-        task: &str,
+        task: &Task,
         interval_ms: u32,
         config: Option<&OpConfig>,
     ) -> Arc<Attrs> {
@@ -139,7 +140,7 @@ impl Cluster {
         let (kin, ops) = (*kin, &def.ops);
         let place = config.and_then(|op| ops.iter().position(|other| std::ptr::eq(other, op)));
         let is_it = |((of, ms, at), _): &&(OpPlace, Arc<Attrs>)| {
-            **of == *task && *ms == interval_ms && *at == place
+            of == task && *ms == interval_ms && *at == place
         };
         if let Some((_, kept)) = self[kin].op_metas.iter().find(is_it) {
             return Arc::clone(kept);
@@ -151,7 +152,7 @@ impl Cluster {
         let meta = Arc::new(self.work_out_op_meta(rsc, node, task, interval_ms, config));
         // What is wrong with an operation is told each time.
         if !depends_on_node && self.reports.count() == told {
-            self[kin].op_metas.push(((task.into(), interval_ms, place), Arc::clone(&meta)));
+            self[kin].op_metas.push(((task.clone(), interval_ms, place), Arc::clone(&meta)));
         }
         meta
     }
@@ -160,12 +161,12 @@ impl Cluster {
         &mut self,
         rsc: RscIdx,
         node: Option<NodeIdx>,
-        task: &str,
+        task: &Task,
         interval_ms: u32,
         config: Option<&OpConfig>,
     ) -> Attrs {
         let def = Arc::clone(&self[rsc].def);
-        let is_probe = task == "monitor" && interval_ms == 0;
+        let is_probe = *task == Task::Monitor && interval_ms == 0;
         let agent = def
             .class()
             .map(|class| (class, def.attr("provider"), def.attr("type").unwrap_or_default()));
@@ -173,7 +174,7 @@ impl Cluster {
         let facts = Facts {
             node: self.attrs_of(node).filter(|_| !is_uniform),
             agent,
-            op: Some((task, interval_ms)),
+            op: Some((task.as_str(), interval_ms)),
             ..self.facts()
         };
         let mut meta = Attrs::new();
@@ -207,7 +208,7 @@ impl Cluster {
         } else {
             meta.remove("interval");
         }
-        if def.class().is_some_and(has_fence_params) && (task == "start" || is_probe) {
+        if def.class().is_some_and(has_fence_params) && (*task == Task::Start || is_probe) {
             let params = self.params(rsc, node);
             if let Some(timeout) = value(&params, "pcmk_monitor_timeout") {
                 put(&mut meta, "timeout", timeout);
@@ -254,8 +255,8 @@ impl Cluster {
     }
 
     /// What an operation waits for.
-    pub fn op_requires(&self, rsc: RscIdx, task: &str) -> Requires {
-        if !matches!(task, "start" | "promote") {
+    pub fn op_requires(&self, rsc: RscIdx, task: &Task) -> Requires {
+        if !matches!(task, Task::Start | Task::Promote) {
             Requires::Nothing
         } else if self[rsc].is(RscFlags::NEEDS_FENCING) {
             Requires::Fencing
@@ -270,7 +271,7 @@ impl Cluster {
     pub fn parse_on_fail(
         &self,
         rsc: RscIdx,
-        task: &str,
+        task: &Task,
         interval_ms: u32,
         word: Option<&str>,
     ) -> OnFail {
@@ -289,10 +290,10 @@ impl Cluster {
             Some("demote") => Some(OnFail::Demote),
             _ => None,
         };
-        let is_probe = task == "monitor" && interval_ms == 0;
+        let is_probe = *task == Task::Monitor && interval_ms == 0;
         let resets = resource.is_remote_node
             && !is_probe
-            && task != "start"
+            && *task != Task::Start
             && self.node_named(&resource.id).is_some_and(|node| self.is_remote_node(node));
         if resets && !managed {
             chosen = None;
@@ -301,14 +302,14 @@ impl Cluster {
             OnFail::RestartContainer
         } else if resets {
             if managed { OnFail::ResetRemote } else { OnFail::Stop }
-        } else if task == "stop" {
+        } else if *task == Task::Stop {
             if self.options.fencing { OnFail::Fence } else { OnFail::Block }
         } else {
             OnFail::Restart
         })
     }
 
-    fn complain_of_on_fail(&self, rsc: RscIdx, task: &str, word: Option<&str>) {
+    fn complain_of_on_fail(&self, rsc: RscIdx, task: &Task, word: Option<&str>) {
         const KNOWN: [&str; 10] = [
             "block",
             "fence",
@@ -340,7 +341,7 @@ impl Cluster {
     pub fn role_after_failure(
         &self,
         rsc: RscIdx,
-        task: &str,
+        task: &Task,
         on_fail: OnFail,
         meta: &Attrs,
     ) -> Role {
@@ -366,7 +367,7 @@ impl Cluster {
             }
         }
         match role {
-            Role::Unknown if task == "promote" => Role::Unpromoted,
+            Role::Unknown if *task == Task::Promote => Role::Unpromoted,
             Role::Unknown => Role::Started,
             role => role,
         }
@@ -392,7 +393,7 @@ impl Cluster {
     fn validate_on_fail(
         &self,
         rsc: RscIdx,
-        task: &str,
+        task: &Task,
         config: Option<&OpConfig>,
         meta: &mut Attrs,
     ) {
@@ -401,13 +402,13 @@ impl Cluster {
         validate_on_fail(def, task, config, meta);
         let Some(word) = before.filter(|_| value(meta, "on-fail").is_none()) else { return };
         let id = &self[rsc].id;
-        let text = if task == "stop" {
+        let text = if *task == Task::Stop {
             format!(
                 "Resetting 'on-fail' for {id} stop action to default value because '{word}' is not \
                  allowed for stop"
             )
         } else {
-            let name = config.and_then(|op| op.name.as_deref()).unwrap_or("(null)");
+            let name = config.and_then(|op| op.name.as_ref()).map_or("(null)", Task::as_str);
             format!(
                 "Resetting 'on-fail' for {id} {name} action to default value because 'demote' is \
                  not allowed for it"
@@ -418,20 +419,20 @@ impl Cluster {
 }
 
 /// Leaves out a response to failure that an operation cannot have.
-fn validate_on_fail(def: &Definition, task: &str, config: Option<&OpConfig>, meta: &mut Attrs) {
+fn validate_on_fail(def: &Definition, task: &Task, config: Option<&OpConfig>, meta: &mut Attrs) {
     let word = value(meta, "on-fail").map(str::to_ascii_lowercase);
     let is_promoted_monitor = |op: &OpConfig| {
         let promoted = op.role.as_deref().is_some_and(|role| {
             role.eq_ignore_ascii_case("Promoted") || role.eq_ignore_ascii_case("Master")
         });
-        op.name.as_deref() == Some("monitor") && promoted && op.interval_ms != 0
+        op.name == Some(Task::Monitor) && promoted && op.interval_ms != 0
     };
     match (task, word.as_deref()) {
-        ("stop", Some("standby" | "demote" | "stop")) => {
+        (Task::Stop, Some("standby" | "demote" | "stop")) => {
             meta.remove("on-fail");
         }
         // A demotion takes over what its promoted monitors say.
-        ("demote", None) => {
+        (Task::Demote, None) => {
             for op in def.ops.iter().filter(|op| op.enabled && is_promoted_monitor(op)) {
                 if let Some(theirs) = op.attr("on-fail")
                     && !theirs.eq_ignore_ascii_case("demote")
@@ -440,10 +441,10 @@ fn validate_on_fail(def: &Definition, task: &str, config: Option<&OpConfig>, met
                 }
             }
         }
-        ("lrm_delete", word) if word != Some("ignore") => put(meta, "on-fail", "ignore"),
+        (Task::LrmDelete, word) if word != Some("ignore") => put(meta, "on-fail", "ignore"),
         (_, Some("demote")) => {
-            let may = config
-                .is_some_and(|op| op.name.as_deref() == Some("promote") || is_promoted_monitor(op));
+            let may =
+                config.is_some_and(|op| op.name == Some(Task::Promote) || is_promoted_monitor(op));
             if !may {
                 meta.remove("on-fail");
             }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use pcmk_types::Task;
+
 use crate::attributes::Attrs;
 use crate::digest::Digest;
 use crate::ids::RscIdx;
@@ -78,7 +80,7 @@ pub struct Node {
     /// The priorities of what runs on it.
     pub priority: i32,
     /// Digests of operations' parameters, by resource, task and interval.
-    pub digests: BTreeMap<(RscIdx, Arc<str>, u32), Digest>,
+    pub digests: BTreeMap<(RscIdx, Task, u32), Digest>,
 }
 
 impl Node {

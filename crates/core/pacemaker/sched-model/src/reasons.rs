@@ -10,10 +10,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use pcmk_types::ExecStatus;
 use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::score::{INFINITY, add_scores};
+use pcmk_types::{ExecStatus, Task};
 
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
@@ -478,7 +478,8 @@ impl Cluster {
     }
 
     fn cause_of_result(&self, entry: &Entry, rsc: RscIdx, node: NodeIdx) -> Cause {
-        let task = if entry.is_probe() { Some("probe") } else { entry.task.as_deref() };
+        let task =
+            if entry.is_probe() { Some("probe") } else { entry.task.as_ref().map(Task::as_str) };
         let operation = self.possessive(rsc, task.unwrap_or("operation"));
         let node = &self[node].name;
         let mut text = format!("{operation} on {node} {}", result_text(entry));

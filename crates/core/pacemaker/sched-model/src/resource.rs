@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 
 use crate::attributes::{Attrs, value};
@@ -89,7 +90,7 @@ pub enum Variant {
 }
 
 /// An operation: task, interval in milliseconds, and its place among those configured.
-pub type OpPlace = (Arc<str>, u32, Option<usize>);
+pub type OpPlace = (Task, u32, Option<usize>);
 
 /// A resource: what is configured, what its history says, what is decided about it.
 #[derive(Debug, Clone)]
@@ -148,7 +149,7 @@ pub struct Resource {
     /// Where it is active.
     pub running_on: Vec<NodeIdx>,
     /// What is being done.
-    pub pending_task: Option<Arc<str>>,
+    pub pending_task: Option<Task>,
     /// Where it is being done.
     pub pending_node: Option<NodeIdx>,
     /// The node that it is locked to.

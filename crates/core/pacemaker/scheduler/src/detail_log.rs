@@ -3,6 +3,7 @@
 //! The texts are those of Pacemaker 2.1.9, because administrators search for them. No text is
 //! built unless the caller set `View::with_info`.
 
+use pcmk_types::Task;
 use pcmk_types::interval::readable_interval;
 use pcmk_types::score::{INFINITY, readable_score};
 use sched_model::{NodeIdx, RscFlags, RscIdx};
@@ -66,7 +67,7 @@ impl Plan {
     }
 
     /// Logs that a recurring operation is cancelled.
-    pub(crate) fn log_cancel(&self, rsc: RscIdx, node: NodeIdx, task: &str, interval_ms: u32) {
+    pub(crate) fn log_cancel(&self, rsc: RscIdx, node: NodeIdx, task: &Task, interval_ms: u32) {
         self.reports.info("pcmk__schedule_cancel", || {
             let in_maintenance = self[rsc].is(RscFlags::MAINTENANCE) || self[node].maintenance;
             format!(

@@ -6,6 +6,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use ha_xml::NodeId;
+use pcmk_types::Task;
 use pcmk_types::score::readable_score;
 use sched_model::node::Capacity;
 use sched_model::node_table::NodeTable;
@@ -95,7 +96,7 @@ pub(crate) struct End {
     /// The action, where it exists.
     pub(crate) action: Option<ActionIdx>,
     /// The task, which does not recur.
-    pub(crate) task: Option<Arc<str>>,
+    pub(crate) task: Option<Task>,
 }
 
 /// What happens to a resource that has lost its ticket.

@@ -1,5 +1,6 @@
 //! What a plan means for each node and resource, for people.
 
+use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Role, RscFlags, RscIdx};
 
 use crate::plan::Plan;
@@ -50,9 +51,9 @@ impl Plan {
             if action.rsc.is_some() || action.is(ActionFlags::OPTIONAL) {
                 continue;
             }
-            let task = match &*action.task {
-                "do_shutdown" => "Shutdown".to_owned(),
-                "stonith" => {
+            let task = match action.task {
+                Task::DoShutdown => "Shutdown".to_owned(),
+                Task::Stonith => {
                     format!("Fence ({})", action.meta("stonith_action").unwrap_or("(null)"))
                 }
                 _ => continue,
@@ -111,15 +112,15 @@ impl Plan {
     }
 
     fn steps(&mut self, rsc: RscIdx, current: Option<NodeIdx>, next: Option<NodeIdx>) -> Steps {
-        let start = self.actions_for(rsc, "start", next).first().copied();
+        let start = self.actions_for(rsc, &Task::Start, next).first().copied();
         let runnable = start.is_some_and(|start| self.actions[start].is(ActionFlags::RUNNABLE));
         let from = current.filter(|_| runnable);
-        let mut stop = self.actions_for(rsc, "stop", from).first().copied();
+        let mut stop = self.actions_for(rsc, &Task::Stop, from).first().copied();
         if stop.is_none() && self[rsc].is(RscFlags::STOP_UNEXPECTED) {
-            stop = self.actions_for(rsc, "stop", None).first().copied();
+            stop = self.actions_for(rsc, &Task::Stop, None).first().copied();
         }
-        let promote = self.actions_for(rsc, "promote", next).first().copied();
-        let demote = self.actions_for(rsc, "demote", next).first().copied();
+        let promote = self.actions_for(rsc, &Task::Promote, next).first().copied();
+        let demote = self.actions_for(rsc, &Task::Demote, next).first().copied();
         Steps { start, stop, promote, demote }
     }
 
@@ -154,7 +155,7 @@ impl Plan {
         let Steps { start, stop, promote, demote } = *steps;
         let optional = ActionFlags::OPTIONAL;
         let both = (current, next);
-        let migrate = self.actions_for(rsc, "migrate_from", next).first().copied();
+        let migrate = self.actions_for(rsc, &Task::MigrateFrom, next).first().copied();
         let failed = self[rsc].is(RscFlags::FAILED);
         if current.is_some() && self.is_flagged(migrate, ActionFlags::RUNNABLE) {
             return self.change("Migrate", rsc, both, start, None);
@@ -203,7 +204,7 @@ impl Plan {
         let cannot_start = start.is_some() && !self.is_flagged(start, ActionFlags::RUNNABLE);
         if stop.is_some() && (next_role == Role::Stopped || cannot_start) {
             for node in self[rsc].running_on.clone() {
-                let stop = self.actions_for(rsc, "stop", Some(node)).first().copied();
+                let stop = self.actions_for(rsc, &Task::Stop, Some(node)).first().copied();
                 let says = stop.filter(|stop| self.actions[*stop].reason.is_some());
                 let from = (Some(node), None);
                 changes.extend(self.change("Stop", rsc, from, stop, says.or(start)));

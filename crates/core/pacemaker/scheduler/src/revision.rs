@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
@@ -145,8 +146,8 @@ impl Plan {
             let is_new = action.rsc.is_some_and(|rsc| {
                 self[self.uber_parent(rsc)].is(RscFlags::NOTIFY)
                     && self[rsc].children.is_empty()
-                    && (&*action.task == "start" && self[rsc].running_on.is_empty()
-                        || &*action.task == "promote" && self[rsc].role != Role::Promoted)
+                    && (action.task == Task::Start && self[rsc].running_on.is_empty()
+                        || action.task == Task::Promote && self[rsc].role != Role::Promoted)
             });
             let key = (Arc::clone(&action.key), action.node);
             exclusions.unreachable.extend(is_new.then(|| (key, action.reason.clone())));
@@ -174,7 +175,7 @@ impl Plan {
     /// must then stop on the target too.
     fn abandons_migration(&self, rsc: RscIdx) -> bool {
         let target = self[rsc].partial_target;
-        let start = target.and_then(|node| self.latest_action(rsc, "start", Some(node)));
+        let start = target.and_then(|node| self.latest_action(rsc, &Task::Start, Some(node)));
         start.is_some_and(|at| {
             self.belongs_in_graph(at) && !self.actions[at].is(ActionFlags::PSEUDO)
         })
@@ -182,7 +183,7 @@ impl Plan {
 
     /// Whether `stop_unexpected` leaves an instance running although its prerequisite restarts.
     fn spares_restarted_instance(&self, rsc: RscIdx) -> bool {
-        let start = self.latest_action(rsc, "start", self[rsc].assigned_node());
+        let start = self.latest_action(rsc, &Task::Start, self[rsc].assigned_node());
         let mut open = Vec::from_iter(start.filter(|_| self[rsc].is(RscFlags::STOP_UNEXPECTED)));
         let mut seen = BTreeSet::new();
         while let Some(at) = open.pop() {
@@ -193,7 +194,7 @@ impl Plan {
                     continue;
                 } else if first.is(ActionFlags::PSEUDO) {
                     open.push(input.action);
-                } else if matches!(&*first.task, "start" | "promote") {
+                } else if matches!(first.task, Task::Start | Task::Promote) {
                     return true;
                 }
             }
@@ -208,7 +209,7 @@ impl Plan {
         let blocked = instances.filter_map(|(clone, instance)| {
             let rsc = self.first_primitive(instance).filter(|rsc| self.ends_up_stopped(*rsc))?;
             let node = self[rsc].assigned_node()?;
-            Some((rsc, node, self.missing_partner(clone, "start", node)?))
+            Some((rsc, node, self.missing_partner(clone, &Task::Start, node)?))
         });
         blocked.collect()
     }
@@ -229,13 +230,14 @@ impl Plan {
                 let owner = next.rsc.map(|rsc| self.uber_parent(rsc));
                 let is_internal =
                     owner.is_some() && owner == action.rsc.map(|it| self.uber_parent(it));
-                let is_stop = matches!(&*next.task, "stop" | "stopped" | "demote" | "demoted");
+                let is_stop =
+                    matches!(next.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
                 if is_stop || !(is_internal || then.how.any(blocks)) || !seen.insert(then.action) {
                     continue;
                 }
                 open.push((then.action, first));
                 let rsc = next.rsc.filter(|rsc| {
-                    &*next.task == "start" && owner != Some(first.0) && self.ends_up_stopped(*rsc)
+                    next.task == Task::Start && owner != Some(first.0) && self.ends_up_stopped(*rsc)
                 });
                 found.extend(rsc.and_then(|rsc| Some((rsc, self[rsc].assigned_node()?, first))));
             }
@@ -246,9 +248,9 @@ impl Plan {
     /// If placement has denied the role that an action leads to, that role and its resource.
     fn withheld_role(&self, at: ActionIdx) -> Option<Prerequisite> {
         let action = &self.actions[at];
-        let role = match &*action.task {
-            "start" | "running" => Role::Started,
-            "promote" | "promoted" => Role::Promoted,
+        let role = match action.task {
+            Task::Start | Task::Running => Role::Started,
+            Task::Promote | Task::Promoted => Role::Promoted,
             _ => return None,
         };
         let rsc = action.rsc.filter(|rsc| !self.will_have_role(*rsc, role))?;
@@ -268,7 +270,7 @@ impl Plan {
     }
 
     fn ends_up_stopped(&self, rsc: RscIdx) -> bool {
-        let stop = self.latest_action(rsc, "stop", None);
+        let stop = self.latest_action(rsc, &Task::Stop, None);
         self[rsc].children.is_empty()
             && self[rsc].is(RscFlags::MANAGED)
             && (self[rsc].running_on.is_empty() || stop.is_some_and(|it| self.belongs_in_graph(it)))

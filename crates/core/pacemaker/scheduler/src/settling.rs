@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::history::NodeState;
@@ -120,13 +121,14 @@ impl Plan {
     /// Where a primitive is active once the graph has been executed.
     fn nodes_afterwards(&self, rsc: RscIdx) -> Vec<NodeIdx> {
         let is_executed = |task, node| {
-            self.latest_action(rsc, task, Some(node)).is_some_and(|at| {
+            self.latest_action(rsc, &task, Some(node)).is_some_and(|at| {
                 let action = &self.actions[at];
                 action.is(ActionFlags::RUNNABLE) && !action.is(ActionFlags::OPTIONAL)
             })
         };
-        let started = self[rsc].assigned_node().filter(|node| is_executed("start", *node));
-        let staying = self[rsc].running_on.iter().copied().filter(|it| !is_executed("stop", *it));
+        let started = self[rsc].assigned_node().filter(|node| is_executed(Task::Start, *node));
+        let staying =
+            self[rsc].running_on.iter().copied().filter(|it| !is_executed(Task::Stop, *it));
         Vec::from_iter(started.into_iter().chain(staying).collect::<BTreeSet<_>>())
     }
 

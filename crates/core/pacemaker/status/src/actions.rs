@@ -1,5 +1,6 @@
 //! What is carried out of a transition, action by action.
 
+use pcmk_types::Task;
 use transition::{Action, Kind};
 
 use crate::Element;
@@ -9,7 +10,7 @@ use crate::Element;
 /// all resources again nothing is told.
 pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
     let header = &action.header;
-    if &*header.operation == REPROBE {
+    if header.operation == Task::ProbeAgain {
         return None;
     }
     let node = header.node.as_ref().map(|node| &*node.name);
@@ -36,12 +37,10 @@ pub fn executed(action: &Action, resource: Option<&str>) -> Option<String> {
     })
 }
 
-const REPROBE: &str = "probe_again";
-
 /// The same as XML.
 pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> {
     let header = &action.header;
-    if &*header.operation == REPROBE {
+    if header.operation == Task::ProbeAgain {
         return None;
     }
     let node = header.node.as_ref().map(|node| &*node.name);
@@ -54,7 +53,7 @@ pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> 
             let interval = (interval > 0).then(|| interval.to_string());
             Element::new("rsc_action")
                 .with("resource", resource.unwrap_or_default())
-                .with("op", &*header.operation)
+                .with("op", header.operation.as_str())
                 .with_opt("node", node)
                 .with_opt("interval", interval)
         }
@@ -62,12 +61,12 @@ pub fn executed_xml(action: &Action, resource: Option<&str>) -> Option<Element> 
             .with_opt("target", node)
             .with_opt("op", action.meta("stonith_action")),
         Kind::Cluster => Element::new("cluster_action")
-            .with("task", &*header.operation)
+            .with("task", header.operation.as_str())
             .with_opt("node", node)
             .with_opt("id", action.resource.as_ref().map(|resource| &*resource.id)),
     })
 }
 
 fn is_fencing(action: &Action) -> bool {
-    &*action.header.operation == "stonith"
+    action.header.operation == Task::Stonith
 }

@@ -69,7 +69,8 @@ impl<'a> Instances<'a> {
         if self.is(RscFlags::UNIQUE) {
             return partly || !self.is(RscFlags::REMOVED);
         }
-        if self.show.pending && resource.pending_task.as_deref().is_some_and(|task| task != "probe")
+        if self.show.pending
+            && resource.pending_task.as_ref().is_some_and(|task| task.as_str() != "probe")
         {
             return true;
         }

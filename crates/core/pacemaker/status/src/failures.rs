@@ -1,10 +1,10 @@
 //! Operations that failed, one by one.
 
 use ha_xml::NodeRef;
-use pcmk_types::ExecStatus;
 use pcmk_types::interval::readable_interval;
 use pcmk_types::key::parse_op_key;
 use pcmk_types::ocf::agent_status_text_at;
+use pcmk_types::{ExecStatus, Task};
 use sched_model::Cluster;
 use sched_model::history::FailedOp;
 
@@ -69,13 +69,14 @@ pub fn failed_action_sentences(
 fn sentence(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) -> String {
     let entry = &failed.entry;
     let key = entry.history_key().and_then(|key| parse_op_key(key));
-    let (rsc, task, interval_ms) = key.unwrap_or(("unknown resource", "unknown action", 0));
+    let (rsc, task, interval_ms) =
+        key.unwrap_or_else(|| ("unknown resource", "unknown action".into(), 0));
     let mut text = format!("{rsc} ");
     if interval_ms != 0 {
         text.push_str(&format!("{}-interval ", readable_interval(interval_ms)));
     }
-    let is_probe = task == "monitor" && interval_ms == 0;
-    text.push_str(if is_probe { "probe" } else { task });
+    let is_probe = task == Task::Monitor && interval_ms == 0;
+    text.push_str(if is_probe { "probe" } else { task.as_str() });
     text.push_str(&format!(" on {}", failed.node));
     let reason = entry.exit_reason().filter(|why| !why.is_empty());
     let status = entry.status.unwrap_or(ExecStatus::Done);
@@ -133,7 +134,7 @@ fn element(cluster: &Cluster, failed: &FailedOp, local: &dyn Fn(i64) -> String) 
         .with_opt("queued", times.queued)
         .with_opt("exec", times.ran)
         .with("interval", entry.interval_ms.to_string())
-        .with_opt("task", entry.task.as_deref())
+        .with_opt("task", entry.task.as_ref().map(Task::as_str))
 }
 
 /// Those that are asked for; of probes only what means more than that nothing is there.

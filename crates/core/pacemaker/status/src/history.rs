@@ -1,6 +1,7 @@
 //! What was done with resources, node by node.
 
 use ha_xml::NodeRef;
+use pcmk_types::Task;
 use pcmk_types::ocf::agent_status_text_at;
 use sched_model::failcount::{Counting, Failures};
 use sched_model::sort::merge_sort;
@@ -175,18 +176,18 @@ impl Operation {
     fn read(cluster: &Cluster, entry: NodeRef<'_>) -> Option<Self> {
         let own = |name| entry.attr(name).map(str::to_owned);
         let interval = entry.attr("interval").filter(|interval| *interval != "0");
-        let task = entry.attr("operation").unwrap_or("(null)");
-        let is_probe = task.eq_ignore_ascii_case("monitor") && interval.is_none();
-        let task = if is_probe { "probe" } else { task };
+        let task = Task::from(entry.attr("operation").unwrap_or("(null)"));
+        let is_probe = task.eq_ignore_case(&Task::Monitor) && interval.is_none();
+
         let rc = pcmk_types::number::int_at_least(entry.attr("rc-code"), 0);
-        if task == "notify" || (is_probe && rc == pcmk_types::ocf::NOT_RUNNING) {
+        if task == Task::Notify || (is_probe && rc == pcmk_types::ocf::NOT_RUNNING) {
             return None;
         }
         let when = entry.attr(cib_status::RECORDED_TIME).or(entry.attr("last-rc-change"));
         let when = when.and_then(pcmk_types::number::integer);
         Some(Self {
             call: own("call-id"),
-            task: task.to_owned(),
+            task: if is_probe { "probe".to_owned() } else { task.to_string() },
             interval: interval.map(str::to_owned),
             rc,
             rc_text: agent_status_text_at(cluster.feature_set, rc),

@@ -1,7 +1,7 @@
 //! Unmanaged members of groups, clones and bundles that were last seen on an offline node.
 
 use pcmk_types::key::clone_strip;
-use pcmk_types::ocf;
+use pcmk_types::{Task, ocf};
 use sched_model::definition::Kind;
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx};
 
@@ -38,9 +38,9 @@ fn ignored_activity(cluster: &Cluster) -> Vec<(NodeIdx, String, Role)> {
         for history in &state.resources {
             let Some(name) = history.id.as_deref() else { continue };
             let Some(last) = histories.sorted(history.entries()).pop() else { continue };
-            let role = match (histories[last].task.as_deref(), histories[last].rc) {
-                (Some("stop" | "migrate_to"), _) => continue,
-                (Some("promote"), Some(0)) | (_, Some(ocf::PROMOTED)) => Role::Promoted,
+            let role = match (histories[last].task.as_ref(), histories[last].rc) {
+                (Some(Task::Stop | Task::MigrateTo), _) => continue,
+                (Some(Task::Promote), Some(0)) | (_, Some(ocf::PROMOTED)) => Role::Promoted,
                 (_, Some(0)) => Role::Started,
                 _ => continue,
             };

@@ -1,5 +1,6 @@
 //! What is said of one primitive.
 
+use pcmk_types::Task;
 use pcmk_types::ocf::agent_status_text_at;
 use sched_model::role::has_provider;
 use sched_model::{Cluster, NodeIdx, Resource, Role, RscFlags, RscIdx};
@@ -119,13 +120,13 @@ fn state_words(cluster: &Cluster, rsc: RscIdx, show: Show) -> Vec<&'static str> 
 
 /// The role, or what is being done where that is shown.
 pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: Show) -> &'static str {
-    let task = cluster[rsc].pending_task.as_deref().unwrap_or_default().to_ascii_lowercase();
-    let doing = match task.as_str() {
-        "start" => Some("Starting"),
-        "stop" => Some("Stopping"),
-        "migrate_to" | "migrate_from" => Some("Migrating"),
-        "promote" => Some("Promoting"),
-        "demote" => Some("Demoting"),
+    let task = cluster[rsc].pending_task.as_ref().map(Task::to_lowercase).unwrap_or_default();
+    let doing = match task {
+        Task::Start => Some("Starting"),
+        Task::Stop => Some("Stopping"),
+        Task::MigrateTo | Task::MigrateFrom => Some("Migrating"),
+        Task::Promote => Some("Promoting"),
+        Task::Demote => Some("Demoting"),
         _ => None,
     };
     doing.filter(|_| show.pending).unwrap_or_else(|| shown_role(cluster, rsc).text())
@@ -133,8 +134,8 @@ pub(crate) fn shown_state(cluster: &Cluster, rsc: RscIdx, show: Show) -> &'stati
 
 /// `Monitoring`, where that is what is being done and shown.
 pub(crate) fn shown_task(resource: &Resource, show: Show) -> Option<&'static str> {
-    let task = resource.pending_task.as_deref().filter(|_| show.pending)?;
-    task.eq_ignore_ascii_case("monitor").then_some("Monitoring")
+    let task = resource.pending_task.as_ref().filter(|_| show.pending)?;
+    task.eq_ignore_case(&Task::Monitor).then_some("Monitoring")
 }
 
 fn shown_role(cluster: &Cluster, rsc: RscIdx) -> Role {

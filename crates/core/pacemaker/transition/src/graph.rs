@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::interval::interval_ms;
 use pcmk_types::number::integer;
@@ -109,7 +110,7 @@ pub struct Header {
     /// Its number, from 1.
     pub id: u32,
     /// What is done: `start`, `monitor`, `stonith`, ...
-    pub operation: Text,
+    pub operation: Task,
     /// Resource, operation and interval.
     pub key: Text,
     /// The key with the name of a clone's instance.
@@ -186,7 +187,7 @@ impl Action {
 
     /// Whether this is a probe.
     pub fn is_probe(&self) -> bool {
-        &*self.header.operation == "monitor" && self.interval_ms() == 0
+        self.header.operation == Task::Monitor && self.interval_ms() == 0
     }
 
     /// How long it may take, its delay included.

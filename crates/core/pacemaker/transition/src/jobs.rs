@@ -61,8 +61,7 @@ impl Jobs {
 }
 
 fn is_migration(action: &Action) -> bool {
-    let operation = &action.header.operation;
-    ["migrate_to", "migrate_from"].iter().any(|name| operation.eq_ignore_ascii_case(name))
+    action.header.operation.to_lowercase().is_migration()
 }
 
 fn counts_as_migration(action: &Action) -> bool {

@@ -116,7 +116,7 @@ impl Texts {
             kind,
             mode: self.attr(element, "mode"),
             id,
-            operation: self.attr(element, "operation").unwrap_or_default(),
+            operation: element.attr("operation").unwrap_or_default().into(),
             key: self.attr(element, "operation_key").unwrap_or_default(),
             internal_key: self.attr(element, "internal_operation_key"),
             node,

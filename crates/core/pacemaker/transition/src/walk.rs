@@ -5,6 +5,7 @@ mod ready;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 
 use self::ready::ReadyQueues;
@@ -492,7 +493,7 @@ impl Walk {
         let on = header.node.as_ref().is_some_and(|place| is(&place.uuid));
         match header.kind {
             Kind::Pseudo => false,
-            Kind::Cluster if header.operation.eq_ignore_ascii_case("stonith") => false,
+            Kind::Cluster if header.operation.eq_ignore_case(&Task::Stonith) => false,
             Kind::Cluster | Kind::Resource => {
                 let router = header.router.as_deref().and_then(through);
                 on || router.is_some_and(|id| is(&id))

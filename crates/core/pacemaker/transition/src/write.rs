@@ -106,7 +106,7 @@ impl Writer<'_, '_> {
         let element = self.document.add_element(parent, header.kind.element())?;
         self.set_given(element, "mode", header.mode.as_ref())?;
         self.set(element, "id", &header.id.to_string())?;
-        self.set(element, "operation", &header.operation)?;
+        self.set(element, "operation", header.operation.as_str())?;
         self.set(element, "operation_key", &header.key)?;
         self.set_given(element, "internal_operation_key", header.internal_key.as_ref())?;
         if let Some(node) = &header.node {

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::{Document, Form};
+use pcmk_types::Task;
 use sched_cases::campaign::invented;
 use sched_cases::config::NOW;
 use sched_cases::tree::Element;
@@ -59,7 +60,7 @@ fn what_is_unique_is_started_once() {
         let mut starts: BTreeMap<&str, usize> = BTreeMap::new();
         for (_, action) in actions(plan.graph()) {
             let Some(resource) = &action.resource else { continue };
-            if &*action.header.operation == "start" && unique.contains(&*resource.id) {
+            if action.header.operation == Task::Start && unique.contains(&*resource.id) {
                 *starts.entry(&resource.id).or_default() += 1;
             }
         }
@@ -103,17 +104,15 @@ fn nothing_starts_elsewhere_before_its_node_is_fenced() {
 /// Looks at each start elsewhere of what runs on a fenced node; how many there were.
 fn fenced_first(seed: u64, plan: &Plan, unique: &BTreeSet<String>) -> usize {
     let (cluster, graph) = (plan.cluster(), plan.graph());
-    let of = |name: &'static str| {
-        actions(graph).filter(move |(_, action)| &*action.header.operation == name)
-    };
+    let of = |task: Task| actions(graph).filter(move |(_, action)| action.header.operation == task);
     let place = |action: &Action| action.header.node.as_ref().map(|node| node.name.to_string());
     let mut seen = 0;
-    for (fence, fencing) in of("stonith") {
+    for (fence, fencing) in of(Task::Stonith) {
         if fencing.header.kind != Kind::Cluster || turns_on(fencing) {
             continue;
         }
         let fenced = place(fencing);
-        for (start, action) in of("start") {
+        for (start, action) in of(Task::Start) {
             let Some(id) = action.resource.as_ref().map(|resource| &*resource.id) else { continue };
             // Devices and connections need quorum alone.
             let free = id.starts_with("fencing") || id.starts_with("remote");

@@ -170,7 +170,7 @@ fn news(entry: NodeRef<'_>, path: &str) -> Option<News> {
     Some(News {
         node: node?.to_owned(),
         rsc: Some(rsc.to_owned()),
-        task: task.to_owned(),
+        task: task.to_string(),
         target_rc,
         rc,
         status: status.number(),

@@ -222,7 +222,10 @@ impl<'a> Cleaner<'a> {
             let is_rsc =
                 rsc.is_none_or(|rsc| find(cluster, &failed.rsc, BaseName::Anonymous) == Some(rsc));
             let is_operation = self.asked.operation.as_ref().is_none_or(|operation| {
-                entry.task.as_ref().is_some_and(|task| operation.eq_ignore_ascii_case(task))
+                entry
+                    .task
+                    .as_ref()
+                    .is_some_and(|task| task.eq_ignore_case(&operation.as_str().into()))
                     && entry.interval_ms == interval_ms
             });
             is_rsc && is_operation && failed.node.eq_ignore_ascii_case(&cluster[node].name)

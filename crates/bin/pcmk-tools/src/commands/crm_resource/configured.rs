@@ -1,6 +1,7 @@
 //! Actions of a configured resource's agent around the cluster, and digests of its
 //! parameters.
 
+use pcmk_types::Task;
 use pcmk_types::codes::{ExitCode, ReturnCode};
 use sched_model::digest::meta_name;
 use sched_model::history::EntryId;
@@ -84,7 +85,8 @@ pub(super) fn execute(
 pub(super) fn timeout_ms(cluster: &Cluster, rsc: RscIdx, action: &str) -> u64 {
     let mut cluster = cluster.clone();
     let def = std::sync::Arc::clone(&cluster[rsc].def);
-    let meta = cluster.op_meta(rsc, None, action, 0, def.op(action, 0, true));
+    let task = Task::from(action);
+    let meta = cluster.op_meta(rsc, None, &task, 0, def.op(&task, 0, true));
     let timeout = sched_model::attributes::value(&meta, "timeout");
     timeout.and_then(|ms| ms.parse().ok()).filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS)
 }
@@ -105,8 +107,8 @@ pub(super) fn digests(
     }
     let entry = best_entry(cluster, rsc, node);
     let (task, mut interval_ms) = match entry.map(|entry| &cluster.histories[entry]) {
-        Some(entry) => (entry.task.as_deref().unwrap_or("start").to_owned(), entry.interval_ms),
-        None => ("start".to_owned(), 0),
+        Some(entry) => (entry.task.clone().unwrap_or(Task::Start), entry.interval_ms),
+        None => (Task::Start, 0),
     };
     let given = overrides.iter().find(|(name, _)| name == "CRM_meta_interval");
     if let Some(interval) = given.and_then(|(_, interval)| interval.parse().ok()) {
@@ -121,7 +123,7 @@ pub(super) fn digests(
     let mut element = Element::new("digests")
         .with("resource", &*cluster[rsc].id)
         .with("node", &*cluster[node].name)
-        .with("task", task)
+        .with("task", task.as_str())
         .with("interval", format!("{interval_ms}ms"));
     for ((kind, what), digest) in kinds.into_iter().zip(all) {
         let Some((parameters, hash)) = digest else { continue };
@@ -157,9 +159,9 @@ fn best_entry(cluster: &Cluster, rsc: RscIdx, node: NodeIdx) -> Option<EntryId> 
         };
         let starts = |id: EntryId| {
             let entry = &histories[id];
-            let task = entry.task.as_deref().unwrap_or_default();
-            let known = ["monitor", "start", "promote", "migrate_from"];
-            entry.interval_ms == 0 && known.iter().any(|one| task.eq_ignore_ascii_case(one))
+            let task = entry.task.clone().unwrap_or_default();
+            let known = [Task::Monitor, Task::Start, Task::Promote, Task::MigrateFrom];
+            entry.interval_ms == 0 && known.iter().any(|one| task.eq_ignore_case(one))
         };
         let failed =
             |id: EntryId| histories[id].id().is_some_and(|id| id.ends_with("_last_failure_0"));

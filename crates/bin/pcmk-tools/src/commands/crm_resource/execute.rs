@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use agents::standard::{Action, Agent, Outcome, SECRET, Standard, ended};
 use pcmk_client::local_agents::{Run, places, run};
-use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
 use pcmk_types::ocf::{self, agent_status_text_at};
+use pcmk_types::{ExecStatus, Task};
 use sansio::edge::{ChildEvent, Said};
 
 use super::installed;
@@ -109,7 +109,8 @@ fn act(wanted: &Wanted<'_>, format: Format, standard: Standard, name: &str) -> D
         (secret.variable, String::from_utf8_lossy(&value).into_owned())
     }));
     let program = agent.programs(&places).into_iter().next().unwrap_or_default();
-    let action = standard.action(wanted.action);
+    let task = Task::from(wanted.action);
+    let action = standard.action(&task).as_str();
     let timeout = u64::try_from(timeout_ms).map_or(Duration::MAX, Duration::from_millis);
     let args = vec![action.to_owned()];
     let event = run(&Run { program: program.clone(), args, env, input: String::new(), timeout });

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use cib_status::{Entry, History};
 use ha_xml::{Document, NodeRef};
 use pcmk_types::codes::{ExitCode, ReturnCode};
-use pcmk_types::ocf;
 use pcmk_types::options::cluster::DC_VERSION;
+use pcmk_types::{Task, ocf};
 use sched_model::{ActionFlags, Cluster, Kind, RscFlags, RscIdx, Whence};
 use scheduler::{Plan, Telling};
 
@@ -98,7 +98,7 @@ fn is_under_way(resource: NodeRef<'_>) -> bool {
             let failed_since = end.key() == asked.key()
                 && asked.changed_s().is_some_and(|asked| end.changed_s() >= Some(asked));
             end.transition_key() == asked.transition_key()
-                || (asked.is_recurring() && (failed_since || end.task() == "stop"))
+                || (asked.is_recurring() && (failed_since || end.task() == Task::Stop))
         })
     };
     entries().filter(is_open).any(|asked| !is_over(asked))
@@ -113,7 +113,7 @@ fn pending_actions(plan: &Plan) -> Vec<(usize, String)> {
         let waits = action.is(ActionFlags::RUNNABLE)
             && !action.is(ActionFlags::OPTIONAL)
             && !action.is(ActionFlags::PSEUDO)
-            && !action.task.eq_ignore_ascii_case("notify");
+            && !action.task.eq_ignore_case(&Task::Notify);
         let node = action.node.map(|node| format!("\ton {}", cluster[node].name));
         let number = cluster.actions.len() - at;
         waits.then(|| (number, format!("{}{}", action.key, node.unwrap_or_default())))
@@ -245,7 +245,7 @@ impl Restart<'_> {
             let resource = &cluster[*rsc];
             resource.kind() == Kind::Primitive
                 && !resource.running_on.is_empty()
-                && resource.pending_task.as_deref() != Some("start")
+                && resource.pending_task != Some(Task::Start)
         };
         let is_bundle = cluster[bundle].kind() == Kind::Bundle;
         let (mut open, mut count) = (Vec::from_iter(is_bundle.then_some(bundle)), 0);

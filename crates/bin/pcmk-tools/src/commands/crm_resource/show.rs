@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use ha_xml::{Document, Form, NodeRef};
-use pcmk_types::ExecStatus;
 use pcmk_types::codes::ExitCode;
+use pcmk_types::{ExecStatus, Task};
 use sched_model::history::EntryId;
 use sched_model::{Cluster, Kind, NodeIdx, Role, RscFlags, RscIdx};
 use status::{Entry, Only, Show};
@@ -96,7 +96,7 @@ fn test_line(cluster: &Cluster, rsc: RscIdx, output: &mut Output) {
     let is_fencing = attr("class") == Some("stonith");
     let needs_quorum = i32::from(!is_fencing);
     let is_starting =
-        resource.pending_task.as_deref().is_some_and(|task| task.eq_ignore_ascii_case("start"));
+        resource.pending_task.as_ref().is_some_and(|task| task.eq_ignore_case(&Task::Start));
     let flags =
         test_flags(resource.flags) | u64::from(is_fencing) << 6 | u64::from(is_starting) << 19;
     output.info(&format!(

@@ -1,6 +1,7 @@
 //! A transition that is run in thought: every action does what was expected of it, unless
 //! it is said to fail.
 
+use pcmk_types::Task;
 use pcmk_types::key::op_key;
 use sched_model::Cluster;
 use transition::{Action, ActionIx, Executor, Graph, Initiated, Kind, Pass, Walk};
@@ -55,7 +56,7 @@ pub(super) fn run<'a>(
 
 impl Thought<'_> {
     fn is_fencing(action: &Action) -> bool {
-        action.header.kind == Kind::Cluster && &*action.header.operation == "stonith"
+        action.header.kind == Kind::Cluster && action.header.operation == Task::Stonith
     }
 
     /// The name that the resource of an action is known by.
@@ -71,10 +72,10 @@ impl Thought<'_> {
     }
 
     fn note(&mut self, action: &Action, name: Option<&str>) -> Result<Initiated, Failure> {
-        let operation = &*action.header.operation;
+        let operation = &action.header.operation;
         match action.header.kind {
             Kind::Resource => {
-                let silent = ["delete", "meta-data", "probe_again"].contains(&operation);
+                let silent = [Task::Delete, Task::MetaData, Task::ProbeAgain].contains(operation);
                 match name.filter(|_| !silent) {
                     Some(name) => self.operation(action, name),
                     None => {
@@ -129,7 +130,7 @@ impl Thought<'_> {
             let number = action.header.id;
             self.said
                 .say(Said::Info(format!("Pretending action {number} failed with rc={result}")));
-            let of = (&**known_as, &*action.header.operation, action.interval_ms());
+            let of = (&**known_as, &action.header.operation, action.interval_ms());
             inject::fail_count(self.imagined, self.cluster, state, of, rc, self.now, self.said)?;
         }
         let outcome = Outcome {

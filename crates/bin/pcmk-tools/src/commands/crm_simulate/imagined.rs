@@ -8,9 +8,11 @@ use std::hash::{BuildHasher, RandomState};
 use cib_status::{History, Record, Times};
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 use pcmk_types::codes::ExitCode;
-use pcmk_types::key::{notify_key, op_key, unplanned_transition_key};
+use pcmk_types::key::{
+    last_entry_id, last_failure_id, notify_key, op_key, unplanned_transition_key,
+};
 use pcmk_types::score::parse_score;
-use pcmk_types::{ExecStatus, FeatureSet};
+use pcmk_types::{ExecStatus, FeatureSet, Task};
 use transition::{Action, Resource};
 
 use super::Failure;
@@ -52,7 +54,7 @@ pub(super) struct Outcome<'a> {
     /// The name of the resource in the history.
     pub(super) rsc: &'a str,
     /// What was done.
-    pub(super) task: &'a str,
+    pub(super) task: &'a Task,
     pub(super) interval_ms: u32,
     /// What came of it.
     pub(super) rc: i32,
@@ -441,7 +443,7 @@ impl Imagined {
             let all = action.attributes.iter().chain(&action.parameters);
             sched_model::digest::of_parameters(all.map(|(n, v)| (&**n, &**v)))
         });
-        let migration = outcome.action.filter(|_| is_migration(outcome.task));
+        let migration = outcome.action.filter(|_| outcome.task.is_migration());
         for id in &entries.ids {
             let record = Record {
                 id,
@@ -484,10 +486,6 @@ fn agent_of<'a>(agent: &Agent<'a>, name: &str, state: &str) -> Result<(&'a str, 
     Ok((class, kind))
 }
 
-fn is_migration(task: &str) -> bool {
-    matches!(task, "migrate_to" | "migrate_from")
-}
-
 /// The agent of a graph's resource.
 impl<'a> From<&'a Resource> for Agent<'a> {
     fn from(resource: &'a Resource) -> Self {
@@ -503,7 +501,7 @@ impl<'a> From<&'a Resource> for Agent<'a> {
 struct Entries<'a> {
     ids: Vec<String>,
     key: String,
-    task: &'a str,
+    task: &'a Task,
     rc: i32,
     why: &'static str,
 }
@@ -512,25 +510,25 @@ impl<'a> Entries<'a> {
     fn of(outcome: &Outcome<'a>) -> Self {
         let (rsc, interval_ms) = (outcome.rsc, outcome.interval_ms);
         let did = outcome.task;
-        let task = if matches!(did, "reload" | "reload-agent") { "start" } else { did };
+        let task = if did.is_reload() { &Task::Start } else { did };
         let key = op_key(rsc, task, interval_ms);
         let one = |id: String| (vec![id], outcome.rc, "");
-        let (ids, rc, why) = if task == "notify" {
+        let (ids, rc, why) = if *task == Task::Notify {
             let meta = |name| outcome.action.and_then(|action| action.meta(name));
             let meta = |name| meta(name).unwrap_or_default();
-            (vec![notify_key(rsc, meta("notify_type"), meta("notify_operation"))], 0, "")
-        } else if is_migration(did) {
+            (vec![notify_key(rsc, meta("notify_type"), &meta("notify_operation").into())], 0, "")
+        } else if did.is_migration() {
             one(key.clone())
         } else if outcome.rc != outcome.expected {
-            let mut ids = vec![op_key(rsc, "last_failure", 0)];
+            let mut ids = vec![last_failure_id(rsc)];
             if interval_ms == 0 {
-                ids.push(op_key(rsc, "last", 0));
+                ids.push(last_entry_id(rsc));
             }
             (ids, outcome.rc, outcome.why)
         } else if interval_ms > 0 {
             one(key.clone())
         } else {
-            one(op_key(rsc, "last", 0))
+            one(last_entry_id(rsc))
         };
         Self { ids, key, task, rc, why }
     }

@@ -1,6 +1,7 @@
 //! What is pretended to have happened before the cluster is looked at.
 
 use pcmk_proto::cib::CallOptions;
+use pcmk_types::Task;
 use pcmk_types::codes::ExitCode;
 use pcmk_types::key::parse_op_key;
 use pcmk_types::score::{INFINITY, readable_score};
@@ -200,7 +201,7 @@ fn operation(
         kind: agent.map(|(.., kind)| kind),
     };
     let state = imagined.node_state(node, None)?;
-    fail_count(imagined, cluster, state, (rsc, task, interval_ms), rc, now, said)?;
+    fail_count(imagined, cluster, state, (rsc, &task, interval_ms), rc, now, said)?;
     let history = match imagined.history(state, rsc, rsc, &agent) {
         Ok(history) => history,
         Err(why) => {
@@ -211,7 +212,7 @@ fn operation(
     let name = imagined.document().node(history.0).attr("id").unwrap_or(rsc).to_owned();
     let outcome = Outcome {
         rsc: &name,
-        task,
+        task: &task,
         interval_ms,
         rc,
         expected: 0,
@@ -227,7 +228,7 @@ pub(super) fn fail_count(
     imagined: &mut Imagined,
     cluster: &Cluster,
     state: ha_xml::NodeId,
-    (rsc, task, interval_ms): (&str, &str, u32),
+    (rsc, task, interval_ms): (&str, &Task, u32),
     rc: i32,
     now: i64,
     said: &mut Lines,
@@ -237,7 +238,8 @@ pub(super) fn fail_count(
     }
     let count = format!("fail-count-{rsc}#{task}_{interval_ms}");
     let failures = imagined.fail_count(state, &count).saturating_add(1);
-    let is_fatal = task == "stop" || (task == "start" && cluster.options.start_failure_fatal);
+    let is_fatal =
+        *task == Task::Stop || (*task == Task::Start && cluster.options.start_failure_fatal);
     let failures = readable_score(if is_fatal { INFINITY } else { failures });
     let last = format!("last-failure-{rsc}#{task}_{interval_ms}");
     for (name, value) in [(count, failures), (last, now.to_string())] {

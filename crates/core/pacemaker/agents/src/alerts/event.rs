@@ -1,8 +1,8 @@
 //! What happened, and what follows from it for alert agents.
 
-use pcmk_types::ExecStatus;
 use pcmk_types::FeatureSet;
 use pcmk_types::ocf::agent_status_text_at;
+use pcmk_types::{ExecStatus, Task};
 
 use crate::alerts::timestamp::{Moment, format};
 use crate::alerts::unpack::{Alert, Attributes};
@@ -56,7 +56,7 @@ pub struct ResourceResult<'a> {
     /// The resource.
     pub rsc: &'a str,
     /// The action.
-    pub action: &'a str,
+    pub action: &'a Task,
     /// In milliseconds, 0 for one that does not recur.
     pub interval_ms: u32,
     /// The exit status that the scheduler expects.
@@ -161,7 +161,7 @@ impl Event<'_> {
         let Self::Resource(result) = self else { return false };
         result.interval_ms == 0
             && result.exit == result.expected
-            && result.action.eq_ignore_ascii_case("monitor")
+            && result.action.eq_ignore_case(&Task::Monitor)
     }
 
     /// Names without their beginning, and values; those of the kind first.
@@ -204,7 +204,7 @@ impl ResourceResult<'_> {
         vec![
             ("node", self.node.to_owned()),
             ("rsc", self.rsc.to_owned()),
-            ("task", self.action.to_owned()),
+            ("task", self.action.to_string()),
             ("interval", self.interval_ms.to_string()),
             ("target_rc", self.expected.to_string()),
             ("status", self.status.number().to_string()),
@@ -247,7 +247,7 @@ mod tests {
         feature_set: FeatureSet::DEFAULT,
         node: "n1",
         rsc: "web",
-        action: "start",
+        action: &Task::Start,
         interval_ms: 0,
         expected: 0,
         exit: 1,
@@ -303,7 +303,8 @@ mod tests {
     #[test]
     fn of_probes_as_expected_nobody_is_told() {
         let probe = |exit, expected, interval_ms| {
-            let result = ResourceResult { action: "monitor", exit, expected, interval_ms, ..START };
+            let result =
+                ResourceResult { action: &Task::Monitor, exit, expected, interval_ms, ..START };
             told("<alert id='a' path='/a'/>", &Event::Resource(result)).len()
         };
         assert_eq!(probe(7, 7, 0), 0);

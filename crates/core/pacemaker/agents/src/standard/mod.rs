@@ -1,6 +1,8 @@
 //! Standards of resource agents: where an agent is, what it is told, and what
 //! its exit status means.
 
+use pcmk_types::Task;
+
 mod outcome;
 mod results;
 
@@ -46,8 +48,12 @@ impl Standard {
     }
 
     /// The action by the name that the agent knows.
-    pub fn action(self, action: &str) -> &str {
-        if self.has_status() && action.eq_ignore_ascii_case("monitor") { "status" } else { action }
+    pub fn action(self, action: &Task) -> &Task {
+        if self.has_status() && action.eq_ignore_case(&Task::Monitor) {
+            &Task::Status
+        } else {
+            action
+        }
     }
 }
 
@@ -191,8 +197,8 @@ mod tests {
 
     #[test]
     fn monitors_of_scripts_are_called_status() {
-        assert_eq!(Standard::Lsb.action("Monitor"), "status");
-        assert_eq!(Standard::Ocf.action("monitor"), "monitor");
+        assert_eq!(Standard::Lsb.action(&"Monitor".into()), &Task::Status);
+        assert_eq!(Standard::Ocf.action(&Task::Monitor), &Task::Monitor);
         assert_eq!(Standard::from_name("OCF"), Some(Standard::Ocf));
         assert_eq!(Standard::from_name("upstart"), None);
     }

@@ -14,7 +14,9 @@ fn after(steps: &str) -> String {
             ("CRM_meta_migrate_target", "n2"),
         ];
         let parameters = &parameters.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        let call = Call { rsc: "db", agent: &agent, action, parameters, timeout_ms: 1, began_s: 0 };
+        let task = &action.into();
+        let call =
+            Call { rsc: "db", agent: &agent, action: task, parameters, timeout_ms: 1, began_s: 0 };
         ledger.begin(&call);
         match result {
             "" if action == "refresh" => ledger.refresh("db"),
@@ -41,11 +43,13 @@ fn an_announcement_does_not_replace_one_that_is_still_open() {
         let meta =
             [("notify", "true"), ("notify_operation", "start"), ("notify_start_uname", node)];
         let parameters = &meta.map(|(name, value)| (format!("{META}{name}"), value.to_owned()));
-        let call = Call { rsc: "db", agent: &agent, action, parameters, timeout_ms: 1, began_s: 0 };
+        let task = &action.into();
+        let call =
+            Call { rsc: "db", agent: &agent, action: task, parameters, timeout_ms: 1, began_s: 0 };
         ledger.begin(&call);
         ledger.complete(&call, Outcome { status: ExecStatus::Done, exit: 0 });
     }
-    assert_eq!(ledger.get("db").unwrap().awaited_notifications["start"], "n1 n2");
+    assert_eq!(ledger.get("db").unwrap().awaited_notifications[&Task::Start], "n1 n2");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::local_resources::{Asker, EXPECT_ARRIVAL};
 use ha_xml::Document;
 use messaging::cluster::Kind;
+use pcmk_types::Task;
 use sansio::edge::Level;
 use transition::{Action, ActionIx};
 
@@ -85,19 +86,19 @@ impl Dispatcher<'_> {
     pub(crate) fn send_to_controller(&mut self, index: ActionIx) {
         let Some((action, xml)) = self.with_key(index) else { return };
         let (header, node) = (&action.header, target(&action));
-        let (task, id) = (&*header.operation, header.id);
+        let (task, id) = (&header.operation, header.id);
         // The DC itself deletes the history of a node that is down.
-        let is_cib_only = task == "lrm_delete" && header.mode.as_deref() == Some("cib");
+        let is_cib_only = *task == Task::LrmDelete && header.mode.as_deref() == Some("cib");
         let is_local = is_cib_only && header.router.is_none();
         let router = if is_local { self.nodes.local_name() } else { router(&action) }.to_owned();
         self.rt.log(Level::Info, format!("Handling controller request '{id}' ({task} on {node})"));
-        if task == "do_shutdown"
+        if *task == Task::DoShutdown
             && let Some(node) = self.nodes.id_of(&router)
         {
             self.nodes.roster_mut().expect(node, Expected::Down);
         }
         self.transition.await_result(self.rt, index, Duration::ZERO);
-        let request = self.request(task, system::CONTROLLER, Some(&router), &xml);
+        let request = self.request(task.as_str(), system::CONTROLLER, Some(&router), &xml);
         let request = request.with("transition-key", &self.transition.key_of(&action));
         if !self.nodes.send(self.rt, &router, &request) {
             self.fail_unsent(index);

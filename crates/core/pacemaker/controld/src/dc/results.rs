@@ -10,7 +10,7 @@ use ha_xml::NodeRef;
 use pcmk_types::key::{parse_op_key, parse_transition_key};
 use pcmk_types::ocf::agent_status_text;
 use pcmk_types::score::{INFINITY, parse_score};
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::mutant;
 use transition::{Action, Kind};
@@ -63,11 +63,11 @@ impl<'a> ActionResult<'a> {
     /// [CTRL-61] Whether the action was cancelled or refused, so that its exit status means nothing.
     fn is_unexecuted(&self, action: &Action) -> bool {
         let is_unexecuted = match self.status {
-            ExecStatus::Cancelled => &*action.header.operation != "cancel",
+            ExecStatus::Cancelled => action.header.operation != Task::Cancel,
             ExecStatus::Invalid => true,
             _ => false,
         };
-        let is_missed = mutant::active("CTRL-61/weaken") && &*action.header.operation != "stop";
+        let is_missed = mutant::active("CTRL-61/weaken") && action.header.operation != Task::Stop;
         is_unexecuted && !is_missed && !mutant::active("CTRL-61/remove")
     }
 }
@@ -203,7 +203,7 @@ impl Results<'_> {
         let deletion = transition.find(id).filter(|index| {
             transition
                 .action(*index)
-                .is_some_and(|action| &*action.header.operation == "lrm_delete")
+                .is_some_and(|action| action.header.operation == Task::LrmDelete)
         });
         if let Some(index) = deletion.filter(|_| is_current) {
             transition.confirm(index, false);
@@ -253,7 +253,7 @@ impl Results<'_> {
             return self.abort(abort.by(result.key));
         }
         let is_ignored = action.meta("on_fail").is_some_and(|v| v.eq_ignore_ascii_case("ignore"));
-        let connects = is_connection(action) && &*action.header.operation == "start";
+        let connects = is_connection(action) && action.header.operation == Task::Start;
         let is_unexecuted = result.is_unexecuted(action);
         if is_unexecuted
             || (result.rc != target_rc && !(is_ignored && may_ignore(action, result.rc)))
@@ -333,11 +333,11 @@ impl Results<'_> {
         let Some(node_id) = result.node_id else { return };
         let name = node_id.parse().ok().and_then(|node| self.nodes.name_of(node));
         let node = name.as_deref().unwrap_or(node_id);
-        let changes_state = ["promote", "demote", "start", "stop"].contains(&task);
+        let changes_state = [Task::Promote, Task::Demote, Task::Start, Task::Stop].contains(&task);
         if !(counting == Counting::External || interval > 0 || changes_state) {
             return;
         }
-        let value = if interval == 0 && self.is_fatal(task) { "INFINITY" } else { "value++" };
+        let value = if interval == 0 && self.is_fatal(&task) { "INFINITY" } else { "value++" };
         let (suffix, time) = (format!("{resource}#{task}_{interval}"), self.rt.epoch_s());
         let what = if counting == Counting::Ignored { "last failure" } else { "failcount" };
         let text = format!(
@@ -357,11 +357,11 @@ impl Results<'_> {
     }
 
     /// Whether one failure of this action sets the fail count to infinity.
-    fn is_fatal(&self, task: &str) -> bool {
+    fn is_fatal(&self, task: &Task) -> bool {
         let Some(walk) = self.transition.walk() else { return false };
         let offset = match task {
-            "start" => &walk.graph().settings.failed_start_offset,
-            "stop" => &walk.graph().settings.failed_stop_offset,
+            Task::Start => &walk.graph().settings.failed_start_offset,
+            Task::Stop => &walk.graph().settings.failed_stop_offset,
             _ => return false,
         };
         offset.as_deref().is_none_or(|offset| parse_score(offset) == Some(INFINITY))

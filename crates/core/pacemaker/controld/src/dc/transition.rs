@@ -13,7 +13,7 @@ use std::fmt;
 use std::time::Duration;
 
 use ha_xml::{Document, NodeId, NodeRef};
-use pcmk_types::key::transition_key;
+use pcmk_types::{Task, key::transition_key};
 use planner::{Doubts, Guard, Holder};
 use sansio::edge::Level;
 use sansio::{Mono, mutant};
@@ -320,7 +320,7 @@ impl Transition {
             .downing
             .get(node_id)
             .find(|index| walk.is_under_way(*index) || walk.is_confirmed(*index))?;
-        let is_fencing = walk.action(index).header.operation.eq_ignore_ascii_case("stonith");
+        let is_fencing = walk.action(index).header.operation.eq_ignore_case(&Task::Stonith);
         Some(if is_fencing { PlannedDown::Fencing } else { PlannedDown::Shutdown(index) })
     }
 
@@ -489,9 +489,9 @@ impl Transition {
         }
         walk.confirm(index, has_failed);
         self.needs_pass = true;
-        let task = &*walk.action(index).header.operation;
+        let task = walk.action(index).header.operation.clone();
         self.has_failed_role_change |= has_failed
-            && (task == "promote" || task == "demote" && !mutant::active("CTRL-66/weaken"));
+            && (task == Task::Promote || task == Task::Demote && !mutant::active("CTRL-66/weaken"));
     }
 
     /// [CTRL-66] Whether the transition that has just completed was the recovery from a failed

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use messaging::ipc::{Codec, Flags};
 use pcmk_proto::attrd::{self, Failures, INSTANCE_ATTRIBUTES, Request, SERVICE, Sender};
+use pcmk_types::Task;
 use sansio::edge::{Channel, Frame, Level};
 
 use super::ipc::{IpcLink, LinkInput};
@@ -82,7 +83,7 @@ impl AttrdLink {
         rt: &mut Runtime,
         node: &str,
         resource: &str,
-        action: Option<(&str, u32)>,
+        action: Option<(&Task, u32)>,
         is_remote: bool,
     ) {
         let interval = action.filter(|(_, ms)| *ms > 0).map(|(_, ms)| format!("{ms}ms"));
@@ -90,7 +91,7 @@ impl AttrdLink {
             node: Some(node),
             is_remote,
             rsc: Some(resource),
-            operation: action.map(|(name, _)| name),
+            operation: action.map(|(task, _)| task.as_str()),
             interval: interval.as_deref(),
         };
         self.request(rt, Request::ClearFailures(failures));

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::NodeId;
 use pcmk_proto::xml::Text;
+use pcmk_types::Task;
 use pcmk_types::codes::LegacyCode;
 use sansio::Now;
 use sansio::edge::Level;
@@ -99,7 +100,7 @@ impl LocalResources {
     /// there again.
     fn keeps_lock(&self, op: &Op) -> bool {
         use pcmk_types::ocf::{NOT_RUNNING, OK};
-        let left = matches!((op.action.as_str(), op.exit), ("stop", OK) | ("monitor", NOT_RUNNING));
+        let left = matches!((&op.action, op.exit), (Task::Stop, OK) | (Task::Monitor, NOT_RUNNING));
         self.standing.keeps_locks && left
     }
 

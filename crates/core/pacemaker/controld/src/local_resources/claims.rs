@@ -5,7 +5,7 @@ use claims::{Call, Claim, Ledger, Outcome, Role, SECOND_PROBE, State, same_param
 use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::xml::Text;
 use pcmk_types::key::{parse_transition_key, transition_key};
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -24,15 +24,15 @@ impl LocalResources {
     pub(crate) fn expect_arrival(&mut self, action: Option<NodeRef<'_>>) {
         let rsc = action.and_then(|action| action.child("primitive")?.xml_id());
         if let Some((action, rsc)) = action.zip(rsc) {
-            let parameters = Op::read(action, rsc, "migrate_from", None).of_agent();
+            let parameters = Op::read(action, rsc, &Task::MigrateFrom, None).of_agent();
             self.arrivals.insert(rsc.to_owned(), parameters);
         }
     }
 
     /// The parameters for an action that completes or undoes an announced migration.
-    pub(crate) fn take_arrival(&mut self, rsc: &str, task: &str) -> Option<Parameters> {
-        let ends_it = matches!(task, "migrate_from" | "stop" | "start");
-        ends_it.then(|| self.arrivals.remove(rsc))?.filter(|_| task != "start")
+    pub(crate) fn take_arrival(&mut self, rsc: &str, task: &Task) -> Option<Parameters> {
+        let ends_it = matches!(task, Task::MigrateFrom | Task::Stop | Task::Start);
+        ends_it.then(|| self.arrivals.remove(rsc))?.filter(|_| *task != Task::Start)
     }
 
     /// Reads a page of the executor's claims. The connection is ready after the last one.
@@ -129,7 +129,7 @@ impl LocalResources {
         let Some(migration) = &claim.migration else { return };
         let mut op = Op {
             rsc: rsc.to_owned(),
-            action: "migrate_to".to_owned(),
+            action: Task::MigrateTo,
             parameters: claim.parameters.clone(),
             begun_s: migration.began_s,
             ..Op::default()
@@ -151,7 +151,7 @@ impl LocalResources {
         for (task, nodes) in
             self.claims.get(rsc).into_iter().flat_map(|it| &it.awaited_notifications)
         {
-            OwedNotification { task, nodes }.write(text.document_mut(), resource);
+            OwedNotification { task: task.clone(), nodes }.write(text.document_mut(), resource);
             self.reported_notifications.insert((rsc.to_owned(), task.clone()), nodes.clone());
         }
     }
@@ -242,7 +242,9 @@ impl LocalResources {
     pub(crate) fn distrust_probe(&self, probe: &mut Op) {
         let claim = self.claims.get(&probe.rsc).filter(|_| found_nothing(probe));
         let (action, role) = match claim {
-            Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => (&**action, role),
+            Some(Claim { state: State::Unfinished { action, .. }, role, .. }) => {
+                (action.as_str(), role)
+            }
             Some(Claim { migration: Some(_), role, .. }) => ("migration", role),
             _ => return,
         };
@@ -269,7 +271,7 @@ impl LocalResources {
         }
     }
 
-    fn awaited_notifications(&self) -> impl Iterator<Item = ((String, String), String)> {
+    fn awaited_notifications(&self) -> impl Iterator<Item = ((String, Task), String)> {
         self.claims.iter().flat_map(|(rsc, claim)| {
             let all = claim.awaited_notifications.iter();
             all.map(|(task, nodes)| ((rsc.to_owned(), task.clone()), nodes.clone()))
@@ -279,13 +281,13 @@ impl LocalResources {
     /// Deletes the reported notifications that a resource no longer waits for.
     fn withdraw_notifications(&mut self, rsc: &str) {
         let claim = self.claims.get(rsc);
-        let is_over = |(of, task): &(String, String), _: &mut String| {
+        let is_over = |(of, task): &(String, Task), _: &mut String| {
             of == rsc && claim.is_none_or(|it| !it.awaited_notifications.contains_key(task))
         };
         for ((_, task), _) in
             self.reported_notifications.extract_if(.., is_over).collect::<Vec<_>>()
         {
-            if let Some((history, task)) = self.history_path(Some(rsc)).zip(quoted(&task)) {
+            if let Some((history, task)) = self.history_path(Some(rsc)).zip(quoted(task.as_str())) {
                 let xpath = format!("{history}/{}[@id={task}]", OwedNotification::ELEMENT);
                 self.request(CibCall::DeletePath { xpath, multiple: false }, None, false);
             }

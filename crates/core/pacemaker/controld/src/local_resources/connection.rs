@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use claims::Ledger;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -20,7 +20,7 @@ pub struct ConnectionAction {
     /// The number that results and cancellations refer to.
     pub call: i32,
     /// The action's name, such as `start`.
-    pub task: String,
+    pub task: Task,
     /// Zero for an action that does not recur.
     pub interval: Duration,
     /// Zero if the action has none.
@@ -113,7 +113,7 @@ impl LocalResources {
         }
         let (rsc, agent) = (rsc.clone(), record.agent.clone());
         let mut op = Op {
-            action: "asyncmon".to_owned(),
+            action: Task::Asyncmon,
             parameters: record.started_with.clone().unwrap_or_default(),
             call: self.next_connection_call(&rsc),
             rsc,
@@ -131,7 +131,7 @@ impl LocalResources {
         let agent = record.map(|record| record.agent.clone());
         let mut op = Op {
             rsc: rsc.to_owned(),
-            action: "stop".to_owned(),
+            action: Task::Stop,
             parameters: record.and_then(|record| record.started_with.clone()).unwrap_or_default(),
             call: self.next_connection_call(rsc),
             begun_s: seconds(now),
@@ -218,8 +218,8 @@ impl LocalResources {
         const WHY: &str = "A remote node cannot host the connection to another remote node";
         self.log(Level::Info, format!("Not executing {} of {}: {WHY}", held.task(), held.rsc));
         let (exit, status, why) = match held.task() {
-            "monitor" if held.interval_ms() == 0 => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
-            "stop" => (ocf::OK, ExecStatus::Done, ""),
+            Task::Monitor if held.interval_ms() == 0 => (ocf::NOT_RUNNING, ExecStatus::Done, ""),
+            Task::Stop => (ocf::OK, ExecStatus::Done, ""),
             _ => (ocf::NOT_INSTALLED, ExecStatus::NotInstalled, WHY),
         };
         self.pretend(now, held, exit, status, why);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use cib_status::ClaimEntry;
 use claims::State;
 use pcmk_types::codes::LegacyCode;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::Level;
 
@@ -32,7 +32,7 @@ pub(crate) struct Deletion {
 impl LocalResources {
     /// `is_registered`: the executor knows the resource.
     pub(crate) fn delete(&mut self, now: Now, held: &Held, is_registered: bool) {
-        let op = Op::read(held.action.root(), &held.rsc, "delete", None);
+        let op = Op::read(held.action.root(), &held.rsc, &Task::Delete, None);
         let (told, is_refresh) = (Some((held.asker.clone(), op)), !held.asker.is_transition());
         let deletion = Deletion { rsc: held.rsc.clone(), told, is_refresh };
         if !is_registered && self.claims.get(&held.rsc).is_none() {

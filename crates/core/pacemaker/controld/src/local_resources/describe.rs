@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use agents::standard::{Agent as Program, Standard};
 use agents::{AgentName, Metadata, Standard as Form, linux_ha};
+use pcmk_types::Task;
 use sansio::Now;
 use sansio::edge::{Care, Child, ChildEvent, Level, Spawn};
 
@@ -47,8 +48,8 @@ impl Agent {
 impl LocalResources {
     /// Whether an agent is to be asked: at each start, as it may have been replaced,
     /// and where nothing is known of it.
-    pub(crate) fn wants_answer(&self, agent: &Agent, task: &str) -> bool {
-        let is_news = task == "start" || self.metadata.find(&agent.key()).is_none();
+    pub(crate) fn wants_answer(&self, agent: &Agent, task: &Task) -> bool {
+        let is_news = *task == Task::Start || self.metadata.find(&agent.key()).is_none();
         agent.is_described_for(task) && is_news
     }
 
@@ -57,8 +58,9 @@ impl LocalResources {
     pub(crate) fn needs_answer(&mut self, at: usize) -> bool {
         let held = &self.held[at];
         let Some(agent) = self.agent(&held.rsc).cloned() else { return false };
-        let is_reload = matches!(held.task(), "reload" | "reload-agent");
-        if held.wanted != Wanted::Execute || !is_reload || !self.wants_answer(&agent, held.task()) {
+        let task = held.task();
+        if held.wanted != Wanted::Execute || !task.is_reload() || !self.wants_answer(&agent, &task)
+        {
             return false;
         }
         let question = self.ask_agent(&agent);
@@ -91,7 +93,7 @@ impl LocalResources {
             Some(Standard::Ocf) if is_plain(&agent.name) && is_plain(provider) => {
                 let program = Program { standard: Standard::Ocf, provider, name: &agent.name };
                 let (env, _) = program.environment(&self.places, &agent.name, &[]);
-                (program.programs(&self.places), vec!["meta-data".to_owned()], "", env)
+                (program.programs(&self.places), vec![Task::MetaData.to_string()], "", env)
             }
             Some(Standard::Stonith) if linux_ha::is_plugin(&agent.name) => {
                 // cluster-glue passes the name of an external plugin to a shell.

@@ -4,8 +4,10 @@ use agents::{Metadata, Parameter, Uniqueness};
 use cib_status::{Record, Times};
 use ha_xml::NodeId;
 use pcmk_proto::xml::Text;
-use pcmk_types::key::{notify_key, op_key, unplanned_transition_key};
-use pcmk_types::{ExecStatus, FeatureSet, ocf};
+use pcmk_types::key::{
+    last_entry_id, last_failure_id, notify_key, op_key, unplanned_transition_key,
+};
+use pcmk_types::{ExecStatus, FeatureSet, Task, ocf};
 use sched_model::digest::{filtered, of_exactly, of_parameters};
 
 use crate::local_resources::op::{Op, Parameters};
@@ -42,7 +44,7 @@ impl Writer<'_> {
     /// Adds what was done last, whatever became of it, and no failure.
     pub(crate) fn add_last(self, text: &mut Text, parent: NodeId, op: &Op) {
         let (task, mut ids, reason) = identity(op);
-        let failure = op_key(&op.rsc, "last_failure", 0);
+        let failure = last_failure_id(&op.rsc);
         ids.retain(|id| *id != failure);
         self.add_as(text, parent, op, (task, ids, reason));
     }
@@ -52,7 +54,7 @@ impl Writer<'_> {
         text: &mut Text,
         parent: NodeId,
         op: &Op,
-        (task, ids, reason): (&str, Vec<String>, Option<&str>),
+        (task, ids, reason): (&Task, Vec<String>, Option<&str>),
     ) {
         let mut entry = None;
         for id in ids {
@@ -72,7 +74,7 @@ impl Writer<'_> {
         history: NodeId,
         op: &Op,
         id: &str,
-        task: &str,
+        task: &Task,
         reason: Option<&str>,
     ) -> NodeId {
         let level =
@@ -82,7 +84,7 @@ impl Writer<'_> {
         let recurs = op.interval_ms != 0 && op.changed_s != 0;
         let changed_s = if recurs { op.changed_s } else { op.begun_s };
         let times = Times { changed_s, exec_ms: op.exec_ms, queue_ms: op.queue_ms };
-        let migrates = matches!(op.action.as_str(), "migrate_to" | "migrate_from");
+        let migrates = op.action.is_migration();
         let all = op.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let record = Record {
             id,
@@ -109,7 +111,7 @@ impl Writer<'_> {
 /// Notifications cannot fail.
 fn told(op: &Op) -> Op {
     let mut op = op.clone();
-    if op.action == "notify" && op.status.is_some() {
+    if op.action == Task::Notify && op.status.is_some() {
         op.succeed();
     }
     op
@@ -117,24 +119,24 @@ fn told(op: &Op) -> Op {
 
 /// Under which action and which ids it is recorded, and the reason where it has
 /// failed. A reload that went well is a start or a promotion to the scheduler, else a monitor.
-fn identity(op: &Op) -> (&str, Vec<String>, Option<&str>) {
-    let task = match op.action.as_str() {
-        _ if op.keeps_promotion => "promote",
-        "reload" | "reload-agent" if op.status == Some(ExecStatus::Done) => "start",
-        "reload" | "reload-agent" => "monitor",
+fn identity(op: &Op) -> (&Task, Vec<String>, Option<&str>) {
+    let task = match &op.action {
+        _ if op.keeps_promotion => &Task::Promote,
+        Task::Reload | Task::ReloadAgent if op.status == Some(ExecStatus::Done) => &Task::Start,
+        Task::Reload | Task::ReloadAgent => &Task::Monitor,
         other => other,
     };
-    let last = || op_key(&op.rsc, "last", 0);
+    let last = || last_entry_id(&op.rsc);
     let key = op_key(&op.rsc, task, op.interval_ms);
     match task {
-        "notify" => {
+        Task::Notify => {
             let part = |name| op.meta(name).unwrap_or_default();
-            let id = notify_key(&op.rsc, part("notify_type"), part("notify_operation"));
+            let id = notify_key(&op.rsc, part("notify_type"), &part("notify_operation").into());
             (task, vec![id], None)
         }
-        "migrate_to" | "migrate_from" => (task, vec![key], None),
+        Task::MigrateTo | Task::MigrateFrom => (task, vec![key], None),
         _ if op.has_failed() => {
-            let mut ids = vec![op_key(&op.rsc, "last_failure", 0)];
+            let mut ids = vec![last_failure_id(&op.rsc)];
             ids.extend((op.interval_ms == 0).then(last));
             (task, ids, op.reason.as_deref())
         }

@@ -4,7 +4,7 @@
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::key::op_key;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -39,7 +39,7 @@ impl LocalResources {
     pub(crate) fn execute(&mut self, now: Now, held: &Held, agent: &Agent) {
         let wanted = held.action.root();
         let rsc = held.rsc.as_str();
-        let task = self.task(held.task(), agent).to_owned();
+        let task = self.task(held.task(), agent);
         let arrival = self.take_arrival(rsc, &task);
         let parameters = self.active_parameters(rsc, &task).or(arrival);
         let mut op = Op::read(wanted, rsc, &task, parameters.as_ref());
@@ -62,8 +62,8 @@ impl LocalResources {
         }
         let is_connection = self.is_own_connection(agent);
         // A connection is monitored until its migration has completed.
-        let keeps_monitors = matches!(task.as_str(), "monitor" | "notify")
-            || (is_connection && task == "migrate_to");
+        let keeps_monitors = matches!(task, Task::Monitor | Task::Notify)
+            || (is_connection && task == Task::MigrateTo);
         if op.interval_ms == 0 && !keeps_monitors {
             self.cancel_where(false, |active| active.rsc == rsc);
         }
@@ -114,11 +114,11 @@ impl LocalResources {
 
     /// [LRM-6] The parameters of the active instance, if `task` must use those instead of the
     /// configured ones.
-    fn active_parameters(&self, rsc: &str, task: &str) -> Option<Parameters> {
+    fn active_parameters(&self, rsc: &str, task: &Task) -> Option<Parameters> {
         let acts_on_instance = match task {
-            "stop" => true,
-            "demote" => !mutant::active("LRM-6/remove"),
-            "notify" => !mutant::active("LRM-6/remove") && !mutant::active("LRM-6/weaken"),
+            Task::Stop => true,
+            Task::Demote => !mutant::active("LRM-6/remove"),
+            Task::Notify => !mutant::active("LRM-6/remove") && !mutant::active("LRM-6/weaken"),
             _ => false,
         };
         if !acts_on_instance {
@@ -129,39 +129,39 @@ impl LocalResources {
         let is_rejected = claim.state == claims::State::Settled
             && self
                 .last_result(rsc)
-                .is_some_and(|last| last.action == "start" && last.has_failed());
+                .is_some_and(|last| last.action == Task::Start && last.has_failed());
         let accepted = self.history.get(rsc).and_then(|record| record.started_with.as_ref());
         Some(accepted.filter(|_| is_rejected).unwrap_or(&claim.parameters).clone())
     }
 
     /// The action by the agent's name of it: `reload` is another thing to agents
     /// since OCF 1.1.
-    fn task<'a>(&self, task: &'a str, agent: &Agent) -> &'a str {
-        if !matches!(task, "reload" | "reload-agent") {
+    fn task(&self, task: Task, agent: &Agent) -> Task {
+        if !task.is_reload() {
             return task;
         }
         let known = self.metadata.find(&agent.key());
         let is_old = known.is_some_and(agents::Metadata::supports_legacy_reload);
-        if is_old { "reload" } else { "reload-agent" }
+        if is_old { Task::Reload } else { Task::ReloadAgent }
     }
 
     /// [LRM-1] Why an action is not begun now.
-    fn objection(&self, task: &str) -> Option<&'static str> {
+    fn objection(&self, task: &Task) -> Option<&'static str> {
         let standing = &self.standing;
         if mutant::active("LRM-1/remove") {
             return None;
         }
-        if standing.is_leaving && task == "start" && !mutant::active("LRM-1/weaken") {
+        if standing.is_leaving && *task == Task::Start && !mutant::active("LRM-1/weaken") {
             return Some("Not attempting start due to shutdown in progress");
         }
-        let may = standing.is_settled || task == "stop" || self.accepts_notification(task);
+        let may = standing.is_settled || *task == Task::Stop || self.accepts_notification(task);
         (!may).then_some("Controller cannot attempt actions at this time")
     }
 
     /// [LRM-14] A join waits for the transition, whose notifications no later one repeats.
-    fn accepts_notification(&self, task: &str) -> bool {
+    fn accepts_notification(&self, task: &Task) -> bool {
         let is_dropped = self.standing.is_leaving && mutant::active("LRM-14/weaken");
-        task == "notify" && !is_dropped && !mutant::active("LRM-14/remove")
+        *task == Task::Notify && !is_dropped && !mutant::active("LRM-14/remove")
     }
 
     fn decline(&mut self, mut op: Op, agent: &Agent, why: &str) {
@@ -233,7 +233,7 @@ impl LocalResources {
 
     /// Makes a resource look as if it had failed: `crm_resource --fail`.
     pub(crate) fn fail(&mut self, now: Now, held: &Held, agent: &Agent) {
-        let mut op = Op::read(held.action.root(), &held.rsc, "asyncmon", None);
+        let mut op = Op::read(held.action.root(), &held.rsc, &Task::Asyncmon, None);
         op.key = None;
         op.interval_ms = 0;
         if held.asker.is_privileged() {
@@ -262,8 +262,8 @@ impl LocalResources {
         status: ExecStatus,
         why: &str,
     ) {
-        let mut op = Op::read(held.action.root(), &held.rsc, held.task(), None);
-        if op.action == "notify" {
+        let mut op = Op::read(held.action.root(), &held.rsc, &held.task(), None);
+        if op.action == Task::Notify {
             self.make_up(now, &mut op, ocf::OK, ExecStatus::Done, "");
         } else {
             self.make_up(now, &mut op, exit, status, why);
@@ -283,8 +283,8 @@ impl LocalResources {
 
     /// A recurring action is wanted no more.
     pub(crate) fn cancel(&mut self, now: Now, held: &Held) {
-        let given = Op::read(held.action.root(), &held.rsc, "cancel", None);
-        let Some(task) = given.meta("operation").map(str::to_owned) else {
+        let given = Op::read(held.action.root(), &held.rsc, &Task::Cancel, None);
+        let Some(task) = given.meta("operation").map(Task::from) else {
             return self.log(
                 Level::Error,
                 format!("Ignoring cancel request for {}: it names no operation", held.rsc),

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use ha_xml::{NodeId, NodeRef};
 use pcmk_proto::executor::Data;
 use pcmk_proto::xml::Text;
-use pcmk_types::key::op_key;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::key::{last_failure_id, op_key};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -41,7 +41,7 @@ impl Record {
     pub(crate) fn is_active(&self) -> bool {
         let Some(last) = &self.last else { return false };
         match last.exit {
-            ocf::OK => !matches!(last.action.as_str(), "stop" | "migrate_to"),
+            ocf::OK => !matches!(last.action, Task::Stop | Task::MigrateTo),
             ocf::NOT_RUNNING | ocf::NOT_CONFIGURED | ocf::NOT_INSTALLED => false,
             _ => true,
         }
@@ -50,12 +50,12 @@ impl Record {
     /// [LRM-15] Whether the result is a successful reload of a promoted instance.
     pub(crate) fn keeps_promotion(&self, result: &Op) -> bool {
         let has_succeeded = |op: &Op| op.status == Some(ExecStatus::Done) && op.exit == ocf::OK;
-        let is_promoted = self.last.as_ref().is_some_and(|last| match last.action.as_str() {
-            "promote" => has_succeeded(last),
-            "monitor" => matches!(last.exit, ocf::PROMOTED | ocf::DEGRADED_PROMOTED),
+        let is_promoted = self.last.as_ref().is_some_and(|last| match last.action {
+            Task::Promote => has_succeeded(last),
+            Task::Monitor => matches!(last.exit, ocf::PROMOTED | ocf::DEGRADED_PROMOTED),
             _ => last.keeps_promotion && !mutant::active("LRM-15/weaken"),
         });
-        matches!(result.action.as_str(), "reload" | "reload-agent")
+        result.action.is_reload()
             && has_succeeded(result)
             && is_promoted
             && !mutant::active("LRM-15/remove")
@@ -71,16 +71,16 @@ impl Record {
         }
         if op.interval_ms == 0 && !op.is_cancelled() {
             self.last = Some(op.clone());
-            let starts = ["start", "reload", "reload-agent", "monitor"];
+            let starts = [Task::Start, Task::Reload, Task::ReloadAgent, Task::Monitor];
             // A probe expects an inactive resource, so finding an active one counts as a failure.
-            if (starts.contains(&op.action.as_str()) && !op.has_failed()) || found_active(op) {
+            if (starts.contains(&op.action) && !op.has_failed()) || found_active(op) {
                 self.started_with = Some(op.of_agent());
             }
         }
         if op.interval_ms > 0 {
             self.drop_recurring(op);
             self.recurring.insert(0, op.clone());
-        } else if op.action != "monitor" {
+        } else if op.action != Task::Monitor {
             self.recurring.clear();
         }
     }
@@ -92,7 +92,7 @@ impl Record {
 
 impl LocalResources {
     pub(crate) fn remember(&mut self, agent: &Agent, op: &Op) {
-        if op.action == "notify" {
+        if op.action == Task::Notify {
             return;
         }
         let fresh = || Record { agent: agent.clone(), ..Record::default() };
@@ -154,8 +154,9 @@ impl LocalResources {
         }
         // [LRM-2] The claim keeps the role that a pending stop or demotion would hide. A new DC
         // probes it, and so waits for the action.
-        let is_leaving_role = pending.iter().any(|op| matches!(&*op.action, "stop" | "demote"));
-        let is_replaced = pending.iter().any(|op| matches!(&*op.action, "start" | "promote"));
+        let is_leaving_role =
+            pending.iter().any(|op| matches!(op.action, Task::Stop | Task::Demote));
+        let is_replaced = pending.iter().any(|op| matches!(op.action, Task::Start | Task::Promote));
         let shows_claim = self.claims.get(rsc).is_some()
             && !is_replaced
             && (last.is_none() || is_leaving_role && !agent.is_connection());
@@ -163,7 +164,9 @@ impl LocalResources {
             self.writer(agent, op, ORIGIN).add_failure(text, resource, op);
         }
         // A failure that was cleared does not come back as one.
-        if let Some(op) = last.filter(|op| !shows_claim || op.action.starts_with("migrate_")) {
+        if let Some(op) =
+            last.filter(|op| !shows_claim || op.action.as_str().starts_with("migrate_"))
+        {
             self.writer(agent, op, ORIGIN).add_last(text, resource, op);
         }
         let recurring = record.into_iter().flat_map(|record| &record.recurring);
@@ -175,7 +178,7 @@ impl LocalResources {
         if shows_claim {
             self.add_claim(now, text, resource, rsc);
         }
-        if last.is_none_or(|op| op.action != "migrate_to") {
+        if last.is_none_or(|op| op.action != Task::MigrateTo) {
             self.add_migration(text, resource, rsc);
         }
         self.add_owed_notifications(text, resource, rsc);
@@ -216,18 +219,18 @@ impl LocalResources {
         }
         let parameters = action.child("attributes").map(Data::of);
         let of = |name: &str| parameters.and_then(|all| all.text(name));
-        let task = of("CRM_meta_clear_failure_op");
+        let task = of("CRM_meta_clear_failure_op").map(Task::from);
         let interval_ms =
             parameters.map_or(0, |all| all.milliseconds("CRM_meta_clear_failure_interval"));
         self.out.push_back(Output::ClearFailures {
             node: node.to_owned(),
             rsc: rsc.to_owned(),
-            action: task.map(str::to_owned),
+            action: task.clone(),
             interval_ms,
             is_remote: action.attr("router_node").is_some(),
         });
-        let key = task.map(|task| op_key(rsc, task, interval_ms));
-        let named = quoted(node).zip(quoted(rsc)).zip(quoted(&op_key(rsc, "last_failure", 0)));
+        let key = task.map(|task| op_key(rsc, &task, interval_ms));
+        let named = quoted(node).zip(quoted(rsc)).zip(quoted(&last_failure_id(rsc)));
         if let Some(((node, rsc), last)) = named {
             let key = key.as_deref().and_then(quoted);
             let key = key.map(|key| format!(" and @operation_key={key}")).unwrap_or_default();
@@ -249,12 +252,13 @@ impl LocalResources {
 /// Whether a monitor found the resource active in any role.
 fn found_active(op: &Op) -> bool {
     let is_active = op.exit == ocf::OK || (is_state(op.exit) && op.exit != ocf::NOT_RUNNING);
-    op.action == "monitor" && op.status == Some(ExecStatus::Done) && is_active
+    op.action == Task::Monitor && op.status == Some(ExecStatus::Done) && is_active
 }
 
 /// [LRM-2] Whether a pending entry would take the place of the last result and tell the scheduler
 /// less: what is being demoted or stopped has its role until that has ended.
 fn hides_role(op: &Op) -> bool {
-    let tells = matches!(&*op.action, "start" | "promote" | "migrate_to" | "migrate_from");
+    let tells =
+        matches!(op.action, Task::Start | Task::Promote | Task::MigrateTo | Task::MigrateFrom);
     op.interval_ms == 0 && !tells
 }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::executor::{RegisteredAgent, Reply};
 use pcmk_types::codes::LegacyCode;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -44,13 +44,13 @@ pub(crate) struct Held {
 
 impl Held {
     /// Its `operation`.
-    pub(crate) fn task(&self) -> &str {
-        self.action.root().attr("operation").unwrap_or_default()
+    pub(crate) fn task(&self) -> Task {
+        self.action.root().attr("operation").unwrap_or_default().into()
     }
 
     /// Its interval; 0: once.
     pub(crate) fn interval_ms(&self) -> u32 {
-        Op::read(self.action.root(), &self.rsc, self.task(), None).interval_ms
+        Op::read(self.action.root(), &self.rsc, &self.task(), None).interval_ms
     }
 
     fn agent(&self) -> Option<Agent> {
@@ -67,14 +67,14 @@ impl LocalResources {
             // Whoever is the DC then gets the answer.
             asker.host = None;
         }
-        let operation = action.and_then(|action| action.attr("operation"));
+        let operation = action.and_then(|action| action.attr("operation")).map(Task::from);
         let wanted = match (task, operation) {
-            ("lrm_refresh", _) | (_, Some("probe_complete")) => return,
-            ("reprobe", _) | (_, Some("reprobe")) => return self.reprobe(now, &asker),
+            ("lrm_refresh", _) | (_, Some(Task::ProbeComplete)) => return,
+            ("reprobe", _) | (_, Some(Task::Reprobe)) => return self.reprobe(now, &asker),
             (EXPECT_ARRIVAL, _) => return self.expect_arrival(action),
             ("lrm_fail", _) => Wanted::Fail,
-            ("lrm_delete", _) | (_, Some("delete")) => Wanted::Delete,
-            (_, Some("cancel")) => Wanted::Cancel,
+            ("lrm_delete", _) | (_, Some(Task::Delete)) => Wanted::Delete,
+            (_, Some(Task::Cancel)) => Wanted::Cancel,
             (_, Some(_)) => Wanted::Execute,
             (_, None) => {
                 let text = format!("Invalid execution request: unknown command '{task}'");
@@ -160,7 +160,9 @@ impl LocalResources {
     }
 
     fn agent_to_register(&self, held: &Held) -> Option<Agent> {
-        self.claimed_agent(&held.rsc).filter(|_| held.task() != "start").or_else(|| held.agent())
+        self.claimed_agent(&held.rsc)
+            .filter(|_| held.task() != Task::Start)
+            .or_else(|| held.agent())
     }
 
     pub(crate) fn ask_about(&mut self, rsc: &str) {
@@ -224,8 +226,8 @@ impl LocalResources {
                 self.cancel(now, held);
             }
             Wanted::Cancel | Wanted::Delete | Wanted::Fail => {
-                let task = if held.wanted == Wanted::Delete { "delete" } else { held.task() };
-                let mut op = Op::read(held.action.root(), &held.rsc, task, None);
+                let task = if held.wanted == Wanted::Delete { Task::Delete } else { held.task() };
+                let mut op = Op::read(held.action.root(), &held.rsc, &task, None);
                 op.set(ocf::UNKNOWN_ERROR, ExecStatus::NotConnected, Some(why));
                 self.answer(&held.asker, &op, None);
             }

@@ -6,7 +6,7 @@ use ha_xml::NodeRef;
 use pcmk_proto::executor::{ActionResult, Data};
 use pcmk_types::interval::interval_ms;
 use pcmk_types::key::{op_key, parse_transition_key};
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sched_model::role::has_fence_params;
 
 /// What the agent is told, by name; meta-attributes begin with `CRM_meta_`.
@@ -37,21 +37,21 @@ impl Agent {
 
     /// Whether an action's history needs to know what the agent says of its
     /// parameters (`crm_op_needs_metadata`).
-    pub(crate) fn is_described_for(&self, action: &str) -> bool {
+    pub(crate) fn is_described_for(&self, action: &Task) -> bool {
         let has_parameters = ["ocf", "stonith", "nagios"];
         let about = [
-            "start",
-            "monitor",
-            "promote",
-            "demote",
-            "reload",
-            "reload-agent",
-            "migrate_to",
-            "migrate_from",
-            "notify",
+            Task::Start,
+            Task::Monitor,
+            Task::Promote,
+            Task::Demote,
+            Task::Reload,
+            Task::ReloadAgent,
+            Task::MigrateTo,
+            Task::MigrateFrom,
+            Task::Notify,
         ];
         has_parameters.iter().any(|class| self.class.eq_ignore_ascii_case(class))
-            && about.contains(&action)
+            && about.contains(action)
     }
 
     /// The connection to a remote node, which is no agent but the controller's own.
@@ -75,7 +75,7 @@ pub(crate) struct Op {
     /// The resource.
     pub(crate) rsc: String,
     /// What is done.
-    pub(crate) action: String,
+    pub(crate) action: Task,
     /// 0: once.
     pub(crate) interval_ms: u32,
     pub(crate) timeout_ms: i32,
@@ -108,7 +108,7 @@ impl Op {
     pub(crate) fn read(
         wanted: NodeRef<'_>,
         rsc: &str,
-        task: &str,
+        task: &Task,
         started_with: Option<&Parameters>,
     ) -> Self {
         let mut parameters: Parameters = Data::of(wanted).parameters().into_iter().collect();
@@ -122,14 +122,14 @@ impl Op {
         let interval = parameters.get("CRM_meta_interval").and_then(|text| text.parse().ok());
         let mut interval_ms = interval.unwrap_or(0);
         let class = wanted.child("primitive").and_then(|rsc| rsc.attr("class"));
-        if class.is_some_and(has_fence_params) && task == "monitor" && interval_ms > 0 {
+        if class.is_some_and(has_fence_params) && *task == Task::Monitor && interval_ms > 0 {
             let own = parameters.get("pcmk_monitor_timeout").and_then(|text| self::interval(text));
             timeout_ms = own.unwrap_or(timeout_ms);
         }
         if timeout_ms <= 0 {
             timeout_ms = i32::try_from(interval_ms).unwrap_or(i32::MAX);
         }
-        if matches!(task, "start" | "stop") {
+        if matches!(task, Task::Start | Task::Stop) {
             interval_ms = 0;
         }
         if let Some(old) = started_with {
@@ -138,7 +138,7 @@ impl Op {
         }
         Self {
             rsc: rsc.to_owned(),
-            action: task.to_owned(),
+            action: task.clone(),
             interval_ms,
             timeout_ms,
             delay_ms,
@@ -180,12 +180,12 @@ impl Op {
     }
 
     pub(crate) fn is_probe(&self) -> bool {
-        self.interval_ms == 0 && self.action == "monitor"
+        self.interval_ms == 0 && self.action == Task::Monitor
     }
 
     /// As people call it.
     pub(crate) fn readable(&self) -> &str {
-        if self.is_probe() { "probe" } else { &self.action }
+        if self.is_probe() { "probe" } else { self.action.as_str() }
     }
 
     /// A meta-attribute by the end of its name.
@@ -238,7 +238,7 @@ impl Op {
 
     /// Whether its result belongs into the CIB (`controld_action_is_recordable`).
     pub(crate) fn is_recorded(&self) -> bool {
-        !["cancel", "delete", "notify", "meta-data"].contains(&self.action.as_str())
+        ![Task::Cancel, Task::Delete, Task::Notify, Task::MetaData].contains(&self.action)
     }
 
     /// Parameters that are the agent's and not about the action.

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use ha_xml::{Document, Form};
+use pcmk_types::Task;
 use sansio::edge::{Level, Spawn};
 
 use crate::local_resources::connection::ConnectionRequest;
@@ -70,7 +71,7 @@ pub enum Output {
         /// The resource.
         rsc: String,
         /// Of this action alone.
-        action: Option<String>,
+        action: Option<Task>,
         /// In milliseconds; counts where there is an action.
         interval_ms: u32,
         /// The node is a remote one.

@@ -8,6 +8,7 @@ use agents::standard::Places;
 use claims::Ledger;
 use ha_xml::{Document, NodeRef};
 use pcmk_proto::executor::{HAS_CLAIMS, Reply};
+use pcmk_types::Task;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::time::{Here, Time};
 use sansio::Now;
@@ -144,7 +145,7 @@ pub struct LocalResources {
     /// The parameters of the services that are migrating here, by resource.
     pub(crate) arrivals: BTreeMap<String, Parameters>,
     /// The awaited notifications that the CIB shows, by resource and task, with their nodes.
-    pub(crate) reported_notifications: BTreeMap<(String, String), String>,
+    pub(crate) reported_notifications: BTreeMap<(String, Task), String>,
     /// Upstream's executor keeps no claims.
     pub(crate) executor_keeps_claims: bool,
     pub(crate) executor_is_new: bool,
@@ -239,7 +240,9 @@ impl LocalResources {
         self.log(Level::Warning, format!("Lost connection to the executor: {why}"));
         let is_leaving = self.standing.is_leaving;
         let spares_monitors = self.executor_keeps_claims;
-        self.end_conversation(now, |op| !(is_leaving || spares_monitors && op.action == "monitor"));
+        self.end_conversation(now, |op| {
+            !(is_leaving || spares_monitors && op.action == Task::Monitor)
+        });
     }
 
     pub(crate) fn end_conversation(&mut self, now: Now, fails: impl Fn(&Op) -> bool) {

@@ -2,9 +2,9 @@
 
 use agents::alerts::{Event, ResourceResult};
 use pcmk_types::interval::readable_interval;
-use pcmk_types::key::op_key;
+use pcmk_types::key::last_failure_id;
 use pcmk_types::ocf::{self, agent_status_text};
-use pcmk_types::{ExecStatus, FeatureSet};
+use pcmk_types::{ExecStatus, FeatureSet, Task};
 use sansio::edge::Level;
 use sansio::{Now, mutant};
 
@@ -149,7 +149,7 @@ impl LocalResources {
         let Some(result) = record.and_then(|it| it.failed.take_if(is_degraded)) else {
             return false;
         };
-        self.forget_entry(&result.rsc, &op_key(&result.rsc, "last_failure", 0), result.call);
+        self.forget_entry(&result.rsc, &last_failure_id(&result.rsc), result.call);
         true
     }
 
@@ -208,7 +208,7 @@ impl LocalResources {
     }
 
     fn tell_alerts(&mut self, now: Now, op: &Op) {
-        if op.action == "meta-data" {
+        if op.action == Task::MetaData {
             return;
         }
         let node = self.node.name.clone();

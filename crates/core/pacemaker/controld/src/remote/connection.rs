@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::local_resources::{
     ConnectionAction, ConnectionRequest, ConnectionResult, PendingActions,
 };
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::{Mono, mutant};
 
 /// The limit for one attempt to connect.
@@ -144,7 +144,7 @@ impl Connection {
     pub(super) fn on_registered(&mut self, now: Mono) {
         let Some(Running { queued, .. }) = self.take_waiting(Wait::Registration) else { return };
         self.is_connected = true;
-        let is_start = queued.action.task == "start";
+        let is_start = queued.action.task == Task::Start;
         self.effects.push_back(Effect::Attach);
         self.effects.push_back(if is_start { Effect::NodeUp } else { Effect::NodeMoved });
         self.succeed(queued.action.call);
@@ -248,31 +248,31 @@ impl Connection {
         let ConnectionAction { call, timeout, is_guest, .. } = queued.action;
         let timeout = if timeout.is_zero() { TIMEOUT_DEFAULT } else { timeout };
         let expiry = now + timeout;
-        match queued.action.task.as_str() {
-            "start" | "migrate_from" => {
+        match queued.action.task {
+            Task::Start | Task::MigrateFrom => {
                 self.disconnect(PendingActions::Fail);
                 (self.takeover, self.is_guest) = (Takeover::None, is_guest);
                 self.dial(now, queued, expiry);
             }
-            "monitor" if self.is_connected => {
+            Task::Monitor if self.is_connected => {
                 self.effects.push_back(Effect::Poke);
                 self.running = Some(Running { queued, wait: Wait::Poke, deadline: expiry, expiry });
             }
-            "monitor" => {
+            Task::Monitor => {
                 let why = Some("Remote connection inactive");
                 self.report(call, ocf::NOT_RUNNING, ExecStatus::Done, why);
             }
-            "stop" if self.takeover == Takeover::Expected => {
+            Task::Stop if self.takeover == Takeover::Expected => {
                 let deadline = now + timeout / 2;
                 self.running = Some(Running { queued, wait: Wait::Takeover, deadline, expiry });
             }
-            "stop" => self.stop(call),
-            "migrate_to" => {
+            Task::Stop => self.stop(call),
+            Task::MigrateTo => {
                 self.takeover = Takeover::Expected;
                 self.succeed(call);
             }
             // The only reloadable parameter, `reconnect_interval`, is for the scheduler.
-            "reload" | "reload-agent" => self.succeed(call),
+            Task::Reload | Task::ReloadAgent => self.succeed(call),
             _ => {
                 let why = Some("Remote connections do not support this action");
                 self.report(call, ocf::UNIMPLEMENT_FEATURE, ExecStatus::Done, why);

@@ -2,7 +2,7 @@
 
 use agents::standard::Outcome;
 use pcmk_proto::executor::options::DROP_RECURRING;
-use pcmk_types::ExecStatus;
+use pcmk_types::{ExecStatus, Task};
 use sansio::edge::{Conn, Output};
 use sansio::{Now, mutant};
 
@@ -14,7 +14,7 @@ impl Executor {
     /// Cancels one action of a resource: one that waits is told of at once, one
     /// that runs is killed and told of when it has ended. Only recurring ones
     /// can be cancelled once they have begun.
-    pub(super) fn cancel(&mut self, now: Now, name: &str, action: &str, interval_ms: u32) -> i32 {
+    pub(super) fn cancel(&mut self, now: Now, name: &str, action: &Task, interval_ms: u32) -> i32 {
         let Some(rsc) = self.resources.get(name) else { return NOT_THERE_TO_CANCEL };
         let is_it = |id: &&OpId| {
             self.ops.get(id).is_some_and(|op| !op.cancelled && op.is(action, interval_ms))
@@ -40,7 +40,7 @@ impl Executor {
         let Some(op) = self.ops.get_mut(&id) else { return };
         op.cancelled = true;
         let believes = mutant::active("EXE-3/remove")
-            || (mutant::active("EXE-3/weaken") && op.action == "monitor");
+            || (mutant::active("EXE-3/weaken") && op.action == Task::Monitor);
         if op.running && !believes {
             return self.kill(now, id);
         }

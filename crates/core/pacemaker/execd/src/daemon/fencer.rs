@@ -16,7 +16,7 @@ use messaging::ipc::{Codec, Flags};
 use pcmk_proto::fencer::{
     Command, EventKind, Incoming, Request, SERVICE, Sender, options, registration,
 };
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::Now;
 use sansio::edge::{Conn, Frame, Level, Output};
 
@@ -99,9 +99,8 @@ impl Executor {
             (op.begun, op.begun_wall_s) = (Some(now.mono), super::seconds(now));
         }
         let probe = self.resources.get(&op.rsc).map(|rsc| rsc.probe).unwrap_or_default();
-        let known = ["start", "stop", "monitor"];
-        let action = known.into_iter().find(|known| op.action.eq_ignore_ascii_case(known));
-        let is_probe = action == Some("monitor") && !op.recurs();
+        let action = op.action.to_lowercase();
+        let is_probe = action == Task::Monitor && !op.recurs();
         if is_probe {
             return self.fencing_ended(now, id, probed(probe));
         }
@@ -110,10 +109,10 @@ impl Executor {
             return self.want_fencer();
         }
         match action {
-            Some("start") => self.register_device(id),
-            Some("stop") => self.remove_device(id),
-            Some(_) => self.monitor_device(id),
-            None => {
+            Task::Start => self.register_device(id),
+            Task::Stop => self.remove_device(id),
+            Task::Monitor => self.monitor_device(id),
+            _ => {
                 let reason = "Invalid fence device action (bug?)";
                 let failed = Outcome::failed(ocf::UNKNOWN_ERROR, ExecStatus::Error, reason);
                 self.ended(now, id, failed);
@@ -329,15 +328,15 @@ impl Executor {
     /// What the fencer's result means for clients of the executor.
     fn fencing_ended(&mut self, now: Now, id: OpId, result: Outcome) {
         let Some(op) = self.ops.get(&id) else { return };
-        let (name, action) = (op.rsc.clone(), op.action.to_ascii_lowercase());
+        let (name, action) = (op.rsc.clone(), op.action.to_lowercase());
         let outcome = simplified(&action, result);
         if outcome.is_ok()
             && !op.cancelled
             && let Some(rsc) = self.resources.get_mut(&name)
         {
-            match action.as_str() {
-                "start" => rsc.probe = Probe::Running,
-                "stop" => rsc.probe = Probe::NotRunning,
+            match action {
+                Task::Start => rsc.probe = Probe::Running,
+                Task::Stop => rsc.probe = Probe::NotRunning,
                 _ => {}
             }
         }
@@ -365,7 +364,7 @@ fn probed(probe: Probe) -> Outcome {
     }
 }
 
-fn simplified(action: &str, result: Outcome) -> Outcome {
+fn simplified(action: &Task, result: Outcome) -> Outcome {
     let mut outcome = result;
     if outcome.exit != ocf::OK {
         outcome.exit = ocf::UNKNOWN_ERROR;
@@ -374,8 +373,8 @@ fn simplified(action: &str, result: Outcome) -> Outcome {
         ExecStatus::NotConnected | ExecStatus::Invalid => outcome.status = ExecStatus::Error,
         ExecStatus::NoFenceDevice => {
             outcome.exit = match action {
-                "monitor" => ocf::NOT_RUNNING,
-                "stop" => ocf::OK,
+                Task::Monitor => ocf::NOT_RUNNING,
+                Task::Stop => ocf::OK,
                 _ => ocf::NOT_INSTALLED,
             };
             outcome.status = ExecStatus::Error;

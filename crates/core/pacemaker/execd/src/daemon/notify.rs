@@ -3,8 +3,8 @@
 use messaging::ipc::{Flags, IpcError};
 use pcmk_proto::executor::options::{CHANGES_ONLY, ORIGINATOR_ONLY};
 use pcmk_proto::xml::Text;
-use pcmk_types::ExecStatus;
 use pcmk_types::interval::readable_interval;
+use pcmk_types::{ExecStatus, Task};
 use sansio::Now;
 use sansio::edge::{Conn, Level, Output};
 
@@ -109,7 +109,7 @@ impl Executor {
     }
 
     fn log_ended(&mut self, op: &Op, exec_ms: i64, queue_ms: i64) {
-        let is_monitor = op.action.eq_ignore_ascii_case("monitor");
+        let is_monitor = op.action.eq_ignore_case(&Task::Monitor);
         let level = if is_monitor { Level::Debug } else { Level::Info };
         let mut text = format!("{} {} (call {}", op.rsc, op.action, op.call);
         if op.pid != 0 {
@@ -158,7 +158,7 @@ fn notification(op: &Op, deleted: bool, exec_ms: i64, queue_ms: i64) -> Text {
     text.number("lrmd_queue_time", queue_ms.min(most));
     text.set("lrmd_op", "lrmd_rsc_exec");
     text.set("lrmd_rsc_id", &op.rsc);
-    text.set("lrmd_rsc_action", &op.action);
+    text.set("lrmd_rsc_action", op.action.as_str());
     text.set_some("lrmd_rsc_userdata_str", op.user_data.as_deref());
     text.set_some("lrmd_rsc_exit_reason", op.outcome.reason.as_deref());
     text.set_some("lrmd_rsc_output", op.outcome.output.as_deref());

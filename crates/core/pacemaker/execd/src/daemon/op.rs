@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use agents::standard::{Agent, Outcome, Standard};
+use pcmk_types::Task;
 use sansio::Mono;
 
 use super::units::UnitWork;
@@ -42,7 +43,7 @@ pub(super) struct Op {
     /// Id of the client.
     pub(super) client: String,
     pub(super) rsc: String,
-    pub(super) action: String,
+    pub(super) action: Task,
     pub(super) agent: Arc<OwnedAgent>,
     pub(super) interval_ms: u32,
     /// What the client asked for; 0 and less: no limit.
@@ -85,7 +86,7 @@ impl Op {
             options: request.options(),
             client: client.to_owned(),
             rsc: data.owned("lrmd_rsc_id")?,
-            action: data.owned("lrmd_rsc_action").unwrap_or_default(),
+            action: data.text("lrmd_rsc_action").unwrap_or_default().into(),
             agent: Arc::default(),
             interval_ms: data.milliseconds("lrmd_rsc_interval"),
             timeout_ms: data.number("lrmd_timeout"),
@@ -115,18 +116,15 @@ impl Op {
     }
 
     /// Whether it is this action.
-    pub(super) fn is(&self, action: &str, interval_ms: u32) -> bool {
-        self.interval_ms == interval_ms && self.action.eq_ignore_ascii_case(action)
+    pub(super) fn is(&self, action: &Task, interval_ms: u32) -> bool {
+        self.interval_ms == interval_ms && self.action.eq_ignore_case(action)
     }
 
     /// Whether it is this action by the name that its agent knows.
-    pub(super) fn is_to_agent(&self, action: &str, interval_ms: u32) -> bool {
+    pub(super) fn is_to_agent(&self, action: &Task, interval_ms: u32) -> bool {
         let Some(agent) = self.agent.get() else { return self.is(action, interval_ms) };
         self.interval_ms == interval_ms
-            && agent
-                .standard
-                .action(&self.action)
-                .eq_ignore_ascii_case(agent.standard.action(action))
+            && agent.standard.action(&self.action).eq_ignore_case(agent.standard.action(action))
     }
 
     /// Whether its agent is to be killed alone at its timeout: the resource is

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use pcmk_proto::executor::{HAS_CLAIMS, IS_REFRESH, PROTOCOL, WANTS_CLAIMS};
 use pcmk_proto::xml::Text;
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::codes::LegacyCode;
 use pcmk_types::options::cluster::STONITH_WATCHDOG_TIMEOUT;
@@ -234,7 +235,7 @@ impl Executor {
 
     fn cancel_request(&mut self, now: Now, request: &Request) -> i32 {
         let Some(data) = request.rsc() else { return errno::EINVAL };
-        let named = data.owned("lrmd_rsc_id").zip(data.owned("lrmd_rsc_action"));
+        let named = data.owned("lrmd_rsc_id").zip(data.text("lrmd_rsc_action").map(Task::from));
         let Some((id, action)) = named else { return errno::EINVAL };
         if !self.resources.contains_key(&id) {
             return errno::ENODEV;
@@ -282,7 +283,7 @@ impl Executor {
             text.set_of(node, "lrmd_rsc_id", name);
             for op in rsc.recurring.iter().filter_map(|op| self.ops.get(op)) {
                 let child = text.add(node, "lrmd_rsc_op");
-                text.set_of(child, "lrmd_rsc_action", &op.action);
+                text.set_of(child, "lrmd_rsc_action", op.action.as_str());
                 text.set_of(child, "lrmd_rsc_interval", &op.interval_ms.to_string());
                 text.set_of(child, "lrmd_timeout", &op.timeout_ms.to_string());
             }

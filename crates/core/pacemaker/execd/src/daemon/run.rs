@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use agents::standard::{self, Action, Outcome, Standard};
 use pcmk_types::key::op_key;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::edge::{Care, ChildEvent, Level, Output, Spawn};
 use sansio::{Now, mutant};
 
@@ -18,7 +18,7 @@ impl Executor {
         if self.merged(now, &mut op) {
             return;
         }
-        if op.action.eq_ignore_ascii_case("stop") {
+        if op.action.eq_ignore_case(&Task::Stop) {
             self.cancel_recurring(now, &op.rsc.clone(), None);
         }
         self.next_op += 1;
@@ -86,7 +86,7 @@ impl Executor {
     /// [EXE-2] Begins the next action of a resource unless one runs: also one of
     /// an earlier registration of the name, which may still change the machine.
     pub(super) fn pump(&mut self, now: Now, name: &str) {
-        let changes = |op: &OpId| self.ops.get(op).is_some_and(|op| op.action != "monitor");
+        let changes = |op: &OpId| self.ops.get(op).is_some_and(|op| op.action != Task::Monitor);
         let is_busy = match self.busy.get(name) {
             None => false,
             Some(_) if mutant::active("EXE-2/remove") => false,
@@ -120,7 +120,7 @@ impl Executor {
         }
         let (name, recurs) = (op.rsc.clone(), op.recurs());
         let text = format!("executing - rsc:{} action:{} call_id:{}", name, op.action, op.call);
-        let is_monitor = op.action.eq_ignore_ascii_case("monitor");
+        let is_monitor = op.action.eq_ignore_case(&Task::Monitor);
         self.log(if is_monitor { Level::Debug } else { Level::Info }, text);
         self.busy.insert(name.clone(), id);
         if let Some(rsc) = self.resources.get_mut(&name)
@@ -141,7 +141,7 @@ impl Executor {
         let Some(op) = self.ops.get(&id) else { return };
         let outcome = match op.agent.get().map(|agent| agent.standard) {
             Some(Standard::Stonith) => return self.launch_fencing(now, id),
-            _ if op.agent.lacks_something() || op.action.is_empty() => Outcome::failed(
+            _ if op.agent.lacks_something() || op.action == Task::Unnamed => Outcome::failed(
                 ocf::UNKNOWN_ERROR,
                 ExecStatus::ErrorFatal,
                 "Required agent or action information missing",
@@ -168,7 +168,7 @@ impl Executor {
             let outcome = Outcome::failed(ocf::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
             return self.ended(now, id, outcome);
         };
-        let action = agent.standard.action(&op.action).to_owned();
+        let action = agent.standard.action(&op.action).to_string();
         let (mut env, mut secrets) = agent.environment(places, &op.rsc, &op.parameters);
         if op.without_secrets {
             let plain = secrets.drain(..);
@@ -228,7 +228,7 @@ impl Executor {
         let program = programs.get(op.attempt).map_or(agent.name, String::as_str);
         let action = Action {
             standard: agent.standard,
-            name: agent.standard.action(&op.action),
+            name: agent.standard.action(&op.action).as_str(),
             // An OCF agent that is nowhere is named as it was asked for.
             program: if agent.standard == Standard::Ocf { agent.name } else { program },
             timeout_ms: i64::from(op.timeout_ms),
@@ -249,7 +249,7 @@ impl Executor {
             op.changed_wall_s = seconds(now);
         }
         // Metadata is parsed by the client, so it must arrive whole.
-        if let Some(output) = outcome.output.as_mut().filter(|_| op.action != "meta-data") {
+        if let Some(output) = outcome.output.as_mut().filter(|_| op.action != Task::MetaData) {
             keep_end(output);
         }
         self.log_said(id, event);
@@ -260,7 +260,7 @@ impl Executor {
     /// one that is stopped without its password.
     fn no_secret(&mut self, now: Now, id: OpId, event: &ChildEvent, why: &str) {
         let Some(op) = self.ops.get_mut(&id) else { return };
-        let is_stop = op.action.eq_ignore_ascii_case("stop");
+        let is_stop = op.action.eq_ignore_case(&Task::Stop);
         let name = op.rsc.clone();
         if is_stop && !op.without_secrets {
             op.without_secrets = true;

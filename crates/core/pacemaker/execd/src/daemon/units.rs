@@ -60,7 +60,7 @@ impl Executor {
     /// Begins an action on a unit.
     pub(super) fn launch_unit(&mut self, now: Now, id: OpId, may_be_script: bool) {
         let Some(op) = self.ops.get_mut(&id) else { return };
-        let action = op.agent.get().map_or(&*op.action, |agent| agent.standard.action(&op.action));
+        let action = op.agent.get().map_or(&op.action, |agent| agent.standard.action(&op.action));
         let Some(goal) = Goal::of(action) else {
             let reason = format!("Action {action} not implemented for systemd resources");
             let failed = Outcome::failed(ocf::UNIMPLEMENT_FEATURE, ExecStatus::Error, reason);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_status::{Record, Times};
 use ha_xml::{Document, NodeId, NodeRef};
 use pcmk_types::key::op_key;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sched_model::node::{Node, NodeKind};
 use sched_model::{Cluster, NodeIdx, Role, RscFlags, RscIdx, TooNew};
 use scheduler::Plan;
@@ -176,7 +176,7 @@ fn without(plan: &Plan, node: NodeIdx, keeps_quorum: bool) -> Document {
 fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<Document> {
     let monitored = |rsc: RscIdx| {
         let mut ops = plan[rsc].def.ops.iter().filter(|op| op.enabled && op.interval_ms > 0);
-        Some((rsc, ops.find(|op| op.name.as_deref() == Some("monitor"))?.interval_ms))
+        Some((rsc, ops.find(|op| op.name == Some(Task::Monitor))?.interval_ms))
     };
     let (rsc, interval_ms) = monitored(container).or_else(|| monitored(plan[guest].connection?))?;
     let (id, (class, provider, agent)) = (&*plan[rsc].id, plan[rsc].def.agent()?);
@@ -189,7 +189,7 @@ fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<D
     for (name, value) in [("class", Some(class)), ("provider", provider), ("type", Some(agent))] {
         value.map(|value| cib.set_attr(history, name, value)).transpose().ok()?;
     }
-    let (now, key) = (plan.now.to_string(), op_key(id, "monitor", interval_ms));
+    let (now, key) = (plan.now.to_string(), op_key(id, &Task::Monitor, interval_ms));
     let transition_key = "1:1:0:00000000-0000-0000-0000-000000000000";
     let failure = Record {
         interval_ms,
@@ -197,7 +197,7 @@ fn with_failed_guest(plan: &Plan, guest: NodeIdx, container: RscIdx) -> Option<D
         rc: ocf::NOT_RUNNING,
         status: ExecStatus::Done,
         times: Some(Times::at(plan.now)),
-        ..Record::pending("simulated-failure", &key, "monitor", transition_key)
+        ..Record::pending("simulated-failure", &key, &Task::Monitor, transition_key)
     };
     failure.write(&mut cib, history);
     // The scheduler adds up the fail counts of all operations, so this is one more failure.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use agents::Metadata;
 use ha_xml::{Document, NodeRef};
+use pcmk_types::Task;
 use pcmk_types::interval::{interval_ms, readable_interval};
 use sched_model::attributes::value;
 use sched_model::definition::OpConfig;
@@ -148,21 +149,19 @@ fn primitives(plan: &Plan) -> Vec<(RscIdx, String)> {
 /// Covers the configured operations, and those that the cluster runs with the default timeout.
 fn short_timeouts(plan: &mut Plan, rsc: RscIdx, metadata: &Metadata) -> Vec<String> {
     let def = Arc::clone(&plan[rsc].def);
-    let mut implied = vec!["start", "stop"];
-    implied.extend(["promote", "demote"].iter().filter(|_| plan.top_is_promotable(rsc)));
+    let mut implied = vec![Task::Start, Task::Stop];
+    implied
+        .extend([Task::Promote, Task::Demote].into_iter().filter(|_| plan.top_is_promotable(rsc)));
     implied.extend(
-        ["migrate_to", "migrate_from"].iter().filter(|_| plan[rsc].is(RscFlags::MIGRATABLE)),
+        [Task::MigrateTo, Task::MigrateFrom]
+            .into_iter()
+            .filter(|_| plan[rsc].is(RscFlags::MIGRATABLE)),
     );
-    let implied = implied
-        .into_iter()
-        .filter(|task| def.op(task, 0, false).is_none())
-        .map(|task| (task, None));
-    let configured = def
-        .ops
-        .iter()
-        .filter(|op| op.enabled)
-        .filter_map(|op| Some((op.name.as_deref()?, Some(op))));
-    let compare = |(task, op): (&str, Option<&OpConfig>)| {
+    let implied =
+        implied.iter().filter(|task| def.op(task, 0, false).is_none()).map(|task| (task, None));
+    let configured =
+        def.ops.iter().filter(|op| op.enabled).filter_map(|op| Some((op.name.as_ref()?, Some(op))));
+    let compare = |(task, op): (&Task, Option<&OpConfig>)| {
         let advice_ms = advice_ms(metadata, task, op.and_then(|op| op.role.as_deref()))?;
         let meta = plan.op_meta(rsc, None, task, op.map_or(0, |op| op.interval_ms), op);
         let timeout_ms: u32 = value(&meta, "timeout")?.parse().ok()?;
@@ -178,8 +177,8 @@ fn short_timeouts(plan: &mut Plan, rsc: RscIdx, metadata: &Metadata) -> Vec<Stri
 }
 
 /// The advice for the same role if there is one. Of several depths, the shortest counts.
-fn advice_ms(metadata: &Metadata, task: &str, role: Option<&str>) -> Option<u32> {
-    let actions = metadata.actions.iter().filter(|action| action.name == task);
+fn advice_ms(metadata: &Metadata, task: &Task, role: Option<&str>) -> Option<u32> {
+    let actions = metadata.actions.iter().filter(|action| action.name == task.as_str());
     let ranked = actions.filter_map(|action| {
         Some((
             Role::parse(action.role.as_deref()) != Role::parse(role),

@@ -8,6 +8,7 @@ use crate::diagnosis::{Answer, Diagnosis, GraphAction};
 use cib_status::Entry;
 use ha_xml::NodeRef;
 use pcmk_proto::fencer::{HistoryEntry, HistoryState};
+use pcmk_types::Task;
 use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::agent_status_text;
 use serde::Serialize;
@@ -166,16 +167,17 @@ impl History {
     }
 
     fn add_result(&mut self, time_ms: i64, node: &str, entry: Entry<'_>) {
-        let task = if entry.is_probe() { "probe" } else { entry.task() };
+        let task = entry.task();
+        let name = if entry.is_probe() { "probe" } else { task.as_str() };
         let duration_ms = entry.exec_ms().unwrap_or(0);
-        let label = OPERATIONS.into_iter().find(|known| *known == task).unwrap_or("other");
+        let label = OPERATIONS.into_iter().find(|known| *known == name).unwrap_or("other");
         self.operation_durations.entry(label).or_default().observe(duration_ms.into());
         let rc = entry.rc().unwrap_or(0);
-        let failed = rc != entry.expected_rc().unwrap_or(0) && task != "probe";
-        if failed || !matches!(task, "monitor" | "probe") {
+        let failed = rc != entry.expected_rc().unwrap_or(0) && name != "probe";
+        if failed || (task != Task::Monitor && name != "probe") {
             let subject =
                 clone_strip(entry.history().map_or("", cib_status::History::id)).to_owned();
-            let text = format!("{task} of {subject} on {node}: {}", agent_status_text(rc));
+            let text = format!("{name} of {subject} on {node}: {}", agent_status_text(rc));
             self.add(TimelineEvent {
                 start_ms: time_ms - i64::from(duration_ms),
                 duration_ms,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pcmk_types::Task;
 use sched_model::reasons::Cause;
 use sched_model::{ActionIdx, RscIdx};
 use scheduler::Plan;
@@ -11,17 +12,17 @@ use transition::{Header, Input, Kind};
 use crate::diagnosis::{Diagnosis, PlannedAction, Subject};
 
 /// The tasks that change the state of a resource or node.
-const CHANGES: [&str; 10] = [
-    "start",
-    "stop",
-    "promote",
-    "demote",
-    "migrate_to",
-    "migrate_from",
-    "reload",
-    "reload-agent",
-    "stonith",
-    "do_shutdown",
+const CHANGES: [Task; 10] = [
+    Task::Start,
+    Task::Stop,
+    Task::Promote,
+    Task::Demote,
+    Task::MigrateTo,
+    Task::MigrateFrom,
+    Task::Reload,
+    Task::ReloadAgent,
+    Task::Stonith,
+    Task::DoShutdown,
 ];
 
 /// A vertex of the transition graph.
@@ -41,7 +42,8 @@ pub(crate) fn by_subject(plan: &Plan) -> BTreeMap<Subject, Vec<ActionIdx>> {
     let headers =
         plan.graph().synapses.iter().flat_map(|synapse| &synapse.actions).map(|it| &it.header);
     // The fencing of a guest node is a pseudo-action, because stopping its container does the work.
-    let is_real = |header: &&Header| header.kind != Kind::Pseudo || &*header.operation == "stonith";
+    let is_real =
+        |header: &&Header| header.kind != Kind::Pseudo || header.operation == Task::Stonith;
     let numbers: BTreeSet<u32> = headers.filter(is_real).map(|header| header.id).collect();
     let mut found: BTreeMap<Subject, Vec<ActionIdx>> = BTreeMap::new();
     for at in
@@ -133,19 +135,21 @@ impl Diagnosis {
     /// The cause of an action that does not follow from the placement of its resource.
     fn housekeeping_cause(&self, rsc: RscIdx, at: ActionIdx) -> Option<Cause> {
         let (plan, action) = (&self.plan, &self.plan.actions[at]);
-        let (kind, text) = match &*action.task {
-            "cancel" => (
+        let (kind, text) = match action.task {
+            Task::Cancel => (
                 "operation",
                 "the operation is removed, disabled, for another role, or suspended for \
                  maintenance",
             ),
             _ if action.is_recurring() => ("operation", "this recurring operation is configured"),
-            "monitor" => ("probe", "its state on this node is not known"),
-            "notify" => ("notify", "its clone has notify set, and an instance changes its role"),
-            "clear_failcount" => {
+            Task::Monitor => ("probe", "its state on this node is not known"),
+            Task::Notify => {
+                ("notify", "its clone has notify set, and an instance changes its role")
+            }
+            Task::ClearFailcount => {
                 ("cleanup", "its failure-timeout has expired, or its definition has changed")
             }
-            "delete" | "lrm_delete" => ("cleanup", "its history on this node is obsolete"),
+            Task::Delete | Task::LrmDelete => ("cleanup", "its history on this node is obsolete"),
             _ => return None,
         };
         let operation = action
@@ -162,18 +166,18 @@ impl Diagnosis {
     }
 
     fn is_change(&self, at: ActionIdx) -> bool {
-        CHANGES.contains(&&*self.plan.actions[at].task)
+        CHANGES.contains(&self.plan.actions[at].task)
     }
 
     fn action_name(&self, at: ActionIdx) -> String {
         let (action, name) = (&self.plan.actions[at], self.plan.action_name(at));
-        match &*action.task {
-            "stonith" if action.meta("stonith_action") == Some("on") => {
+        match action.task {
+            Task::Stonith if action.meta("stonith_action") == Some("on") => {
                 name.replacen("stonith on", "unfencing of", 1)
             }
-            "stonith" => name.replacen("stonith on", "fencing of", 1),
-            "do_shutdown" => name.replacen("do_shutdown on", "shutdown of", 1),
-            "monitor" if !action.is_recurring() => name.replacen("monitor", "probe", 1),
+            Task::Stonith => name.replacen("stonith on", "fencing of", 1),
+            Task::DoShutdown => name.replacen("do_shutdown on", "shutdown of", 1),
+            Task::Monitor if !action.is_recurring() => name.replacen("monitor", "probe", 1),
             _ => name,
         }
     }

@@ -2,9 +2,9 @@
 
 use cib_status::Entry;
 use ha_xml::NodeRef;
-use pcmk_types::ExecStatus;
 use pcmk_types::key::clone_strip;
 use pcmk_types::ocf::agent_status_text;
+use pcmk_types::{ExecStatus, Task};
 use sched_model::reasons::{self, Origin};
 use sched_model::{NodeIdx, RscIdx};
 
@@ -190,7 +190,7 @@ impl Diagnosis {
             .filter(move |it| it.xml_id().map(clone_strip) == Some(id));
         histories.flat_map(NodeRef::elements).filter(|entry| {
             let found_nothing =
-                entry.attr("operation") == Some("monitor") && entry.attr("rc-code") == Some("7");
+                Entry(*entry).task() == Task::Monitor && entry.attr("rc-code") == Some("7");
             entry.attr("interval").is_none_or(|interval| interval == "0") && !found_nothing
         })
     }
@@ -273,7 +273,8 @@ fn result(entry: Entry<'_>) -> String {
         Some(ExecStatus::Timeout) => "timed out",
         _ => agent_status_text(entry.rc().unwrap_or(0)),
     };
-    let task = Some(entry.task()).filter(|task| !task.is_empty()).unwrap_or("operation");
+    let task = entry.task();
+    let task = if task == Task::Unnamed { "operation" } else { task.as_str() };
     let resource = entry.history().map_or("", cib_status::History::id);
     let node =
         entry.history().and_then(cib_status::History::node).map_or("", cib_status::NodeState::name);

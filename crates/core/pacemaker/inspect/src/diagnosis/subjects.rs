@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use pcmk_types::Task;
 use sched_model::reasons::Cause;
 use sched_model::{NodeIdx, Role, RscFlags, RscIdx};
 use scheduler::{NO_ACTION, Summary};
@@ -82,11 +83,12 @@ impl Diagnosis {
     /// The latest recorded start, stop, migration, promotion or demotion of a resource.
     pub fn last_change(&self, subject: Subject) -> Option<Source> {
         let Subject::Resource(rsc) = subject else { return None };
-        let entries =
-            self.role_changes(rsc).filter(|entry| entry.attr("operation") != Some("monitor"));
+        let entries = self
+            .role_changes(rsc)
+            .filter(|entry| cib_status::Entry(*entry).task() != Task::Monitor);
         // The stop and the start of a move are often in the same second.
-        let sources =
-            entries.map(|entry| (self.source(entry), entry.attr("operation") != Some("stop")));
+        let sources = entries
+            .map(|entry| (self.source(entry), cib_status::Entry(entry).task() != Task::Stop));
         sources.max_by_key(|(source, is_later)| (source.time, *is_later)).map(|(source, _)| source)
     }
 

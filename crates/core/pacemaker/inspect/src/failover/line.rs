@@ -1,5 +1,6 @@
 //! What a line of a log says.
 
+use pcmk_types::Task;
 use serde::{Deserialize, Serialize};
 
 use crate::failover::Stamp;
@@ -119,7 +120,8 @@ fn fact(origin: &str, text: &str, more: &str, by: &str) -> Option<Fact> {
             let node = place.split(' ').next()?;
             let ordered = Fact::Ordered(action(task, resource(key, task)), node.to_owned());
             // These would drown the actions that change something.
-            return (!matches!(task, "monitor" | "cancel" | "notify")).then_some(ordered);
+            let is_routine = matches!(task.into(), Task::Monitor | Task::Cancel | Task::Notify);
+            return (!is_routine).then_some(ordered);
         }
         if text.starts_with("Result of ") {
             return result(text);
@@ -183,9 +185,9 @@ fn unexpected_result(text: &str) -> Option<Fact> {
     let (key, rest) = text.split_once('(')?.1.split_once(" on ")?;
     let (node, got) = (rest.split(')').next()?.to_owned(), rest.split('\'').nth(3)?.to_owned());
     match pcmk_types::key::parse_op_key(key)? {
-        (_, "monitor", 0) => None,
-        (resource, "monitor", _) => Some(Fact::Failed(node, resource.to_owned(), got)),
-        (resource, task, _) => Some(Fact::Done(action(task, resource), node, got)),
+        (_, Task::Monitor, 0) => None,
+        (resource, Task::Monitor, _) => Some(Fact::Failed(node, resource.to_owned(), got)),
+        (resource, task, _) => Some(Fact::Done(action(task.as_str(), resource), node, got)),
     }
 }
 

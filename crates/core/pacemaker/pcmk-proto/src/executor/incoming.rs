@@ -1,7 +1,7 @@
 //! Replies and notifications of the executor.
 
 use ha_xml::NodeRef;
-use pcmk_types::ExecStatus;
+use pcmk_types::{ExecStatus, Task};
 
 use super::Data;
 
@@ -40,7 +40,7 @@ pub struct ActionResult {
     /// The resource's ID.
     pub rsc: String,
     /// The action's name.
-    pub action: String,
+    pub action: Task,
     /// 0 for an action that runs once.
     pub interval_ms: u32,
     /// The timeout of the request.
@@ -83,7 +83,7 @@ impl ActionResult {
         let seconds = |name: &str| i64::from(data.number(name).max(0));
         Some(Self {
             rsc: data.owned("lrmd_rsc_id")?,
-            action: data.owned("lrmd_rsc_action")?,
+            action: data.text("lrmd_rsc_action")?.into(),
             interval_ms: data.milliseconds("lrmd_rsc_interval"),
             timeout_ms: data.number("lrmd_timeout"),
             start_delay_ms: data.number("lrmd_rsc_start_delay"),

@@ -1,5 +1,7 @@
 //! Requests to the executor.
 
+use pcmk_types::Task;
+
 use super::options::{CHANGES_ONLY, DROP_RECURRING, ORIGINATOR_ONLY};
 use super::{IS_REFRESH, PROTOCOL, SERVICE, WANTS_CLAIMS};
 use crate::xml::Text;
@@ -10,7 +12,7 @@ pub struct Action<'a> {
     /// The resource's ID.
     pub rsc: &'a str,
     /// The action's name, such as `start`.
-    pub name: &'a str,
+    pub name: &'a Task,
     /// Text that comes back with the result. The controller sends the transition key.
     pub user_data: Option<&'a str>,
     /// 0 for an action that runs once.
@@ -52,7 +54,7 @@ pub enum Request<'a> {
         /// The resource's ID.
         rsc: &'a str,
         /// The action's name.
-        action: &'a str,
+        action: &'a Task,
         /// The action's interval.
         interval_ms: u32,
     },
@@ -106,7 +108,7 @@ impl Request<'_> {
             }
             Self::Execute(action) => {
                 text.set_of(data, "lrmd_rsc_id", action.rsc);
-                text.set_of(data, "lrmd_rsc_action", action.name);
+                text.set_of(data, "lrmd_rsc_action", action.name.as_str());
                 text.set_all(data, &[("lrmd_rsc_userdata_str", action.user_data)]);
                 text.set_of(data, "lrmd_rsc_interval", &action.interval_ms.to_string());
                 text.set_of(data, "lrmd_timeout", &action.timeout_ms.to_string());
@@ -115,7 +117,7 @@ impl Request<'_> {
             }
             Self::Cancel { rsc, action, interval_ms } => {
                 text.set_of(data, "lrmd_rsc_id", rsc);
-                text.set_of(data, "lrmd_rsc_action", action);
+                text.set_of(data, "lrmd_rsc_action", action.as_str());
                 text.set_of(data, "lrmd_rsc_interval", &interval_ms.to_string());
             }
             Self::Alert { id, path, timeout_ms, variables } => {
@@ -147,7 +149,7 @@ mod tests {
     fn an_action_carries_its_timeout_twice() {
         let action = Action {
             rsc: "db",
-            name: "monitor",
+            name: &Task::Monitor,
             user_data: Some("key"),
             interval_ms: 10,
             timeout_ms: 20,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use ha_xml::{Document, Name, NodeRef};
 use pcmk_types::key::parse_transition_key;
-use pcmk_types::{ExecStatus, FeatureSet};
+use pcmk_types::{ExecStatus, FeatureSet, Task};
 
 use super::{AGENT_ATTRS, Agent, Entry, Histories, NodeState, RscHistory};
 use crate::attributes::{AttrSets, Element};
@@ -105,12 +105,8 @@ impl<'a> HistoryReader<'a> {
             self.entry_attrs.map(|name| op.attr_by(name?));
         let integer = |text: Option<&str>| text.and_then(pcmk_types::number::integer);
         let small = |text| integer(text).and_then(|n| i32::try_from(n).ok());
-        let task = operation.map(|task| {
-            let known = self.entries.last().and_then(|before| before.task.as_ref());
-            known.filter(|known| ***known == *task).map_or_else(|| task.into(), Arc::clone)
-        });
         Entry {
-            task,
+            task: operation.map(Task::from),
             interval_ms: integer(interval).and_then(|n| u32::try_from(n).ok()).unwrap_or(0),
             call_id: small(call_id).unwrap_or(-1),
             status: small(status).map(ExecStatus::from_history),

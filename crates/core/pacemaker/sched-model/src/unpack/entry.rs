@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use pcmk_types::ExecStatus;
 use pcmk_types::ocf::{self, agent_status_text};
 use pcmk_types::score::INFINITY;
+use pcmk_types::{ExecStatus, Task};
 
 use crate::cluster::Cluster;
 use crate::flags::RscFlags;
@@ -18,7 +18,7 @@ pub(super) struct Look {
     pub(super) rsc: RscIdx,
     pub(super) node: NodeIdx,
     pub(super) entry: EntryId,
-    pub(super) task: Arc<str>,
+    pub(super) task: Task,
     pub(super) interval_ms: u32,
     pub(super) expected: i32,
     pub(super) rc: i32,
@@ -29,8 +29,16 @@ pub(super) struct Look {
 const UNREADABLE: i32 = ocf::UNKNOWN_ERROR;
 
 /// The actions whose results Pacemaker 3 uses to determine a resource's state.
-const STATEFUL: [&str; 8] =
-    ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
+const STATEFUL: [Task; 8] = [
+    Task::Monitor,
+    Task::Start,
+    Task::Stop,
+    Task::Promote,
+    Task::Demote,
+    Task::MigrateTo,
+    Task::MigrateFrom,
+    Task::Asyncmon,
+];
 
 impl Cluster {
     pub(super) fn unpack_entry(
@@ -106,7 +114,8 @@ impl Cluster {
             return None;
         };
         let is_strict = self.feature_set.ignores_invalid_input();
-        if matches!(&*task, "notify" | "meta-data") || (is_strict && !STATEFUL.contains(&&*task)) {
+        if matches!(task, Task::Notify | Task::MetaData) || (is_strict && !STATEFUL.contains(&task))
+        {
             return None;
         }
         let Some(status) = read.status.filter(|status| status.is_valid_in_history()) else {
@@ -147,7 +156,7 @@ impl Cluster {
             self[connection].flags.set(RscFlags::FAILED | RscFlags::STOP_IF_FAILED);
         }
         let (strategy, role) = self.failure_handling(look);
-        let restarts_container = strategy == OnFail::RestartContainer && &*look.task == "stop";
+        let restarts_container = strategy == OnFail::RestartContainer && look.task == Task::Stop;
         if strategy == OnFail::Ignore || restarts_container {
             let text = format!(
                 "Pretending failed {} ({}) of {} on {} at {} succeeded | {}",
@@ -278,18 +287,18 @@ impl Cluster {
         on_fail: OnFail,
     ) -> bool {
         let rsc = look.rsc;
-        let (role, forgiven) = match &*look.task {
-            "monitor" => {
+        let (role, forgiven) = match look.task {
+            Task::Monitor => {
                 self.set_active_if_not(rsc);
                 let key = self.histories[look.entry].history_key();
                 return last_failure
                     .is_some_and(|failure| self.histories[failure].history_key() == key);
             }
-            "start" | "migrate_from" => (Role::Started, true),
-            "stop" => (Role::Stopped, true),
-            "promote" => (Role::Promoted, true),
-            "demote" => (Role::Unpromoted, on_fail == OnFail::Demote),
-            "migrate_to" => {
+            Task::Start | Task::MigrateFrom => (Role::Started, true),
+            Task::Stop => (Role::Stopped, true),
+            Task::Promote => (Role::Promoted, true),
+            Task::Demote => (Role::Unpromoted, on_fail == OnFail::Demote),
+            Task::MigrateTo => {
                 self.unpack_migrate_to_success(look);
                 return false;
             }
@@ -314,7 +323,7 @@ impl Cluster {
     fn is_newer_failure(&self, look: &Look, failure: Option<EntryId>) -> bool {
         let Some(failure) = failure else { return false };
         let (failure, this) = (&self.histories[failure], &self.histories[look.entry]);
-        failure.task.as_deref() == Some(&*look.task)
+        failure.task.as_ref() == Some(&look.task)
             && failure.interval_ms == look.interval_ms
             && match (failure.last_change, this.last_change) {
                 (Some(failed), Some(changed)) => failed >= changed,
@@ -329,23 +338,23 @@ impl Cluster {
             return;
         }
         let rsc = look.rsc;
-        match &*look.task {
-            "start" => {
+        match look.task {
+            Task::Start => {
                 self[rsc].flags.set(RscFlags::START_PENDING);
                 self.set_active(rsc);
             }
-            "promote" => self[rsc].role = Role::Promoted,
-            "migrate_to" if self[look.node].unclean => {
+            Task::Promote => self[rsc].role = Role::Promoted,
+            Task::MigrateTo if self[look.node].unclean => {
                 let target = self.histories[look.entry].migrate_target();
                 if let Some(target) = target.and_then(|name| self.node_named(name)) {
-                    self.task_action(rsc, "stop", Some(target), false);
+                    self.task_action(rsc, Task::Stop, Some(target), false);
                 }
             }
             _ => {}
         }
-        let is_probe = &*look.task == "monitor" && look.interval_ms == 0;
+        let is_probe = look.task == Task::Monitor && look.interval_ms == 0;
         if self[rsc].pending_task.is_none() && !is_probe {
-            self[rsc].pending_task = Some(Arc::clone(&look.task));
+            self[rsc].pending_task = Some(look.task.clone());
             self[rsc].pending_node = Some(look.node);
         }
     }

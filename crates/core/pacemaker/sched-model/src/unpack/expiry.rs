@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 
 use super::entry::Look;
 use crate::cluster::{Cluster, ParamCheck};
@@ -63,7 +63,7 @@ impl Cluster {
             ocf::OK | ocf::NOT_RUNNING | ocf::PROMOTED | ocf::DEGRADED | ocf::DEGRADED_PROMOTED
         );
         // What a probe found stays true.
-        expired && !(look.interval_ms == 0 && &*look.task == "monitor" && found_out)
+        expired && !(look.interval_ms == 0 && look.task == Task::Monitor && found_out)
     }
 
     /// [SCHED-53] A failed monitor that expired before its recovery would fail again, and the
@@ -88,14 +88,14 @@ impl Cluster {
         resource.remote_reconnect_ms != 0
             && self.options.fencing
             && look.interval_ms != 0
-            && look.task.eq_ignore_ascii_case("monitor")
+            && look.task.eq_ignore_case(&Task::Monitor)
             && self.node_named(&resource.id).is_some_and(|node| !self[node].remote_was_fenced)
     }
 
     /// Whether a resource has other parameters than when it failed.
     fn parameters_changed(&mut self, look: &Look) -> bool {
         let Look { rsc, node, entry, .. } = *look;
-        if !matches!(&*look.task, "start" | "monitor") {
+        if !matches!(look.task, Task::Start | Task::Monitor) {
             return false;
         }
         if self.needs_replica_address(rsc) {
@@ -243,7 +243,7 @@ impl Cluster {
 
     /// A stop that failed for good, where no fencing can help.
     fn block_if_unrecoverable(&mut self, look: &Look) {
-        if &*look.task == "stop" && !self.can_fence(look.node) {
+        if look.task == Task::Stop && !self.can_fence(look.node) {
             let text = format!(
                 "No further recovery can be attempted for {} because stop on {} failed ({}) at \
                  {} | rc={} id={}",

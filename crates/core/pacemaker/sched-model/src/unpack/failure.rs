@@ -1,7 +1,7 @@
 //! Failures: what they say of the role, and what is to be done.
 
-use pcmk_types::ocf;
 use pcmk_types::score::INFINITY;
+use pcmk_types::{Task, ocf};
 
 use super::entry::Look;
 use crate::cluster::Cluster;
@@ -30,17 +30,17 @@ impl Cluster {
         if on_fail.gravity() < strategy.gravity() {
             *on_fail = strategy;
         }
-        match &*look.task {
-            "stop" => self.add_score(rsc, look.node, -INFINITY),
-            "migrate_to" => self.unpack_migrate_to_failure(look),
-            "migrate_from" => self.unpack_migrate_from_failure(look),
-            "promote" => self[rsc].role = Role::Promoted,
-            "demote" if strategy == OnFail::Block => {
+        match look.task {
+            Task::Stop => self.add_score(rsc, look.node, -INFINITY),
+            Task::MigrateTo => self.unpack_migrate_to_failure(look),
+            Task::MigrateFrom => self.unpack_migrate_from_failure(look),
+            Task::Promote => self[rsc].role = Role::Promoted,
+            Task::Demote if strategy == OnFail::Block => {
                 self[rsc].role = Role::Promoted;
                 self[rsc].next_role = Role::Stopped;
             }
-            "demote" if look.rc == ocf::NOT_RUNNING => self[rsc].role = Role::Stopped,
-            "demote" => self[rsc].role = Role::Unpromoted,
+            Task::Demote if look.rc == ocf::NOT_RUNNING => self[rsc].role = Role::Stopped,
+            Task::Demote => self[rsc].role = Role::Unpromoted,
             _ => {}
         }
         if not_installed && self.histories[look.entry].is_probe() {
@@ -72,7 +72,7 @@ impl Cluster {
             "Unexpected result ({}) was recorded for {} of {rsc} on {node} at {} | exit-status={} \
              id={}",
             self.result_of(look),
-            if is_probe { "probe" } else { &*look.task },
+            if is_probe { "probe" } else { look.task.as_str() },
             self.when(look),
             look.rc,
             entry.id().unwrap_or_default()

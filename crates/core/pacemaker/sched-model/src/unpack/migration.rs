@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use pcmk_types::boolean::is_true;
-use pcmk_types::{ExecStatus, ocf};
+use pcmk_types::{ExecStatus, Task, ocf};
 use sansio::mutant;
 
 use super::entry::Look;
@@ -77,15 +77,13 @@ impl Cluster {
 
     fn find_migrate_from(&self, rsc: &str, ends: &Ends) -> Option<EntryId> {
         self.histories.find(&ends.target, rsc, |entry| {
-            entry.task.as_deref() == Some("migrate_from")
-                && entry.migrate_source() == Some(&*ends.source)
+            entry.task == Some(Task::MigrateFrom) && entry.migrate_source() == Some(&*ends.source)
         })
     }
 
     fn find_migrate_to(&self, rsc: &str, ends: &Ends) -> Option<EntryId> {
         self.histories.find(&ends.source, rsc, |entry| {
-            entry.task.as_deref() == Some("migrate_to")
-                && entry.migrate_target() == Some(&*ends.target)
+            entry.task == Some(Task::MigrateTo) && entry.migrate_target() == Some(&*ends.target)
         })
     }
 
@@ -108,9 +106,12 @@ impl Cluster {
         let mut histories = self.histories.of(node, rsc);
         let (Some(history), None) = (histories.next(), histories.next()) else { return false };
         history.entries().any(|other| {
-            let task = self.histories[other].task.as_deref();
+            let task = self.histories[other].task.as_ref();
             other != entry
-                && matches!(task, Some("start" | "stop" | "migrate_to" | "migrate_from"))
+                && matches!(
+                    task,
+                    Some(Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom)
+                )
                 && self.histories.compare(other, entry, same_node).is_gt()
         })
     }
@@ -121,13 +122,13 @@ impl Cluster {
     fn began_anew_after(&self, rsc: &str, source: &str, migrate_to: EntryId) -> bool {
         let mut entries = self.histories.of(source, rsc).flat_map(RscHistory::entries);
         entries.any(|entry| {
-            self.histories[entry].task.as_deref() == Some("start")
+            self.histories[entry].task == Some(Task::Start)
                 && self.histories.compare(entry, migrate_to, true).is_gt()
         })
     }
 
     fn found_stopped_after(&self, rsc: &str, node: &str, entry: EntryId, same_node: bool) -> bool {
-        let monitor = self.histories.find(node, rsc, |e| e.task.as_deref() == Some("monitor"));
+        let monitor = self.histories.find(node, rsc, |e| e.task == Some(Task::Monitor));
         monitor.is_some_and(|monitor| {
             let read = &self.histories[monitor];
             read.rc == Some(ocf::NOT_RUNNING)

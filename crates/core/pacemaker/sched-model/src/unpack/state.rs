@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use pcmk_types::ExecStatus;
 use pcmk_types::key::{clone_strip, clone_zero, op_key};
 use pcmk_types::number::integer;
 use pcmk_types::score::INFINITY;
+use pcmk_types::{ExecStatus, Task};
 
 use crate::cluster::{Cluster, Whence};
 use crate::definition::{Definition, Kind};
@@ -230,7 +230,7 @@ impl Cluster {
                 continue;
             }
             let key = op_key(&self[rsc].id, &task, interval_ms);
-            self.rsc_action(rsc, &key, &task, Some(node), true);
+            self.rsc_action(rsc, &key, task, Some(node), true);
         }
     }
 
@@ -259,7 +259,7 @@ impl Cluster {
         } else if self[rsc].history_name.as_deref().is_some_and(|name| name.contains(':')) {
             self.set_history_name(rsc, None);
         } else {
-            for stop in self.actions_for(rsc, "stop", Some(node)) {
+            for stop in self.actions_for(rsc, &Task::Stop, Some(node)) {
                 self.actions[stop].flags.set(ActionFlags::OPTIONAL);
             }
         }
@@ -342,7 +342,7 @@ impl Cluster {
             OnFail::Ignore => {}
             OnFail::Demote => {
                 self[rsc].flags.set(RscFlags::FAILED);
-                self.task_action(rsc, "demote", Some(node), false);
+                self.task_action(rsc, Task::Demote, Some(node), false);
             }
             OnFail::Fence => {
                 let reason = format!("{} failed there", self[rsc].id);
@@ -368,7 +368,7 @@ impl Cluster {
             OnFail::Restart => {
                 if active {
                     self[rsc].flags.set(FAILED);
-                    self.task_action(rsc, "stop", Some(node), false);
+                    self.task_action(rsc, Task::Stop, Some(node), false);
                 }
             }
             OnFail::RestartContainer => {
@@ -376,10 +376,10 @@ impl Cluster {
                 match self[rsc].container {
                     Some(container) if self.is_bundled(rsc) => self.stop_needed.push(container),
                     Some(container) => {
-                        self.task_action(container, "stop", Some(node), false);
+                        self.task_action(container, Task::Stop, Some(node), false);
                     }
                     None if active => {
-                        self.task_action(rsc, "stop", Some(node), false);
+                        self.task_action(rsc, Task::Stop, Some(node), false);
                     }
                     None => {}
                 }
@@ -401,7 +401,7 @@ impl Cluster {
             self.fence_node(own, "remote connection is unrecoverable", false);
         }
         if self[rsc].role > Role::Stopped {
-            self.task_action(rsc, "stop", Some(node), false);
+            self.task_action(rsc, Task::Stop, Some(node), false);
         }
         if self[rsc].remote_reconnect_ms != 0 {
             self[rsc].next_role = Role::Stopped;

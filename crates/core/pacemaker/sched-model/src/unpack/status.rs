@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::number::{int_at_least, integer};
 use sansio::mutant;
@@ -25,7 +26,7 @@ impl Cluster {
         self.unpack_claims();
         for container in std::mem::take(&mut self.stop_needed).into_iter().rev() {
             if let Some(node) = self.current_node(container) {
-                self.task_action(container, "stop", Some(node), false);
+                self.task_action(container, Task::Stop, Some(node), false);
             }
         }
         for node in self.node_order.clone() {

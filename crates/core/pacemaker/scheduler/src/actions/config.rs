@@ -1,6 +1,7 @@
 //! Changes of the configuration: what runs with other parameters is restarted, reloaded,
 //! or its monitors are set up anew.
 
+use pcmk_types::Task;
 use pcmk_types::interval::readable_interval;
 use pcmk_types::key::op_key;
 use sansio::mutant;
@@ -98,7 +99,7 @@ impl Plan {
             self.trigger_unfencing(Some(rsc), Some(node), "Device definition changed", None);
         }
         if changes > 0 && active {
-            self.task_action(rsc, "stop", Some(node), false);
+            self.task_action(rsc, Task::Stop, Some(node), false);
             self[rsc].flags.set(RscFlags::START_PENDING);
         }
         changes > 0
@@ -107,15 +108,15 @@ impl Plan {
     fn compare_operation(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) {
         let entry = &self.histories[id];
         let interval_ms = entry.interval_ms;
-        let task = entry.task.as_deref().unwrap_or_default().to_owned();
+        let task = entry.task.clone().unwrap_or_default();
         let maintained = self[rsc].is(RscFlags::MAINTENANCE) || self[node].maintenance;
         if interval_ms > 0 && maintained {
             self.schedule_cancel(rsc, node, id);
             return;
         }
-        let starts = ["monitor", "start", "promote", "migrate_from"];
-        let shows_parameters = starts.iter().any(|name| task.eq_ignore_ascii_case(name))
-            || self.is_last_demotion(rsc, id);
+        let starts = [Task::Monitor, Task::Start, Task::Promote, Task::MigrateFrom];
+        let shows_parameters =
+            starts.iter().any(|name| task.eq_ignore_case(name)) || self.is_last_demotion(rsc, id);
         if interval_ms == 0 && !shows_parameters {
             return;
         }
@@ -134,34 +135,34 @@ impl Plan {
         let entry = &self.histories[id];
         let is_missed = mutant::active("SCHED-37/remove")
             || mutant::active("SCHED-37/weaken") && entry.restart_digest().is_none();
-        entry.task.as_deref() == Some("demote") && !self[rsc].is(RscFlags::FAILED) && !is_missed
+        entry.task == Some(Task::Demote) && !self[rsc].is(RscFlags::FAILED) && !is_missed
     }
 
     fn schedule_cancel(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) {
         let entry = &self.histories[id];
-        let task = entry.task.as_deref().unwrap_or_default().to_owned();
+        let task = entry.task.clone().unwrap_or_default();
         let (interval_ms, call_id) = (entry.interval_ms, entry.call_id_text().map(str::to_owned));
         self.log_cancel(rsc, node, &task, interval_ms);
         let cancel = self.cancel_action(rsc, &task, interval_ms, Some(node));
         if let Some(call_id) = call_id {
             self.actions[cancel].set_meta("call-id", &call_id);
         }
-        self.order_before(rsc, "stop", cancel, Relation::ORDERED);
+        self.order_before(rsc, Task::Stop, cancel, Relation::ORDERED);
     }
 
     /// Acts on it where an operation ran with other parameters than are configured.
     pub(super) fn operation_changed(&mut self, rsc: RscIdx, node: NodeIdx, id: EntryId) -> bool {
         let entry = &self.histories[id];
         let interval_ms = entry.interval_ms;
-        let task = entry.task.as_deref().unwrap_or_default().to_owned();
+        let task = entry.task.clone().unwrap_or_default();
         if interval_ms > 0 && self[rsc].def.op(&task, interval_ms, false).is_none() {
             if self.options.cancel_removed {
                 self.schedule_cancel(rsc, node, id);
             }
             return true;
         }
-        let once = matches!(task.as_str(), "monitor" | "migrate_from" | "promote" | "demote");
-        let task = if interval_ms == 0 && once { "start" } else { task.as_str() };
+        let once = matches!(task, Task::Monitor | Task::MigrateFrom | Task::Promote | Task::Demote);
+        let task = if interval_ms == 0 && once { &Task::Start } else { &task };
         let digest = self.compare_digest(rsc, id, node);
         if self.only_private_changed(id, &digest) {
             let told = format!(
@@ -209,18 +210,18 @@ impl Plan {
             && digest.secure.as_deref() == was
     }
 
-    fn force_restart(&mut self, rsc: RscIdx, task: &str, interval_ms: u32, node: NodeIdx) {
+    fn force_restart(&mut self, rsc: RscIdx, task: &Task, interval_ms: u32, node: NodeIdx) {
         let key = op_key(&self[rsc].id, task, interval_ms);
-        let action = self.rsc_action(rsc, &key, task, None, false);
+        let action = self.rsc_action(rsc, &key, task.clone(), None, false);
         self.actions[action].because(Some("resource definition change"), true);
         self.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed", None);
     }
 
-    fn reschedule(&mut self, rsc: RscIdx, task: &str, interval_ms: u32, node: NodeIdx) {
+    fn reschedule(&mut self, rsc: RscIdx, task: &Task, interval_ms: u32, node: NodeIdx) {
         let reason = "Device parameters changed (reschedule)";
         self.trigger_unfencing(Some(rsc), Some(node), reason, None);
         let key = op_key(&self[rsc].id, task, interval_ms);
-        let action = self.rsc_action(rsc, &key, task, Some(node), true);
+        let action = self.rsc_action(rsc, &key, task.clone(), Some(node), true);
         self.actions[action].flags.set(ActionFlags::RESCHEDULE);
     }
 
@@ -230,15 +231,15 @@ impl Plan {
             return;
         }
         if resource.is(RscFlags::START_PENDING) {
-            self.task_action(rsc, "stop", Some(node), false);
+            self.task_action(rsc, Task::Stop, Some(node), false);
             return;
         }
         self[rsc].flags.set(RscFlags::RELOAD);
-        let reload = self.task_action(rsc, "reload-agent", Some(node), false);
+        let reload = self.task_action(rsc, Task::ReloadAgent, Some(node), false);
         self.actions[reload].because(Some("resource definition change"), false);
         let how = Relation::ORDERED | Relation::THEN_CANCELS_FIRST;
-        for task in ["stop", "demote"] {
-            let then = self.end(rsc, task);
+        for task in [Task::Stop, Task::Demote] {
+            let then = End::of_task(rsc, task);
             self.add_order(End::of(reload), then, how);
         }
     }

@@ -1,5 +1,6 @@
 //! Fencing and shutdown of nodes.
 
+use pcmk_types::Task;
 use sched_model::role::Requires;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, RscFlags, RscIdx};
 
@@ -63,7 +64,7 @@ impl Plan {
             self.tell_of_integrity();
         }
         let Some(dc_down) = dc_down else { return };
-        if &*self.actions[dc_down].task == "do_shutdown" {
+        if self.actions[dc_down].task == Task::DoShutdown {
             self.order_after_each(dc_down, &shutdowns);
         }
         if self.options.concurrent_fencing {
@@ -93,12 +94,12 @@ impl Plan {
 
     fn shut_down(&mut self, node: NodeIdx) -> ActionIdx {
         let key = format!("do_shutdown-{}", self[node].name);
-        let down = self.cluster_action(&key, "do_shutdown", Some(node), false);
+        let down = self.cluster_action(&key, Task::DoShutdown, Some(node), false);
         for at in self.actions.latest_first() {
             let action = &self.actions[at];
             let Some(rsc) = action.rsc else { continue };
             if action.node != Some(node)
-                || &*action.task != "stop"
+                || action.task != Task::Stop
                 || self[rsc].is(RscFlags::MAINTENANCE)
                 || self[node].maintenance
                 || !self[rsc].flags.any(RscFlags::MANAGED | RscFlags::BLOCKED)
@@ -115,9 +116,9 @@ impl Plan {
 
     fn fence_guest(&mut self, node: NodeIdx) {
         let container = self.guest_container(node);
-        let stop = container.and_then(|rsc| self.latest_action(rsc, "stop", None));
+        let stop = container.and_then(|rsc| self.latest_action(rsc, &Task::Stop, None));
         let restarts =
-            container.is_some_and(|rsc| self.latest_action(rsc, "start", None).is_some());
+            container.is_some_and(|rsc| self.latest_action(rsc, &Task::Start, None).is_some());
         let op = if restarts { "reboot" } else { "off" };
         let fencing = self.fence_op(node, Some(op), false, Some("guest is unclean"), false);
         self.actions[fencing].flags.set(ActionFlags::PSEUDO | ActionFlags::RUNNABLE);
@@ -131,7 +132,7 @@ impl Plan {
             };
             self.actions.order(first, fencing, implies);
         } else if let Some(connection) = self[node].connection
-            && let Some(stop) = self.latest_action(connection, "stop", None)
+            && let Some(stop) = self.latest_action(connection, &Task::Stop, None)
         {
             self.actions.order(stop, fencing, Relation::ORDERED);
         }
@@ -175,7 +176,7 @@ impl Plan {
                 Requires::Nothing => continue,
                 Requires::Fencing => Relation::ORDERED,
                 Requires::Quorum => {
-                    let waits = &*self.actions[at].task == "start"
+                    let waits = self.actions[at].task == Task::Start
                         && self[rsc].allowed.has(target)
                         && !self.is_known_on(rsc, target);
                     if !waits {
@@ -190,10 +191,13 @@ impl Plan {
 
     fn order_stops_after(&mut self, rsc: RscIdx, fencing: ActionIdx, target: NodeIdx) {
         let implied = self[rsc].is(RscFlags::NEEDS_FENCING) || self.is_guest(target);
-        let stops = self.actions_for(rsc, "stop", Some(target));
+        let stops = self.actions_for(rsc, &Task::Stop, Some(target));
         let top = self.uber_parent(rsc);
-        let of_parent =
-            if !stops.is_empty() && implied { self.latest_action(top, "stop", None) } else { None };
+        let of_parent = if !stops.is_empty() && implied {
+            self.latest_action(top, &Task::Stop, None)
+        } else {
+            None
+        };
         let by_fencing = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
         for stop in stops {
             self.actions[stop].flags.set(by_fencing);
@@ -210,7 +214,7 @@ impl Plan {
                 self.notify_after_fencing(stop, rsc, fencing);
             }
         }
-        for demote in self.actions_for(rsc, "demote", Some(target)) {
+        for demote in self.actions_for(rsc, &Task::Demote, Some(target)) {
             let node = self.actions[demote].node;
             let gone = node.is_some_and(|node| !self[node].online || self[node].unclean);
             if !gone && !self[rsc].is(RscFlags::FAILED) {

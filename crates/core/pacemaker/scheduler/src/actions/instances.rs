@@ -1,5 +1,6 @@
 //! Actions of what is made of others: groups, clones, bundles.
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sched_model::{ActionFlags, ActionIdx, Kind, RscFlags, RscIdx};
@@ -20,9 +21,9 @@ impl Plan {
         for member in self[rsc].children.clone() {
             self.create_actions(member);
         }
-        let mut tasks = vec!["start", "running", "stop", "stopped"];
+        let mut tasks = vec![Task::Start, Task::Running, Task::Stop, Task::Stopped];
         if is_true(self[rsc].meta("promotable")) {
-            tasks.extend(["demote", "demoted", "promote", "promoted"]);
+            tasks.extend([Task::Demote, Task::Demoted, Task::Promote, Task::Promoted]);
         }
         for task in tasks {
             self.pseudo_action(rsc, task, true, true);
@@ -58,7 +59,7 @@ impl Plan {
         let Some(inner) = self.bundled_resource(rsc) else { return };
         self.create_actions(inner);
         if self[inner].is(RscFlags::PROMOTABLE) {
-            for (task, done) in [("promote", "promoted"), ("demote", "demoted")] {
+            for (task, done) in [(Task::Promote, Task::Promoted), (Task::Demote, Task::Demoted)] {
                 self.pseudo_action(rsc, task, true, true);
                 let done = self.pseudo_action(rsc, done, true, true);
                 self.actions[done].priority = INFINITY;
@@ -72,14 +73,14 @@ impl Plan {
             self.create_actions(instance);
             self.look_at_instance(instance, &mut doing);
         }
-        let start = self.pseudo_action(rsc, "start", !doing.starting, true);
-        let started = self.pseudo_action(rsc, "running", !doing.starting, false);
+        let start = self.pseudo_action(rsc, Task::Start, !doing.starting, true);
+        let started = self.pseudo_action(rsc, Task::Running, !doing.starting, false);
         self.actions[started].priority = INFINITY;
         if doing.active || doing.starting {
             self.actions[started].flags.set(ActionFlags::RUNNABLE);
         }
-        let stop = self.pseudo_action(rsc, "stop", !doing.stopping, true);
-        let stopped = self.pseudo_action(rsc, "stopped", !doing.stopping, true);
+        let stop = self.pseudo_action(rsc, Task::Stop, !doing.stopping, true);
+        let stopped = self.pseudo_action(rsc, Task::Stopped, !doing.stopping, true);
         self.actions[stopped].priority = INFINITY;
         if !doing.restarting {
             self.actions[stop].flags.set(ActionFlags::MIGRATABLE);
@@ -108,9 +109,9 @@ impl Plan {
             let action = &self.actions[*action];
             let needed = !action.is(ActionFlags::OPTIONAL);
             let can_be = ActionFlags::PSEUDO | ActionFlags::RUNNABLE;
-            match &*action.task {
-                "start" => starting |= needed && action.is(ActionFlags::RUNNABLE),
-                "stop" => stopping |= needed && action.flags.any(can_be),
+            match action.task {
+                Task::Start => starting |= needed && action.is(ActionFlags::RUNNABLE),
+                Task::Stop => stopping |= needed && action.flags.any(can_be),
                 _ => {}
             }
         }
@@ -128,13 +129,13 @@ impl Plan {
         if !resource.children.is_empty() {
             return;
         }
-        let needed = |task: &str| {
+        let needed = |task: Task| {
             resource.actions.iter().any(|at: &ActionIdx| {
                 let action = &self.actions[*at];
-                !action.is(ActionFlags::OPTIONAL) && &*action.task == task
+                !action.is(ActionFlags::OPTIONAL) && action.task == task
             })
         };
-        *promoting |= needed("promote");
-        *demoting |= needed("demote");
+        *promoting |= needed(Task::Promote);
+        *demoting |= needed(Task::Demote);
     }
 }

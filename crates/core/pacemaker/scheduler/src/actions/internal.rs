@@ -1,5 +1,6 @@
 //! What holds within a resource: its own tasks, its members, its instances.
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sched_model::options::Placement;
 use sched_model::reasons::Cause;
@@ -35,13 +36,18 @@ impl Plan {
             && self[rsc].is(RscFlags::NEEDS_UNFENCING);
         let check_utilization =
             !self[rsc].utilization.is_empty() && self.options.placement != Placement::Default;
-        self.order_own(rsc, "stop", "start", ORDERED | IMPLIES | Relation::INTERMEDIATE_STOP);
+        self.order_own(
+            rsc,
+            Task::Stop,
+            Task::Start,
+            ORDERED | IMPLIES | Relation::INTERMEDIATE_STOP,
+        );
         if self.top_is_promotable(rsc) || self[rsc].role > Role::Unpromoted {
-            self.order_own(rsc, "demote", "stop", Relation::PROMOTED_THEN_IMPLIES_FIRST);
-            self.order_own(rsc, "start", "promote", BLOCKS);
+            self.order_own(rsc, Task::Demote, Task::Stop, Relation::PROMOTED_THEN_IMPLIES_FIRST);
+            self.order_own(rsc, Task::Start, Task::Promote, BLOCKS);
         }
         let cancels = Relation::IF_ON_SAME_NODE | Relation::THEN_CANCELS_FIRST;
-        self.order_own(rsc, "lrm_delete", "monitor", cancels);
+        self.order_own(rsc, Task::LrmDelete, Task::Monitor, cancels);
         let allowed = self.allowed_by_name(rsc);
         if check_unfencing {
             for node in allowed.iter().copied() {
@@ -79,7 +85,7 @@ impl Plan {
             if !self[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED) {
                 self.avoid_remote_nodes(container);
             }
-            self.order_tasks(container, "monitor", rsc, "stop", ORDERED);
+            self.order_tasks(container, Task::Monitor, rsc, Task::Stop, ORDERED);
             None
         } else if self[container].is_remote_node {
             Some(container)
@@ -101,8 +107,8 @@ impl Plan {
             self.settle(rsc);
             return;
         }
-        self.order_tasks(container, "start", rsc, "start", IMPLIES | BLOCKS);
-        self.order_tasks(rsc, "stop", container, "stop", Relation::THEN_IMPLIES_FIRST);
+        self.order_tasks(container, Task::Start, rsc, Task::Start, IMPLIES | BLOCKS);
+        self.order_tasks(rsc, Task::Stop, container, Task::Stop, Relation::THEN_IMPLIES_FIRST);
         let nested = self[rsc].is(RscFlags::REMOTE_NESTING_ALLOWED);
         let score = if nested { 10_000 } else { INFINITY };
         self.colocate_internally(rsc, container, score, true);
@@ -113,18 +119,18 @@ impl Plan {
         let how = Relation::IF_ON_SAME_NODE_OR_TARGET;
         for node in self[rsc].running_on.clone() {
             let stopped = self.load_stopped(node);
-            self.order_before(rsc, "stop", stopped, how);
+            self.order_before(rsc, Task::Stop, stopped, how);
         }
         for node in allowed.iter().copied() {
             let stopped = self.load_stopped(node);
-            self.order_action(stopped, rsc, "start", how);
-            self.order_action(stopped, rsc, "migrate_to", how);
+            self.order_action(stopped, rsc, Task::Start, how);
+            self.order_action(stopped, rsc, Task::MigrateTo, how);
         }
     }
 
     fn load_stopped(&mut self, node: NodeIdx) -> ActionIdx {
-        let name = format!("load_stopped_{}", self[node].name);
-        let action = self.cluster_pseudo(&name);
+        let task = Task::load_stopped(&self[node].name);
+        let action = self.cluster_pseudo(&task);
         if self.actions[action].node.is_none() {
             self.actions[action].node = Some(node);
             self.actions[action].flags.clear(ActionFlags::OPTIONAL);
@@ -136,9 +142,9 @@ impl Plan {
 /// Groups.
 impl Plan {
     pub(crate) fn group_constraints(&mut self, rsc: RscIdx) {
-        self.order_own(rsc, "stop", "stopped", BLOCKS);
-        self.order_own(rsc, "stopped", "start", ORDERED);
-        self.order_own(rsc, "start", "running", BLOCKS);
+        self.order_own(rsc, Task::Stop, Task::Stopped, BLOCKS);
+        self.order_own(rsc, Task::Stopped, Task::Start, ORDERED);
+        self.order_own(rsc, Task::Start, Task::Running, BLOCKS);
         let group = self[rsc].as_group().copied().unwrap_or_default();
         let mut members = Members {
             ordered: group.ordered,
@@ -173,27 +179,27 @@ impl Plan {
         }
         let up = BLOCKS | IMPLIES | GRAPHED_THEN;
         if members.promotable {
-            self.order_tasks(group, "demote", member, "demote", down);
-            self.order_tasks(member, "demote", group, "demoted", post_down);
-            self.order_tasks(member, "promote", group, "promoted", up);
-            self.order_tasks(group, "promote", member, "promote", GRAPHED_FIRST);
+            self.order_tasks(group, Task::Demote, member, Task::Demote, down);
+            self.order_tasks(member, Task::Demote, group, Task::Demoted, post_down);
+            self.order_tasks(member, Task::Promote, group, Task::Promoted, up);
+            self.order_tasks(group, Task::Promote, member, Task::Promote, GRAPHED_FIRST);
         }
-        self.order_tasks(group, "stop", member, "stop", down);
-        self.order_tasks(member, "stop", group, "stopped", post_down);
-        self.order_tasks(group, "start", member, "start", GRAPHED_FIRST);
-        self.order_tasks(member, "start", group, "running", up);
+        self.order_tasks(group, Task::Stop, member, Task::Stop, down);
+        self.order_tasks(member, Task::Stop, group, Task::Stopped, post_down);
+        self.order_tasks(group, Task::Start, member, Task::Start, GRAPHED_FIRST);
+        self.order_tasks(member, Task::Start, group, Task::Running, up);
         match members.previous {
             _ if !members.ordered => {
                 let all = IMPLIES | BLOCKS | GRAPHED_FIRST;
-                self.order_tasks(group, "start", member, "start", all);
+                self.order_tasks(group, Task::Start, member, Task::Start, all);
                 if members.promotable {
-                    self.order_tasks(group, "promote", member, "promote", all);
+                    self.order_tasks(group, Task::Promote, member, Task::Promote, all);
                 }
             }
             None => {
-                self.order_tasks(group, "start", member, "start", Relation::NONE);
+                self.order_tasks(group, Task::Start, member, Task::Start, Relation::NONE);
                 if members.promotable {
-                    self.order_tasks(group, "promote", member, "promote", Relation::NONE);
+                    self.order_tasks(group, Task::Promote, member, Task::Promote, Relation::NONE);
                 }
             }
             Some(previous) => self.order_after_previous(member, previous, members.promotable),
@@ -201,16 +207,16 @@ impl Plan {
     }
 
     fn order_after_previous(&mut self, member: RscIdx, previous: RscIdx, promotable: bool) {
-        self.order_tasks(previous, "start", member, "start", IMPLIES | BLOCKS);
+        self.order_tasks(previous, Task::Start, member, Task::Start, IMPLIES | BLOCKS);
         let down = ORDERED | Relation::INTERMEDIATE_STOP;
-        self.order_tasks(member, "stop", previous, "stop", down);
+        self.order_tasks(member, Task::Stop, previous, Task::Stop, down);
         if !self[member].running_on.is_empty() && self[previous].running_on.is_empty() {
             let how = Relation::THEN_IMPLIES_FIRST | BLOCKS;
-            self.order_tasks(member, "stop", previous, "start", how);
+            self.order_tasks(member, Task::Stop, previous, Task::Start, how);
         }
         if promotable {
-            self.order_tasks(previous, "promote", member, "promote", IMPLIES | BLOCKS);
-            self.order_tasks(member, "demote", previous, "demote", ORDERED);
+            self.order_tasks(previous, Task::Promote, member, Task::Promote, IMPLIES | BLOCKS);
+            self.order_tasks(member, Task::Demote, previous, Task::Demote, ORDERED);
         }
     }
 
@@ -222,7 +228,7 @@ impl Plan {
             && gap
             && let Some(last) = members.last_active
         {
-            self.order_tasks(member, "stop", last, "stop", ORDERED);
+            self.order_tasks(member, Task::Stop, last, Task::Stop, ORDERED);
         }
     }
 }
@@ -230,13 +236,13 @@ impl Plan {
 /// Clones.
 impl Plan {
     pub(crate) fn clone_constraints(&mut self, rsc: RscIdx) {
-        self.order_own(rsc, "stopped", "start", ORDERED);
-        self.order_own(rsc, "start", "running", BLOCKS);
-        self.order_own(rsc, "stop", "stopped", BLOCKS);
+        self.order_own(rsc, Task::Stopped, Task::Start, ORDERED);
+        self.order_own(rsc, Task::Start, Task::Running, BLOCKS);
+        self.order_own(rsc, Task::Stop, Task::Stopped, BLOCKS);
         let promotable = self[rsc].is(RscFlags::PROMOTABLE);
         if promotable {
-            self.order_own(rsc, "demoted", "stop", ORDERED);
-            self.order_own(rsc, "running", "promote", BLOCKS);
+            self.order_own(rsc, Task::Demoted, Task::Stop, ORDERED);
+            self.order_own(rsc, Task::Running, Task::Promote, BLOCKS);
         }
         let ordered = self[rsc].as_clone().is_some_and(|clone| clone.ordered);
         if ordered {
@@ -245,14 +251,14 @@ impl Plan {
         let instances = self[rsc].children.clone();
         for (at, instance) in instances.iter().copied().enumerate() {
             self.internal_constraints(instance);
-            self.order_tasks(rsc, "start", instance, "start", BLOCKS | GRAPHED_FIRST);
-            self.order_tasks(instance, "start", rsc, "running", GRAPHED_THEN);
-            self.order_tasks(rsc, "stop", instance, "stop", GRAPHED_FIRST);
-            self.order_tasks(instance, "stop", rsc, "stopped", GRAPHED_THEN);
+            self.order_tasks(rsc, Task::Start, instance, Task::Start, BLOCKS | GRAPHED_FIRST);
+            self.order_tasks(instance, Task::Start, rsc, Task::Running, GRAPHED_THEN);
+            self.order_tasks(rsc, Task::Stop, instance, Task::Stop, GRAPHED_FIRST);
+            self.order_tasks(instance, Task::Stop, rsc, Task::Stopped, GRAPHED_THEN);
             if ordered {
                 for later in instances[at + 1..].iter().copied() {
-                    self.order_tasks(instance, "start", later, "start", ORDERED);
-                    self.order_tasks(later, "stop", instance, "stop", ORDERED);
+                    self.order_tasks(instance, Task::Start, later, Task::Start, ORDERED);
+                    self.order_tasks(later, Task::Stop, instance, Task::Stop, ORDERED);
                 }
             }
         }
@@ -275,16 +281,16 @@ impl Plan {
         let mut previous: Option<RscIdx> = None;
         for instance in self[clone].children.clone() {
             let last = previous.filter(|_| ordered);
-            self.order_own(instance, "demote", "promote", ORDERED);
-            self.order_tasks(clone, "promote", instance, "promote", ORDERED);
-            self.order_tasks(instance, "promote", clone, "promoted", ORDERED);
+            self.order_own(instance, Task::Demote, Task::Promote, ORDERED);
+            self.order_tasks(clone, Task::Promote, instance, Task::Promote, ORDERED);
+            self.order_tasks(instance, Task::Promote, clone, Task::Promoted, ORDERED);
             if let Some(last) = last {
-                self.order_tasks(last, "promote", instance, "promote", ORDERED);
+                self.order_tasks(last, Task::Promote, instance, Task::Promote, ORDERED);
             }
-            self.order_tasks(clone, "demote", instance, "demote", GRAPHED_FIRST);
-            self.order_tasks(instance, "demote", clone, "demoted", GRAPHED_THEN);
+            self.order_tasks(clone, Task::Demote, instance, Task::Demote, GRAPHED_FIRST);
+            self.order_tasks(instance, Task::Demote, clone, Task::Demoted, GRAPHED_THEN);
             if let Some(last) = last {
-                self.order_tasks(instance, "demote", last, "demote", ORDERED);
+                self.order_tasks(instance, Task::Demote, last, Task::Demote, ORDERED);
             }
             previous = Some(instance);
         }
@@ -292,13 +298,13 @@ impl Plan {
 
     fn order_promotable_restart(&mut self, rsc: RscIdx) {
         let pairs = [
-            ("stopped", "start"),
-            ("stopped", "promote"),
-            ("demoted", "stop"),
-            ("demoted", "start"),
-            ("demoted", "promote"),
-            ("running", "promote"),
-            ("demote", "demoted"),
+            (Task::Stopped, Task::Start),
+            (Task::Stopped, Task::Promote),
+            (Task::Demoted, Task::Stop),
+            (Task::Demoted, Task::Start),
+            (Task::Demoted, Task::Promote),
+            (Task::Running, Task::Promote),
+            (Task::Demote, Task::Demoted),
         ];
         for (first, then) in pairs {
             self.order_own(rsc, first, then, ORDERED);
@@ -313,37 +319,37 @@ impl Plan {
             self.replica_constraints(rsc, &replica);
         }
         let Some(inner) = self.bundled_resource(rsc) else { return };
-        self.order_tasks(rsc, "start", inner, "start", GRAPHED_FIRST);
-        self.order_tasks(inner, "running", rsc, "running", GRAPHED_THEN);
-        self.order_tasks(rsc, "stop", inner, "stop", GRAPHED_FIRST);
-        self.order_tasks(inner, "stopped", rsc, "stopped", GRAPHED_THEN);
+        self.order_tasks(rsc, Task::Start, inner, Task::Start, GRAPHED_FIRST);
+        self.order_tasks(inner, Task::Running, rsc, Task::Running, GRAPHED_THEN);
+        self.order_tasks(rsc, Task::Stop, inner, Task::Stop, GRAPHED_FIRST);
+        self.order_tasks(inner, Task::Stopped, rsc, Task::Stopped, GRAPHED_THEN);
         self.internal_constraints(inner);
         if !self[inner].is(RscFlags::PROMOTABLE) {
             return;
         }
         self.order_promotable_restart(rsc);
-        self.order_tasks(rsc, "demote", inner, "demote", GRAPHED_FIRST);
-        self.order_tasks(inner, "demoted", rsc, "demoted", GRAPHED_THEN);
-        self.order_tasks(rsc, "promote", inner, "promote", GRAPHED_FIRST);
-        self.order_tasks(inner, "promoted", rsc, "promoted", GRAPHED_THEN);
+        self.order_tasks(rsc, Task::Demote, inner, Task::Demote, GRAPHED_FIRST);
+        self.order_tasks(inner, Task::Demoted, rsc, Task::Demoted, GRAPHED_THEN);
+        self.order_tasks(rsc, Task::Promote, inner, Task::Promote, GRAPHED_FIRST);
+        self.order_tasks(inner, Task::Promoted, rsc, Task::Promoted, GRAPHED_THEN);
     }
 
     fn replica_constraints(&mut self, bundle: RscIdx, replica: &Replica) {
         let container = replica.container;
         self.internal_constraints(container);
-        self.order_tasks(bundle, "start", container, "start", BLOCKS | GRAPHED_FIRST);
+        self.order_tasks(bundle, Task::Start, container, Task::Start, BLOCKS | GRAPHED_FIRST);
         if let Some(child) = replica.child {
-            self.order_tasks(bundle, "stop", child, "stop", GRAPHED_FIRST);
+            self.order_tasks(bundle, Task::Stop, child, Task::Stop, GRAPHED_FIRST);
         }
-        self.order_tasks(bundle, "stop", container, "stop", GRAPHED_FIRST);
-        self.order_tasks(container, "start", bundle, "running", GRAPHED_THEN);
-        self.order_tasks(container, "stop", bundle, "stopped", GRAPHED_THEN);
+        self.order_tasks(bundle, Task::Stop, container, Task::Stop, GRAPHED_FIRST);
+        self.order_tasks(container, Task::Start, bundle, Task::Running, GRAPHED_THEN);
+        self.order_tasks(container, Task::Stop, bundle, Task::Stopped, GRAPHED_THEN);
         if let Some(ip) = replica.ip {
             self.internal_constraints(ip);
             let guests = Relation::GUEST_ALLOWED;
-            self.order_tasks(ip, "start", container, "start", BLOCKS | guests);
+            self.order_tasks(ip, Task::Start, container, Task::Start, BLOCKS | guests);
             let down = Relation::THEN_IMPLIES_FIRST | guests;
-            self.order_tasks(container, "stop", ip, "stop", down);
+            self.order_tasks(container, Task::Stop, ip, Task::Stop, down);
             self.colocate_internally(ip, container, INFINITY, true);
         }
         if let Some(remote) = replica.remote {
@@ -357,9 +363,9 @@ impl Plan {
     fn order_restart_and_unfencing(&mut self, rsc: RscIdx, node: NodeIdx) {
         let unfence = self.fence_op(node, Some("on"), true, None, false);
         let same_node = Relation::IF_ON_SAME_NODE;
-        self.order_before(rsc, "stop", unfence, ORDERED | same_node);
+        self.order_before(rsc, Task::Stop, unfence, ORDERED | same_node);
         let how = Relation::FIRST_IMPLIES_SAME_NODE_THEN | same_node;
-        self.order_action(unfence, rsc, "start", how);
+        self.order_action(unfence, rsc, Task::Start, how);
     }
 
     /// What needs a node unfenced waits for that.

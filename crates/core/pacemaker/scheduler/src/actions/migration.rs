@@ -1,5 +1,6 @@
 //! Live migration.
 
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
 
@@ -37,7 +38,7 @@ impl Plan {
     pub(crate) fn cancel_looping_migration(&mut self) -> bool {
         for at in self.actions.latest_first() {
             let action = &self.actions[at];
-            let Some(rsc) = action.rsc.filter(|_| &*action.task == "migrate_to") else { continue };
+            let Some(rsc) = action.rsc.filter(|_| action.task == Task::MigrateTo) else { continue };
             let is_missed = mutant::active("SCHED-27/remove")
                 || mutant::active("SCHED-27/weaken") && self[rsc].parent.is_none();
             if !is_missed
@@ -53,7 +54,7 @@ impl Plan {
 
     /// Returns whether the resource was to migrate. The orders then make its start and stop real.
     pub(crate) fn cancel_migration(&mut self, rsc: RscIdx) -> bool {
-        let start = self.latest_action(rsc, "start", self[rsc].assigned_node());
+        let start = self.latest_action(rsc, &Task::Start, self[rsc].assigned_node());
         let start = start.filter(|at| self.actions[*at].is(ActionFlags::MIGRATABLE));
         start.inspect(|at| self.actions.set_flag(*at, ActionFlags::MIGRATABLE, false)).is_some()
     }
@@ -67,7 +68,7 @@ impl Plan {
 
     /// Stops what a migration left where it came from.
     pub(super) fn abort_migration(&mut self, rsc: RscIdx, source: NodeIdx) {
-        let stop = self.task_action(rsc, "stop", Some(source), false);
+        let stop = self.task_action(rsc, Task::Stop, Some(source), false);
         self.actions[stop].flags.set(ActionFlags::MIGRATION_ABORT);
         if self.removes_after_stop(rsc) {
             self.schedule_cleanup(rsc, source, false);
@@ -77,10 +78,10 @@ impl Plan {
     pub(super) fn create_migration(&mut self, rsc: RscIdx, current: NodeIdx) {
         let Some(target) = self[rsc].assigned_node() else { return };
         let begun = self[rsc].partial_target.is_some();
-        let start = self.task_action(rsc, "start", Some(target), true);
-        let stop = self.task_action(rsc, "stop", Some(current), true);
-        let to = (!begun).then(|| self.task_action(rsc, "migrate_to", Some(current), true));
-        let from = self.task_action(rsc, "migrate_from", Some(target), true);
+        let start = self.task_action(rsc, Task::Start, Some(target), true);
+        let stop = self.task_action(rsc, Task::Stop, Some(current), true);
+        let to = (!begun).then(|| self.task_action(rsc, Task::MigrateTo, Some(current), true));
+        let from = self.task_action(rsc, Task::MigrateFrom, Some(target), true);
         self.actions[start].flags.set(ActionFlags::MIGRATABLE | ActionFlags::PSEUDO);
         self.actions[stop].flags.set(ActionFlags::MIGRATABLE);
         self.actions[from].flags.set(ActionFlags::MIGRATABLE);
@@ -90,19 +91,19 @@ impl Plan {
             Some(to) => {
                 self.actions[to].flags.set(ActionFlags::MIGRATABLE);
                 self.actions[to].needs = needs;
-                self.order_own(rsc, "monitor", "migrate_to", Relation::ORDERED);
+                self.order_own(rsc, Task::Monitor, Task::MigrateTo, Relation::ORDERED);
                 // A stop of the target's connection can make only `migrate_to` unrunnable, and
                 // `migrate_from` alone would activate the resource on a second node.
                 let both = blocks | Relation::UNRUNNABLE_FIRST_BLOCKS;
-                self.order_own(rsc, "migrate_to", "migrate_from", both);
+                self.order_own(rsc, Task::MigrateTo, Task::MigrateFrom, both);
             }
             None => {
                 self.actions[from].needs = needs;
-                self.order_own(rsc, "monitor", "migrate_from", Relation::ORDERED);
+                self.order_own(rsc, Task::Monitor, Task::MigrateFrom, Relation::ORDERED);
             }
         }
-        self.order_own(rsc, "migrate_from", "stop", blocks);
-        self.order_own(rsc, "migrate_from", "start", blocks | Relation::FIRST_ELSE_THEN);
+        self.order_own(rsc, Task::MigrateFrom, Task::Stop, blocks);
+        self.order_own(rsc, Task::MigrateFrom, Task::Start, blocks | Relation::FIRST_ELSE_THEN);
         if let Some(to) = to {
             self.name_migration(to, current, target);
             if !self[rsc].is_remote_node {

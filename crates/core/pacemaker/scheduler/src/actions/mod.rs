@@ -12,6 +12,7 @@ mod probes;
 pub(crate) mod recurring;
 pub(crate) mod remote;
 
+use pcmk_types::Task;
 use pcmk_types::key::op_key;
 use sched_model::cluster::ParamCheck;
 use sched_model::digest::Verdict;
@@ -72,14 +73,14 @@ impl Plan {
         for node in self.node_order.clone() {
             if self[node].online && self.failures(node, rsc, OWN_FAILURES, None).count != 0 {
                 let clear = self.clear_failcount(rsc, node, "it is orphaned");
-                let stop = self.end(rsc, "stop");
+                let stop = End::of_task(rsc, Task::Stop);
                 self.add_order(End::of(clear), stop, Relation::ORDERED);
             }
         }
     }
 
     /// Orders one task of a resource before another.
-    pub(crate) fn order_own(&mut self, rsc: RscIdx, first: &str, then: &str, how: Relation) {
+    pub(crate) fn order_own(&mut self, rsc: RscIdx, first: Task, then: Task, how: Relation) {
         self.order_tasks(rsc, first, rsc, then, how);
     }
 
@@ -88,10 +89,10 @@ impl Plan {
         &mut self,
         first: ActionIdx,
         then: RscIdx,
-        task: &str,
+        task: Task,
         how: Relation,
     ) {
-        let then = self.end(then, task);
+        let then = End::of_task(then, task);
         self.add_order(End::of(first), then, how);
     }
 
@@ -99,16 +100,16 @@ impl Plan {
     pub(crate) fn order_before(
         &mut self,
         first: RscIdx,
-        task: &str,
+        task: Task,
         then: ActionIdx,
         how: Relation,
     ) {
-        let first = self.end(first, task);
+        let first = End::of_task(first, task);
         self.add_order(first, End::of(then), how);
     }
 
     /// The key of a resource's task.
-    pub(crate) fn key_of(&self, rsc: RscIdx, task: &str) -> String {
+    pub(crate) fn key_of(&self, rsc: RscIdx, task: &Task) -> String {
         op_key(&self[rsc].id, task, 0)
     }
 
@@ -119,27 +120,27 @@ impl Plan {
     }
 }
 
-/// The task that a group's or clone's task comes down to in a primitive; tasks that are
-/// none of the known ones have no name.
-pub(crate) fn atomic_task(task: &str, primitive: bool) -> &'static str {
+/// The task of a member that corresponds to a task of its group or clone. A primitive has no
+/// completion events, so the action itself takes their place.
+pub(crate) fn atomic_task(task: &Task, primitive: bool) -> Task {
     match task {
-        "stop" => "stop",
-        "stopped" if primitive => "stop",
-        "stopped" => "stopped",
-        "start" => "start",
-        "running" if primitive => "start",
-        "running" => "running",
-        "promote" => "promote",
-        "promoted" if primitive => "promote",
-        "promoted" => "promoted",
-        "demote" => "demote",
-        "demoted" if primitive => "demote",
-        "demoted" => "demoted",
-        "notify" => "notify",
-        "notified" => "notified",
-        "monitor" => "monitor",
-        "do_shutdown" => "do_shutdown",
-        "stonith" => "stonith",
-        _ => "no_action",
+        Task::Stopped if primitive => Task::Stop,
+        Task::Running if primitive => Task::Start,
+        Task::Promoted if primitive => Task::Promote,
+        Task::Demoted if primitive => Task::Demote,
+        Task::Stop
+        | Task::Stopped
+        | Task::Start
+        | Task::Running
+        | Task::Promote
+        | Task::Promoted
+        | Task::Demote
+        | Task::Demoted
+        | Task::Notify
+        | Task::Notified
+        | Task::Monitor
+        | Task::DoShutdown
+        | Task::Stonith => task.clone(),
+        _ => Task::NoAction,
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::key::notify_key;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
@@ -13,7 +14,7 @@ use crate::plan::Plan;
 /// Notifications of one task of a clone.
 #[derive(Debug, Clone)]
 pub(crate) struct Notes {
-    task: &'static str,
+    task: Task,
     /// Before it: the telling, and that all were told.
     before: Option<(ActionIdx, ActionIdx)>,
     /// After it.
@@ -49,11 +50,11 @@ struct Told {
 
 impl Told {
     /// The instances that execute a task.
-    fn subjects(&mut self, task: &str) -> &mut Entries {
+    fn subjects(&mut self, task: &Task) -> &mut Entries {
         match task {
-            "stop" => &mut self.stop,
-            "start" => &mut self.start,
-            "demote" => &mut self.demote,
+            Task::Stop => &mut self.stop,
+            Task::Start => &mut self.start,
+            Task::Demote => &mut self.demote,
             _ => &mut self.promote,
         }
     }
@@ -67,10 +68,10 @@ impl Plan {
     pub(crate) fn notify_starts_and_stops(&mut self, clone: RscIdx, start: Whole, stop: Whole) {
         let mut notes = self.notes.remove(&clone).unwrap_or_default();
         if notes.start.is_none() {
-            notes.start = self.notes_for(clone, "start", Some(start.0), Some(start.1));
+            notes.start = self.notes_for(clone, &Task::Start, Some(start.0), Some(start.1));
         }
         if notes.stop.is_none() {
-            notes.stop = self.notes_for(clone, "stop", Some(stop.0), Some(stop.1));
+            notes.stop = self.notes_for(clone, &Task::Stop, Some(stop.0), Some(stop.1));
             self.order_notes(notes.stop.as_ref(), notes.start.as_ref());
         }
         self.notes.insert(clone, notes);
@@ -83,17 +84,17 @@ impl Plan {
         demoting: bool,
     ) {
         let mut notes = self.notes.remove(&clone).unwrap_or_default();
-        let promote = self.pseudo_action(clone, "promote", !promoting, true);
-        let promoted = self.pseudo_action(clone, "promoted", !promoting, true);
+        let promote = self.pseudo_action(clone, Task::Promote, !promoting, true);
+        let promoted = self.pseudo_action(clone, Task::Promoted, !promoting, true);
         self.actions[promoted].priority = INFINITY;
         if notes.promote.is_none() {
-            notes.promote = self.notes_for(clone, "promote", Some(promote), Some(promoted));
+            notes.promote = self.notes_for(clone, &Task::Promote, Some(promote), Some(promoted));
         }
-        let demote = self.pseudo_action(clone, "demote", !demoting, true);
-        let demoted = self.pseudo_action(clone, "demoted", !demoting, true);
+        let demote = self.pseudo_action(clone, Task::Demote, !demoting, true);
+        let demoted = self.pseudo_action(clone, Task::Demoted, !demoting, true);
         self.actions[demoted].priority = INFINITY;
         if notes.demote.is_none() {
-            notes.demote = self.notes_for(clone, "demote", Some(demote), Some(demoted));
+            notes.demote = self.notes_for(clone, &Task::Demote, Some(demote), Some(demoted));
             let [start, stop, promote, demote] =
                 [&notes.start, &notes.stop, &notes.promote, &notes.demote].map(Option::as_ref);
             self.order_notes(stop, promote);
@@ -117,30 +118,30 @@ impl Plan {
     fn notes_for(
         &mut self,
         rsc: RscIdx,
-        task: &'static str,
+        task: &Task,
         action: Option<ActionIdx>,
         complete: Option<ActionIdx>,
     ) -> Option<Notes> {
         if !self[rsc].is(RscFlags::NOTIFY) {
             return None;
         }
-        let mut notes = Notes { task, before: None, after: None };
+        let mut notes = Notes { task: task.clone(), before: None, after: None };
         if let Some(action) = action {
-            let tell = self.note_event(rsc, action, "notify", "pre");
-            let told = self.note_event(rsc, action, "notified", "confirmed-pre");
+            let tell = self.note_event(rsc, action, Task::Notify, "pre");
+            let told = self.note_event(rsc, action, Task::Notified, "confirmed-pre");
             for note in [tell, told] {
                 let note = &mut self.actions[note];
                 note.flags.set(ActionFlags::RUNNABLE);
                 note.set_meta("notify_type", "pre");
-                note.set_meta("notify_operation", task);
+                note.set_meta("notify_operation", task.as_str());
             }
             self.actions.order(tell, told, Relation::ORDERED);
             self.actions.order(told, action, Relation::ORDERED);
             notes.before = Some((tell, told));
         }
         if let Some(complete) = complete {
-            let tell = self.note_event(rsc, complete, "notify", "post");
-            let told = self.note_event(rsc, complete, "notified", "confirmed-post");
+            let tell = self.note_event(rsc, complete, Task::Notify, "post");
+            let told = self.note_event(rsc, complete, Task::Notified, "confirmed-post");
             let runnable = self.actions[complete].is(ActionFlags::RUNNABLE);
             for note in [tell, told] {
                 let note = &mut self.actions[note];
@@ -151,7 +152,7 @@ impl Plan {
                     note.flags.clear(ActionFlags::RUNNABLE);
                 }
                 note.set_meta("notify_type", "post");
-                note.set_meta("notify_operation", task);
+                note.set_meta("notify_operation", task.as_str());
             }
             self.actions.order(complete, tell, Relation::FIRST_IMPLIES_THEN);
             self.actions.order(tell, told, Relation::FIRST_IMPLIES_THEN);
@@ -163,15 +164,15 @@ impl Plan {
         Some(notes)
     }
 
-    fn note_event(&mut self, rsc: RscIdx, action: ActionIdx, task: &str, kind: &str) -> ActionIdx {
-        let about = Arc::clone(&self.actions[action].task);
+    fn note_event(&mut self, rsc: RscIdx, action: ActionIdx, task: Task, kind: &str) -> ActionIdx {
+        let about = self.actions[action].task.clone();
         let optional = self.actions[action].is(ActionFlags::OPTIONAL);
         let key = notify_key(&self[rsc].id, kind, &about);
         let note = self.rsc_action(rsc, &key, task, None, optional);
         let made = &mut self.actions[note];
         made.flags.set(ActionFlags::PSEUDO);
         made.set_meta("notify_key_type", kind);
-        made.set_meta("notify_key_operation", &about);
+        made.set_meta("notify_key_operation", about.as_str());
         note
     }
 }
@@ -185,7 +186,7 @@ impl Plan {
         for notes in tasks.into_iter().flatten() {
             let mut told = Told::default();
             self.collect(clone, true, &mut told);
-            if let Some(post) = notes.after.filter(|_| notes.task == "start") {
+            if let Some(post) = notes.after.filter(|_| notes.task == Task::Start) {
                 self.post_after_member_starts(clone, post, &told.start);
             }
             self.tell_all(clone, &notes, &mut told);
@@ -197,7 +198,8 @@ impl Plan {
     /// of only such groups. The post-start therefore follows the members' starts.
     fn post_after_member_starts(&mut self, clone: RscIdx, (tell, all): Whole, started: &Entries) {
         let members = started.iter().filter(|(rsc, _)| self[*rsc].parent != Some(clone));
-        let starts = members.filter_map(|(rsc, node)| self.latest_action(*rsc, "start", *node));
+        let starts =
+            members.filter_map(|(rsc, node)| self.latest_action(*rsc, &Task::Start, *node));
         let starts = Vec::from_iter(starts.filter(|_| self.verdict.is_planned));
         if starts.is_empty() {
             return;
@@ -222,18 +224,18 @@ impl Plan {
             for notes in
                 [notes.start, notes.stop, notes.promote, notes.demote].into_iter().flatten()
             {
-                let (owed, mut told) = (self.owed(clone, notes.task), Told::default());
+                let (owed, mut told) = (self.owed(clone, &notes.task), Told::default());
                 let Some((tell, all_told)) = notes.after.filter(|_| !owed.receivers.is_empty())
                 else {
                     continue;
                 };
                 self.collect(clone, true, &mut told);
-                if !told.subjects(notes.task).is_empty() {
+                if !told.subjects(&notes.task).is_empty() {
                     continue;
                 }
                 told = Told::default();
                 self.collect(clone, false, &mut told);
-                *told.subjects(notes.task) = owed.subjects;
+                *told.subjects(&notes.task) = owed.subjects;
                 self.tell_all(clone, &Notes { before: None, ..notes.clone() }, &mut told);
                 for event in [tell, all_told] {
                     self.actions[event].flags.set(ActionFlags::RUNNABLE);
@@ -277,7 +279,7 @@ impl Plan {
         rsc: RscIdx,
         fencing: ActionIdx,
     ) {
-        let Some(notes) = self.notes_for(rsc, "stop", None, Some(fencing)) else { return };
+        let Some(notes) = self.notes_for(rsc, &Task::Stop, None, Some(fencing)) else { return };
         let mut told = Told::default();
         self.collect(rsc, false, &mut told);
         told.pairs.push(("notify_stop_resource", self[rsc].id.to_string()));
@@ -319,15 +321,15 @@ impl Plan {
             let Some(node) = action.node.filter(|_| !action.is(ActionFlags::OPTIONAL)) else {
                 continue;
             };
-            let stops_unclean = &*action.task == "stop" && self[node].unclean;
+            let stops_unclean = action.task == Task::Stop && self[node].unclean;
             if !stops_unclean && !action.is(ActionFlags::RUNNABLE) {
                 continue;
             }
-            let list = match &*action.task {
-                "start" => &mut told.start,
-                "stop" => &mut told.stop,
-                "promote" => &mut told.promote,
-                "demote" => &mut told.demote,
+            let list = match action.task {
+                Task::Start => &mut told.start,
+                Task::Stop => &mut told.stop,
+                Task::Promote => &mut told.promote,
+                Task::Demote => &mut told.demote,
                 _ => continue,
             };
             list.push((rsc, Some(node)));
@@ -372,7 +374,7 @@ impl Plan {
     }
 
     fn require_notes(&mut self, notes: &Notes, told: &mut Told) {
-        if !told.subjects(notes.task).is_empty() {
+        if !told.subjects(&notes.task).is_empty() {
             for (tell, all) in [notes.before, notes.after].into_iter().flatten() {
                 self.actions[tell].flags.clear(ActionFlags::OPTIONAL);
                 self.actions[all].flags.clear(ActionFlags::OPTIONAL);
@@ -435,7 +437,8 @@ impl Plan {
         }
         for at in self[rsc].actions.clone() {
             let action = &mut self.actions[at];
-            let changes = matches!(&*action.task, "start" | "stop" | "promote" | "demote");
+            let changes =
+                matches!(action.task, Task::Start | Task::Stop | Task::Promote | Task::Demote);
             if changes && !action.is(ActionFlags::OPTIONAL) && action.node.is_some() {
                 for (name, value) in &told.pairs {
                     action.set_meta(name, value);
@@ -443,18 +446,19 @@ impl Plan {
             }
         }
         let nothing = match notes.task {
-            "start" => told.start.is_empty(),
-            "promote" => told.promote.is_empty(),
-            "demote" => told.demote.is_empty(),
+            Task::Start => told.start.is_empty(),
+            Task::Promote => told.promote.is_empty(),
+            Task::Demote => told.demote.is_empty(),
             _ => told.stop.is_empty() && self.has_owed_stop(notes),
         };
         if nothing {
             return;
         }
-        if self[rsc].role != Role::Stopped && matches!(notes.task, "stop" | "demote") {
+        if self[rsc].role != Role::Stopped && matches!(notes.task, Task::Stop | Task::Demote) {
             self.notify_those_running(rsc, notes, told);
         }
-        if self[rsc].next_role != Role::Stopped && matches!(notes.task, "start" | "promote") {
+        if self[rsc].next_role != Role::Stopped && matches!(notes.task, Task::Start | Task::Promote)
+        {
             self.notify_those_to_run(rsc, notes, told);
         }
     }
@@ -469,7 +473,7 @@ impl Plan {
     }
 
     fn notify_those_running(&mut self, rsc: RscIdx, notes: &Notes, told: &Told) {
-        let stop = self.latest_action(rsc, "stop", None);
+        let stop = self.latest_action(rsc, &Task::Stop, None);
         for node in self[rsc].running_on.clone() {
             let gone = self[node].unclean || self[node].remote_requires_reset;
             if gone && stop.is_some_and(|stop| self.actions[stop].is(ActionFlags::PSEUDO)) {
@@ -477,24 +481,24 @@ impl Plan {
             }
             self.notify_instance(rsc, node, notes.before, told);
             let stays = stop.is_none_or(|stop| self.actions[stop].is(ActionFlags::OPTIONAL));
-            if notes.task == "demote" || stays {
+            if notes.task == Task::Demote || stays {
                 self.notify_afterwards(rsc, node, notes, told);
             }
         }
     }
 
     fn notify_those_to_run(&mut self, rsc: RscIdx, notes: &Notes, told: &Told) {
-        let start = self.latest_action(rsc, "start", None);
+        let start = self.latest_action(rsc, &Task::Start, None);
         let connection = start
             .and_then(|start| self.actions[start].node)
             .and_then(|node| self[node].connection)
-            .and_then(|connection| self.latest_action(connection, "start", None));
+            .and_then(|connection| self.latest_action(connection, &Task::Start, None));
         if connection.is_some_and(|start| !self.actions[start].is(ActionFlags::RUNNABLE)) {
             return;
         }
         let Some(node) = self[rsc].assigned_node() else { return };
         let runs = start.is_none_or(|start| self.actions[start].is(ActionFlags::OPTIONAL));
-        if notes.task != "start" || runs {
+        if notes.task != Task::Start || runs {
             self.notify_instance(rsc, node, notes.before, told);
         }
         self.notify_afterwards(rsc, node, notes, told);
@@ -514,11 +518,11 @@ impl Plan {
         }
         let event = &self.actions[tell];
         let kind = event.meta("notify_type").unwrap_or_default().to_owned();
-        let about = event.meta("notify_operation").unwrap_or_default().to_owned();
-        let (task, meta) = (Arc::clone(&event.task), Arc::clone(&event.meta));
+        let about = event.notify_operation();
+        let (task, meta) = (event.task.clone(), Arc::clone(&event.meta));
         let optional = event.is(ActionFlags::OPTIONAL);
         let key = notify_key(&self[rsc].id, &kind, &about);
-        let note = self.rsc_action(rsc, &key, &task, Some(node), optional);
+        let note = self.rsc_action(rsc, &key, task, Some(node), optional);
         let made = &mut self.actions[note];
         let own = Arc::make_mut(&mut made.meta);
         for (name, value) in meta.iter() {
@@ -540,7 +544,7 @@ impl Plan {
         for at in self[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
             let action = &self.actions[at];
             let recurs = action.meta("interval").is_some_and(|interval| interval != "0");
-            if recurs && &*action.task != "cancel" {
+            if recurs && action.task != Task::Cancel {
                 self.actions.order(all_told, at, Relation::ORDERED);
             }
         }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cib_status::OwedNotification;
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionIdx, NodeIdx, Role, RscFlags, RscIdx};
 
@@ -20,10 +21,10 @@ pub(super) struct Owed {
 }
 
 impl Plan {
-    pub(super) fn owed(&self, clone: RscIdx, task: &str) -> Owed {
+    pub(super) fn owed(&self, clone: RscIdx, task: &Task) -> Owed {
         let mut owed = Owed::default();
         let is_missed = mutant::active("CLAIM-10/remove")
-            || mutant::active("CLAIM-10/weaken") && task != "promote";
+            || mutant::active("CLAIM-10/weaken") && *task != Task::Promote;
         if self.owed_notifications.is_empty() || is_missed {
             return owed;
         }
@@ -36,7 +37,7 @@ impl Plan {
                 [&resource.id, &resource.def.id].map(Some).contains(&history.id.as_ref())
                     && self.can_be_notified(**rsc, *node)
             };
-            let notification = history.owed_notifications().find(|it| it.task == task);
+            let notification = history.owed_notifications().find(|it| it.task == *task);
             let found = notification.zip(instances.iter().find(is_receiver));
             if let Some((OwedNotification { nodes, .. }, rsc)) = found {
                 owed.receivers.push((*rsc, *node));
@@ -53,8 +54,8 @@ impl Plan {
         if owed.subjects.is_empty() {
             return Owed::default();
         }
-        for &rsc in instances.iter().filter(|_| task == "start") {
-            let is_pending = self[rsc].pending_task.as_deref() == Some(task);
+        for &rsc in instances.iter().filter(|_| *task == Task::Start) {
+            let is_pending = self[rsc].pending_task.as_ref() == Some(task);
             let start = self.latest_action(rsc, task, self[rsc].assigned_node());
             if let Some(start) = start.filter(|it| is_pending && self.belongs_in_graph(*it)) {
                 owed.subjects.push((rsc, self.actions[start].node));
@@ -82,7 +83,7 @@ impl Plan {
 
     /// The instance that an announced task has changed on a node. None if the task never ran, or
     /// is still pending.
-    fn subject_on(&self, instances: &[RscIdx], node: NodeIdx, task: &str) -> Option<RscIdx> {
+    fn subject_on(&self, instances: &[RscIdx], node: NodeIdx, task: &Task) -> Option<RscIdx> {
         let mut instances = instances.iter().copied();
         let Some(active) = instances.clone().find(|rsc| self[*rsc].running_on.contains(&node))
         else {
@@ -90,16 +91,16 @@ impl Plan {
             let inactive = instances.clone().find(|rsc| self[*rsc].running_on.is_empty());
             return inactive
                 .or(instances.next_back())
-                .filter(|_| matches!(task, "stop" | "demote"));
+                .filter(|_| matches!(task, Task::Stop | Task::Demote));
         };
         let is_promoted = self[active].role == Role::Promoted;
         let has_effect = match task {
-            "start" => true,
-            "promote" => is_promoted,
-            "demote" => !is_promoted,
+            Task::Start => true,
+            Task::Promote => is_promoted,
+            Task::Demote => !is_promoted,
             _ => false,
         };
-        let is_settled = self[active].pending_task.as_deref() != Some(task);
+        let is_settled = self[active].pending_task.as_ref() != Some(task);
         (has_effect && is_settled).then_some(active)
     }
 

@@ -1,5 +1,6 @@
 //! Actions of a primitive: from its role to its next, step by step.
 
+use pcmk_types::Task;
 use sched_model::role::MultiplyActive;
 use sched_model::{ActionFlags, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
@@ -63,7 +64,7 @@ impl Plan {
         let mut plan = self.look_at_move(rsc);
         if self[rsc].is(RscFlags::START_PENDING) {
             let node = self[rsc].assigned_node();
-            let start = self.task_action(rsc, "start", node, true);
+            let start = self.task_action(rsc, Task::Start, node, true);
             self.actions[start].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
         }
         if plan.moving {
@@ -81,7 +82,7 @@ impl Plan {
             && self[rsc].assigned.is_some()
         {
             let node = self[rsc].assigned_node();
-            let start = self.task_action(rsc, "start", node, true);
+            let start = self.task_action(rsc, Task::Start, node, true);
             plan.stop |= !self.actions[start].is(ActionFlags::OPTIONAL);
         }
         plan.promote |= self.repeats_promotion(rsc);
@@ -205,7 +206,7 @@ impl Plan {
             Step::Demote => {
                 for node in self[rsc].running_on.clone() {
                     if !self.is_expected_on(rsc, Some(node)) {
-                        self.task_action(rsc, "demote", Some(node), optional);
+                        self.task_action(rsc, Task::Demote, Some(node), optional);
                     }
                 }
             }
@@ -234,7 +235,7 @@ impl Plan {
                 }
                 optional = false;
             }
-            let stop = self.task_action(rsc, "stop", Some(node), optional);
+            let stop = self.task_action(rsc, Task::Stop, Some(node), optional);
             if self[rsc].assigned.is_none() {
                 self.actions[stop].because(Some("node availability"), true);
             } else if self[rsc].is(RscFlags::RESTARTING | RscFlags::STOP_UNEXPECTED) {
@@ -257,7 +258,7 @@ impl Plan {
     }
 
     fn start(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
-        let start = self.task_action(rsc, "start", node, true);
+        let start = self.task_action(rsc, Task::Start, node, true);
         if let Some(node) = node {
             self.order_after_unfencing(rsc, node, start, Relation::FIRST_IMPLIES_THEN);
         }
@@ -270,17 +271,17 @@ impl Plan {
     }
 
     fn promote(&mut self, rsc: RscIdx, node: Option<NodeIdx>, optional: bool) {
-        let of = |plan: &Self, task: &str| {
+        let of = |plan: &Self, task: &Task| {
             node.map(|node| plan.actions_on(rsc, task, node)).unwrap_or_default()
         };
-        let starts = of(self, "start");
+        let starts = of(self, &Task::Start);
         if starts.iter().all(|start| self.actions[*start].is(ActionFlags::RUNNABLE)) {
-            let promote = self.task_action(rsc, "promote", node, optional);
+            let promote = self.task_action(rsc, Task::Promote, node, optional);
             if self.is_expected_on(rsc, node) {
                 self.actions[promote].flags.set(ActionFlags::PSEUDO);
             }
         } else {
-            for promote in of(self, "promote") {
+            for promote in of(self, &Task::Promote) {
                 self.actions[promote].flags.clear(ActionFlags::RUNNABLE);
             }
         }
@@ -301,8 +302,8 @@ impl Plan {
             format!("Scheduling clean-up of {} on {}", self[rsc].id, self[node].name)
         });
         let how = if optional { Relation::FIRST_IMPLIES_THEN } else { Relation::ORDERED };
-        self.task_action(rsc, "delete", Some(node), optional);
-        self.order_own(rsc, "stop", "delete", how);
-        self.order_own(rsc, "delete", "start", how);
+        self.task_action(rsc, Task::Delete, Some(node), optional);
+        self.order_own(rsc, Task::Stop, Task::Delete, how);
+        self.order_own(rsc, Task::Delete, Task::Start, how);
     }
 }

@@ -1,5 +1,6 @@
 //! Probes: where a resource's state is not known, it is looked for.
 
+use pcmk_types::Task;
 use sched_model::node_table::Entry;
 use sched_model::resource::Replica;
 use sched_model::role::Discovery;
@@ -27,7 +28,7 @@ impl Plan {
             let probed = probed.filter(|_| !self.feature_set.drops_pacemaker_1_status());
             if probed.is_some_and(|word| !pcmk_types::boolean::is_true(word)) {
                 let key = format!("probe_again-{}", self[node].name);
-                let reprobe = self.cluster_action(&key, "probe_again", Some(node), false);
+                let reprobe = self.cluster_action(&key, Task::ProbeAgain, Some(node), false);
                 self.actions[reprobe].set_meta("op_no_wait", "true");
                 continue;
             }
@@ -137,8 +138,8 @@ impl Plan {
         if !self.actions[probe].is(ActionFlags::RUNNABLE) && self[top].running_on.is_empty() {
             how.set(Relation::UNRUNNABLE_FIRST_BLOCKS);
         }
-        self.order_action(probe, top, "start", how);
-        let reload = End { rsc: Some(top), ..self.end(rsc, "reload-agent") };
+        self.order_action(probe, top, Task::Start, how);
+        let reload = End { rsc: Some(top), ..End::of_task(rsc, Task::ReloadAgent) };
         self.add_order(End::of(probe), reload, Relation::ORDERED);
     }
 
@@ -162,13 +163,13 @@ impl Plan {
         if self[guest].role == Role::Stopped {
             if self[guest].assigned_node().is_some_and(|node| !self[guest].known_on.contains(node))
             {
-                self.order_tasks(guest, "monitor", top, "start", Relation::ORDERED);
+                self.order_tasks(guest, Task::Monitor, top, Task::Start, Relation::ORDERED);
             }
             return true;
         }
         let stops = self.is_going_down(guest, node);
         if stops {
-            self.order_tasks(guest, "stop", top, "start", Relation::ORDERED);
+            self.order_tasks(guest, Task::Stop, top, Task::Start, Relation::ORDERED);
         }
         stops
     }
@@ -186,7 +187,7 @@ impl Plan {
     }
 
     fn probe_action(&mut self, rsc: RscIdx, node: NodeIdx) -> ActionIdx {
-        let probe = self.task_action(rsc, "monitor", Some(node), false);
+        let probe = self.task_action(rsc, Task::Monitor, Some(node), false);
         self.actions[probe].flags.clear(ActionFlags::OPTIONAL);
         if !self[rsc].running_on.contains(&node) {
             self.actions[probe].expected_rc = Some("7");
@@ -255,19 +256,19 @@ impl Plan {
             if self.max_per_node(bundle) == 1 {
                 let how = Relation::ORDERED | Relation::IF_ON_SAME_NODE;
                 for other in all.iter().filter(|other| other.container != container) {
-                    self.order_tasks(container, "monitor", other.container, "start", how);
+                    self.order_tasks(container, Task::Monitor, other.container, Task::Start, how);
                 }
             }
         }
         if let Some(remote) = replica.remote
             && self.create_probe(remote, node)
         {
-            let key = self.key_of(remote, "monitor");
+            let key = self.key_of(remote, &Task::Monitor);
             let actions = &self[remote].actions;
             if let Some(probe) = self.actions.latest(actions, Some(&key), None, Some(node)) {
                 any = true;
                 let how = Relation::NESTED_REMOTE_PROBE;
-                self.order_before(container, "start", probe, how);
+                self.order_before(container, Task::Start, probe, how);
             }
         }
         any

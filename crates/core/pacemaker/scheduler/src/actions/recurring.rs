@@ -1,5 +1,6 @@
 //! Recurring operations.
 
+use pcmk_types::Task;
 use pcmk_types::key::op_key;
 use sansio::mutant;
 use sched_model::definition::OpConfig;
@@ -10,7 +11,7 @@ use crate::plan::{End, Plan};
 /// A recurring operation as configured.
 #[derive(Debug, Clone)]
 struct Recurring {
-    name: String,
+    name: Task,
     key: String,
     role: Role,
     interval_ms: u32,
@@ -30,8 +31,15 @@ const STARTED_FIRST: Relation =
 const AFTER: Relation = Relation::ORDERED.with(Relation::UNRUNNABLE_FIRST_BLOCKS);
 
 /// Tasks that happen once.
-const ONCE: [&str; 7] =
-    ["stop", "start", "demote", "promote", "reload-agent", "migrate_to", "migrate_from"];
+const ONCE: [Task; 7] = [
+    Task::Stop,
+    Task::Start,
+    Task::Demote,
+    Task::Promote,
+    Task::ReloadAgent,
+    Task::MigrateTo,
+    Task::MigrateFrom,
+];
 
 impl Plan {
     pub(super) fn create_recurring(&mut self, rsc: RscIdx) {
@@ -41,7 +49,7 @@ impl Plan {
         let node = self[rsc].assigned_node();
         let runs = node.is_some_and(|node| !self[node].maintenance)
             && (self[rsc].next_role != Role::Stopped || !self[rsc].is(RscFlags::MANAGED));
-        let start = runs.then(|| self.task_action(rsc, "start", node, true));
+        let start = runs.then(|| self.task_action(rsc, Task::Start, node, true));
         let def = std::sync::Arc::clone(&self[rsc].def);
         for op in &def.ops {
             let Some(op) = self.read_recurring(rsc, op, &def.ops) else { continue };
@@ -73,9 +81,9 @@ impl Plan {
             self.reports.config_error(PLACE, text);
             return None;
         };
-        let name = op.name.as_deref().unwrap_or_default();
-        if name.is_empty() || ONCE.contains(&name) {
-            let name = op.name.as_deref().unwrap_or("unnamed");
+        let name = op.name.clone().unwrap_or_default();
+        if name == Task::Unnamed || ONCE.contains(&name) {
+            let name = op.name.as_ref().map_or("unnamed", Task::as_str);
             let text = format!("Ignoring {id} because {name} action cannot be recurring");
             self.reports.config_error(PLACE, text);
             return None;
@@ -106,9 +114,9 @@ impl Plan {
                 role => role,
             },
         };
-        self[rsc].def.op(name, op.interval_ms, false)?;
-        let key = op_key(&self[rsc].id, name, op.interval_ms);
-        Some(Recurring { name: name.to_owned(), key, role, interval_ms: op.interval_ms })
+        self[rsc].def.op(&name, op.interval_ms, false)?;
+        let key = op_key(&self[rsc].id, &name, op.interval_ms);
+        Some(Recurring { name, key, role, interval_ms: op.interval_ms })
     }
 
     fn on(&self, rsc: RscIdx, key: &str, node: Option<NodeIdx>) -> Vec<ActionIdx> {
@@ -155,7 +163,7 @@ impl Plan {
             }
             return;
         }
-        let monitor = self.rsc_action(rsc, &op.key, &op.name, node, optional);
+        let monitor = self.rsc_action(rsc, &op.key, op.name.clone(), node, optional);
         let up = node.is_some_and(|node| self[node].online && !self[node].unclean);
         if !up || !self.actions[start].is(ActionFlags::RUNNABLE) {
             self.actions[monitor].flags.clear(ActionFlags::RUNNABLE);
@@ -170,12 +178,12 @@ impl Plan {
             self.actions[monitor].expected_rc = Some("8");
         }
         if node.is_none() || self[rsc].is(RscFlags::MANAGED) {
-            self.order_before(rsc, "start", monitor, STARTED_FIRST);
-            self.order_before(rsc, "reload-agent", monitor, STARTED_FIRST);
+            self.order_before(rsc, Task::Start, monitor, STARTED_FIRST);
+            self.order_before(rsc, Task::ReloadAgent, monitor, STARTED_FIRST);
             if next_role == Role::Promoted {
-                self.order_before(rsc, "promote", monitor, AFTER);
+                self.order_before(rsc, Task::Promote, monitor, AFTER);
             } else if self[rsc].role == Role::Promoted {
-                self.order_before(rsc, "demote", monitor, AFTER);
+                self.order_before(rsc, Task::Demote, monitor, AFTER);
             }
         }
     }
@@ -186,10 +194,11 @@ impl Plan {
     pub(crate) fn monitor_blocked_promotions(&mut self) {
         for UnpromotedOp { rsc, start, op, is_active } in std::mem::take(&mut self.unpromoted_ops) {
             let node = self[rsc].assigned_node();
-            let demote =
-                self.latest_action(rsc, "demote", None).filter(|at| self.belongs_in_graph(*at));
+            let demote = self
+                .latest_action(rsc, &Task::Demote, None)
+                .filter(|at| self.belongs_in_graph(*at));
             let is_blocked = |at: ActionIdx| !self.actions[at].is(ActionFlags::RUNNABLE);
-            if !self.latest_action(rsc, "promote", node).is_some_and(is_blocked)
+            if !self.latest_action(rsc, &Task::Promote, node).is_some_and(is_blocked)
                 || is_blocked(start)
                 || self[rsc].running_on.is_empty()
                 || !self[rsc].is(RscFlags::MANAGED)
@@ -199,7 +208,7 @@ impl Plan {
             {
                 continue;
             }
-            let monitor = self.rsc_action(rsc, &op.key, &op.name, node, true);
+            let monitor = self.rsc_action(rsc, &op.key, op.name.clone(), node, true);
             let action = &mut self.actions[monitor];
             if let Some(task) = action.cancel_task.take() {
                 action.task = task;
@@ -209,7 +218,7 @@ impl Plan {
                     self.actions[then.action].before.retain(|input| input.action != monitor);
                 }
             }
-            let reload = self.latest_action(rsc, "reload-agent", node);
+            let reload = self.latest_action(rsc, &Task::ReloadAgent, node);
             let mut continues = is_active;
             for first in [Some(start), demote, reload].into_iter().flatten() {
                 if self.belongs_in_graph(first) {
@@ -225,9 +234,9 @@ impl Plan {
     fn cancel_for_role(&mut self, rsc: RscIdx, node: Option<NodeIdx>, op: &Recurring) {
         let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, node);
         let after = match (self[rsc].role, self[rsc].next_role) {
-            (Role::Unpromoted | Role::Started, Role::Promoted) => "promote",
-            (Role::Unpromoted | Role::Started, Role::Stopped) => "stop",
-            (Role::Promoted, _) => "demote",
+            (Role::Unpromoted | Role::Started, Role::Promoted) => Task::Promote,
+            (Role::Unpromoted | Role::Started, Role::Stopped) => Task::Stop,
+            (Role::Promoted, _) => Task::Demote,
             _ => return,
         };
         self.order_action(cancel, rsc, after, Relation::UNRUNNABLE_FIRST_BLOCKS);
@@ -240,16 +249,16 @@ impl Plan {
                     let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, node);
                     if matches!(self[rsc].next_role, Role::Started | Role::Unpromoted) {
                         let how = Relation::UNRUNNABLE_FIRST_BLOCKS;
-                        self.order_action(cancel, rsc, "start", how);
+                        self.order_action(cancel, rsc, Task::Start, how);
                     }
                 }
                 continue;
             }
             let optional = !self.on(rsc, &op.key, Some(other)).is_empty();
-            let monitor = self.rsc_action(rsc, &op.key, &op.name, Some(other), optional);
+            let monitor = self.rsc_action(rsc, &op.key, op.name.clone(), Some(other), optional);
             self.actions[monitor].expected_rc = Some("7");
             if self[rsc].is(RscFlags::MANAGED) {
-                for probe in self.actions_for(rsc, "monitor", Some(other)) {
+                for probe in self.actions_for(rsc, &Task::Monitor, Some(other)) {
                     self.actions.order(probe, monitor, Relation::UNRUNNABLE_FIRST_BLOCKS);
                 }
             }
@@ -263,7 +272,7 @@ impl Plan {
 
     fn recur_after_stops(&mut self, rsc: RscIdx, node: NodeIdx, monitor: ActionIdx) {
         let managed = self[rsc].is(RscFlags::MANAGED);
-        for stop in self.actions_on(rsc, "stop", node) {
+        for stop in self.actions_on(rsc, &Task::Stop, node) {
             if !self.actions[stop].is(ActionFlags::OPTIONAL)
                 && !self.actions[monitor].is(ActionFlags::OPTIONAL)
                 && !managed
@@ -283,16 +292,16 @@ impl Plan {
     pub(super) fn cancel_action(
         &mut self,
         rsc: RscIdx,
-        task: &str,
+        task: &Task,
         interval_ms: u32,
         node: Option<NodeIdx>,
     ) -> ActionIdx {
         let key = op_key(&self[rsc].id, task, interval_ms);
-        let cancel = self.rsc_action(rsc, &key, "cancel", node, false);
+        let cancel = self.rsc_action(rsc, &key, Task::Cancel, node, false);
         let action = &mut self.actions[cancel];
-        action.task = "cancel".into();
-        action.cancel_task = Some(task.into());
-        action.set_meta("operation", task);
+        action.task = Task::Cancel;
+        action.cancel_task = Some(task.clone());
+        action.set_meta("operation", task.as_str());
         action.set_meta("interval", &interval_ms.to_string());
         cancel
     }

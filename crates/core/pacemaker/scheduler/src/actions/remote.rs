@@ -1,5 +1,6 @@
 //! Connections to remote and guest nodes: what runs there waits for them.
 
+use pcmk_types::Task;
 use sched_model::{ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
 use crate::plan::{End, Plan};
@@ -61,11 +62,11 @@ impl Plan {
         for at in self.actions.latest_first() {
             let action = &self.actions[at];
             let Some(rsc) = action.rsc else { continue };
-            if self[rsc].is_remote_node && &*action.task == "clear_failcount" {
-                self.order_action(at, rsc, "start", Relation::ORDERED);
+            if self[rsc].is_remote_node && action.task == Task::ClearFailcount {
+                self.order_action(at, rsc, Task::Start, Relation::ORDERED);
                 continue;
             }
-            if &*action.task == "migrate_to" {
+            if action.task == Task::MigrateTo {
                 self.order_after_target_connection(at, rsc);
             }
             let action = &self.actions[at];
@@ -74,11 +75,11 @@ impl Plan {
                 continue;
             }
             let Some(remote) = self[node].connection else { continue };
-            if &*action.task == "start" {
+            if action.task == Task::Start {
                 for other in self[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
                     let elsewhere = &self.actions[other];
-                    if elsewhere.node != Some(node) && &*elsewhere.task == "stop" {
-                        self.order_before(remote, "start", other, Relation::ORDERED);
+                    if elsewhere.node != Some(node) && elsewhere.task == Task::Stop {
+                        self.order_before(remote, Task::Start, other, Relation::ORDERED);
                     }
                 }
             }
@@ -99,31 +100,30 @@ impl Plan {
 
     fn after_start(&mut self, first: RscIdx, then: ActionIdx, more: Relation) {
         let how = Relation::GUEST_ALLOWED | Relation::UNRUNNABLE_FIRST_BLOCKS | more;
-        self.order_before(first, "start", then, how);
+        self.order_before(first, Task::Start, then, how);
     }
 
     fn before_stop(&mut self, first: ActionIdx, then: RscIdx, more: Relation) {
-        let then = self.end(then, "stop");
+        let then = End::of_task(then, Task::Stop);
         self.add_order(End::of(first), then, Relation::GUEST_ALLOWED | more);
     }
 
     /// The task that counts: a migration counts as a stop.
-    fn ordered_task(&self, action: ActionIdx) -> &str {
-        let task: &str = &self.actions[action].task;
-        let migrates = ["migrate_to", "migrate_from"];
-        if migrates.iter().any(|name| task.eq_ignore_ascii_case(name)) { "stop" } else { task }
+    fn ordered_task(&self, action: ActionIdx) -> Task {
+        let task = &self.actions[action].task;
+        if task.to_lowercase().is_migration() { Task::Stop } else { task.clone() }
     }
 
     fn order_on_remote(&mut self, action: ActionIdx, remote: RscIdx, node: NodeIdx) {
         let state = self.connection_state(node);
         let stopping = self[remote].next_role == Role::Stopped;
         match self.ordered_task(action) {
-            "start" | "promote" => {
+            Task::Start | Task::Promote => {
                 let failed = state == Connection::Failed;
                 let more = if failed { Relation::FIRST_IMPLIES_THEN } else { Relation::NONE };
                 self.after_start(remote, action, more);
             }
-            "stop" => {
+            Task::Stop => {
                 if state == Connection::Alive {
                     self.before_stop(action, remote, Relation::THEN_IMPLIES_FIRST);
                 } else if state == Connection::Failed {
@@ -135,13 +135,13 @@ impl Plan {
                     self.after_start(remote, action, Relation::NONE);
                 }
             }
-            "demote" => {
+            Task::Demote => {
                 if matches!(state, Connection::Resting | Connection::Unknown) {
                     self.after_start(remote, action, Relation::NONE);
                 }
             }
             task => {
-                let probes = task == "monitor";
+                let probes = task == Task::Monitor;
                 if self.actions[action].is_recurring() {
                     self.after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
                     return;
@@ -173,17 +173,17 @@ impl Plan {
         let failed = self[container].is(RscFlags::FAILED);
         let recurs = self.actions[action].is_recurring();
         match self.ordered_task(action) {
-            "start" | "promote" => {
+            Task::Start | Task::Promote => {
                 self.after_start(container, action, Relation::FIRST_IMPLIES_THEN);
                 self.after_start(remote, action, Relation::NONE);
             }
-            "stop" | "demote" => {
+            Task::Stop | Task::Demote => {
                 if !failed {
                     self.before_stop(action, remote, Relation::NONE);
                 }
             }
             task if recurs => {
-                if super::atomic_task(task, false) != "no_action" {
+                if super::atomic_task(&task, false) != Task::NoAction {
                     self.after_start(remote, action, Relation::FIRST_IMPLIES_THEN);
                 }
             }
@@ -195,7 +195,7 @@ impl Plan {
     pub(crate) fn router_of(&self, action: ActionIdx) -> Option<NodeIdx> {
         let action = &self.actions[action];
         let node = action.node.filter(|node| self[*node].is_remote())?;
-        if &*action.task == "stonith" {
+        if action.task == Task::Stonith {
             return None;
         }
         let connection = self[node].connection?;
@@ -204,13 +204,13 @@ impl Plan {
         let (Some(began), Some(ended)) = (began, ended) else { return began.or(ended) };
         let migrating =
             self[connection].container.is_none() && self[connection].partial_target.is_some();
-        let task = match &*action.task {
-            "notify" if self.is_known_to_be_down(connection) => return Some(ended),
-            "notify" => action.meta("notify_operation").unwrap_or_default(),
-            task => task,
+        let task = match action.task {
+            Task::Notify if self.is_known_to_be_down(connection) => return Some(ended),
+            Task::Notify => action.notify_operation(),
+            _ => action.task.clone(),
         };
-        let before = ["cancel", "stop", "demote", "migrate_from", "migrate_to"];
-        let on_old = before.iter().any(|name| task.eq_ignore_ascii_case(name));
+        let before = [Task::Cancel, Task::Stop, Task::Demote, Task::MigrateFrom, Task::MigrateTo];
+        let on_old = before.iter().any(|name| task.eq_ignore_case(name));
         if began == ended || (on_old && !migrating) { Some(began) } else { Some(ended) }
     }
 }

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use ha_xml::NodeRef;
+use pcmk_types::Task;
 use pcmk_types::boolean::parse_boolean;
 use pcmk_types::score::INFINITY;
 use sched_model::report::{self, Once};
@@ -301,20 +302,20 @@ impl Plan {
 
     /// What must not be together is stopped before the other is started.
     fn order_apart(&mut self, first: RscIdx, first_role: Role, then: RscIdx, then_role: Role) {
-        let first_tasks: &[&str] = match first_role {
-            Role::Promoted => &["demote"],
-            Role::Unpromoted => &["stop", "promote"],
-            _ => &["stop"],
+        let first_tasks: &[Task] = match first_role {
+            Role::Promoted => &[Task::Demote],
+            Role::Unpromoted => &[Task::Stop, Task::Promote],
+            _ => &[Task::Stop],
         };
-        let then_tasks: &[&str] = match then_role {
-            Role::Promoted => &["promote"],
-            Role::Unpromoted => &["start", "demote"],
-            _ => &["start"],
+        let then_tasks: &[Task] = match then_role {
+            Role::Promoted => &[Task::Promote],
+            Role::Unpromoted => &[Task::Start, Task::Demote],
+            _ => &[Task::Start],
         };
         for first_task in first_tasks {
             for then_task in then_tasks {
                 let how = Relation::IF_REQUIRED_ON_SAME_NODE;
-                self.order_tasks(first, first_task, then, then_task, how);
+                self.order_tasks(first, first_task.clone(), then, then_task.clone(), how);
             }
         }
     }

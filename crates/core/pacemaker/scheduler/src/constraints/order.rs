@@ -1,8 +1,7 @@
 //! Orders.
 
-use std::sync::Arc;
-
 use ha_xml::NodeRef;
+use pcmk_types::Task;
 use pcmk_types::boolean::{is_true, parse_boolean};
 use pcmk_types::number::int_at_least;
 use pcmk_types::score::parse_score;
@@ -30,16 +29,16 @@ enum Symmetry {
     Inverse,
 }
 
-fn inverse(task: &str) -> Option<&'static str> {
+fn inverse(task: &Task) -> Option<Task> {
     Some(match task {
-        "start" => "stop",
-        "stop" => "start",
-        "promote" => "demote",
-        "demote" => "promote",
-        "promoted" => "demoted",
-        "demoted" => "promoted",
-        "running" => "stopped",
-        "stopped" => "running",
+        Task::Start => Task::Stop,
+        Task::Stop => Task::Start,
+        Task::Promote => Task::Demote,
+        Task::Demote => Task::Promote,
+        Task::Promoted => Task::Demoted,
+        Task::Demoted => Task::Promoted,
+        Task::Running => Task::Stopped,
+        Task::Stopped => Task::Running,
         _ => return None,
     })
 }
@@ -63,7 +62,7 @@ fn symmetry(kind: OrderKind, symmetrical: Option<bool>) -> Symmetry {
     }
 }
 
-fn relation(kind: OrderKind, first_task: &str, symmetry: Symmetry) -> Relation {
+fn relation(kind: OrderKind, first_task: &Task, symmetry: Symmetry) -> Relation {
     match kind {
         OrderKind::Optional => Relation::ORDERED,
         OrderKind::Serialize => Relation::SERIALIZE,
@@ -72,8 +71,8 @@ fn relation(kind: OrderKind, first_task: &str, symmetry: Symmetry) -> Relation {
                 Symmetry::Asymmetric => Relation::ASYMMETRIC,
                 Symmetry::Inverse => Relation::THEN_IMPLIES_FIRST,
                 Symmetry::Symmetric => {
-                    let ups = ["start", "promote"];
-                    if ups.iter().any(|up| first_task.eq_ignore_ascii_case(up)) {
+                    let ups = [Task::Start, Task::Promote];
+                    if ups.iter().any(|up| first_task.eq_ignore_case(up)) {
                         Relation::FIRST_IMPLIES_THEN | Relation::UNRUNNABLE_FIRST_BLOCKS
                     } else {
                         Relation::FIRST_IMPLIES_THEN
@@ -184,8 +183,8 @@ impl Plan {
         let Some(first) = self.side(xml, PLACE, names, report::Kind::ConfigError) else { return };
         let names = ("then", "then-instance");
         let Some(then) = self.side(xml, PLACE, names, report::Kind::ConfigError) else { return };
-        let first_task = xml.attr("first-action").unwrap_or("start");
-        let then_task = xml.attr("then-action").unwrap_or(first_task);
+        let first_task = &xml.attr("first-action").map_or(Task::Start, Task::from);
+        let then_task = &xml.attr("then-action").map_or_else(|| first_task.clone(), Task::from);
         let mut how = relation(kind, first_task, both_ways);
         let restarts = kind == OrderKind::Optional && self[then].restarts_with_optional;
         if restarts {
@@ -193,14 +192,14 @@ impl Plan {
         }
         let minimum = self.minimum_instances(first, xml);
         // [SCHED-20] The minimum counts available instances, so it says nothing about stops.
-        let waits_for_all = matches!(first_task, "stop" | "demote")
+        let waits_for_all = matches!(first_task, Task::Stop | Task::Demote)
             && !mutant::active("SCHED-20/remove")
             && !mutant::active("SCHED-20/weaken");
         if minimum > 0 && !waits_for_all {
             let id = xml.attr("id").unwrap_or_default();
             self.order_after_some(id, (first, first_task), (then, then_task), how, minimum);
         } else {
-            self.order_tasks(first, first_task, then, then_task, how);
+            self.order_tasks(first, first_task.clone(), then, then_task.clone(), how);
         }
         let inverses = (inverse(first_task), inverse(then_task));
         if both_ways == Symmetry::Symmetric && (inverses.0.is_none() || inverses.1.is_none()) {
@@ -215,7 +214,7 @@ impl Plan {
         if both_ways == Symmetry::Symmetric
             && let (Some(first_task), Some(then_task)) = inverses
         {
-            let mut how = relation(kind, first_task, Symmetry::Inverse);
+            let mut how = relation(kind, &first_task, Symmetry::Inverse);
             if restarts {
                 how.set(Relation::THEN_IMPLIES_FIRST);
             }
@@ -245,38 +244,38 @@ impl Plan {
     fn order_after_some(
         &mut self,
         id: &str,
-        first: (RscIdx, &str),
-        then: (RscIdx, &str),
+        first: (RscIdx, &Task),
+        then: (RscIdx, &Task),
         how: Relation,
         minimum: i32,
     ) {
-        let met = self.cluster_pseudo(&format!("clone-one-or-more:{id}"));
+        let met = self.cluster_pseudo(&format!("clone-one-or-more:{id}").as_str().into());
         self.actions[met].required_runnable_before = minimum;
         self.actions[met].flags.set(ActionFlags::MIN_RUNNABLE);
         for child in self[first.0].children.clone() {
             self.order_completion(child, first.1, met);
         }
-        let then = self.end(then.0, then.1);
+        let then = End::of_task(then.0, then.1.clone());
         self.add_order(End::of(met), then, how | Relation::UNRUNNABLE_FIRST_BLOCKS);
     }
 
     /// [SCHED-20] Lets a task count towards the minimum of `then`, and orders `then` after its
     /// completion. The `start` and `promote` events of a group, clone or bundle only mark the
     /// beginning, and those of a group are runnable even if its members are blocked.
-    fn order_completion(&mut self, rsc: RscIdx, task: &str, then: ActionIdx) {
+    fn order_completion(&mut self, rsc: RscIdx, task: &Task, then: ActionIdx) {
         let counts = Relation::MIN_RUNNABLE | Relation::FIRST_IMPLIES_THEN_GRAPHED;
         let done = match task {
             _ if mutant::active("SCHED-20/remove") => None,
-            "start" => Some("running"),
-            "promote" => Some("promoted"),
+            Task::Start => Some(Task::Running),
+            Task::Promote => Some(Task::Promoted),
             _ => None,
         };
         match (self[rsc].kind(), done) {
-            (Kind::Primitive, _) | (_, None) => self.order_before(rsc, task, then, counts),
+            (Kind::Primitive, _) | (_, None) => self.order_before(rsc, task.clone(), then, counts),
             (Kind::Group, Some(done)) => self.order_before(rsc, done, then, counts),
             (Kind::Clone | Kind::Bundle, Some(done)) => {
                 self.order_before(rsc, done, then, Relation::ORDERED);
-                self.order_before(rsc, task, then, counts);
+                self.order_before(rsc, task.clone(), then, counts);
             }
         }
     }
@@ -289,7 +288,7 @@ impl Plan {
         parent_symmetrical: Option<&str>,
     ) -> Option<()> {
         const PLACE: &str = "unpack_order_set";
-        let task = set.action.as_deref().unwrap_or("start").to_owned();
+        let task = set.action.as_deref().map_or(Task::Start, Task::from);
         let own_kind = order_kind(set.kind.as_deref(), None);
         let kind = if set.kind.is_some() { own_kind } else { parent_kind };
         let scored = set.score.is_some() && set.kind.is_none();
@@ -308,21 +307,21 @@ impl Plan {
         if kind == OrderKind::Serialize {
             for (at, first) in members.iter().enumerate() {
                 for then in &members[at + 1..] {
-                    self.order_tasks(*first, &task, *then, &task, how);
+                    self.order_tasks(*first, task.clone(), *then, task.clone(), how);
                 }
             }
         } else if in_turn {
             for pair in members.windows(2) {
-                self.order_tasks(pair[0], &task, pair[1], &task, how);
+                self.order_tasks(pair[0], task.clone(), pair[1], task.clone(), how);
             }
         }
         if both_ways == Symmetry::Asymmetric {
             return Some(());
         }
         if let Some(task) = inverse(&task).filter(|_| in_turn) {
-            let how = relation(kind, task, Symmetry::Inverse);
+            let how = relation(kind, &task, Symmetry::Inverse);
             for pair in members.windows(2) {
-                self.order_reverse((pair[1], task), (pair[0], task), how);
+                self.order_reverse((pair[1], task.clone()), (pair[0], task.clone()), how);
             }
         }
         Some(())
@@ -336,28 +335,28 @@ impl Plan {
         kind: OrderKind,
         direction: Symmetry,
     ) -> Option<()> {
-        let task = |set: &Set| -> Option<String> {
-            let task = set.action.as_deref().unwrap_or("start");
+        let task = |set: &Set| -> Option<Task> {
+            let task = set.action.as_deref().map_or(Task::Start, Task::from);
             match direction {
-                Symmetry::Inverse => inverse(task).map(str::to_owned),
-                _ => Some(task.to_owned()),
+                Symmetry::Inverse => inverse(&task),
+                _ => Some(task),
             }
         };
         let (Some(task1), Some(task2)) = (task(set1), task(set2)) else { return Some(()) };
-        let going_down = matches!(task1.as_str(), "stop" | "demote");
+        let going_down = matches!(task1, Task::Stop | Task::Demote);
         let how = relation(kind, &task1, direction);
         let members = |plan: &Self, set: &Set| -> Option<Vec<RscIdx>> {
             set.members.iter().map(|name| plan.constrained(name)).collect()
         };
         let (mut firsts, mut thens) = (members(self, set1)?, members(self, set2)?);
         if set1.require_all == Some(false) && !going_down {
-            let some = self.cluster_pseudo(&format!("one-or-more:{}", set1.id));
+            let some = self.cluster_pseudo(&format!("one-or-more:{}", set1.id).as_str().into());
             self.actions[some].flags.set(ActionFlags::MIN_RUNNABLE);
             for first in firsts {
                 self.order_completion(first, &task1, some);
             }
             for then in thens {
-                let then = self.end(then, &task2);
+                let then = End::of_task(then, task2.clone());
                 self.add_order(End::of(some), then, how | Relation::UNRUNNABLE_FIRST_BLOCKS);
             }
             return Some(());
@@ -379,9 +378,9 @@ impl Plan {
         for first in firsts {
             for then in &thens {
                 if is_dependency {
-                    self.order_reverse((first, &task1), (*then, &task2), how);
+                    self.order_reverse((first, task1.clone()), (*then, task2.clone()), how);
                 } else {
-                    self.order_tasks(first, &task1, *then, &task2, how);
+                    self.order_tasks(first, task1.clone(), *then, task2.clone(), how);
                 }
             }
         }
@@ -390,6 +389,11 @@ impl Plan {
 }
 
 impl End {
+    /// The end of an order that is a task of a resource.
+    pub(crate) fn of_task(rsc: RscIdx, task: Task) -> Self {
+        Self { rsc: Some(rsc), action: None, task: Some(task) }
+    }
+
     /// The end that is an action.
     pub(crate) fn of(action: ActionIdx) -> Self {
         Self { action: Some(action), ..Self::default() }
@@ -397,26 +401,21 @@ impl End {
 }
 
 impl Plan {
-    /// The end that is a task of a resource.
-    pub(crate) fn end(&mut self, rsc: RscIdx, task: &str) -> End {
-        End { rsc: Some(rsc), action: None, task: Some(self.words.of(task)) }
-    }
-
     /// Orders a task of one resource before a task of another.
     pub(crate) fn order_tasks(
         &mut self,
         first: RscIdx,
-        first_task: &str,
+        first_task: Task,
         then: RscIdx,
-        then_task: &str,
+        then_task: Task,
         how: Relation,
     ) {
-        let (first, then) = (self.end(first, first_task), self.end(then, then_task));
+        let (first, then) = (End::of_task(first, first_task), End::of_task(then, then_task));
         self.add_order(first, then, how);
     }
 
     /// Adds the reverse direction of a configured order.
-    fn order_reverse(&mut self, first: (RscIdx, &str), then: (RscIdx, &str), how: Relation) {
+    fn order_reverse(&mut self, first: (RscIdx, Task), then: (RscIdx, Task), how: Relation) {
         let at = self.orders.len();
         self.order_tasks(first.0, first.1, then.0, then.1, how);
         self.orders[at].is_dependency = how.has(Relation::THEN_IMPLIES_FIRST);
@@ -428,7 +427,7 @@ impl Plan {
             if let Some(action) = end.action {
                 let action = &plan.actions[action];
                 end.rsc = end.rsc.or(action.rsc);
-                end.task = Some(Arc::clone(&action.task));
+                end.task = Some(action.task.clone());
             }
             end
         };
@@ -461,29 +460,35 @@ impl Plan {
             if migrates { ordered | Relation::IF_FIRST_UNMIGRATABLE } else { ordered }
         };
         let to_target = self[then].partial_target.is_some();
-        match (&**first_task, &**then_task) {
-            ("start", "start") => {
+        match (first_task, then_task) {
+            (Task::Start, Task::Start) => {
                 if first_migrates && then_migrates {
-                    self.order_tasks(first, "migrate_from", then, "migrate_to", ordered);
+                    self.order_tasks(first, Task::MigrateFrom, then, Task::MigrateTo, ordered);
                 }
                 if then_migrates {
-                    self.order_tasks(first, "start", then, "migrate_to", if_not(first_migrates));
+                    self.order_tasks(
+                        first,
+                        Task::Start,
+                        then,
+                        Task::MigrateTo,
+                        if_not(first_migrates),
+                    );
                 }
             }
-            ("stop", "stop") if then_migrates => {
+            (Task::Stop, Task::Stop) if then_migrates => {
                 let how = if_not(first_migrates);
-                self.order_tasks(first, "stop", then, "migrate_to", how);
+                self.order_tasks(first, Task::Stop, then, Task::MigrateTo, how);
                 if to_target {
-                    self.order_tasks(first, "stop", then, "migrate_from", how);
+                    self.order_tasks(first, Task::Stop, then, Task::MigrateFrom, how);
                 }
             }
-            ("promote", "start") if then_migrates => {
-                self.order_tasks(first, "promote", then, "migrate_to", ordered);
+            (Task::Promote, Task::Start) if then_migrates => {
+                self.order_tasks(first, Task::Promote, then, Task::MigrateTo, ordered);
             }
-            ("demote", "stop") if then_migrates => {
-                self.order_tasks(first, "demote", then, "migrate_to", ordered);
+            (Task::Demote, Task::Stop) if then_migrates => {
+                self.order_tasks(first, Task::Demote, then, Task::MigrateTo, ordered);
                 if to_target {
-                    self.order_tasks(first, "demote", then, "migrate_from", ordered);
+                    self.order_tasks(first, Task::Demote, then, Task::MigrateFrom, ordered);
                 }
             }
             _ => {}

@@ -12,6 +12,7 @@ mod summary;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use sched_model::reasons::{Cause, Ledger, Step};
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx};
 
@@ -239,7 +240,7 @@ impl Plan {
         resource.actions.iter().copied().find(|at| {
             let action = &self.actions[*at];
             let needed = !action.is(ActionFlags::OPTIONAL) || resource.running_on.is_empty();
-            let is_start = &*action.task == "start" && action.node == Some(to);
+            let is_start = action.task == Task::Start && action.node == Some(to);
             is_start && needed && !action.is(ActionFlags::RUNNABLE)
         })
     }
@@ -345,7 +346,7 @@ impl Plan {
         let mut fencing = Vec::new();
         for at in self.actions.latest_first() {
             let action = &self.actions[at];
-            if &*action.task != "stonith" || action.is(ActionFlags::OPTIONAL) {
+            if action.task != Task::Stonith || action.is(ActionFlags::OPTIONAL) {
                 continue;
             }
             let Some(node) = action.node else { continue };

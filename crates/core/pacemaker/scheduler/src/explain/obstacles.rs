@@ -3,6 +3,7 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sched_model::reasons::Cause;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence};
@@ -197,7 +198,7 @@ impl Plan {
         while let Some(then) = next.pop() {
             for related in &self.actions[then].before {
                 let first = &self.actions[related.action];
-                let is_stuck = &*first.task == "stop"
+                let is_stuck = first.task == Task::Stop
                     && first.rsc.is_some_and(|other| self[other].is(RscFlags::BLOCKED));
                 let is_implied = related.how.any(Relation::FIRST_IMPLIES_THEN)
                     && !first.is(ActionFlags::OPTIONAL);
@@ -246,7 +247,7 @@ impl Plan {
     pub(super) fn foreign_action(&self, rsc: RscIdx, at: ActionIdx) -> Option<String> {
         let action = &self.actions[at];
         let Some(other) = action.rsc else {
-            let node = action.node.filter(|_| &*action.task == "stonith")?;
+            let node = action.node.filter(|_| action.task == Task::Stonith)?;
             let un = if action.meta("stonith_action") == Some("on") { "un" } else { "" };
             return Some(format!("the {un}fencing of {}", self[node].name));
         };
@@ -269,13 +270,13 @@ pub(super) fn is_instance_limit(cause: &Cause) -> bool {
 }
 
 /// The noun for a task that changes a role, or for the event that completes it.
-pub(super) fn task_noun(task: &str) -> Option<&'static str> {
+pub(super) fn task_noun(task: &Task) -> Option<&'static str> {
     match task {
-        "start" | "running" => Some("start"),
-        "stop" | "stopped" => Some("stop"),
-        "promote" | "promoted" => Some("promotion"),
-        "demote" | "demoted" => Some("demotion"),
-        "notified" => Some("notification"),
+        Task::Start | Task::Running => Some("start"),
+        Task::Stop | Task::Stopped => Some("stop"),
+        Task::Promote | Task::Promoted => Some("promotion"),
+        Task::Demote | Task::Demoted => Some("demotion"),
+        Task::Notified => Some("notification"),
         _ => None,
     }
 }

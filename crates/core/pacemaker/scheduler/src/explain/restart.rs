@@ -1,5 +1,6 @@
 //! Finds out why a healthy resource is restarted on the same node.
 
+use pcmk_types::Task;
 use sched_model::digest::Verdict;
 use sched_model::reasons::Cause;
 use sched_model::{ActionIdx, NodeIdx, RscFlags, RscIdx};
@@ -36,7 +37,7 @@ impl Plan {
                 .with_remedy("Wait until the start completes or times out.");
             return Some(("is not ready yet".to_owned(), cause));
         }
-        if self.required(rsc, "start").is_some() {
+        if self.required(rsc, &Task::Start).is_some() {
             return Some(("will be started there again".to_owned(), self.latest_failure(rsc)?));
         }
         let source = *self[rsc].dangling.first()?;
@@ -49,7 +50,7 @@ impl Plan {
     pub(super) fn is_starting(&self, rsc: RscIdx) -> bool {
         self[rsc].is(RscFlags::START_PENDING)
             && self[rsc].is(RscFlags::MANAGED)
-            && self.required(rsc, "stop").is_none()
+            && self.required(rsc, &Task::Stop).is_none()
     }
 
     /// A container is restarted to recover a resource or guest connection in it.
@@ -82,7 +83,8 @@ impl Plan {
     /// Words the reason of an action, such as "required db start".
     fn stated_cause(&self, on: NodeIdx, reason: &str) -> Cause {
         let mut words = reason.split(' ');
-        let (first, id, noun) = (words.next(), words.next(), words.next().and_then(task_noun));
+        let (first, id, noun) =
+            (words.next(), words.next(), words.next().and_then(|word| task_noun(&word.into())));
         let text = match (reason, first, id.zip(noun)) {
             ("resource definition change", ..) => return changed(),
             ("required stonith", ..) => {

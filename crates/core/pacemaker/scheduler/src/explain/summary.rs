@@ -1,5 +1,6 @@
 //! Words an explanation for administrators: the answer, the details, and the next step.
 
+use pcmk_types::Task;
 use pcmk_types::score::readable_score;
 use sched_model::reasons::{Cause, Origin};
 use sched_model::role::NoQuorum;
@@ -205,7 +206,7 @@ impl Plan {
             let cause = Cause::new("hold", text).with_remedy(&*hold.remedy);
             return Verdict::new("cannot be recovered", cause);
         }
-        if let Some(stop) = self.unrunnable(rsc, "stop") {
+        if let Some(stop) = self.unrunnable(rsc, &Task::Stop) {
             return Verdict::new("cannot be stopped", self.blocker(rsc, stop));
         }
         match resource.assigned_node() {
@@ -274,7 +275,7 @@ impl Plan {
             }
             return Verdict::new("will be stopped", cause);
         }
-        let start = self.required(rsc, "start");
+        let start = self.required(rsc, &Task::Start);
         if let Some(cause) = start.and_then(|start| self.ordering_loop(rsc, start)) {
             if from.is_empty() {
                 return Verdict::new(format!("cannot start on {name}"), cause);
@@ -316,7 +317,9 @@ impl Plan {
         if let Some(failure) = failure {
             return Verdict::new("will be recovered there", failure.clone());
         }
-        if let Some((stop, start)) = self.required(rsc, "stop").zip(self.required(rsc, "start")) {
+        if let Some((stop, start)) =
+            self.required(rsc, &Task::Stop).zip(self.required(rsc, &Task::Start))
+        {
             return Verdict::new("will be restarted", self.restart_cause(rsc, on, stop, start));
         }
         if let Some((outcome, cause)) = self.unfinished_change(rsc, on) {
@@ -366,7 +369,7 @@ impl Plan {
         let (is_promoted, shown) = (resource.role == Role::Promoted, readable_score(score));
         let cause = |text: String| Cause::new("promotion", text);
         if resource.next_role == Role::Promoted {
-            if let Some(promote) = self.unrunnable(rsc, "promote") {
+            if let Some(promote) = self.unrunnable(rsc, &Task::Promote) {
                 return Some(("cannot be promoted", self.blocker(rsc, promote)));
             }
             let rank = if limits.promoted_max > 1 { "among the best" } else { "the best" };
@@ -449,7 +452,7 @@ impl Plan {
 
     /// The unfencing without which a resource cannot start.
     fn awaited_unfencing(&self, rsc: RscIdx) -> Option<Cause> {
-        let inputs = self.actions[self.required(rsc, "start")?].before.iter();
+        let inputs = self.actions[self.required(rsc, &Task::Start)?].before.iter();
         let mut inputs = inputs.filter(|it| it.in_graph).map(|it| &self.actions[it.action]);
         let node = inputs.find(|it| it.meta("stonith_action") == Some("on"))?.node?;
         let text = format!("{} must be unfenced first", self[node].name);
@@ -461,15 +464,15 @@ impl Plan {
     }
 
     /// An action of a resource that the transition needs.
-    pub(super) fn required(&self, rsc: RscIdx, task: &str) -> Option<ActionIdx> {
+    pub(super) fn required(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
         self[rsc].actions.iter().copied().find(|at| {
             let action = &self.actions[*at];
-            &*action.task == task && action.node.is_some() && !action.is(ActionFlags::OPTIONAL)
+            action.task == *task && action.node.is_some() && !action.is(ActionFlags::OPTIONAL)
         })
     }
 
     /// A required action that cannot run although its node is online.
-    fn unrunnable(&self, rsc: RscIdx, task: &str) -> Option<ActionIdx> {
+    fn unrunnable(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
         self.required(rsc, task).filter(|at| {
             let action = &self.actions[*at];
             !action.flags.any(ActionFlags::RUNNABLE | ActionFlags::PSEUDO)

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use sched_model::digest::{is_parameter_name, meta_name};
 use sched_model::{ActionIdx, Kind, RscFlags, RscIdx};
 use transition::{Resource, Text};
@@ -114,7 +115,7 @@ impl Plan {
                 outer = self[rsc].parent;
             }
             self.add_guest_meta(at, rsc, &mut attributes);
-        } else if let Some(node) = node.filter(|_| &*action.task == "stonith")
+        } else if let Some(node) = node.filter(|_| action.task == Task::Stonith)
             && !self.feature_set.has_pacemaker_3_graph()
         {
             for (name, value) in &self[node].attrs {
@@ -185,13 +186,15 @@ impl Plan {
         let Some(container) = action.node.and_then(|node| self.guest_container(node)) else {
             return;
         };
-        let task = match &*action.task {
-            "notify" | "notified" => action.meta("notify_operation").unwrap_or_default(),
-            task => task,
+        let task = match action.task {
+            Task::Notify | Task::Notified => action.notify_operation(),
+            _ => action.task.clone(),
         };
         let host = match task {
-            "stop" | "stopped" | "demote" | "demoted" => self.current_node(container),
-            "start" | "running" | "monitor" | "promote" | "promoted" => {
+            Task::Stop | Task::Stopped | Task::Demote | Task::Demoted => {
+                self.current_node(container)
+            }
+            Task::Start | Task::Running | Task::Monitor | Task::Promote | Task::Promoted => {
                 self[container].assigned_node()
             }
             _ => None,
@@ -234,9 +237,9 @@ impl Plan {
         let action = &self.actions[at];
         let Some(node) = self.graph_node(at) else { return Vec::new() };
         let own = Arc::clone(&self[node].id);
-        match &*action.task {
-            "do_shutdown" => vec![own],
-            "stonith" => {
+        match action.task {
+            Task::DoShutdown => vec![own],
+            Task::Stonith => {
                 let op = action.meta("stonith_action");
                 if !matches!(op, Some("off" | "reboot" | "poweroff")) {
                     return Vec::new();
@@ -253,13 +256,13 @@ impl Plan {
                 }
                 down
             }
-            "stop" => {
+            Task::Stop => {
                 let Some(rsc) = action.rsc.filter(|rsc| self[*rsc].is_remote_node) else {
                     return Vec::new();
                 };
                 let migrates = action.before.iter().any(|input| {
                     let input = &self.actions[input.action];
-                    input.rsc == Some(rsc) && &*input.task == "migrate_from"
+                    input.rsc == Some(rsc) && input.task == Task::MigrateFrom
                 });
                 if migrates { Vec::new() } else { vec![Arc::clone(&self[rsc].id)] }
             }

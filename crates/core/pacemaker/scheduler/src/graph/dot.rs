@@ -1,5 +1,6 @@
 //! The graph as a drawing (for graphviz).
 
+use pcmk_types::Task;
 use pcmk_types::key::{notify_key, op_key};
 use sched_model::{ActionFlags, ActionIdx, Relation, RscFlags};
 
@@ -61,7 +62,7 @@ impl Plan {
 
     fn drawn_name(&self, at: ActionIdx, numbers: bool) -> String {
         let action = &self.actions[at];
-        let cancels = action.task.eq_ignore_ascii_case("cancel");
+        let cancels = action.task.eq_ignore_case(&Task::Cancel);
         let prefix = if cancels { "Cancel " } else { "" };
         let task = action.cancel_task.as_ref().filter(|_| cancels).unwrap_or(&action.task);
         let host = match action.node {
@@ -74,16 +75,16 @@ impl Plan {
             Some(host) => format!("{text} {host}"),
             None => text,
         };
-        let notifies = ["notify", "notified"].iter().any(|n| action.task.eq_ignore_ascii_case(n));
+        let notifies = [Task::Notify, Task::Notified].iter().any(|n| action.task.eq_ignore_case(n));
         let name = if let Some(name) = history_name {
             let key = if notifies {
                 let meta = |name| action.meta(name).unwrap_or_default();
-                notify_key(name, meta("notify_key_type"), meta("notify_key_operation"))
+                notify_key(name, meta("notify_key_type"), &meta("notify_key_operation").into())
             } else {
                 op_key(name, task, action.interval_ms())
             };
             on(format!("{prefix}{key}"))
-        } else if &*action.task == "stonith" {
+        } else if action.task == Task::Stonith {
             let op = action.meta("stonith_action").unwrap_or("(null)");
             let host = host.unwrap_or("(null)");
             format!("{prefix}{} '{op}' {host}", action.task)

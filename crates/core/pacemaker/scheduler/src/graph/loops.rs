@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionIdx, Relation};
 
@@ -68,22 +69,22 @@ impl Plan {
         let (one, two) = (&self.actions[first], &self.actions[then]);
         let [is_first_connection, is_then_connection] =
             [one, two].map(|action| action.rsc.is_some_and(|rsc| self[rsc].is_remote_node));
-        let is_stop = matches!(&*two.task, "stop" | "stopped" | "demote" | "demoted");
+        let is_stop = matches!(two.task, Task::Stop | Task::Stopped | Task::Demote | Task::Demoted);
         let only_orders =
             || two.before.iter().all(|it| it.action != first || it.how == Relation::ORDERED);
-        let is_probe = &*one.task == "monitor" && !one.is_recurring();
+        let is_probe = one.task == Task::Monitor && !one.is_recurring();
         // The probe of a claim decides whether its own resource needs the stop.
         let verifies_claim = || one.rsc == two.rsc && self.claim_probes.contains(&first);
-        if is_first_connection && &*two.task == "notify"
-            || is_then_connection && &*one.task == "notify"
+        if is_first_connection && two.task == Task::Notify
+            || is_then_connection && one.task == Task::Notify
         {
             Some(Precaution::SteadyConnection)
         } else if is_probe && is_stop && !verifies_claim() {
             Some(Precaution::ProbeBeforeStop)
-        } else if is_first_connection && &*one.task == "start" && is_stop && only_orders() {
+        } else if is_first_connection && one.task == Task::Start && is_stop && only_orders() {
             Some(Precaution::TargetBeforeStop)
         } else {
-            one.task.starts_with("load_stopped").then_some(Precaution::FreeCapacity)
+            one.task.is_load_stopped().then_some(Precaution::FreeCapacity)
         }
     }
 

@@ -8,6 +8,7 @@ mod unreachable;
 
 use std::sync::Arc;
 
+use pcmk_types::Task;
 use pcmk_types::options::{OptionSpec, cluster};
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, RscFlags, RscIdx};
@@ -23,10 +24,10 @@ const NO_CHANGE: Relation = Relation::ORDERED
     .with(Relation::FIRST_IMPLIES_THEN_GRAPHED);
 
 /// [SCHED-29] A `Serialize` order keeps two actions from overlapping. It requires neither.
-fn is_only_serialized(how: Relation, first_task: &str) -> bool {
+fn is_only_serialized(how: Relation, first_task: &Task) -> bool {
     how.without(NO_CHANGE) == Relation::SERIALIZE
         && !mutant::active("SCHED-29/remove")
-        && !(mutant::active("SCHED-29/weaken") && first_task == "start")
+        && !(mutant::active("SCHED-29/weaken") && *first_task == Task::Start)
 }
 
 /// What of an action's name in the graph may change while that is made.
@@ -56,7 +57,7 @@ impl Plan {
         }
         let maintenance = self.maintenance_changes();
         if !maintenance.is_empty() {
-            let update = self.cluster_pseudo("maintenance_nodes");
+            let update = self.cluster_pseudo(&Task::MaintenanceNodes);
             self.actions[update].flags.set(ActionFlags::ALWAYS_IN_GRAPH);
         }
         for action in self.actions.latest_first() {
@@ -214,11 +215,11 @@ impl Plan {
         }
         let unmanaged = action.rsc.is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED));
         let once = action.meta("interval").is_none_or(|interval| interval == "0");
-        if unmanaged && &*action.task != "monitor" && once {
+        if unmanaged && action.task != Task::Monitor && once {
             return false;
         }
         let of_cluster =
-            ["stonith", "do_shutdown"].iter().any(|name| action.task.eq_ignore_ascii_case(name));
+            [Task::Stonith, Task::DoShutdown].iter().any(|name| action.task.eq_ignore_case(name));
         if action.is(ActionFlags::PSEUDO) || of_cluster {
             return true;
         }
@@ -233,9 +234,9 @@ impl Plan {
     fn is_abandoned_migration(&self, then: ActionIdx, first: ActionIdx) -> bool {
         let (then, first) = (&self.actions[then], &self.actions[first]);
         let is_kept = mutant::active("SCHED-24/remove")
-            || &*then.task == "stop" && mutant::active("SCHED-24/weaken");
+            || then.task == Task::Stop && mutant::active("SCHED-24/weaken");
         !first.is(ActionFlags::RUNNABLE)
-            && &*first.task == "migrate_to"
+            && first.task == Task::MigrateTo
             && then
                 .rsc
                 .is_some_and(|rsc| first.rsc != Some(rsc) && self[rsc].def.is_remote_connection())
@@ -264,7 +265,7 @@ impl Plan {
         let same = |one: Option<_>, two: Option<_>| one.is_some() && one == two;
         let optional = other.is(ActionFlags::OPTIONAL);
         if how == Relation::IF_ON_SAME_NODE_OR_TARGET {
-            let migrates = &*action.task == "migrate_to";
+            let migrates = action.task == Task::MigrateTo;
             let keep = match action.rsc {
                 Some(rsc) if migrates => same(other.node, self[rsc].assigned_node()),
                 _ => same(other.node, action.node) && !optional,
@@ -333,9 +334,9 @@ impl Plan {
     fn graph_kind(&self, at: ActionIdx) -> transition::Kind {
         let action = &self.actions[at];
         let pseudo = action.is(ActionFlags::PSEUDO);
-        match &*action.task {
-            "stonith" if pseudo => transition::Kind::Pseudo,
-            "stonith" | "do_shutdown" | "clear_failcount" | "lrm_delete" => {
+        match action.task {
+            Task::Stonith if pseudo => transition::Kind::Pseudo,
+            Task::Stonith | Task::DoShutdown | Task::ClearFailcount | Task::LrmDelete => {
                 transition::Kind::Cluster
             }
             _ if pseudo => transition::Kind::Pseudo,
@@ -347,7 +348,7 @@ impl Plan {
     fn graph_node(&self, at: ActionIdx) -> Option<NodeIdx> {
         let action = &self.actions[at];
         let pseudo = self.graph_kind(at) == transition::Kind::Pseudo;
-        action.node.filter(|_| !pseudo || &*action.task == "stonith")
+        action.node.filter(|_| !pseudo || action.task == Task::Stonith)
     }
 
     /// How an action is written now. Its node is remembered: the action is told it also if
@@ -368,9 +369,9 @@ impl Plan {
         }
         Header {
             kind: face.kind,
-            mode: (&*action.task == "lrm_delete").then(|| "cib".into()),
+            mode: (action.task == Task::LrmDelete).then(|| "cib".into()),
             id: at.number(),
-            operation: Arc::clone(&action.task),
+            operation: action.task.clone(),
             key,
             internal_key,
             node: face.node.map(|node| Place {
@@ -384,15 +385,11 @@ impl Plan {
     /// The key of an action with the name that the history has for its resource.
     fn shown_key(&self, at: ActionIdx, name: &str) -> String {
         let action = &self.actions[at];
-        if &*action.task == "notify" {
-            let meta = |name| action.meta(name).unwrap_or_default();
-            return pcmk_types::key::notify_key(
-                name,
-                meta("notify_type"),
-                meta("notify_operation"),
-            );
+        if action.task == Task::Notify {
+            let kind = action.meta("notify_type").unwrap_or_default();
+            return pcmk_types::key::notify_key(name, kind, &action.notify_operation());
         }
-        let task = action.cancel_task.as_deref().unwrap_or(&action.task);
+        let task = action.cancel_task.as_ref().unwrap_or(&action.task);
         pcmk_types::key::op_key(name, task, action.interval_ms())
     }
 
@@ -401,7 +398,7 @@ impl Plan {
         let (attributes, parameters) = self.graph_attributes(at);
         let action = &self.actions[at];
         let pseudo = action.is(ActionFlags::PSEUDO);
-        let told = header.kind == transition::Kind::Pseudo && &*action.task == "maintenance_nodes";
+        let told = header.kind == transition::Kind::Pseudo && action.task == Task::MaintenanceNodes;
         Action {
             shutdown_lock: action
                 .rsc
@@ -419,6 +416,6 @@ impl Plan {
     fn locks_to_node(&self, at: ActionIdx) -> bool {
         let action = &self.actions[at];
         let (Some(rsc), Some(node)) = (action.rsc, action.node) else { return false };
-        self[rsc].lock_node == Some(node) && (!self[node].shutdown || &*action.task == "stop")
+        self[rsc].lock_node == Some(node) && (!self[node].shutdown || action.task == Task::Stop)
     }
 }

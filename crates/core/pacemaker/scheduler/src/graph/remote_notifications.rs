@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionIdx, NodeIdx, Relation, RscFlags, RscIdx};
 
@@ -12,7 +13,8 @@ impl Plan {
     /// Whether a remote node has no usable connection, and will not get one in this transition.
     pub(crate) fn stays_disconnected(&self, node: NodeIdx) -> bool {
         self[node].connection.is_some_and(|connection| {
-            self.is_known_to_be_down(connection) && self.due_action(connection, "start").is_none()
+            self.is_known_to_be_down(connection)
+                && self.due_action(connection, &Task::Start).is_none()
         })
     }
 
@@ -37,14 +39,15 @@ impl Plan {
         let mut edges = Vec::new();
         for note in self.drafts.iter().map(|draft| draft.action) {
             let action = &self.actions[note];
-            let node = action.node.filter(|_| &*action.task == "notify");
+            let node = action.node.filter(|_| action.task == Task::Notify);
             let Some(connection) = node.and_then(|node| self[node].connection) else { continue };
-            let is_early = matches!(action.meta("notify_operation"), Some("stop" | "demote"));
+            let is_early = matches!(action.notify_operation(), Task::Stop | Task::Demote);
             if is_early && !self.is_known_to_be_down(connection) {
-                let ends = ["stop", "migrate_to"].map(|task| self.due_action(connection, task));
+                let ends =
+                    [Task::Stop, Task::MigrateTo].map(|task| self.due_action(connection, &task));
                 edges.extend(ends.into_iter().flatten().map(|end| (note, end)));
             } else {
-                edges.extend(self.due_action(connection, "start").map(|start| (start, note)));
+                edges.extend(self.due_action(connection, &Task::Start).map(|start| (start, note)));
             }
         }
         let drafts = self.drafts.iter().enumerate();
@@ -61,7 +64,7 @@ impl Plan {
         }
     }
 
-    fn due_action(&self, rsc: RscIdx, task: &str) -> Option<ActionIdx> {
+    fn due_action(&self, rsc: RscIdx, task: &Task) -> Option<ActionIdx> {
         self.latest_action(rsc, task, None).filter(|at| self.belongs_in_graph(*at))
     }
 }

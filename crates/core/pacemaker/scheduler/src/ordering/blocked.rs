@@ -1,5 +1,6 @@
 //! What cannot start blocks what must be with it.
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
@@ -19,11 +20,11 @@ impl Plan {
     /// Blocks what is colocated with a resource that cannot start, or be promoted.
     pub(crate) fn block_colocation_dependents(&mut self, at: ActionIdx) {
         let action = &self.actions[at];
-        let starts = &*action.task == "start";
-        if action.is(ActionFlags::RUNNABLE) || (!starts && &*action.task != "promote") {
+        let starts = action.task == Task::Start;
+        if action.is(ActionFlags::RUNNABLE) || (!starts && action.task != Task::Promote) {
             return;
         }
-        let (Some(reason), task) = (action.rsc, std::sync::Arc::clone(&action.task)) else {
+        let (Some(reason), task) = (action.rsc, action.task.clone()) else {
             return;
         };
         let outer = self.uber_parent(reason);
@@ -47,8 +48,8 @@ impl Plan {
                 continue;
             }
             let promotes = colocation.dependent_role == Role::Promoted;
-            let blocked = if promotes { "promote" } else { "start" };
-            self.block(colocation.dependent, blocked, reason);
+            let blocked = if promotes { Task::Promote } else { Task::Start };
+            self.block(colocation.dependent, &blocked, reason);
         }
     }
 
@@ -60,7 +61,7 @@ impl Plan {
         while let Some(first) = open.pop() {
             let action = &self.actions[first];
             if action.flags.any(ActionFlags::RUNNABLE | ActionFlags::OPTIONAL | ActionFlags::PSEUDO)
-                || !matches!(&*action.task, "start" | "promote")
+                || !matches!(action.task, Task::Start | Task::Promote)
                 || mutant::active("SCHED-34/remove")
             {
                 continue;
@@ -76,10 +77,10 @@ impl Plan {
         }
     }
 
-    fn block(&mut self, rsc: RscIdx, task: &str, reason: RscIdx) {
+    fn block(&mut self, rsc: RscIdx, task: &Task, reason: RscIdx) {
         for at in self[rsc].actions.iter().rev().copied().collect::<Vec<_>>() {
             let action = &self.actions[at];
-            if action.is(ActionFlags::RUNNABLE) && &*action.task == task {
+            if action.is(ActionFlags::RUNNABLE) && action.task == *task {
                 let text = format!("colocation with {}", self[reason].id);
                 let action = &mut self.actions[at];
                 action.flags.clear(ActionFlags::RUNNABLE);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Relation, RscIdx};
 
 use crate::plan::Plan;
@@ -22,12 +23,12 @@ impl Plan {
         }
         for then in self.actions.latest_first() {
             let action = &self.actions[then];
-            let is_probe = &*action.task == "monitor" && !action.is_recurring();
+            let is_probe = action.task == Task::Monitor && !action.is_recurring();
             if is_probe || action.is(ActionFlags::PSEUDO) || !self.belongs_in_graph(then) {
                 continue;
             }
             let mut relied_on = Vec::from_iter(action.rsc);
-            if matches!(&*action.task, "start" | "promote") {
+            if matches!(action.task, Task::Start | Task::Promote) {
                 let implied = self.inputs_through(then, |it| {
                     !self.belongs_in_graph(it) || self.actions[it].is(ActionFlags::PSEUDO)
                 });

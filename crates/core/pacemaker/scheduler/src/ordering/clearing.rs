@@ -1,5 +1,6 @@
 //! [SCHED-46] A failure is cleared only after the recovery has stopped its resource.
 
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{Relation, RscFlags};
 
@@ -19,10 +20,10 @@ impl Plan {
                 let is_exempt = resource.is(RscFlags::REMOVED)
                     || resource.is_remote_node
                     || resource.parent.is_some() && mutant::active("SCHED-46/weaken");
-                &*action.task == "clear_failcount" && !is_exempt
+                action.task == Task::ClearFailcount && !is_exempt
             });
             let Some((rsc, node)) = rsc.zip(action.node) else { continue };
-            for stop in self.actions_on(rsc, "stop", node) {
+            for stop in self.actions_on(rsc, &Task::Stop, node) {
                 self.actions.order(stop, clear, Relation::ORDERED);
             }
         }

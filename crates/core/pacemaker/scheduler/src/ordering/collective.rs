@@ -1,7 +1,8 @@
 //! Relations of what is made of others: flags summed up, and relations handed down.
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
-use pcmk_types::key::parse_op_key;
+use pcmk_types::key::split_op_key;
 use sched_model::reasons::Cause;
 use sched_model::{
     ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
@@ -29,7 +30,7 @@ impl Plan {
             flags.clear(ActionFlags::OPTIONAL);
             self.actions.set_flag(action, ActionFlags::OPTIONAL, false);
         }
-        if members.unrunnable > 0 && task != &*self.actions[action].task {
+        if members.unrunnable > 0 && task != self.actions[action].task {
             flags.clear(ActionFlags::RUNNABLE);
             self.actions.set_flag(action, ActionFlags::RUNNABLE, false);
         }
@@ -56,7 +57,7 @@ impl Plan {
         if is_done {
             return changed;
         }
-        let task = std::sync::Arc::clone(&self.actions[then].task);
+        let task = self.actions[then].task.clone();
         for member in self[rsc].children.clone() {
             if let Some(found) = self.latest_action(member, &task, node) {
                 changed.add(self.update_ordered(member, first, found, node, flags, filter, how));
@@ -69,21 +70,21 @@ impl Plan {
 /// Clones and bundles.
 impl Plan {
     /// The task of an instance that an action of the whole is about.
-    pub(super) fn task_of_instance(&self, action: ActionIdx) -> &'static str {
+    pub(super) fn task_of_instance(&self, action: ActionIdx) -> Task {
         let action = &self.actions[action];
-        let Some(rsc) = action.rsc else { return "no_action" };
+        let Some(rsc) = action.rsc else { return Task::NoAction };
         let first = self[rsc].children.first();
         let primitive = first.is_some_and(|first| self[*first].kind() == Kind::Primitive);
         let notifies =
-            ["notify", "notified"].iter().any(|name| action.task.eq_ignore_ascii_case(name));
+            [Task::Notify, Task::Notified].iter().any(|name| action.task.eq_ignore_case(name));
         if !notifies {
             return atomic_task(&action.task, primitive);
         }
-        let about = parse_op_key(&action.key).and_then(|(_, task, _)| {
+        let about = split_op_key(&action.key).and_then(|(_, task, _)| {
             let at = task.find("_notify_")?;
             Some(&task[at + "_notify_".len()..])
         });
-        about.map_or("no_action", |about| atomic_task(about, primitive))
+        about.map_or(Task::NoAction, |about| atomic_task(&about.into(), primitive))
     }
 
     pub(crate) fn collective_action_flags(
@@ -98,7 +99,7 @@ impl Plan {
         for instance in instances.iter().copied() {
             let primitive = self[instance].kind() == Kind::Primitive;
             let on = node.filter(|_| primitive);
-            let Some(found) = self.latest_action(instance, task, on) else { continue };
+            let Some(found) = self.latest_action(instance, &task, on) else { continue };
             let of_instance = self.action_flags(instance, found, node);
             if flags.has(ActionFlags::OPTIONAL) && !of_instance.has(ActionFlags::OPTIONAL) {
                 flags.clear(ActionFlags::OPTIONAL);
@@ -123,8 +124,15 @@ impl Plan {
     ) -> ActionFlags {
         if let Some(inner) = self.bundled_resource(rsc) {
             let task = atomic_task(&self.actions[action].task, false);
-            let of_inner =
-                ["no_action", "notify", "notified", "promote", "promoted", "demote", "demoted"];
+            let of_inner = [
+                Task::NoAction,
+                Task::Notify,
+                Task::Notified,
+                Task::Promote,
+                Task::Promoted,
+                Task::Demote,
+                Task::Demoted,
+            ];
             if of_inner.contains(&task) {
                 let instances = self[inner].children.clone();
                 return self.collective_action_flags(action, &instances, node);
@@ -149,7 +157,7 @@ impl Plan {
         }
         let instances = self.instances_of(rsc);
         let mut changed = self.update_own_ordered(first, then, flags, filter, how);
-        let task = std::sync::Arc::clone(&self.actions[then].task);
+        let task = self.actions[then].task.clone();
         for instance in instances {
             let Some(found) = self.latest_action(instance, &task, node) else { continue };
             if !self.action_flags(instance, found, node).has(ActionFlags::RUNNABLE) {
@@ -190,8 +198,8 @@ impl Plan {
         let first_task = self.task_of_instance(first);
         let key = &self.actions[first].key;
         let current = key.ends_with("_stopped_0") || key.ends_with("_demoted_0");
-        let then_task = std::sync::Arc::clone(&self.actions[then].task);
-        let whole_first = std::sync::Arc::clone(&self.actions[first].task);
+        let then_task = self.actions[then].task.clone();
+        let whole_first = self.actions[first].task.clone();
         for then_instance in self.instances_of(then_rsc) {
             let paired = self.compatible_instance(then_instance, first_rsc, Role::Unknown, current);
             let Some(first_instance) = paired else {
@@ -221,12 +229,13 @@ impl Plan {
                 }
                 continue;
             };
-            let in_container = !matches!(&*whole_first, "stop" | "stopped");
-            let Some(one) = self.instance_action(first_instance, first_task, node, in_container)
+            let in_container = !matches!(whole_first, Task::Stop | Task::Stopped);
+            let Some(one) = self.instance_action(first_instance, &first_task, node, in_container)
             else {
                 continue;
             };
-            let in_container = matches!(&*then_task, "promote" | "promoted" | "demote" | "demoted");
+            let in_container =
+                matches!(then_task, Task::Promote | Task::Promoted | Task::Demote | Task::Demoted);
             let Some(two) = self.instance_action(then_instance, &then_task, node, in_container)
             else {
                 continue;
@@ -243,7 +252,7 @@ impl Plan {
     fn instance_action(
         &self,
         instance: RscIdx,
-        task: &str,
+        task: &Task,
         node: Option<NodeIdx>,
         in_container: bool,
     ) -> Option<ActionIdx> {

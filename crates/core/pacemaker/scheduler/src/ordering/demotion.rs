@@ -1,5 +1,6 @@
 //! Orders around a demotion that another order has caused, or that has already happened.
 
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Kind, Role, RscFlags, RscIdx};
 
@@ -29,8 +30,8 @@ impl Plan {
     /// Requires the events of an instance's parents that surround its demotion and promotion.
     pub(super) fn require_role_events(&mut self, rsc: RscIdx) {
         let Some(parent) = self[rsc].parent else { return };
-        for task in ["demote", "demoted", "promote", "promoted"] {
-            if let Some(event) = self.latest_action(parent, task, None) {
+        for task in [Task::Demote, Task::Demoted, Task::Promote, Task::Promoted] {
+            if let Some(event) = self.latest_action(parent, &task, None) {
                 self.actions.set_flag(event, OPTIONAL, false);
             }
         }
@@ -41,21 +42,22 @@ impl Plan {
     fn omitted_promotion(&self, demote: ActionIdx) -> Option<ActionIdx> {
         let action = &self.actions[demote];
         let runs = action.is(ActionFlags::RUNNABLE) && !action.is(OPTIONAL);
-        let rsc = action.rsc.filter(|_| runs && &*action.task == "demote")?;
+        let rsc = action.rsc.filter(|_| runs && action.task == Task::Demote)?;
         let is_missed = mutant::active("SCHED-16/remove")
             || (mutant::active("SCHED-16/weaken") && self[rsc].is(RscFlags::NOTIFY));
         if self[rsc].kind() != Kind::Primitive || self[rsc].next_role != Role::Promoted || is_missed
         {
             return None;
         }
-        self.latest_action(rsc, "promote", action.node).filter(|at| self.actions[*at].is(OPTIONAL))
+        self.latest_action(rsc, &Task::Promote, action.node)
+            .filter(|at| self.actions[*at].is(OPTIONAL))
     }
 
     pub(super) fn stays_active(&self, rsc: RscIdx) -> bool {
         if self[rsc].kind() != Kind::Primitive {
             return self[rsc].children.iter().any(|child| self.stays_active(*child));
         }
-        let stop = self.latest_action(rsc, "stop", None);
+        let stop = self.latest_action(rsc, &Task::Stop, None);
         !self[rsc].running_on.is_empty() && stop.is_some_and(|at| self.actions[at].is(OPTIONAL))
     }
 
@@ -63,11 +65,11 @@ impl Plan {
     /// because nothing is left to stop or demote.
     pub(super) fn is_already_satisfied(&self, first: ActionIdx, then: ActionIdx) -> bool {
         let role = match self.task_of_instance(first) {
-            "demote" | "demoted" => Role::Promoted,
-            "stop" | "stopped" if !mutant::active("SCHED-17/weaken") => Role::Started,
+            Task::Demote | Task::Demoted => Role::Promoted,
+            Task::Stop | Task::Stopped if !mutant::active("SCHED-17/weaken") => Role::Started,
             _ => return false,
         };
-        matches!(&*self.actions[then].task, "stop" | "demote")
+        matches!(self.actions[then].task, Task::Stop | Task::Demote)
             && self.actions[first].rsc.is_some_and(|rsc| self.is_below(rsc, role))
             && !mutant::active("SCHED-17/remove")
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx};
@@ -12,16 +13,16 @@ const OPTIONAL: ActionFlags = ActionFlags::OPTIONAL;
 const RUNNABLE: ActionFlags = ActionFlags::RUNNABLE;
 
 /// The role that a stop or demotion ends.
-fn role_ended_by(task: &str) -> Option<Role> {
+fn role_ended_by(task: &Task) -> Option<Role> {
     match task {
-        "stop" | "stopped" => Some(Role::Started),
-        "demote" | "demoted" => Some(Role::Promoted),
+        Task::Stop | Task::Stopped => Some(Role::Started),
+        Task::Demote | Task::Demoted => Some(Role::Promoted),
         _ => None,
     }
 }
 
 fn resource_and_role(end: &End) -> Option<(RscIdx, Role)> {
-    end.rsc.zip(role_ended_by(end.task.as_deref()?))
+    end.rsc.zip(role_ended_by(end.task.as_ref()?))
 }
 
 impl Plan {
@@ -61,7 +62,7 @@ impl Plan {
                 if role == Role::Promoted {
                     has_changed |= !mutant::active("SCHED-18/weaken") && self.require_demotion(rsc);
                 } else if may_restart && self.stays_active(rsc) {
-                    has_changed |= self.require(rsc, "start");
+                    has_changed |= self.require(rsc, &Task::Start);
                 }
                 // [SCHED-44] The orders of a group or clone do not keep its members from migrating.
                 has_changed |= self.verdict.is_planned && self.cancel_migration(rsc);
@@ -86,8 +87,8 @@ impl Plan {
         if self[rsc].kind() != Kind::Primitive {
             return self[rsc].children.iter().any(|child| self.gains_role(*child, role));
         }
-        let task = if role == Role::Promoted { "promote" } else { "start" };
-        self.latest_action(rsc, task, None)
+        let task = if role == Role::Promoted { Task::Promote } else { Task::Start };
+        self.latest_action(rsc, &task, None)
             .is_some_and(|at| self.actions[at].is(RUNNABLE) && !self.actions[at].is(OPTIONAL))
     }
 
@@ -104,9 +105,9 @@ impl Plan {
     /// Whether the transition takes a resource out of a role, if only for a while. A clone loses
     /// the role if all instances that have it do; `node` limits that to the instances there.
     fn loses_role(&self, rsc: RscIdx, role: Role, node: Option<NodeIdx>) -> bool {
-        let task = if role == Role::Promoted { "demote" } else { "stop" };
+        let task = if role == Role::Promoted { Task::Demote } else { Task::Stop };
         let goes_down = |member: &RscIdx| {
-            self.latest_action(*member, task, None).is_some_and(|at| {
+            self.latest_action(*member, &task, None).is_some_and(|at| {
                 let flags = self.actions[at].flags;
                 flags.has(RUNNABLE) && !flags.any(OPTIONAL | ActionFlags::MIGRATABLE)
             })
@@ -128,10 +129,10 @@ impl Plan {
 
     /// Demotes an instance that was to stay promoted, and promotes it again if that is possible.
     fn require_demotion(&mut self, rsc: RscIdx) -> bool {
-        if !self.require(rsc, "demote") {
+        if !self.require(rsc, &Task::Demote) {
             return false;
         }
-        self.require(rsc, "promote");
+        self.require(rsc, &Task::Promote);
         self.require_role_events(rsc);
         // A demotion cancels the instance's recurring operations.
         for at in self[rsc].actions.clone() {
@@ -143,7 +144,7 @@ impl Plan {
     }
 
     /// Requires an action, and returns whether it was optional.
-    fn require(&mut self, rsc: RscIdx, task: &str) -> bool {
+    fn require(&mut self, rsc: RscIdx, task: &Task) -> bool {
         let found = self.latest_action(rsc, task, None);
         let Some(at) = found.filter(|at| self.actions[*at].is(OPTIONAL)) else { return false };
         self.actions.set_flag(at, OPTIONAL, false);
@@ -158,7 +159,7 @@ impl Plan {
             return;
         }
         for then in self.actions.latest_first() {
-            if !matches!(&*self.actions[then].task, "stop" | "demote")
+            if !matches!(self.actions[then].task, Task::Stop | Task::Demote)
                 || !self.belongs_in_graph(then)
             {
                 continue;
@@ -177,7 +178,7 @@ impl Plan {
     /// Whether a stop or demotion is unrunnable, and has nothing to do on an online node.
     fn is_unreachable(&self, at: ActionIdx) -> bool {
         let action = &self.actions[at];
-        let Some((rsc, role)) = action.rsc.zip(role_ended_by(self.task_of_instance(at))) else {
+        let Some((rsc, role)) = action.rsc.zip(role_ended_by(&self.task_of_instance(at))) else {
             return false;
         };
         let is_away = |node: &NodeIdx| !self[*node].online || self.stays_disconnected(*node);

@@ -1,6 +1,7 @@
 //! Blocks the actions that the planner holds.
 
 use cib_status::{Held, Hold, Selection};
+use pcmk_types::Task;
 use sched_model::reasons::Cause;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, Role, RscFlags, RscIdx};
 
@@ -19,7 +20,7 @@ impl Plan {
     /// The hold that keeps this partition from fencing a node.
     pub fn fencing_hold(&self, node: NodeIdx) -> Option<&Hold> {
         let mut holds = self.verdict.holds.iter();
-        holds.find(|hold| hold.held.task() == "stonith" && *hold.node == *self[node].name)
+        holds.find(|hold| hold.held == Held::Fencing && *hold.node == *self[node].name)
     }
 
     pub(crate) fn hold_cause(&self, at: ActionIdx) -> Option<Cause> {
@@ -31,7 +32,7 @@ impl Plan {
         let resource = &self[rsc];
         let is_wanted = resource.running_on.is_empty() && resource.next_role != Role::Stopped;
         let mut holds = self.verdict.holds.iter().filter(|_| is_wanted);
-        let hold = holds.find(|hold| hold.covers(Held::Connection.task(), &resource.id))?;
+        let hold = holds.find(|hold| hold.covers(&Held::Connection.task(), &resource.id))?;
         Some(self.cause_of(hold))
     }
 
@@ -75,7 +76,7 @@ impl Plan {
         for node in self.node_order.clone() {
             let is_missing = |at: &ActionIdx| {
                 let action = &self.actions[*at];
-                action.node == Some(node) && &*action.task == "monitor" && is_blocked(self, *at)
+                action.node == Some(node) && action.task == Task::Monitor && is_blocked(self, *at)
             };
             let is_idle = self.verdict.idle_nodes.contains(&*self[node].name);
             if !self.verdict.is_planned || !self[node].pending || self[node].unclean || is_idle {
@@ -104,7 +105,7 @@ impl Plan {
     /// The actions that precede the connection to a remote node. Holding one would be a deadlock.
     fn needed_to_connect(&self, node: &str) -> std::collections::BTreeSet<ActionIdx> {
         let connection = self.node_named(node).and_then(|node| self[node].connection);
-        let start = connection.and_then(|rsc| self.latest_action(rsc, "start", None));
+        let start = connection.and_then(|rsc| self.latest_action(rsc, &Task::Start, None));
         let inputs = start.map(|start| self.inputs_through(start, |_| true));
         inputs.into_iter().flatten().chain(start).collect()
     }

@@ -1,5 +1,6 @@
 //! Relations that cannot be kept.
 
+use pcmk_types::Task;
 use sched_model::{ActionIdx, NodeIdx, Relation, RscIdx};
 
 use crate::plan::Plan;
@@ -40,7 +41,7 @@ impl Plan {
         }
         input.how == Relation::IF_ON_SAME_NODE_OR_TARGET
             && rsc.is_some()
-            && &*self.actions[action].task == "migrate_to"
+            && self.actions[action].task == Task::MigrateTo
             && self.has_loop(action, action, at)
     }
 }

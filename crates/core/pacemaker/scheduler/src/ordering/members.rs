@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, NodeIdx, RscIdx};
 
 use crate::actions::atomic_task;
@@ -80,12 +81,12 @@ impl Plan {
         node: Option<NodeIdx>,
         mut on_found: impl FnMut(ActionIdx, CountedAction),
     ) -> MemberTally {
-        let (task, mut tally) = (&*self.actions[action].task, MemberTally::default());
+        let (task, mut tally) = (&self.actions[action].task, MemberTally::default());
         let member_task = atomic_task(task, true);
         for member in &self[group].children {
             tally.shares_task =
                 tally.shares_task || self.latest_action(*member, task, node).is_some();
-            match self.latest_action(*member, member_task, node) {
+            match self.latest_action(*member, &member_task, node) {
                 Some(found) => {
                     let how = CountedAction {
                         flags: self.actions[found].flags,
@@ -94,7 +95,7 @@ impl Plan {
                     tally.count(how, 1);
                     on_found(found, how);
                 }
-                None => tally.is_incomplete = !matches!(member_task, "stop" | "demote"),
+                None => tally.is_incomplete = !matches!(member_task, Task::Stop | Task::Demote),
             }
         }
         tally

@@ -22,6 +22,7 @@ mod update;
 
 use std::collections::BTreeSet;
 
+use pcmk_types::Task;
 use sched_model::{ActionFlags, ActionIdx, Relation, Role, RscIdx};
 
 pub(crate) use self::blocked::Blocking;
@@ -124,8 +125,8 @@ impl Plan {
             (None, Some(task)) => {
                 let found = self.actions_for(rsc, task, None);
                 // Histories are deleted by actions of either name.
-                let is_short = found.is_empty() && &**task == "lrm_delete";
-                if is_short { self.actions_for(rsc, "delete", None) } else { found }
+                let is_short = found.is_empty() && *task == Task::LrmDelete;
+                if is_short { self.actions_for(rsc, &Task::Delete, None) } else { found }
             }
             (None, None) => Vec::new(),
         }
@@ -134,7 +135,7 @@ impl Plan {
     fn order_from(&mut self, rsc: RscIdx, order: &Order) {
         let mut firsts = self.actions_meant(rsc, &order.first);
         if firsts.is_empty() && order.then.rsc != Some(rsc) {
-            firsts.extend(self.first_to_be(rsc, order.first.task.as_deref()));
+            firsts.extend(self.first_to_be(rsc, order.first.task.as_ref()));
         }
         let then_rsc = match (order.then.rsc, order.then.action) {
             (Some(rsc), _) => Some(rsc),
@@ -153,15 +154,15 @@ impl Plan {
     }
 
     /// An action that was not made yet; made, unless the resource is where it leads.
-    fn first_to_be(&mut self, rsc: RscIdx, task: Option<&str>) -> Option<ActionIdx> {
+    fn first_to_be(&mut self, rsc: RscIdx, task: Option<&Task>) -> Option<ActionIdx> {
         let task = task?;
         let role = self.state(rsc, true);
-        if (role == Role::Stopped && task == "stop")
-            || (role == Role::Unpromoted && task == "demote")
+        if (role == Role::Stopped && *task == Task::Stop)
+            || (role == Role::Unpromoted && *task == Task::Demote)
         {
             return None;
         }
-        Some(self.task_action(rsc, task, None, true))
+        Some(self.task_action(rsc, task.clone(), None, true))
     }
 
     fn order_to(&mut self, first: Option<ActionIdx>, rsc: RscIdx, order: &Order) {

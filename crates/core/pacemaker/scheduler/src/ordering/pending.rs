@@ -3,6 +3,7 @@
 //! A graph can wait only for its own actions, so it repeats the pending one. The executor runs
 //! the repetition after the original.
 
+use pcmk_types::Task;
 use sansio::mutant;
 use sched_model::{ActionFlags, ActionIdx, Relation, RscIdx};
 
@@ -11,7 +12,7 @@ use crate::plan::Plan;
 impl Plan {
     /// Whether a resource counts as promoted only because its promotion is pending.
     pub(crate) fn repeats_promotion(&self, rsc: RscIdx) -> bool {
-        self[rsc].pending_task.as_deref() == Some("promote") && !mutant::active("SCHED-15/remove")
+        self[rsc].pending_task == Some(Task::Promote) && !mutant::active("SCHED-15/remove")
     }
 
     /// A repeated start is optional, or it would restart the resource. The graph therefore omits
@@ -24,8 +25,8 @@ impl Plan {
         for start in self.actions.latest_first() {
             let action = &self.actions[start];
             if let Some(rsc) =
-                action.rsc.filter(|_| action.is(repeated) && &*action.task == "start")
-                && self[rsc].pending_task.as_deref() == Some("start")
+                action.rsc.filter(|_| action.is(repeated) && action.task == Task::Start)
+                && self[rsc].pending_task == Some(Task::Start)
                 && self.belongs_in_graph(start)
             {
                 for dependent in self.dependents_of_parents(rsc, start) {

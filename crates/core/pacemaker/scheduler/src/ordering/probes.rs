@@ -1,5 +1,6 @@
 //! Probes come before what depends on what they find.
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use sched_model::{ActionFlags, ActionIdx, Kind, Relation, Role, RscIdx};
 
@@ -33,9 +34,9 @@ impl Plan {
     /// The stops that precede a primitive's start, or the demotions that precede its promotion.
     fn inverse_actions(&mut self, action: ActionIdx) -> Vec<ActionIdx> {
         let rsc = self.actions[action].rsc.filter(|rsc| self[*rsc].kind() == Kind::Primitive);
-        let mut found = match (rsc, &*self.actions[action].task) {
-            (Some(rsc), "start") => self.actions_for(rsc, "stop", None),
-            (Some(rsc), "promote") => self.actions_for(rsc, "demote", None),
+        let mut found = match (rsc, &self.actions[action].task) {
+            (Some(rsc), Task::Start) => self.actions_for(rsc, &Task::Stop, None),
+            (Some(rsc), Task::Promote) => self.actions_for(rsc, &Task::Demote, None),
             _ => Vec::new(),
         };
         found.retain(|inverse| !self.actions[*inverse].is(ActionFlags::PSEUDO));
@@ -49,7 +50,7 @@ impl Plan {
             }
             return;
         }
-        for probe in self.actions_for(rsc, "monitor", None) {
+        for probe in self.actions_for(rsc, &Task::Monitor, None) {
             let precedes_stops = !self.awaits_unfencing(probe);
             for at in (0..self.actions[probe].after.len()).rev() {
                 let after = self.actions[probe].after[at];
@@ -75,7 +76,7 @@ impl Plan {
             || self.actions[probe].is(ActionFlags::RUNNABLE)
             || how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
             || self.uber_parent(own) != clone
-            || &*self.actions[after].task != "start"
+            || self.actions[after].task != Task::Start
         {
             return;
         }
@@ -84,7 +85,7 @@ impl Plan {
             let Some(rsc) = self.actions[then].rsc else { continue };
             if self[rsc].running_on.is_empty()
                 && self.uber_parent(rsc) == clone
-                && &*self.actions[then].task == "start"
+                && self.actions[then].task == Task::Start
             {
                 let how = Relation::ORDERED | Relation::UNRUNNABLE_FIRST_BLOCKS;
                 self.actions.order(probe, then, how);
@@ -101,7 +102,7 @@ impl Plan {
     ) {
         let Some(probed) = self.actions[probe].rsc else { return };
         if self[probed].kind() != Kind::Primitive
-            || &*self.actions[probe].task != "monitor"
+            || self.actions[probe].task != Task::Monitor
             || self.actions[after].is(ActionFlags::DETECT_LOOP)
         {
             return;
@@ -158,7 +159,7 @@ impl Plan {
         if order.how.is_none() || Some(first_rsc) == then_rsc {
             return;
         }
-        let stops = |end: &End| end.task.as_deref() == Some("stop");
+        let stops = |end: &End| end.task == Some(Task::Stop);
         if order.then.task.is_none() || !stops(&order.first) {
             return;
         }
@@ -177,12 +178,12 @@ impl Plan {
         {
             how = order.how;
         }
-        let mut probes = self.actions_for(first_rsc, "monitor", None);
+        let mut probes = self.actions_for(first_rsc, &Task::Monitor, None);
         probes.retain(|probe| !self.awaits_unfencing(*probe));
         if probes.is_empty() {
             return;
         }
-        let thens = match (order.then.action, then_rsc, order.then.task.as_deref()) {
+        let thens = match (order.then.action, then_rsc, order.then.task.as_ref()) {
             (Some(then), ..) => vec![then],
             (None, Some(rsc), Some(task)) => self.actions_for(rsc, task, None),
             _ => Vec::new(),
@@ -201,7 +202,7 @@ impl Plan {
         let mut inputs = self.actions[probe].before.iter().map(|edge| &self.actions[edge.action]);
         self.verdict.is_planned
             && inputs.any(|input| {
-                &*input.task == "stonith"
+                input.task == Task::Stonith
                     && input.meta("stonith_action") == Some("on")
                     && !input.is(ActionFlags::OPTIONAL)
             })
@@ -210,11 +211,11 @@ impl Plan {
     fn waits_for_probe(&self, probe: ActionIdx, then: ActionIdx) -> bool {
         let (probe, then) = (&self.actions[probe], &self.actions[then]);
         let same = probe.node.is_some() && probe.node == then.node;
-        match &*then.task {
-            "stonith" if same => {
+        match then.task {
+            Task::Stonith if same => {
                 !then.meta("stonith_action").is_some_and(|op| op.eq_ignore_ascii_case("on"))
             }
-            "do_shutdown" => probe.node.is_none() || then.node.is_none() || same,
+            Task::DoShutdown => probe.node.is_none() || then.node.is_none() || same,
             _ => true,
         }
     }

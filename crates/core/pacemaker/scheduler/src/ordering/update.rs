@@ -1,5 +1,6 @@
 //! What one end of a relation means for the other.
 
+use pcmk_types::Task;
 use pcmk_types::key::{notify_key, op_key, parse_op_key};
 use sched_model::{
     ActionFlags, ActionIdx, Kind, NodeIdx, Relation, Role, RscFlags, RscIdx, Whence,
@@ -85,7 +86,7 @@ impl Plan {
             && !self.actions[then].is(OPTIONAL)
         {
             self.actions[original].flags.set(OPTIONAL);
-            if &*self.actions[original].task == "reload-agent" {
+            if self.actions[original].task == Task::ReloadAgent {
                 self[rsc].flags.clear(RscFlags::RELOAD);
             }
         }
@@ -116,7 +117,7 @@ impl Plan {
     fn node_for_order(&self, action: ActionIdx) -> Option<NodeIdx> {
         let action = &self.actions[action];
         match action.rsc {
-            Some(rsc) if self[rsc].kind() == Kind::Group && &*action.task == "start" => {
+            Some(rsc) if self[rsc].kind() == Kind::Group && action.task == Task::Start => {
                 self.location(rsc, Whence::Assigned)
             }
             _ => action.node,
@@ -148,16 +149,16 @@ impl Plan {
             return None;
         }
         let done = match task {
-            "stop" | "stopped" => "stopped",
-            "start" | "running" => "running",
-            "promote" | "promoted" => "promoted",
-            "demote" | "demoted" => "demoted",
-            "notified" => "notified",
+            Task::Stop | Task::Stopped => Task::Stopped,
+            Task::Start | Task::Running => Task::Running,
+            Task::Promote | Task::Promoted => Task::Promoted,
+            Task::Demote | Task::Demoted => Task::Demoted,
+            Task::Notified => Task::Notified,
             _ => return None,
         };
         let notifies = self[rsc].is(RscFlags::NOTIFY)
             && (self[rsc].kind() == Kind::Clone || self.is_bundled(rsc));
-        Some(if notifies { notify_key(id, "confirmed-post", done) } else { op_key(id, done, 0) })
+        Some(if notifies { notify_key(id, "confirmed-post", &done) } else { op_key(id, &done, 0) })
     }
 
     fn flags_for_order(&mut self, action: ActionIdx, node: Option<NodeIdx>) -> ActionFlags {
@@ -208,7 +209,7 @@ impl Plan {
             .rsc
             .is_some_and(|rsc| !self[rsc].is(RscFlags::MANAGED) && self[rsc].is(RscFlags::BLOCKED))
             && !action.is(RUNNABLE)
-            && &*action.task == "stop"
+            && action.task == Task::Stop
     }
 
     /// Relations by which one action being needed makes the other needed.
@@ -439,10 +440,10 @@ impl Plan {
         if action.is(OPTIONAL) {
             let role = self.state(rsc, true);
             let only_there = action.node.is_some_and(|node| self[rsc].running_on == [node]);
-            let there = match &*action.task {
-                "stop" => role == Role::Stopped,
-                "start" => role >= Role::Started && only_there,
-                "promote" => role == Role::Promoted && only_there && self.verdict.is_planned,
+            let there = match action.task {
+                Task::Stop => role == Role::Stopped,
+                Task::Start => role >= Role::Started && only_there,
+                Task::Promote => role == Role::Promoted && only_there && self.verdict.is_planned,
                 _ => false,
             };
             if there {

@@ -1,5 +1,6 @@
 //! What counts before anything is placed: locks, locations, stickiness, failures.
 
+use pcmk_types::Task;
 use pcmk_types::number::integer;
 use pcmk_types::score::{INFINITY, add_scores};
 use sched_model::failcount::Counting;
@@ -62,7 +63,7 @@ impl Plan {
             }
             return;
         }
-        if self.actions_on(rsc, "clear_failcount", node).is_empty()
+        if self.actions_on(rsc, &Task::ClearFailcount, node).is_empty()
             && let Some(banned) = self.threshold_reached(rsc, node)
         {
             self.because(|cluster| causes::failures(cluster, rsc, node));

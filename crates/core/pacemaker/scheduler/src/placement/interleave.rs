@@ -1,5 +1,6 @@
 //! Placement decisions that look ahead to the pairing of interleaved instances.
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
@@ -20,7 +21,7 @@ impl Plan {
             self.is_fully_managed(*instance)
                 && self.location(*instance, Whence::Assigned).is_some_and(|node| {
                     prerequisites.iter().any(|first| self.will_be_absent(*first, node))
-                        || self.missing_partner(clone, "promote", node).is_some()
+                        || self.missing_partner(clone, &Task::Promote, node).is_some()
                 })
         });
         instances
@@ -28,7 +29,7 @@ impl Plan {
 
     /// Assigns the clones whose promotions decide where this one can be promoted.
     pub(super) fn assign_promotion_prerequisites(&mut self, clone: RscIdx) {
-        for (first, role) in self.partners(clone, "promote", false).collect::<Vec<_>>() {
+        for (first, role) in self.partners(clone, &Task::Promote, false).collect::<Vec<_>>() {
             if role == Role::Promoted && !self[first].is(RscFlags::ASSIGNING) {
                 self.assign(first, None, true);
             }
@@ -40,21 +41,21 @@ impl Plan {
     fn partners(
         &self,
         clone: RscIdx,
-        task: &str,
+        task: &Task,
         is_promoted: bool,
     ) -> impl Iterator<Item = (RscIdx, Role)> {
-        let counts_one_way = self.verdict.is_planned && task == "promote" && !is_promoted;
+        let counts_one_way = self.verdict.is_planned && *task == Task::Promote && !is_promoted;
         let orders = if is_true(self[clone].meta("interleave")) { &self.orders[..] } else { &[] };
         orders.iter().filter_map(move |order| {
             let first =
                 order.first.rsc.filter(|it| *it != clone && self[*it].kind() == Kind::Clone)?;
-            let role = match order.first.task.as_deref()? {
-                "start" | "running" => Role::Started,
-                "promote" | "promoted" => Role::Promoted,
+            let role = match order.first.task.as_ref()? {
+                Task::Start | Task::Running => Role::Started,
+                Task::Promote | Task::Promoted => Role::Promoted,
                 _ => return None,
             };
             let binds = order.then.rsc == Some(clone)
-                && order.then.task.as_deref() == Some(task)
+                && order.then.task.as_ref() == Some(task)
                 && (order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
                     || order.how.has(Relation::ASYMMETRIC) && counts_one_way);
             binds.then_some((first, role))
@@ -65,7 +66,7 @@ impl Plan {
     pub(crate) fn missing_partner(
         &self,
         clone: RscIdx,
-        task: &str,
+        task: &Task,
         node: NodeIdx,
     ) -> Option<(RscIdx, Role)> {
         let is_promoted = self[clone].children.iter().any(|instance| {
@@ -93,7 +94,7 @@ impl Plan {
                 if let Some(first) = order.first.rsc
                     && self[first].kind() == Kind::Clone
                     && order.how.has(Relation::UNRUNNABLE_FIRST_BLOCKS)
-                    && matches!(order.then.task.as_deref(), Some("start" | "promote"))
+                    && matches!(order.then.task.as_ref(), Some(Task::Start | Task::Promote))
                     && !found.contains(&first)
                 {
                     found.push(first);

@@ -1,5 +1,6 @@
 //! Placing a primitive.
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 use sched_model::failcount::Counting;
@@ -230,11 +231,11 @@ impl Plan {
     fn adjust_actions_of_stopped(&mut self, rsc: RscIdx) {
         for action in self[rsc].actions.clone() {
             let action = &mut self.actions[action];
-            match &*action.task {
-                "stop" => action.flags.clear(ActionFlags::OPTIONAL),
-                "start" => action.flags.clear(ActionFlags::RUNNABLE),
+            match action.task {
+                Task::Stop => action.flags.clear(ActionFlags::OPTIONAL),
+                Task::Start => action.flags.clear(ActionFlags::RUNNABLE),
                 // [SCHED-22] A demotion waits for the cancellation of the promoted role's monitor.
-                "cancel" if !action.after.is_empty() && !mutant::active("SCHED-22/remove") => {}
+                Task::Cancel if !action.after.is_empty() && !mutant::active("SCHED-22/remove") => {}
                 _ => {
                     let recurs = action.meta("interval").is_some_and(|interval| interval != "0");
                     if recurs && action.expected_rc != Some("7") {

@@ -2,6 +2,7 @@
 
 use cib_status::{ClaimEntry, OwedNotification};
 use ha_xml::{Document, Form};
+use pcmk_types::Task;
 
 use crate::cluster::{LOST, Small, entry, primitive};
 use crate::orders::assert_sequence;
@@ -48,7 +49,7 @@ fn owed_start(on_two: String) -> Small {
     );
     let mut history = Document::parse(entry("db", "start", 0).as_bytes()).unwrap();
     let root = history.root().id();
-    OwedNotification { task: "start", nodes: "one two" }.write(&mut history, root);
+    OwedNotification { task: Task::Start, nodes: "one two" }.write(&mut history, root);
     Small::of(2).resource(&clone).history(1, on_two).history(0, history.to_text(Form::UNFORMATTED))
 }
 
@@ -65,7 +66,7 @@ fn an_owed_notification_waits_for_the_probe_of_a_claim() {
     let synapses = &plan.graph().synapses;
     let has_key = |it: &&transition::Synapse, key| &*it.actions[0].header.key == key;
     let probe = synapses.iter().find(|it| has_key(it, "db_monitor_0")).unwrap();
-    let notified = synapses.iter().filter(|it| it.actions[0].header.operation.as_ref() == "notify");
+    let notified = synapses.iter().filter(|it| it.actions[0].header.operation == Task::Notify);
     let notified = Vec::from_iter(notified.filter(|it| it.actions[0].header.node.is_some()));
     assert!(!notified.is_empty());
     for notification in notified {

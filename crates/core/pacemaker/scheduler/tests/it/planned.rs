@@ -1,5 +1,7 @@
 //! Where the plan for an input from the planner differs from upstream's.
 
+use pcmk_types::Task;
+
 use crate::cluster::{LOST, Small, entry, primitive};
 use crate::orders::assert_sequence;
 
@@ -139,7 +141,8 @@ fn a_remote_node_is_notified_through_its_new_connection() {
     let all = &plan.graph().synapses;
     let start = all.iter().find(|it| &*it.actions[0].header.key == "far_start_0").unwrap();
     let on_far = all.iter().filter(|it| it.actions[0].header.router.is_some());
-    let notes: Vec<_> = on_far.filter(|it| &*it.actions[0].header.operation == "notify").collect();
+    let notes: Vec<_> =
+        on_far.filter(|it| it.actions[0].header.operation == Task::Notify).collect();
     assert_eq!(notes.len(), 2, "{:?}", small.actions());
     for note in notes {
         assert_eq!(note.actions[0].header.router.as_deref(), Some("one"));

@@ -4,6 +4,7 @@
 //! before them, so that instances are notified even if an action fails. It also copies a resource's
 //! `priority` to its synapses, so the number alone does not show that a synapse is harmless.
 
+use pcmk_types::Task;
 use pcmk_types::score::INFINITY;
 use sansio::mutant;
 
@@ -36,7 +37,7 @@ fn is_harmless(synapse: &Synapse) -> bool {
     let changes_nothing = |action: &Action| match action.header.kind {
         Kind::Pseudo => !is_fencing(action),
         Kind::Resource => {
-            &*action.header.operation == "notify" && action.meta("notify_type") != Some("pre")
+            action.header.operation == Task::Notify && action.meta("notify_type") != Some("pre")
         }
         Kind::Cluster => false,
     };
@@ -44,5 +45,5 @@ fn is_harmless(synapse: &Synapse) -> bool {
 }
 
 fn is_fencing(action: &Action) -> bool {
-    action.header.operation.eq_ignore_ascii_case("stonith")
+    action.header.operation.eq_ignore_case(&Task::Stonith)
 }

@@ -14,7 +14,7 @@ fn start(imagined: &mut Imagined, rc: i32, now: i64) {
     let history = imagined.history(state, "db", "db", &DUMMY).unwrap();
     let outcome = Outcome {
         rsc: "db",
-        task: "start",
+        task: &Task::Start,
         interval_ms: 0,
         rc,
         expected: 0,

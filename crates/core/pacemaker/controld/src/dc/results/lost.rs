@@ -2,10 +2,10 @@
 
 use cib_status::{Record, Times};
 use ha_xml::Document;
-use pcmk_types::ExecStatus;
 use pcmk_types::FeatureSet;
 use pcmk_types::key::op_key;
 use pcmk_types::ocf;
+use pcmk_types::{ExecStatus, Task};
 use transition::Action;
 
 use crate::xml::{add, element, set};
@@ -19,17 +19,17 @@ pub(super) fn timeout_entry(
     time_s: i64,
 ) -> Option<(String, Document)> {
     let header = &action.header;
-    let unrecorded = ["cancel", "delete", "notify", "meta-data"];
+    let unrecorded = [Task::Cancel, Task::Delete, Task::Notify, Task::MetaData];
     let (Some(place), Some(rsc)) = (&header.node, &action.resource) else { return None };
-    if unrecorded.contains(&&*header.operation) {
+    if unrecorded.contains(&header.operation) {
         return None;
     }
     let feature_set = feature_set.to_string();
     let interval = action.interval_ms();
     let operation = op_key(&rsc.id, &header.operation, interval);
     let failure = format!("{}_last_failure_0", rsc.id);
-    let ids = match &*header.operation {
-        "migrate_to" | "migrate_from" => vec![operation.clone()],
+    let ids = match header.operation {
+        Task::MigrateTo | Task::MigrateFrom => vec![operation.clone()],
         _ if interval > 0 => vec![failure],
         _ => vec![format!("{}_last_0", rsc.id), failure],
     };

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
 use planner::{Doubts, Guard, Held, Holder};
@@ -140,7 +141,7 @@ impl<'a> Gate<'a> {
         let is_unsent = |at| is_due(walk, at) && !walk.is_under_way(at);
         self.limits.queues_probes
             && action.interval_ms() > 0
-            && &*action.header.operation == "monitor"
+            && action.header.operation == Task::Monitor
             && (self.index.probes_on.get(&router(action).to_lowercase()).rev())
                 .any(|at| is_unsent(at) && self.may_queue(walk.action(at)))
     }
@@ -156,7 +157,8 @@ impl<'a> Gate<'a> {
     /// [CTRL-37] After a controller restart, only a probe shows what is promoted on its node.
     /// The graph orders starts after probes, but not promotions.
     fn may_promote(&self, walk: &Walk, action: &Action) -> bool {
-        let resource = action.resource.as_ref().filter(|_| &*action.header.operation == "promote");
+        let resource =
+            action.resource.as_ref().filter(|_| action.header.operation == Task::Promote);
         resource.is_none_or(|resource| {
             let clone = clone_name(resource);
             let mut probes = self.index.probes_of.get(&clone).filter(|at| walk.is_outstanding(*at));
@@ -177,12 +179,14 @@ impl<'a> Gate<'a> {
 
     /// Whether the planner holds an action. Upstream's scheduler does not know about holds.
     fn is_held(&self, action: &Action) -> bool {
-        let task = &*action.header.operation;
+        let task = &action.header.operation;
         self.doubts.holds().iter().any(|hold| match &action.resource {
             Some(resource) => {
                 hold.covers(task, &resource.id) && !self.reconnects.is_prerequisite(action)
             }
-            None => hold.held == Held::Fencing && task == "stonith" && hold.node == target(action),
+            None => {
+                hold.held == Held::Fencing && *task == Task::Stonith && hold.node == target(action)
+            }
         })
     }
 
@@ -208,11 +212,12 @@ impl<'a> Gate<'a> {
 
     /// [REM-8] [REM-9] The graph does not wait for a remote node whose history may be incomplete.
     fn awaits_remote_node(&self, action: &Action) -> bool {
-        let operation = &*action.header.operation;
-        let activates = matches!(operation, "start" | "promote");
+        let operation = &action.header.operation;
+        let activates = matches!(operation, Task::Start | Task::Promote);
         action.resource.as_ref().filter(|_| activates).is_some_and(|resource| {
-            let may_be_on =
-                |node: &String| self.doubts.may_be_on(node, &resource.id, operation == "promote");
+            let may_be_on = |node: &String| {
+                self.doubts.may_be_on(node, &resource.id, *operation == Task::Promote)
+            };
             let is_doubtful = self.awaited_remotes.iter().any(may_be_on);
             self.probes_connection || (is_doubtful && !self.reconnects.is_prerequisite(action))
         })
@@ -221,7 +226,7 @@ impl<'a> Gate<'a> {
     /// [REM-16] After `crm_resource --refresh`, a healthy node has no host until its connection
     /// is probed. A probe that finds the connection aborts the transition.
     fn may_fence(&self, action: &Action) -> bool {
-        let is_fencing = &*action.header.operation == "stonith";
+        let is_fencing = action.header.operation == Task::Stonith;
         let awaits_probe = self.probes_connection && self.doubts.has_no_host(target(action));
         !(is_fencing && awaits_probe)
     }
@@ -238,7 +243,7 @@ impl<'a> Gate<'a> {
     /// [CTRL-39] What a probe finds must be stopped before its node shuts down. The graph orders
     /// the shutdown only after the stops of known resources.
     fn may_shut_down(&self, walk: &Walk, action: &Action) -> bool {
-        let is_shutdown = &*action.header.operation == "do_shutdown"
+        let is_shutdown = action.header.operation == Task::DoShutdown
             && (!mutant::active("CTRL-39/weaken") || self.is_local(action));
         !is_shutdown
             || !self.index.probes_on.get(&router(action).to_lowercase()).any(|at| is_due(walk, at))
@@ -285,12 +290,12 @@ impl Executor for Gate<'_> {
     /// [CTRL-28] The result of fencing is always awaited, even with `op_no_wait`.
     fn initiate(&mut self, _: &Graph, at: ActionIx, action: &Action) -> Initiated {
         let waits = if is_no_wait(action) { Initiated::Done } else { Initiated::Sent };
-        let operation = &*action.header.operation;
+        let operation = &action.header.operation;
         match action.header.kind {
             Kind::Pseudo => {
-                if operation == "maintenance_nodes" {
+                if *operation == Task::MaintenanceNodes {
                     self.orders.push(Order::Maintenance(at));
-                } else if operation == "stonith" && !action.downed.is_empty() {
+                } else if *operation == Task::Stonith && !action.downed.is_empty() {
                     self.guard.on_success(action);
                     self.orders.push(Order::GuestFenced(at));
                 }
@@ -308,11 +313,11 @@ impl Executor for Gate<'_> {
                 }
                 waits
             }
-            Kind::Cluster if operation.eq_ignore_ascii_case("stonith") => {
+            Kind::Cluster if operation.eq_ignore_case(&Task::Stonith) => {
                 self.orders.push(Order::Fence(at));
                 if mutant::active("CTRL-28/remove") { Initiated::Done } else { Initiated::Sent }
             }
-            Kind::Cluster if operation == "do_shutdown" && self.is_local(action) => {
+            Kind::Cluster if *operation == Task::DoShutdown && self.is_local(action) => {
                 self.orders.push(Order::LocalShutdown);
                 Initiated::Done
             }
@@ -365,6 +370,6 @@ pub(crate) fn is_connection(action: &Action) -> bool {
 
 /// The remote node whose connection an action takes over from another host.
 pub(super) fn taken_over(action: &Action) -> Option<&str> {
-    let is_takeover = is_connection(action) && &*action.header.operation == "migrate_from";
+    let is_takeover = is_connection(action) && action.header.operation == Task::MigrateFrom;
     action.resource.as_ref().filter(|_| is_takeover).map(|resource| &*resource.id)
 }

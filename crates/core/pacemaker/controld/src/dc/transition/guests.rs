@@ -1,5 +1,6 @@
 //! Makes the fencing of a guest node wait for the probes of its container.
 
+use pcmk_types::Task;
 use planner::Doubts;
 use sansio::mutant;
 use transition::{Action, Graph, Input, Kind};
@@ -11,7 +12,7 @@ use super::reconnects::prerequisites;
 /// host's controller. The graph then takes the guest for fenced at once, although it may be running.
 pub(super) fn order_fencing_after_probes(graph: &mut Graph, doubts: &Doubts) {
     let is_guest_fencing = |action: &&Action| {
-        action.header.kind == Kind::Pseudo && &*action.header.operation == "stonith"
+        action.header.kind == Kind::Pseudo && action.header.operation == Task::Stonith
     };
     for index in 0..graph.synapses.len() {
         let fencing = graph.synapses[index].actions.iter().find(is_guest_fencing);

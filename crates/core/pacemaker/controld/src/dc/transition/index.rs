@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use pcmk_types::Task;
 use transition::{Action, ActionIx, Walk};
 
 use super::gate::{clone_name, is_connection, is_unfencing, router, taken_over};
@@ -65,7 +66,8 @@ impl Transition {
     /// The `migrate_from` that follows an action, if that is a `migrate_to`. One that repeats a
     /// pending migration may have other parameters than the service that is on its way.
     pub(crate) fn arrival_of(&self, action: &Action) -> Option<ActionIx> {
-        let execution = self.current.as_ref().filter(|_| &*action.header.operation == "migrate_to");
+        let execution =
+            self.current.as_ref().filter(|_| action.header.operation == Task::MigrateTo);
         let resource = execution.and(action.resource.as_ref())?;
         execution?.index.arrival_after(action).filter(|_| !self.doubts.is_departing(&resource.id))
     }
@@ -84,18 +86,18 @@ impl GraphIndex {
                 }
             } else if let Some(node) = taken_over(action) {
                 tables.takeovers.add(node.to_owned(), index);
-            } else if &*action.header.operation == "migrate_from" {
+            } else if action.header.operation == Task::MigrateFrom {
                 let ends = action.resource.as_ref().zip(action.meta("migrate_source"));
                 let departure = ends.map(|(it, node)| (it.id.to_string(), node.to_owned()));
                 tables.departures.extend(departure.zip(Some(index)));
-            } else if is_connection(action) && &*action.header.operation == "start" {
+            } else if is_connection(action) && action.header.operation == Task::Start {
                 tables.connecting.extend(action.resource.iter().map(|it| it.id.to_string()));
-            } else if action.header.operation.eq_ignore_ascii_case("cancel") {
+            } else if action.header.operation.eq_ignore_case(&Task::Cancel) {
                 tables.cancellations.add(action.header.key.to_string(), index);
             } else if let Some(resource) = &action.resource {
-                match &*action.header.operation {
-                    "delete" => tables.deletions.add(resource.id.to_string(), index),
-                    "start" => started.push(&*resource.id),
+                match action.header.operation {
+                    Task::Delete => tables.deletions.add(resource.id.to_string(), index),
+                    Task::Start => started.push(&*resource.id),
                     _ => {}
                 }
             }
@@ -112,9 +114,9 @@ impl GraphIndex {
 
     /// [CTRL-70] Whether an action follows a `migrate_to`: the arrival, or the stop on the source.
     pub(super) fn completes_migration(&self, action: &Action) -> bool {
-        match &*action.header.operation {
-            "migrate_from" => true,
-            "stop" => self.arrival_after(action).is_some(),
+        match action.header.operation {
+            Task::MigrateFrom => true,
+            Task::Stop => self.arrival_after(action).is_some(),
             _ => false,
         }
     }
@@ -142,16 +144,16 @@ impl GraphIndex {
     /// a stop or the fencing of a node.
     fn find_recovery(&self, walk: &Walk) -> Vec<ActionIx> {
         let actions = || walk.actions().map(|(_, action)| action);
-        let has_fencing =
-            actions().any(|action| &*action.header.operation == "stonith" && !is_unfencing(action));
-        let stops = actions().filter(|action| &*action.header.operation == "stop");
+        let has_fencing = actions()
+            .any(|action| action.header.operation == Task::Stonith && !is_unfencing(action));
+        let stops = actions().filter(|action| action.header.operation == Task::Stop);
         let stopped: BTreeSet<_> =
             stops.filter_map(|action| action.resource.as_ref().map(clone_name)).collect();
         let is_recovery = |action: &Action| {
             let Some(resource) = &action.resource else { return false };
-            match &*action.header.operation {
-                "stop" | "demote" | "migrate_to" | "migrate_from" => true,
-                "start" | "promote" => {
+            match action.header.operation {
+                Task::Stop | Task::Demote | Task::MigrateTo | Task::MigrateFrom => true,
+                Task::Start | Task::Promote => {
                     let name = clone_name(resource);
                     let is_probed = self.probes_of.get(&name).next().is_some();
                     has_fencing || !is_probed || stopped.contains(&name)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pcmk_types::Task;
 use pcmk_types::boolean::is_true;
 use pcmk_types::key::clone_strip;
 use transition::{Kind, Walk};
@@ -11,12 +12,16 @@ pub(super) fn are_incomplete(walk: &Walk) -> bool {
     let (mut announced, mut concluded) = (BTreeSet::new(), BTreeSet::new());
     for (at, action) in walk.actions().filter(|(_, it)| it.header.kind == Kind::Resource) {
         let Some(rsc) = action.resource.as_ref().map(|it| clone_strip(&it.id)) else { continue };
-        let task = action.meta("notify_operation").unwrap_or("start");
-        match &*action.header.operation {
-            "notify" if !walk.is_confirmed(at) || walk.is_failed(at) => return true,
-            "notify" if action.meta("notify_type") == Some("post") => concluded.insert((rsc, task)),
-            "notify" => announced.insert((rsc, task)),
-            "start" if action.meta("notify").is_some_and(is_true) => announced.insert((rsc, task)),
+        let task = action.meta("notify_operation").map_or(Task::Start, Task::from);
+        match action.header.operation {
+            Task::Notify if !walk.is_confirmed(at) || walk.is_failed(at) => return true,
+            Task::Notify if action.meta("notify_type") == Some("post") => {
+                concluded.insert((rsc, task))
+            }
+            Task::Notify => announced.insert((rsc, task)),
+            Task::Start if action.meta("notify").is_some_and(is_true) => {
+                announced.insert((rsc, task))
+            }
             _ => continue,
         };
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pcmk_types::Task;
 use pcmk_types::key::clone_strip;
 use planner::Doubts;
 use transition::{Action, Graph};
@@ -41,7 +42,7 @@ pub(super) fn obsolete(graph: &Graph, doubts: &Doubts) -> Option<String> {
 /// The node that an action fences, or whose connection it changes or probes. The scheduler may
 /// leave such a node's probes to a later transition.
 fn disturbed_node(action: &Action) -> Option<&str> {
-    if &*action.header.operation == "stonith" {
+    if action.header.operation == Task::Stonith {
         return Some(target(action));
     }
     let changes_connection = is_connection(action) && action.interval_ms() == 0;

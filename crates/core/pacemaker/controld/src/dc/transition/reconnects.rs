@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pcmk_types::Task;
 use planner::Doubts;
 use sansio::mutant;
 use transition::{Action, Graph, Input, Synapse, Walk};
@@ -69,9 +70,11 @@ impl Reconnects {
 
 /// The node that an action connects to or fences.
 fn recovered_node(action: &Action) -> Option<&str> {
-    match &*action.header.operation {
-        "start" if is_connection(action) => action.resource.as_ref().map(|resource| &*resource.id),
-        "stonith" if !action.downed.is_empty() => Some(target(action)),
+    match action.header.operation {
+        Task::Start if is_connection(action) => {
+            action.resource.as_ref().map(|resource| &*resource.id)
+        }
+        Task::Stonith if !action.downed.is_empty() => Some(target(action)),
         _ => None,
     }
 }
@@ -83,10 +86,10 @@ fn connects_to_new_guest(graph: &Graph, action: &Action) -> bool {
         let actions = graph.synapses.iter().flat_map(|synapse| &synapse.actions);
         let own =
             actions.filter(|other| other.resource.as_ref().is_some_and(|r| *r.id == *container));
-        let has = |task: &str| {
-            own.clone().any(|other| *other.header.operation == *task && other.interval_ms() == 0)
+        let has = |task: Task| {
+            own.clone().any(|other| other.header.operation == task && other.interval_ms() == 0)
         };
-        has("start") && !has("monitor")
+        has(Task::Start) && !has(Task::Monitor)
     })
 }
 

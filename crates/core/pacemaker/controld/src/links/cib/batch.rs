@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use ha_xml::{Document, NodeRef};
+use pcmk_types::Task;
 use sansio::{Mono, Now};
 
 /// How long a pending entry waits for the result that makes it unnecessary.
@@ -35,7 +36,8 @@ impl HistoryUpdate {
         let first = cib_status::Entry(entry(status)?);
         // A claim or a correction has other parts, and must not be replaced while it waits.
         let is_result = first.0.attr("crm-debug-origin") == Some("do_update_resource");
-        (is_result && matches!(first.task(), "monitor" | "start")).then(|| Self(status.snapshot()))
+        (is_result && matches!(first.task(), Task::Monitor | Task::Start))
+            .then(|| Self(status.snapshot()))
     }
 
     pub(super) fn status(&self) -> &Document {
@@ -43,7 +45,7 @@ impl HistoryUpdate {
     }
 
     fn is_monitor(&self) -> bool {
-        self.attr("operation") == Some("monitor")
+        self.attr("operation").map(Task::from) == Some(Task::Monitor)
     }
 
     fn node(&self) -> Option<&str> {

@@ -102,7 +102,7 @@ impl<'a> Replay<'a> {
         let op = active.expect("it is under way").op.clone();
         let mut event = Text::new("lrmd_notify");
         event.set("lrmd_op", "lrmd_rsc_exec").set("lrmd_rsc_id", &op.rsc);
-        event.set("lrmd_rsc_action", &op.action).set("lrmd_callid", get("call-id"));
+        event.set("lrmd_rsc_action", op.action.as_str()).set("lrmd_callid", get("call-id"));
         event.number("lrmd_rsc_interval", op.interval_ms).set("lrmd_exec_rc", get("rc-code"));
         event.set("lrmd_exec_op_status", get("op-status"));
         event.set("lrmd_run_time", get("last-rc-change"));

@@ -10,7 +10,7 @@ use ha_xml::{Document, EditError, NodeRef};
 use messaging::ipc::{Clients, Codec, Flags, acknowledgement};
 use pcmk_proto::executor::ActionResult;
 use pcmk_types::codes::ExitCode;
-use pcmk_types::{ExecStatus, FeatureSet, ocf};
+use pcmk_types::{ExecStatus, FeatureSet, Task, ocf};
 use sansio::edge::{Conn, Credentials, Frame, Input, Level, Output};
 use sansio::{Now, mutant};
 
@@ -64,8 +64,10 @@ impl SbdLink {
     pub(super) fn note_request(&mut self, request: NodeRef<'_>) {
         let data = request.child("lrmd_calldata").and_then(|data| data.elements().next());
         let activates = |data: &NodeRef<'_>| {
-            matches!(data.attr("lrmd_rsc_action"), Some("start" | "promote" | "migrate_from"))
-                && !mutant::active("RMD-12/weaken")
+            matches!(
+                data.attr("lrmd_rsc_action").map(Task::from),
+                Some(Task::Start | Task::Promote | Task::MigrateFrom)
+            ) && !mutant::active("RMD-12/weaken")
         };
         let resource = data.filter(activates).and_then(|data| data.attr("lrmd_rsc_id"));
         self.active.extend(resource.map(str::to_owned));
@@ -74,9 +76,9 @@ impl SbdLink {
     pub(super) fn note_event(&mut self, event: NodeRef<'_>) {
         let Some(result) = ActionResult::read(event) else { return };
         let is_done = result.status == ExecStatus::Done;
-        let is_stopped = match (&*result.action, result.interval_ms) {
-            ("stop", _) => is_done && result.exit == ocf::OK,
-            ("monitor", 0) => {
+        let is_stopped = match (&result.action, result.interval_ms) {
+            (Task::Stop, _) => is_done && result.exit == ocf::OK,
+            (Task::Monitor, 0) => {
                 result.exit == ocf::NOT_INSTALLED || (is_done && result.exit == ocf::NOT_RUNNING)
             }
             _ => return,

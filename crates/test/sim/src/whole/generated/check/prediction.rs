@@ -2,6 +2,7 @@
 //! action. The scheduler is the subject of this check, and no other checker uses it.
 
 use crate::World;
+use pcmk_types::Task;
 use sched_model::{Cluster, View};
 use scheduler::{Plan, Telling};
 
@@ -22,7 +23,10 @@ pub(super) fn check(partition: &Partition<'_>, world: &World) -> Option<Violatio
     let (action, resource) =
         ready.filter_map(|it| Some((it, it.resource.as_ref()?))).find(|(it, _)| {
             it.header.kind != transition::Kind::Pseudo
-                && ["start", "stop", "promote", "demote"].contains(&&*it.header.operation)
+                && matches!(
+                    it.header.operation,
+                    Task::Start | Task::Stop | Task::Promote | Task::Demote
+                )
         })?;
     let text = format!("the tools predict {} while the DC is idle", action.header.key);
     Some(Violation::of(Checker::Prediction, resource.id.split(':').next()?, text))
