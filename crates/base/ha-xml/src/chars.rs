@@ -1,17 +1,17 @@
-//! Which characters XML 1.0 (fifth edition) allows where, as libxml2 applies it.
+//! Character classes of XML 1.0 (fifth edition), as libxml2 applies them.
 
-/// A character that may stand in a document at all.
+/// Whether XML allows this character anywhere in a document.
 pub(crate) fn is_xml_char(c: char) -> bool {
     !matches!(c, '\0'..='\u{8}' | '\u{b}' | '\u{c}' | '\u{e}'..='\u{1f}' | '\u{fffe}' | '\u{ffff}')
 }
 
-/// The first character of a text that XML does not allow, with its offset.
+/// The first character that XML does not allow, with its byte offset.
 pub(crate) fn first_bad_char(text: &str) -> Option<(usize, char)> {
     if is_all_plain(text) {
         return None;
     }
-    // Only control characters and those from U+F000 on can be bad; whole
-    // chunks are asked at once, which the compiler makes vectors of.
+    // Only control characters and those from U+F000 on (lead byte 0xEF) can be invalid. Testing
+    // whole chunks without branches lets the compiler vectorize the loop.
     let suspect = |b: u8| ((b < 0x20) & (b != b'\t') & (b != b'\n') & (b != b'\r')) | (b == 0xef);
     let chunk_is_suspect = |chunk: &[u8]| chunk.iter().fold(false, |any, &b| any | suspect(b));
     if !text.as_bytes().chunks(256).any(chunk_is_suspect) {
@@ -26,7 +26,7 @@ pub(crate) fn is_name(text: &str) -> bool {
         && (ascii_name_len(text.as_bytes()) == text.len() || chars.all(is_name_char))
 }
 
-/// The number of leading bytes that are ASCII characters of a name.
+/// The number of leading bytes that are ASCII name characters.
 #[inline]
 pub(crate) fn ascii_name_len(bytes: &[u8]) -> usize {
     static IS_NAME: [bool; 256] = {
@@ -55,7 +55,6 @@ pub(crate) const fn is_name_char(c: char) -> bool {
             '-' | '.' | '0'..='9' | '\u{b7}' | '\u{300}'..='\u{36f}' | '\u{203f}'..='\u{2040}')
 }
 
-/// White space of XML.
 pub(crate) fn is_space(b: u8) -> bool {
     matches!(b, b' ' | b'\t' | b'\n' | b'\r')
 }
@@ -64,10 +63,11 @@ pub(crate) fn is_blank(text: &str) -> bool {
     text.bytes().all(is_space)
 }
 
-/// Bytes that stand for themselves in an attribute's value whoever writes it.
+/// Whether the byte is "plain": printable ASCII that no Pacemaker version escapes in an attribute
+/// value.
 #[inline]
 pub(crate) fn is_plain(b: u8) -> bool {
-    PLAIN[usize::from(b)]
+    IS_PLAIN[usize::from(b)]
 }
 
 #[inline]
@@ -98,9 +98,9 @@ pub(crate) fn plain_prefix_len(bytes: &[u8]) -> usize {
     words.len() * 8 + rest.iter().take_while(|byte| is_plain(**byte)).count()
 }
 
-static PLAIN: [bool; 256] = plain();
+static IS_PLAIN: [bool; 256] = plain_table();
 
-const fn plain() -> [bool; 256] {
+const fn plain_table() -> [bool; 256] {
     let mut table = [false; 256];
     let mut b = 0x20u8;
     while b < 0x7f {

@@ -1,12 +1,12 @@
-//! The fuzz corpus, each file also with every byte cut, left out and changed.
+//! Runs the parsers on the fuzz corpus, and on truncated and mutated copies of each file.
 
 use crate::patchset::{self, Check};
 use crate::xpath::{Evaluation, XPath};
 use crate::{Document, Form, ParseOptions};
 
 macro_rules! corpus {
-    ($folder:literal: $($name:literal),*) => {
-        &[$(include_bytes!(concat!("../../../../tests/fuzz/corpus/", $folder, "/", $name))),*]
+    ($dir:literal: $($name:literal),*) => {
+        &[$(include_bytes!(concat!("../../../../tests/fuzz/corpus/", $dir, "/", $name))),*]
     };
 }
 
@@ -14,34 +14,35 @@ const XML: &[&[u8]] = corpus!("xml": "crossed", "doctype", "nul", "utf16", "whol
 const PATCHSETS: &[&[u8]] = corpus!("patchset": "format1", "root", "whole");
 const EXPRESSIONS: &[&[u8]] = corpus!("xpath": "functions", "nested", "path");
 
-/// How many of a file and its mutations `read` takes.
-fn mutations(bytes: &[u8], read: impl Fn(&[u8]) -> bool) -> usize {
-    let mut taken = usize::from(read(bytes));
+/// How many variants of a file `read` accepts: the file itself, each truncation, each deletion of
+/// one byte and each flip of one bit.
+fn count_accepted(bytes: &[u8], read: impl Fn(&[u8]) -> bool) -> usize {
+    let mut accepted = usize::from(read(bytes));
     for at in 0..bytes.len() {
         let mut cut = bytes[..at].to_vec();
-        taken += usize::from(read(&cut));
+        accepted += usize::from(read(&cut));
         cut.extend_from_slice(&bytes[at + 1..]);
-        taken += usize::from(read(&cut));
+        accepted += usize::from(read(&cut));
         for bit in 0..8 {
             let mut flipped = bytes.to_vec();
             flipped[at] ^= 1 << bit;
-            taken += usize::from(read(&flipped));
+            accepted += usize::from(read(&flipped));
         }
     }
-    taken
+    accepted
 }
 
 fn document(bytes: &[u8]) -> bool {
-    let mut taken = false;
+    let mut accepted = false;
     for options in [ParseOptions::default(), ParseOptions::keeping_text()] {
         let Ok(doc) = Document::parse_with(bytes, options) else { continue };
         let form = Form::UNFORMATTED.with_text();
         let text = doc.to_text(form);
         let again = Document::parse_with(text.as_bytes(), options).expect("what we wrote");
         assert_eq!(again.to_text(form), text);
-        taken = true;
+        accepted = true;
     }
-    taken
+    accepted
 }
 
 fn patch(bytes: &[u8]) -> bool {
@@ -65,28 +66,28 @@ fn expression(bytes: &[u8]) -> bool {
 
 fn totals(files: &[&[u8]], read: fn(&[u8]) -> bool) -> (usize, usize) {
     let whole = files.iter().filter(|file| read(file)).count();
-    (whole, files.iter().map(|file| mutations(file, read)).sum())
+    (whole, files.iter().map(|file| count_accepted(file, read)).sum())
 }
 
 #[test]
 fn documents_are_read_whole_or_not_at_all() {
-    let (whole, taken) = totals(XML, document);
-    assert!(whole == 2 && taken > 400, "{whole} {taken}");
+    let (whole, accepted) = totals(XML, document);
+    assert!(whole == 2 && accepted > 400, "{whole} {accepted}");
 }
 
 #[test]
 fn patchsets_are_applied_whole_or_not_at_all() {
-    let (whole, taken) = totals(PATCHSETS, patch);
-    assert!(whole == 2 && taken > 500, "{whole} {taken}");
+    let (whole, accepted) = totals(PATCHSETS, patch);
+    assert!(whole == 2 && accepted > 500, "{whole} {accepted}");
 }
 
 #[test]
 fn expressions_are_read_or_refused() {
-    let (whole, taken) = totals(EXPRESSIONS, expression);
-    assert!(whole == 3 && taken > 200, "{whole} {taken}");
+    let (whole, accepted) = totals(EXPRESSIONS, expression);
+    assert!(whole == 3 && accepted > 200, "{whole} {accepted}");
 }
 
-/// A file with some bytes changed, left out, repeated or taken from another.
+/// A copy of `file` with some bytes flipped, deleted, repeated, or spliced in from `other`.
 fn mutated(file: &[u8], other: &[u8], seed: &mut u64) -> Vec<u8> {
     let mut below = |bound: usize| {
         *seed =
@@ -110,19 +111,19 @@ fn mutated(file: &[u8], other: &[u8], seed: &mut u64) -> Vec<u8> {
                 bytes.splice(at..at, part);
             }
             4 => {
-                let words: &[u8] = WORDS[below(WORDS.len())].as_bytes();
-                bytes.splice(from..to, words.iter().copied());
+                let fragment: &[u8] = FRAGMENTS[below(FRAGMENTS.len())].as_bytes();
+                bytes.splice(from..to, fragment.iter().copied());
             }
             _ => {
-                let words: &[u8] = WORDS[below(WORDS.len())].as_bytes();
-                bytes.splice(at..at, words.iter().copied());
+                let fragment: &[u8] = FRAGMENTS[below(FRAGMENTS.len())].as_bytes();
+                bytes.splice(at..at, fragment.iter().copied());
             }
         }
     }
     bytes
 }
 
-const WORDS: [&str; 24] = [
+const FRAGMENTS: [&str; 24] = [
     "<",
     ">",
     "/>",
@@ -149,7 +150,7 @@ const WORDS: [&str; 24] = [
     "|",
 ];
 
-/// More by `FUZZ_SEEDS`.
+/// Set `FUZZ_SEEDS` at compile time to try more seeds.
 #[test]
 fn mutations_from_seeds_are_read_or_refused() {
     let seeds = option_env!("FUZZ_SEEDS").and_then(|text| text.parse().ok()).unwrap_or(400);

@@ -1,45 +1,44 @@
-//! XML as the cluster uses it.
+//! The XML library of the daemons and tools.
 //!
-//! [`Document`] is one tree in an arena: elements with attributes in order,
-//! comments, sections, texts where they matter. It is read with [`NodeRef`],
-//! changed by [`NodeId`], written byte for byte as Pacemaker writes it, and
-//! digested as Pacemaker digests it.
+//! A [`Document`] is a tree of elements with ordered attributes, comments, CDATA sections and,
+//! optionally, text. Read it through [`NodeRef`] and edit it through [`NodeId`]. Its serialization
+//! and its [`digest`]s match Pacemaker's byte for byte. [`xpath`] searches a document, [`patchset`]
+//! computes and applies differences, and [`Element`] builds XML that is only written.
 //!
-//! # How it is kept
-//! Records of nodes (44 bytes) and attributes (12 bytes) lie in pages; names
-//! are numbers; values are slices of pages of text, of which the first is the
-//! source itself. Pages are shared by reference count, so that
-//! - a **snapshot** ([`Document::snapshot`]) costs a few pointers, is `Send`,
-//!   and never changes while the document goes on;
-//! - a **change** costs what it touches: the first write to a page that a
-//!   snapshot shares copies this page (some kilobytes), and the first write of
-//!   all after a snapshot copies the table of pages (8 bytes for each);
-//! - **undo** ([`Document::rollback`]) is taking up the snapshot of
-//!   [`Document::begin`] again, byte for byte by construction; there are no
-//!   inverse operations that could be wrong.
+//! # Storage
+//! Node records (44 bytes) and attribute records (12 bytes) are stored in pages. Names are
+//! interned. Values are slices of text pages, the first of which is the parsed source. Pages are
+//! reference-counted and copied on write:
+//! - A **snapshot** ([`Document::snapshot`]) copies a few pointers, is `Send`, and is not affected
+//!   by later edits.
+//! - An **edit** costs time in proportion to what it touches. The first write to a shared page
+//!   copies that page (a few kilobytes), and the first write after a snapshot also copies the page
+//!   table.
+//! - A **rollback** ([`Document::rollback`]) restores the snapshot that [`Document::begin`] took.
+//!   It is exact by construction, because there are no inverse operations that could be wrong.
 //!
-//! Why pages and not an undo log alone: the CIB is validated, scheduled and
-//! written to disk by jobs while it changes; each needs the whole tree of one
-//! moment. Why a log beside the pages: patchsets, validation and access
-//! control want to know *which* nodes were touched; [`Changes`] names them.
+//! An undo log alone would not be enough: jobs validate, schedule and write the CIB while it
+//! changes, and each needs a consistent tree. Pages alone would not be enough either: patchsets,
+//! validation and access control need to know *which* nodes were touched, and [`Changes`] records
+//! that.
 //!
-//! # Bounds
-//! Sources, nesting, attributes of an element and different names are bounded
-//! ([`ParseOptions`]); there are no document types and no entities but the
-//! five. No walk is recursive. Hostile input costs time in proportion to its
-//! length.
+//! # Limits
+//! The source size, the nesting depth, the attributes per element and the number of distinct names
+//! are limited ([`ParseOptions`]). DOCTYPEs are rejected, and so are all entities except the five
+//! predefined ones. Parsing, copying and writing are not recursive. Parsing hostile input takes
+//! time in proportion to its length.
 //!
-//! # What differs from libxml2
-//! Namespaces are not resolved: a name with a colon is a name. Processing
-//! instructions and what stands beside the root are not kept. A document that
-//! is not well-formed is refused as a whole. Files go through the crate
-//! `xml-file`, which repairs unambiguous mistakes first.
+//! # Differences from libxml2
+//! Namespaces are not resolved, so a colon is an ordinary part of a name. Processing instructions
+//! and comments outside the root element are dropped. A document that is not well-formed is
+//! rejected as a whole. Files are read through [`file`](mod@file), which repairs unambiguous errors
+//! first.
 //!
 //! ```
 //! use ha_xml::{Document, Form};
 //!
 //! let mut cib = Document::parse(br#"<cib epoch="1"><nodes><node id="1"/></nodes></cib>"#).unwrap();
-//! let seen = cib.snapshot();
+//! let snapshot = cib.snapshot();
 //! cib.begin();
 //! let nodes = cib.root().child("nodes").unwrap().id();
 //! let node = cib.add_element(nodes, "node").unwrap();
@@ -47,7 +46,7 @@
 //! assert_eq!(cib.node(node).path(), "/cib/nodes/node[@id='2']");
 //! assert_eq!(cib.changes().unwrap().created(&cib).count(), 1);
 //! cib.rollback();
-//! assert!(cib.same_as(&seen));
+//! assert!(cib.same_as(&snapshot));
 //! ```
 
 mod chars;

@@ -1,23 +1,22 @@
-//! Names of elements and attributes, each kept once and compared by number.
+//! Interning of element and attribute names, so that they are stored once and compared by number.
 
 mod common;
 
 use crate::chars::is_name;
 pub(crate) use common::CommonSet;
 
-/// A name of a document; equal numbers are equal names within that document
-/// and its snapshots.
+/// An interned name. Within a document and its snapshots, equal numbers mean equal names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Name(pub(crate) u16);
 
 impl Name {
-    /// What carries no name: text, sections, comments stand as names of their
-    /// own, so that a node needs no separate kind.
+    /// Pseudo-names. `NONE` names the attribute record that holds a node's content. The other three
+    /// mark the nodes that are not elements, so that a record needs no separate kind.
     pub(crate) const NONE: Self = Self(0);
     pub(crate) const TEXT: Self = Self(1);
     pub(crate) const CDATA: Self = Self(2);
     pub(crate) const COMMENT: Self = Self(3);
-    /// The attribute `id`, known in every document.
+    /// The attribute `id`, which every document has interned.
     pub(crate) const ID: Self = Self(4);
 
     /// Whether the number means the same name in every document.
@@ -27,61 +26,60 @@ impl Name {
     }
 }
 
-/// The most names a document may have.
-pub(crate) const MOST_NAMES: usize = 60_000;
+pub(crate) const MAX_NAMES: usize = 60_000;
 
-/// The longest name in bytes, as in libxml2.
-pub(crate) const LONGEST_NAME: usize = 50_000;
+/// libxml2 has the same limit.
+pub(crate) const MAX_NAME_BYTES: usize = 50_000;
 
-/// Names that are longer together are too many, too.
-const MOST_BYTES: usize = 1 << 30;
+/// The limit on the total length of a document's names.
+const MAX_TOTAL_BYTES: usize = 1 << 30;
 
-/// Why a name was not taken.
+/// Why a name could not be interned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Refused {
+pub(crate) enum InternError {
     Invalid,
     TooMany,
 }
 
-/// All names of a document.
+/// The interned names of a document.
 #[derive(Debug, Clone)]
-pub(crate) struct Names {
+pub(crate) struct NameTable {
     common: CommonSet,
-    /// Each other name as it stands before a value: ` name="`.
+    /// Every name that is not in the common list, in the form that the writer emits: ` name="`.
     quoted: String,
-    /// Where each starts and ends there.
+    /// The start and end of each name in `quoted`.
     spans: Vec<(u32, u32)>,
-    /// Open addressing over the other names, 0 for a free place.
+    /// An open-addressing hash table of the names in `quoted`, with 0 for a free slot.
     slots: Vec<u16>,
 }
 
-impl Names {
+impl NameTable {
     pub(crate) fn new() -> Self {
         let mut common = CommonSet::default();
         (0..=Name::ID.0).for_each(|number| _ = common.insert(Name(number)));
         Self { common, quoted: String::new(), spans: Vec::new(), slots: Vec::new() }
     }
 
-    /// The number of a name that the document has.
+    /// The number of a name, if it has been interned.
     #[inline]
     pub(crate) fn find(&self, name: &str) -> Option<Name> {
         match common::find(name) {
             Some(found) => self.common.contains(found).then_some(found),
-            None => self.find_other(name),
+            None => self.find_uncommon(name),
         }
     }
 
-    fn find_other(&self, name: &str) -> Option<Name> {
-        let number = if self.slots.is_empty() { 0 } else { self.slots[self.place(name)] };
+    fn find_uncommon(&self, name: &str) -> Option<Name> {
+        let number = if self.slots.is_empty() { 0 } else { self.slots[self.slot(name)] };
         (number != 0).then_some(Name(number))
     }
 
-    /// The number of a name, which may be new: then it is checked.
+    /// The number of a name. A new name is validated and added.
     #[inline]
-    pub(crate) fn intern(&mut self, name: &str) -> Result<Name, Refused> {
+    pub(crate) fn intern(&mut self, name: &str) -> Result<Name, InternError> {
         match common::find(name) {
             Some(found) => Ok(self.add_common(found)),
-            None => self.find_other(name).map_or_else(|| self.add(name), Ok),
+            None => self.find_uncommon(name).map_or_else(|| self.add(name), Ok),
         }
     }
 
@@ -97,26 +95,25 @@ impl Names {
     }
 
     #[inline(never)]
-    fn add(&mut self, name: &str) -> Result<Name, Refused> {
-        if name.len() > LONGEST_NAME || !is_name(name) {
-            return Err(Refused::Invalid);
+    fn add(&mut self, name: &str) -> Result<Name, InternError> {
+        if name.len() > MAX_NAME_BYTES || !is_name(name) {
+            return Err(InternError::Invalid);
         }
-        if self.len() >= MOST_NAMES || self.quoted.len() > MOST_BYTES {
-            return Err(Refused::TooMany);
+        if self.len() >= MAX_NAMES || self.quoted.len() > MAX_TOTAL_BYTES {
+            return Err(InternError::TooMany);
         }
         if self.spans.len() * 2 >= self.slots.len() {
             self.grow();
         }
-        let (number, place) = (self.next_number(), self.place(name));
-        let offset = |text: &str| u32::try_from(text.len()).expect("bounded by MOST_BYTES");
+        let (number, slot) = (self.next_number(), self.slot(name));
+        let offset = |text: &str| u32::try_from(text.len()).expect("bounded by MAX_TOTAL_BYTES");
         let start = offset(&self.quoted);
         self.quoted.extend([" ", name, "=\""]);
         self.spans.push((start, offset(&self.quoted)));
-        self.slots[place] = number;
+        self.slots[slot] = number;
         Ok(Name(number))
     }
 
-    /// The name as text.
     #[inline]
     pub(crate) fn text(&self, name: Name) -> &str {
         if name.is_common() {
@@ -132,7 +129,7 @@ impl Names {
         known.len() == text.len() && starts_with(known.as_bytes(), text.as_bytes())
     }
 
-    /// ` name="`
+    /// The name as it precedes an attribute value: ` name="`.
     #[inline]
     pub(crate) fn quoted(&self, name: Name) -> &str {
         let Some(index) = name.0.checked_sub(common::LIMIT) else { return common::quoted(name) };
@@ -151,7 +148,7 @@ impl Names {
     }
 
     fn next_number(&self) -> u16 {
-        common::LIMIT + u16::try_from(self.spans.len()).expect("bounded by MOST_NAMES")
+        common::LIMIT + u16::try_from(self.spans.len()).expect("bounded by MAX_NAMES")
     }
 
     fn grow(&mut self) {
@@ -159,21 +156,21 @@ impl Names {
         self.quoted.reserve(256);
         self.spans.reserve(16);
         for number in common::LIMIT..self.next_number() {
-            let place = self.place(self.text(Name(number)));
-            self.slots[place] = number;
+            let slot = self.slot(self.text(Name(number)));
+            self.slots[slot] = number;
         }
     }
 
-    /// Where the name stands, or the free place where it would.
-    fn place(&self, name: &str) -> usize {
+    /// The slot that holds the name, or the free slot where it belongs.
+    fn slot(&self, name: &str) -> usize {
         let mask = self.slots.len() - 1;
-        let mut place = hash(name.as_bytes(), 0) & mask;
+        let mut slot = hash(name.as_bytes(), 0) & mask;
         loop {
-            let number = self.slots[place];
+            let number = self.slots[slot];
             if number == 0 || self.is(Name(number), name) {
-                return place;
+                return slot;
             }
-            place = (place + 1) & mask;
+            slot = (slot + 1) & mask;
         }
     }
 }
@@ -195,8 +192,7 @@ pub(crate) fn starts_with(bytes: &[u8], prefix: &[u8]) -> bool {
     })
 }
 
-/// A quick hash of a short text; `seed` keeps strangers from choosing texts
-/// that fall together.
+/// A fast hash for short texts. A secret `seed` keeps clients from choosing texts that collide.
 #[inline]
 pub(crate) fn hash(bytes: &[u8], seed: u64) -> usize {
     const K: u64 = 0x9E37_79B9_7F4A_7C15;

@@ -1,22 +1,21 @@
-//! An array in pages that snapshots share.
+//! A copy-on-write array, divided into pages that snapshots share.
 //!
-//! A clone copies one pointer. The first write after it copies the table of
-//! pages (one pointer a page), each first write to a page copies that page;
-//! everything else stays shared for as long as anybody holds it.
+//! A clone copies one pointer. The first write after that copies the page table (one pointer per
+//! page), and the first write to a page copies that page. All other pages stay shared.
 
 use triomphe::Arc;
 
-/// Elements in pages of `N`, which is a power of two. The pages are no longer than they
-/// had to be: most documents are messages with a handful of elements.
+/// An array in pages of `N` elements, where `N` is a power of two. The first page grows on demand,
+/// because most documents are messages with a handful of elements.
 #[derive(Debug)]
 pub(crate) struct Paged<T, const N: usize> {
-    /// The pages in use, then empty ones as spare places.
+    /// The pages in use, followed by empty ones as spare capacity.
     table: Arc<[Arc<[T]>]>,
     len: usize,
 }
 
-/// The shortest first page that grows.
-const FIRST: usize = 32;
+/// The smallest size to which the first page grows.
+const MIN_FIRST_PAGE_LEN: usize = 32;
 
 impl<T, const N: usize> Clone for Paged<T, N> {
     fn clone(&self) -> Self {
@@ -33,13 +32,13 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
         Self { table: items.chunks(N).map(Arc::from).collect(), len: items.len() }
     }
 
-    /// The elements in a first page that has room for more.
-    pub(crate) fn with_room(items: &[T], room: usize) -> Self {
-        debug_assert!(items.len() <= room && room <= N);
-        Self { table: std::iter::once(padded(items, room)).collect(), len: items.len() }
+    /// Copies `items` into a first page of `capacity` elements.
+    pub(crate) fn with_capacity(items: &[T], capacity: usize) -> Self {
+        debug_assert!(items.len() <= capacity && capacity <= N);
+        Self { table: std::iter::once(padded(items, capacity)).collect(), len: items.len() }
     }
 
-    /// Of pages whose ends may be missing, of which the last holds `last` elements.
+    /// Adopts pages that may be shorter than `N`. The last one holds `last` elements.
     pub(crate) fn from_pages(pages: Vec<Arc<[T]>>, last: usize) -> Self {
         let len = (pages.len() * N + last).saturating_sub(N);
         Self { table: pages.into_iter().collect(), len }
@@ -66,7 +65,7 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
         &mut self.page_mut(index / N)[index % N]
     }
 
-    /// A run of elements, which lies in one page.
+    /// A slice that does not cross a page boundary.
     #[inline]
     pub(crate) fn run(&self, start: usize, len: usize) -> &[T] {
         if len == 0 {
@@ -95,30 +94,31 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
         }
         let pages = len.div_ceil(N);
         if pages > self.table.len() {
-            let room = pages.max(self.table.len() * 2);
+            let capacity = pages.max(self.table.len() * 2);
             let used = self.table.iter().cloned();
-            let spare = std::iter::repeat_n(Arc::from(&[] as &[T]), room - self.table.len());
+            let spare = std::iter::repeat_n(Arc::from(&[] as &[T]), capacity - self.table.len());
             self.table = used.chain(spare).collect();
         }
         for page in self.len / N..pages {
-            self.lengthen(page, (len - page * N).min(N));
+            self.grow_page(page, (len - page * N).min(N));
         }
         self.len = len;
     }
 
-    /// Makes room for so many elements in a page.
-    fn lengthen(&mut self, page: usize, len: usize) {
+    /// Makes room for `len` elements in a page.
+    fn grow_page(&mut self, page: usize, len: usize) {
         let old = &self.table[page];
         if old.len() >= len {
             return;
         }
-        let room = if page == 0 { len.next_power_of_two().max(FIRST).min(N) } else { N };
-        let longer = padded(old, room);
-        self.own_table()[page] = longer;
+        let capacity =
+            if page == 0 { len.next_power_of_two().max(MIN_FIRST_PAGE_LEN).min(N) } else { N };
+        let longer = padded(old, capacity);
+        self.table_mut()[page] = longer;
     }
 
     #[inline]
-    fn own_table(&mut self) -> &mut [Arc<[T]>] {
+    fn table_mut(&mut self) -> &mut [Arc<[T]>] {
         if !self.table.is_unique() {
             self.table = self.table.iter().cloned().collect();
         }
@@ -127,7 +127,7 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
 
     #[inline]
     fn page_mut(&mut self, page: usize) -> &mut [T] {
-        unshared(&mut self.own_table()[page])
+        make_mut(&mut self.table_mut()[page])
     }
 
     /// Bytes of pages in use, and of the table.
@@ -139,16 +139,16 @@ impl<T: Copy + Default, const N: usize> Paged<T, N> {
 
 /// The elements of a page, which is copied first if a snapshot shares it.
 #[inline]
-pub(crate) fn unshared<T: Copy>(page: &mut Arc<[T]>) -> &mut [T] {
+pub(crate) fn make_mut<T: Copy>(page: &mut Arc<[T]>) -> &mut [T] {
     if !page.is_unique() {
         *page = Arc::from(&**page);
     }
     Arc::get_mut(page).expect("no snapshot shares the copy")
 }
 
-fn padded<T: Copy + Default>(items: &[T], room: usize) -> Arc<[T]> {
-    let mut page: Arc<[T]> = std::iter::repeat_n(T::default(), room).collect();
-    unshared(&mut page)[..items.len()].copy_from_slice(items);
+fn padded<T: Copy + Default>(items: &[T], capacity: usize) -> Arc<[T]> {
+    let mut page: Arc<[T]> = std::iter::repeat_n(T::default(), capacity).collect();
+    make_mut(&mut page)[..items.len()].copy_from_slice(items);
     page
 }
 

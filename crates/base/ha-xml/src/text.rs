@@ -1,24 +1,23 @@
-//! Values of attributes and contents of texts: slices of shared pages.
+//! Storage for attribute values and text content, as slices of shared, append-only pages.
 //!
-//! A parsed document's first page is its source, so that a value that stands
-//! there as it is costs no copy. What is decoded or set later goes to the
-//! tail, which becomes a page when it is full.
+//! The first page of a parsed document is its source, so a value that needs no decoding is not
+//! copied. Text that is set later is appended to the tail, which becomes a page when it is full.
 
 use triomphe::Arc;
 
 use crate::chars::is_all_plain;
 
-/// A full tail becomes a page.
+/// The size at which the tail becomes a page.
 const TAIL_BYTES: usize = 16 * 1024;
 
-/// The spare room of a tail that is new or has just been copied from a snapshot.
-const TAIL_ROOM: usize = 512;
+/// The spare capacity of a tail that is new or has just been copied from a snapshot.
+const TAIL_SPARE_BYTES: usize = 512;
 
-/// The most pages before texts must be compacted.
-const MOST_PAGES: usize = 65_000;
+/// Page numbers have 16 bits, so the texts are compacted when there are this many pages.
+const MAX_PAGES: usize = 65_000;
 
-/// A text: page, offset and length; the length's top bit says that no byte of
-/// it needs escaping.
+/// The page, offset and length of a text. The length's top bit is set if the text is "plain", that
+/// is, needs no escaping.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct TextRef {
     pub(crate) at: u32,
@@ -41,7 +40,8 @@ impl TextRef {
         Self { page, ..Self::in_source(number(at), number(len), plain) }
     }
 
-    /// A slice that is not asked whether it needs escaping: contents never are.
+    /// A slice that is marked as not plain without being scanned. Only attribute values use that
+    /// mark.
     pub(crate) fn unchecked(page: u16, at: usize, len: usize) -> Self {
         Self::new(page, at, len, false)
     }
@@ -58,9 +58,9 @@ impl TextRef {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Texts {
+pub(crate) struct TextStore {
     pages: Arc<Vec<Arc<String>>>,
-    /// What has the number after the last page.
+    /// The page that is being filled. Its number is `pages.len()`.
     tail: Arc<String>,
     /// Whether the first page is the source that was parsed.
     has_source: bool,
@@ -68,12 +68,12 @@ pub(crate) struct Texts {
     pub(crate) added: usize,
 }
 
-impl Texts {
+impl TextStore {
     pub(crate) fn empty() -> Self {
         Self { pages: Arc::default(), tail: Arc::default(), has_source: false, added: 0 }
     }
 
-    /// With the source as page 0 and what was decoded from it as page 1.
+    /// Uses the source as page 0, and the text that was decoded from it as page 1.
     pub(crate) fn parsed(source: Arc<String>, decoded: String) -> Self {
         let mut pages = vec![source];
         if !decoded.is_empty() {
@@ -82,7 +82,7 @@ impl Texts {
         Self { pages: Arc::new(pages), has_source: true, ..Self::empty() }
     }
 
-    /// The source, with which offsets of nodes are turned into lines.
+    /// The parsed source, for computing line numbers. Compaction discards it.
     pub(crate) fn source(&self) -> Option<&str> {
         self.pages.first().filter(|_| self.has_source).map(|page| page.as_str())
     }
@@ -94,24 +94,25 @@ impl Texts {
         &page[at..at + text.len()]
     }
 
-    /// Adds a text.
+    /// Appends a text.
     ///
     /// # Panics
-    /// From 2 GiB on, or when [`Texts::is_crowded`]; callers check both.
+    /// May panic if the text has 2 GiB or more, or if [`TextStore::needs_compaction`]. Callers check
+    /// both.
     pub(crate) fn add(&mut self, text: &str, is_plain: bool) -> TextRef {
         self.added += text.len();
         if text.len() > TAIL_BYTES - self.tail.len() && !self.tail.is_empty() {
             let tail = std::mem::take(&mut self.tail);
             Arc::make_mut(&mut self.pages).push(Arc::new(tail.as_str().to_owned()));
         }
-        let page = u16::try_from(self.pages.len()).expect("compacted before MOST_PAGES");
+        let page = u16::try_from(self.pages.len()).expect("compacted before MAX_PAGES");
         if text.len() > TAIL_BYTES {
             Arc::make_mut(&mut self.pages).push(Arc::new(text.to_owned()));
             return TextRef::new(page, 0, text.len(), is_plain);
         }
         if self.tail.capacity() == 0 || !self.tail.is_unique() {
-            let room = self.tail.len() + text.len() + TAIL_ROOM;
-            self.tail = Arc::new(String::with_capacity(room) + self.tail.as_str());
+            let capacity = self.tail.len() + text.len() + TAIL_SPARE_BYTES;
+            self.tail = Arc::new(String::with_capacity(capacity) + self.tail.as_str());
         }
         let tail = Arc::make_mut(&mut self.tail);
         let at = tail.len();
@@ -119,9 +120,9 @@ impl Texts {
         TextRef::new(page, at, text.len(), is_plain)
     }
 
-    /// Whether texts must be compacted before more are added.
-    pub(crate) fn is_crowded(&self) -> bool {
-        self.pages.len() >= MOST_PAGES
+    /// Whether the page numbers are nearly exhausted.
+    pub(crate) fn needs_compaction(&self) -> bool {
+        self.pages.len() >= MAX_PAGES
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -129,7 +130,8 @@ impl Texts {
     }
 }
 
-/// The reference to a text that lies at `at` of a page.
-pub(crate) fn made(page: u16, at: usize, text: &str) -> TextRef {
+/// The reference to `text`, which is at offset `at` of a page. It scans the text to set the plain
+/// bit.
+pub(crate) fn scanned_ref(page: u16, at: usize, text: &str) -> TextRef {
     TextRef::new(page, at, text.len(), is_all_plain(text))
 }

@@ -1,4 +1,4 @@
-//! From tree to text, as Pacemaker writes it.
+//! Serializes a tree byte for byte as Pacemaker does.
 
 use pcmk_types::FeatureSet;
 
@@ -6,19 +6,18 @@ use crate::chars::is_plain;
 use crate::document::{AttrRecord, Document, NodeRef};
 use crate::names::Name;
 
-/// How values are escaped, which is part of what is digested. Plain values (no
-/// control, no other than ASCII characters, none of `<>&"'`) are alike in both.
+/// How values are escaped, which also affects digests. Both variants write printable ASCII other
+/// than `<>&"'` unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Escaping {
-    /// Pacemaker 2.1.8 and later (feature set 3.19.5): characters of control
-    /// as numbers, all text escaped.
+    /// Pacemaker 2.1.8 and later (feature set 3.19.5). Control characters become numeric
+    /// references, and character data is escaped too.
     #[default]
     Current,
-    /// Pacemaker to 2.1.7: a tab is four blanks, line ends and other control
-    /// characters are written with a backslash, an apostrophe is escaped, text
-    /// is not, and **behind the first character beyond ASCII nothing is**. Such
-    /// output may not be XML any more; it is here because the digests of those
-    /// peers are over it.
+    /// Pacemaker up to 2.1.7. A tab becomes four spaces, other control characters become backslash
+    /// escapes, and an apostrophe is escaped. Character data is not escaped, and **neither is
+    /// anything after a value's first non-ASCII character**. The output may therefore be malformed,
+    /// but those peers compute their digests over it.
     Legacy,
 }
 
@@ -29,49 +28,46 @@ impl Escaping {
     }
 }
 
-/// What is written.
+/// The options of serialization.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Form {
-    /// One node a line, indented by two blanks a level, instead of one line.
+    /// Write one node per line, indented by two spaces per level, instead of a single line.
     pub formatted: bool,
-    /// With character data, which is left out otherwise.
+    /// Include character data.
     pub text: bool,
-    /// Without the attributes that say who changed it when:
-    /// `crm-debug-origin`, `cib-last-written`, `update-origin`,
-    /// `update-client`, `update-user`.
+    /// Omit the attributes that record the last update: `crm-debug-origin`, `cib-last-written`,
+    /// `update-origin`, `update-client` and `update-user`.
     pub filtered: bool,
-    /// How values are escaped.
     pub escaping: Escaping,
 }
 
 impl Form {
-    /// One node a line: how Pacemaker writes files and prints.
+    /// One node per line, as Pacemaker writes files and prints XML.
     pub const FORMATTED: Self =
         Self { formatted: true, text: false, filtered: false, escaping: Escaping::Current };
-    /// All on one line: how Pacemaker sends and digests.
+    /// A single line, as Pacemaker sends and digests XML.
     pub const UNFORMATTED: Self = Self { formatted: false, ..Self::FORMATTED };
 
-    /// The same, with character data.
+    /// Includes character data.
     #[must_use]
     pub fn with_text(self) -> Self {
         Self { text: true, ..self }
     }
 
-    /// The same, escaped so.
     #[must_use]
     pub fn escaped(self, escaping: Escaping) -> Self {
         Self { escaping, ..self }
     }
 
-    /// The same, without what says who changed it when.
+    /// Omits the attributes that record the last update.
     #[must_use]
     pub fn filtered(self) -> Self {
         Self { filtered: true, ..self }
     }
 }
 
-/// The attributes that a filtered form leaves out.
-pub(crate) const FILTERED: [&str; 5] =
+/// The attributes that a filtered form omits.
+pub(crate) const FILTERED_ATTRIBUTES: [&str; 5] =
     ["crm-debug-origin", "cib-last-written", "update-origin", "update-client", "update-user"];
 
 impl Document {
@@ -91,23 +87,23 @@ impl Document {
 }
 
 impl NodeRef<'_> {
-    /// This node and all that is in it as text.
+    /// This node and its descendants as text.
     pub fn to_text(self, form: Form) -> String {
         let mut text = String::with_capacity(512);
         self.write(form, &mut text);
         text
     }
 
-    /// Appends this node and all that is in it.
+    /// Appends this node and its descendants to `into`.
     pub fn write(self, form: Form, into: &mut String) {
         self.write_at(form, 0, into);
     }
 
-    /// Appends this node as one that stands `depth` levels below the top.
+    /// Like [`NodeRef::write`], but indented by `depth` levels.
     pub fn write_at(self, form: Form, depth: usize, into: &mut String) {
         let mut writer = Writer { doc: self.document(), form, filter: [None; 5], into, depth };
         if form.filtered {
-            writer.filter = FILTERED.map(|name| writer.doc.find_name(name));
+            writer.filter = FILTERED_ATTRIBUTES.map(|name| writer.doc.find_name(name));
         }
         writer.tree(self);
     }
@@ -139,7 +135,7 @@ impl Writer<'_, '_> {
             if node == top {
                 return;
             }
-            node = node.next_sibling().expect("seen above");
+            node = node.next_sibling().expect("checked above");
         }
     }
 
@@ -195,13 +191,13 @@ impl Writer<'_, '_> {
     }
 
     fn indent(&mut self) {
-        const BLANKS: &str = "                                ";
+        const SPACES: &str = "                                ";
         if self.form.formatted {
-            let mut left = self.depth * 2;
-            while left > 0 {
-                let part = left.min(BLANKS.len());
-                self.into.push_str(&BLANKS[..part]);
-                left -= part;
+            let mut remaining = self.depth * 2;
+            while remaining > 0 {
+                let part = remaining.min(SPACES.len());
+                self.into.push_str(&SPACES[..part]);
+                remaining -= part;
             }
         }
     }
@@ -243,7 +239,7 @@ pub(crate) fn push_value(into: &mut String, value: &str, escaping: Escaping) {
     into.push_str(rest);
 }
 
-/// Appends character data, escaped where that Pacemaker escapes it.
+/// Appends character data, which only the current escaping escapes.
 fn push_text(into: &mut String, text: &str, escaping: Escaping) {
     if escaping == Escaping::Legacy {
         return into.push_str(text);

@@ -1,58 +1,58 @@
-//! What changed since a moment, and the way back to it.
+//! Transactions on a document: the change log, commit, rollback and savepoints.
+//!
+//! A "change" is open from [`Document::begin`] until [`Document::commit`] or
+//! [`Document::rollback`].
 
 use std::collections::BTreeMap;
 
 use super::{Document, NodeId, NodeRef};
 
-/// What happened to a node that is still there.
+/// How a node that still exists was changed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Marks {
+struct NodeChanges {
     created: bool,
     attrs: bool,
     moved: bool,
 }
 
-/// The log of an open change, and what [`Document::commit`] hands out.
+/// The log of an open change, which [`Document::commit`] returns.
 ///
-/// It names nodes, not values: those are read from the document before
-/// ([`Changes::before`]) and the one after. Handles of nodes are the same in
-/// both.
+/// It records nodes, not values. Read the values from the old document ([`Changes::before`]) and
+/// the new one; a node has the same handle in both.
 #[derive(Debug, Clone)]
 pub struct Changes {
     before: Document,
-    marks: BTreeMap<NodeId, Marks>,
+    marks: BTreeMap<NodeId, NodeChanges>,
     deleted: Vec<NodeId>,
-    /// Records that were removed, to be used again after the commit.
-    held: Vec<NodeId>,
+    /// Removed records, which may be reused only after the commit.
+    freed: Vec<NodeId>,
 }
 
-pub(super) type Log = Changes;
-
 impl Changes {
-    /// The document as it was.
+    /// The document as it was when the change began.
     pub fn before(&self) -> &Document {
         &self.before
     }
 
-    /// Whether nothing was changed. Something changed and changed back counts
-    /// as changed here; a patch of it would be empty.
+    /// Whether nothing was touched. An edit that a later edit reverted still counts, although its
+    /// patchset would be empty.
     pub fn is_empty(&self) -> bool {
         self.marks.is_empty() && self.deleted.is_empty()
     }
 
-    /// Nodes of the document before that were removed, in that order, without
-    /// what was in them at that time.
+    /// The removed nodes of the old document, in order of removal. Nodes that were removed together
+    /// with an ancestor are not listed.
     pub fn deleted(&self) -> impl Iterator<Item = NodeRef<'_>> {
         self.deleted.iter().map(|node| self.before.node(*node))
     }
 
-    /// New nodes in `after`, the document that has this change; what is in one
-    /// is new as well and not named.
+    /// The new nodes of `after`, which must be the document that this log belongs to. The
+    /// descendants of a new node are not listed.
     pub fn created<'a>(&'a self, after: &'a Document) -> impl Iterator<Item = NodeRef<'a>> {
         self.marked(after, |marks| marks.created)
     }
 
-    /// Old elements whose attributes were touched.
+    /// The existing elements whose attributes were touched.
     pub fn with_attrs_changed<'a>(
         &'a self,
         after: &'a Document,
@@ -60,27 +60,26 @@ impl Changes {
         self.marked(after, |marks| marks.attrs)
     }
 
-    /// Old nodes that stand at another place in their parent.
+    /// The existing nodes that were moved within their parent.
     pub fn moved<'a>(&'a self, after: &'a Document) -> impl Iterator<Item = NodeRef<'a>> {
         self.marked(after, |marks| marks.moved)
     }
 
-    /// Whether this node of the document after is new, by itself or with an
-    /// element around it.
+    /// Whether this node of the new document, or one of its ancestors, was created.
     pub fn is_new(&self, node: NodeRef<'_>) -> bool {
-        let mut line = std::iter::once(node).chain(node.ancestors());
-        line.any(|node| self.marks.get(&node.id()).is_some_and(|marks| marks.created))
+        let mut self_and_ancestors = std::iter::once(node).chain(node.ancestors());
+        self_and_ancestors.any(|node| self.marks.get(&node.id()).is_some_and(|marks| marks.created))
     }
 
-    /// Takes the log of a later change in, whose outcome is `after`.
-    fn go_on_with(&mut self, later: &Self, after: &Document) {
-        for gone in later.deleted() {
-            let was_new = self.is_new(gone);
-            for node in std::iter::once(gone).chain(gone.descendants()) {
+    /// Merges the log of a later change, which produced `after`, into this one.
+    fn merge(&mut self, later: &Self, after: &Document) {
+        for removed in later.deleted() {
+            let was_new = self.is_new(removed);
+            for node in std::iter::once(removed).chain(removed.descendants()) {
                 self.marks.remove(&node.id());
             }
             if !was_new {
-                self.deleted.push(gone.id());
+                self.deleted.push(removed.id());
             }
         }
         for (node, marks) in &later.marks {
@@ -96,94 +95,93 @@ impl Changes {
     fn marked<'a>(
         &'a self,
         after: &'a Document,
-        which: impl Fn(&Marks) -> bool + 'a,
+        is_selected: impl Fn(&NodeChanges) -> bool + 'a,
     ) -> impl Iterator<Item = NodeRef<'a>> {
-        let marked = self.marks.iter().filter(move |(_, marks)| which(marks));
+        let marked = self.marks.iter().filter(move |(_, marks)| is_selected(marks));
         marked.map(|(node, _)| after.node(*node))
     }
 }
 
-/// An open change that waits for one inside of it, see
-/// [`Document::begin_inner`].
+/// An open change that is suspended while a nested one runs; see [`Document::begin_inner`].
 #[derive(Debug)]
+#[deprecated = "later:Outer=OuterChange"]
 pub struct Outer(Changes);
 
-/// A moment inside an open change, see [`Document::savepoint`].
+/// A state inside an open change that can be restored; see [`Document::savepoint`].
 #[derive(Debug, Clone)]
 pub struct Savepoint(Document);
 
 impl Document {
-    /// Opens a change: from here on the log notes what is touched. An open one
-    /// goes on.
+    /// Opens a change, so that all further edits are logged. Does nothing if one is already open.
     pub fn begin(&mut self) {
         if self.log.is_none() {
             let before = self.snapshot();
-            let (marks, deleted, held) = (BTreeMap::new(), Vec::new(), Vec::new());
-            self.log = Some(Box::new(Changes { before, marks, deleted, held }));
+            let (marks, deleted, freed) = (BTreeMap::new(), Vec::new(), Vec::new());
+            self.log = Some(Box::new(Changes { before, marks, deleted, freed }));
         }
     }
 
-    /// What the open change has touched so far.
+    /// The log of the open change.
     pub fn changes(&self) -> Option<&Changes> {
         self.log.as_deref()
     }
 
-    /// Closes the change and hands its log out; nothing without one.
+    /// Closes the open change and returns its log, or `None` if no change is open.
     pub fn commit(&mut self) -> Option<Changes> {
         let mut log = self.log.take()?;
-        for node in std::mem::take(&mut log.held) {
+        for node in std::mem::take(&mut log.freed) {
             self.release(node);
         }
         self.compact_texts_if_wasteful();
         Some(*log)
     }
 
-    /// Closes the change and makes the document what it was before it.
+    /// Closes the open change and restores the document to its state at [`Document::begin`].
     pub fn rollback(&mut self) {
         if let Some(log) = self.log.take() {
             *self = log.before;
         }
     }
 
-    /// Opens a change inside of the open one, with a log of its own; the outer
-    /// one waits in the caller's hands for [`Document::end_inner`] or
-    /// [`Document::rollback_outer`]. Nothing without an open change.
+    /// Suspends the open change and opens a nested one with its own log. Pass the result to
+    /// [`Document::end_inner`] or [`Document::rollback_outer`]. Returns `None` if no change is
+    /// open.
     pub fn begin_inner(&mut self) -> Option<Outer> {
         let outer = Outer(*self.log.take()?);
         self.begin();
         Some(outer)
     }
 
-    /// Closes the inner change, makes it part of the outer one, which goes on,
-    /// and hands the inner log out.
+    /// Closes the nested change, merges it into the outer one, which resumes, and returns the
+    /// nested log.
     ///
     /// # Panics
-    /// When no change is open.
+    /// If no change is open.
     pub fn end_inner(&mut self, outer: Outer) -> Changes {
         let mut inner = *self.log.take().expect("the inner change is open");
         let Outer(mut outer) = outer;
-        outer.held.append(&mut inner.held);
-        outer.go_on_with(&inner, self);
+        outer.freed.append(&mut inner.freed);
+        outer.merge(&inner, self);
         self.log = Some(Box::new(outer));
         inner
     }
 
-    /// Closes both changes and makes the document what it was before the outer.
+    /// Closes both changes and restores the document to its state before the outer one.
     pub fn rollback_outer(&mut self, outer: Outer) {
         *self = outer.0.before;
     }
 
-    /// Remembers this moment, log included.
+    /// Captures the document and the log of its open change.
     pub fn savepoint(&self) -> Savepoint {
         Savepoint(self.clone())
     }
 
-    /// Makes the document and its open change what they were at that moment.
-    pub fn rollback_to(&mut self, moment: Savepoint) {
-        *self = moment.0;
+    /// Restores the document and its open change to the savepoint.
+    pub fn rollback_to(&mut self, savepoint: Savepoint) {
+        *self = savepoint.0;
     }
 
-    /// A snapshot without the log: what readers and jobs are given.
+    /// A copy-on-write copy without the change log, for readers and jobs.
     pub fn snapshot(&self) -> Document {
         Document {
             nodes: self.nodes.clone(),
@@ -196,36 +194,38 @@ impl Document {
         }
     }
 
-    fn mark(&mut self, node: NodeId, set: impl Fn(&mut Marks)) {
+    /// Updates a node's flags. Edits inside a new subtree are not logged, because the creation
+    /// covers them.
+    fn mark(&mut self, node: NodeId, set: impl Fn(&mut NodeChanges)) {
         let Some(log) = self.log.as_deref() else { return };
         if !log.is_new(self.node(node)) {
-            let log = self.log.as_deref_mut().expect("seen above");
+            let log = self.log.as_deref_mut().expect("checked above");
             set(log.marks.entry(node).or_default());
         }
     }
 
-    pub(super) fn note_created(&mut self, node: NodeId) {
+    pub(super) fn log_created(&mut self, node: NodeId) {
         self.mark(node, |marks| marks.created = true);
     }
 
-    pub(super) fn note_attrs(&mut self, node: NodeId) {
+    pub(super) fn log_attrs_changed(&mut self, node: NodeId) {
         self.mark(node, |marks| marks.attrs = true);
     }
 
-    pub(super) fn note_moved(&mut self, node: NodeId) {
+    pub(super) fn log_moved(&mut self, node: NodeId) {
         self.mark(node, |marks| marks.moved = true);
     }
 
-    /// Notes a removal, and forgets what was noted of the nodes that go.
-    pub(super) fn note_removed(&mut self, node: NodeId) {
+    /// Logs a removal, and drops the earlier log entries of the removed subtree.
+    pub(super) fn log_removed(&mut self, node: NodeId) {
         let Some(log) = self.log.as_deref() else { return };
         let was_new = log.is_new(self.node(node));
-        let mut gone = vec![node];
+        let mut removed = vec![node];
         if !log.marks.is_empty() {
-            gone.extend(self.node(node).descendants().map(NodeRef::id));
+            removed.extend(self.node(node).descendants().map(NodeRef::id));
         }
-        let log = self.log.as_deref_mut().expect("seen above");
-        for node in gone {
+        let log = self.log.as_deref_mut().expect("checked above");
+        for node in removed {
             log.marks.remove(&node);
         }
         if !was_new {
@@ -233,10 +233,11 @@ impl Document {
         }
     }
 
-    /// Keeps a removed record from being used again within the change.
-    pub(super) fn hold_back(&mut self, node: NodeId) -> bool {
+    /// Keeps a removed record from being reused until the commit [XML-13]. Returns `false` if no
+    /// change is open.
+    pub(super) fn defer_release(&mut self, node: NodeId) -> bool {
         let Some(log) = self.log.as_deref_mut() else { return false };
-        log.held.push(node);
+        log.freed.push(node);
         true
     }
 }

@@ -1,25 +1,25 @@
-//! Texts that nothing refers to any more are given up together.
+//! Garbage collection of the text pages, which are append-only [XML-15].
 
 use super::{AttrRecord, Document, NodeId, NodeRef};
-use crate::text::Texts;
+use crate::text::TextStore;
 
-/// So much may have been added before compacting is thought of.
-const LITTLE: usize = 1 << 20;
+/// Compaction is not considered until this many bytes have been added.
+const MIN_ADDED_BYTES: usize = 1 << 20;
 
 impl Document {
-    /// Compacts when more was added since the last time than the document
-    /// holds: so a change pays for it, on average, in proportion to what it adds.
+    /// Compacts if the text added since the last compaction is more than half of all text pages.
+    /// The amortized cost of a change is then proportional to what it adds.
     pub(super) fn compact_texts_if_wasteful(&mut self) {
         let added = self.texts.added;
-        if added > LITTLE && added > self.texts.bytes() / 2 {
+        if added > MIN_ADDED_BYTES && added > self.texts.bytes() / 2 {
             self.compact_texts();
         }
     }
 
-    /// Writes all texts into new pages. Handles stay; lines of the source are
-    /// forgotten.
+    /// Copies all live text into new pages. Node handles stay valid, but source line numbers are
+    /// lost.
     pub(super) fn compact_texts(&mut self) {
-        let old = std::mem::replace(&mut self.texts, Texts::empty());
+        let old = std::mem::replace(&mut self.texts, TextStore::empty());
         let mut all: Vec<NodeId> = vec![self.root];
         all.extend(self.root().descendants().map(NodeRef::id));
         for node in all {

@@ -1,4 +1,4 @@
-//! Trees from one document into another.
+//! Copying subtrees from one document into another.
 
 use triomphe::Arc;
 
@@ -6,7 +6,7 @@ use super::{Document, Kind, NodeId, NodeRef};
 use crate::error::EditError;
 use crate::names::Name;
 
-/// Numbers of names of one document in another, as they come up.
+/// A cache from the source document's interned names to the destination's.
 #[derive(Debug, Default)]
 struct NameMap(Vec<Option<Name>>);
 
@@ -37,31 +37,32 @@ impl NameMap {
 }
 
 impl Document {
-    /// A document of its own of an element and all that is in it.
+    /// A new document with a copy of this element and its descendants.
     ///
     /// # Panics
-    /// When the node is no element.
+    /// If the node is not an element.
     pub fn from_node(source: NodeRef<'_>) -> Self {
         let mut new = Self::new(source.name()).expect("the name of an element");
         let root = new.root().id();
         new.depth_limit = source.document().depth_limit;
-        new.fill(root, source, &mut NameMap::default()).expect("within the limits it came from");
+        new.copy_contents(root, source, &mut NameMap::default())
+            .expect("the source is within the same limits");
         new
     }
 
-    /// Copies a node with all that is in it into `parent`, before the child
-    /// given or as the last. To copy within one document, copy from a snapshot.
+    /// Copies a subtree into `parent`, before the child `before` or else at the end. To copy within
+    /// one document, copy from a snapshot.
     ///
     /// # Errors
-    /// When `parent` is no element, `before` no child of it, or a limit is
-    /// reached; the document is as before then.
+    /// If `parent` is not an element, `before` is not its child, or a limit is exceeded. The
+    /// document is then unchanged.
     pub fn insert_copy(
         &mut self,
         parent: NodeId,
         before: Option<NodeId>,
         source: NodeRef<'_>,
     ) -> Result<NodeId, EditError> {
-        self.check_place(parent, before)?;
+        self.check_insertion_point(parent, before)?;
         let depth = self.node(parent).ancestors().count() + 1;
         if depth + height(source) > self.depth_limit as usize {
             return Err(EditError::TooDeep);
@@ -69,8 +70,8 @@ impl Document {
         let mut names = NameMap::default();
         let top = self.copy_node(source, &mut names)?;
         self.link(top, parent, before);
-        self.note_created(top);
-        if let Err(error) = self.copy_inside(top, source, &mut names) {
+        self.log_created(top);
+        if let Err(error) = self.copy_descendants(top, source, &mut names) {
             self.remove(top)?;
             return Err(error);
         }
@@ -87,24 +88,24 @@ impl Document {
         self.copy_attrs(node, source, &mut NameMap::default())
     }
 
-    /// Attributes and children of `source` for an element that has none.
-    fn fill(
+    /// Copies the attributes and children of `source` into an empty element.
+    fn copy_contents(
         &mut self,
         node: NodeId,
         source: NodeRef<'_>,
         names: &mut NameMap,
     ) -> Result<(), EditError> {
         self.copy_attrs(node, source, names)?;
-        self.copy_inside(node, source, names)
+        self.copy_descendants(node, source, names)
     }
 
-    fn copy_inside(
+    fn copy_descendants(
         &mut self,
         top: NodeId,
         source: NodeRef<'_>,
         names: &mut NameMap,
     ) -> Result<(), EditError> {
-        // Where the walk through the source is, and the copy of that node.
+        // `from` walks the source in document order, and `to` is its copy.
         let (mut from, mut to) = (source, top);
         loop {
             let next = match from.first_child() {
@@ -118,7 +119,7 @@ impl Document {
                         return Ok(());
                     }
                     to = self.record(to).parent.expect("below the top");
-                    from.next_sibling().expect("seen above")
+                    from.next_sibling().expect("checked above")
                 }
             };
             let copy = self.copy_node(next, names)?;
@@ -149,7 +150,7 @@ impl Document {
         if records.is_empty() {
             return Ok(());
         }
-        self.take_run(node, records.len())?;
+        self.allocate_run(node, records.len())?;
         for attr in records {
             let name = names.map(self, source, attr.name)?;
             let value = self.add_text(from.value(*attr), attr.value().is_plain());
@@ -158,16 +159,16 @@ impl Document {
             record.attrs_len += 1;
             self.attrs_mut(node)[at] = super::AttrRecord::new(name, value);
         }
-        self.learn_id(node);
+        self.index_id(node);
         Ok(())
     }
 }
 
-/// How many levels of elements a node is.
+/// The number of element levels in a subtree.
 fn height(source: NodeRef<'_>) -> usize {
     let top = source.ancestors().count();
     let elements = std::iter::once(source).chain(source.descendants()).filter(|n| n.is_element());
-    // Leaves are as deep as anything: ask those alone.
+    // The deepest element is a leaf, so only leaves need measuring.
     let leaves = elements.filter(|node| node.elements().next().is_none());
     leaves.map(|node| node.ancestors().count() + 1 - top).max().unwrap_or(0)
 }

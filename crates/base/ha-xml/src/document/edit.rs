@@ -1,43 +1,44 @@
-//! Changes in place. Each costs what it touches, is noted in the log when one
-//! is open, and keeps the index of ids true.
+//! In-place edits. Each costs time in proportion to what it touches, is logged if a change is open,
+//! and keeps the ID index up to date.
+//!
+//! A node's attributes are stored in a "run": consecutive records within one page.
 
 use triomphe::Arc;
 
-use super::{AttrRecord, Document, Kind, MOST_ATTRIBUTES, NodeId, NodeRef, Record};
+use super::{AttrRecord, Document, Kind, MAX_ATTRIBUTES, NodeId, NodeRecord, NodeRef};
 use crate::chars::{first_bad_char, is_all_plain};
 use crate::error::EditError;
-use crate::names::{Name, Refused};
+use crate::names::{InternError, Name};
 use crate::text::TextRef;
 
-/// The longest value or content in bytes.
-const LONGEST_TEXT: usize = 1 << 30;
+/// The exclusive limit on the length of a value or content.
+const MAX_TEXT_BYTES: usize = 1 << 30;
 
-/// The room that an element gets with its first attribute, since more usually follow.
-const FIRST_RUN: usize = 4;
+/// The capacity of an element's first run. More attributes usually follow the first.
+const INITIAL_RUN_CAPACITY: usize = 4;
 
 impl Document {
-    /// Sets an attribute: an old one keeps its place, a new one comes last.
-    /// Says whether that changed anything.
+    /// Sets an attribute, and returns whether that changed anything. An existing attribute keeps
+    /// its position, and a new one is appended.
     ///
     /// # Errors
-    /// When the node is no element, name or value are not of XML, or a limit is
-    /// reached.
+    /// If the node is not an element, the name or value is not valid XML, or a limit is exceeded.
     pub fn set_attr(&mut self, node: NodeId, name: &str, value: &str) -> Result<bool, EditError> {
-        self.need_element(node)?;
+        self.require_element(node)?;
         let is_plain = check_text(value)?;
         let name = self.intern(name)?;
         let record = *self.record(node);
         let found = self.attr_records(&record).iter().position(|attr| attr.name == name);
         match found {
             Some(at) if self.value(self.attr_records(&record)[at]) == value => return Ok(false),
-            None if usize::from(record.attrs_len) >= MOST_ATTRIBUTES => {
+            None if usize::from(record.attrs_len) >= MAX_ATTRIBUTES => {
                 return Err(EditError::TooManyAttributes);
             }
             _ => {}
         }
-        self.note_attrs(node);
+        self.log_attrs_changed(node);
         if name == Name::ID {
-            self.forget_id(node);
+            self.unindex_id(node);
         }
         let at = match found {
             Some(at) => at,
@@ -47,51 +48,50 @@ impl Document {
         let run = self.attrs_mut(node);
         run[at] = AttrRecord::new(name, value);
         if name == Name::ID {
-            self.learn_id(node);
+            self.index_id(node);
         }
         Ok(true)
     }
 
-    /// Takes an attribute away; says whether it was there.
+    /// Removes an attribute, and returns whether it was set.
     pub fn remove_attr(&mut self, node: NodeId, name: &str) -> bool {
         let Some(name) = self.find_name(name) else { return false };
         let record = *self.record(node);
         let attrs = self.attr_records(&record);
         let Some(at) = attrs.iter().position(|attr| attr.name == name) else { return false };
-        self.note_attrs(node);
+        self.log_attrs_changed(node);
         if name == Name::ID {
-            self.forget_id(node);
+            self.unindex_id(node);
         }
         self.attrs_mut(node).copy_within(at + 1.., at);
         self.record_mut(node).attrs_len -= 1;
         true
     }
 
-    /// Takes all attributes away.
     pub fn clear_attrs(&mut self, node: NodeId) {
         let record = *self.record(node);
         if !self.node(node).is_element() || record.attrs_len == 0 {
             return;
         }
-        self.note_attrs(node);
-        self.forget_id(node);
+        self.log_attrs_changed(node);
+        self.unindex_id(node);
         self.record_mut(node).attrs_len = 0;
     }
 
-    /// Makes the attributes of an element those given, in that order. Says
-    /// whether that changed anything.
+    /// Replaces all attributes of an element, in the given order, and returns whether that changed
+    /// anything.
     ///
     /// # Errors
-    /// As [`Document::set_attr`]; then some may have been set.
+    /// As [`Document::set_attr`]. Some attributes may have been set by then.
     pub fn replace_attrs<'a>(
         &mut self,
         node: NodeId,
         attrs: impl Iterator<Item = (&'a str, &'a str)> + Clone,
     ) -> Result<bool, EditError> {
-        let mut wanted = attrs.clone();
-        let mut now = self.node(node).attrs();
-        let alike = now.all(|attr| wanted.next() == Some((attr.name, attr.value)));
-        if alike && wanted.next().is_none() {
+        let mut new = attrs.clone();
+        let mut current = self.node(node).attrs();
+        let is_prefix = current.all(|attr| new.next() == Some((attr.name, attr.value)));
+        if is_prefix && new.next().is_none() {
             return Ok(false);
         }
         self.clear_attrs(node);
@@ -101,7 +101,7 @@ impl Document {
         Ok(true)
     }
 
-    /// A new empty element as the last child of `parent`.
+    /// Appends a new empty element to `parent`.
     ///
     /// # Errors
     /// As [`Document::insert_element`].
@@ -109,34 +109,33 @@ impl Document {
         self.insert_element(parent, None, name)
     }
 
-    /// A new empty element in `parent`, before the child given or as the last.
+    /// Inserts a new empty element into `parent`, before the child `before` or else at the end.
     ///
     /// # Errors
-    /// When the name is none of XML, `parent` is no element, `before` no child
-    /// of it, or a limit is reached.
+    /// If the name is not valid XML, `parent` is not an element, `before` is not its child, or a
+    /// limit is exceeded.
     pub fn insert_element(
         &mut self,
         parent: NodeId,
         before: Option<NodeId>,
         name: &str,
     ) -> Result<NodeId, EditError> {
-        self.check_place(parent, before)?;
+        self.check_insertion_point(parent, before)?;
         if self.node(parent).ancestors().count() + 1 >= self.depth_limit as usize {
             return Err(EditError::TooDeep);
         }
         let name = self.intern(name)?;
         let node = self.new_node(name)?;
         self.link(node, parent, before);
-        self.note_created(node);
+        self.log_created(node);
         Ok(node)
     }
 
-    /// A new text, section or comment in `parent`, before the child given or as
-    /// the last.
+    /// Inserts a text, CDATA section or comment into `parent`, before the child `before` or else at
+    /// the end.
     ///
     /// # Errors
-    /// As [`Document::insert_element`], and when the content cannot stand in
-    /// such a node.
+    /// As [`Document::insert_element`], and if that kind of node cannot hold the content.
     pub fn insert_content(
         &mut self,
         parent: NodeId,
@@ -144,7 +143,7 @@ impl Document {
         kind: Kind,
         content: &str,
     ) -> Result<NodeId, EditError> {
-        self.check_place(parent, before)?;
+        self.check_insertion_point(parent, before)?;
         check_text(content)?;
         let name = match kind {
             Kind::Element => return Err(EditError::NotAnElement),
@@ -159,29 +158,29 @@ impl Document {
         let node = self.new_node(name)?;
         self.put_content(node, content)?;
         self.link(node, parent, before);
-        self.note_created(node);
+        self.log_created(node);
         Ok(node)
     }
 
-    /// Moves a node before another child of its parent, or to the end. Says
-    /// whether that changed anything.
+    /// Moves a node before its sibling `before`, or else to the end, and returns whether that
+    /// changed anything.
     ///
     /// # Errors
-    /// [`EditError::Misplaced`] for the root, or when `before` is no sibling.
+    /// [`EditError::Misplaced`] for the root, or if `before` is not a sibling.
     pub fn reorder(&mut self, node: NodeId, before: Option<NodeId>) -> Result<bool, EditError> {
         let record = *self.record(node);
         let parent = record.parent.ok_or(EditError::Misplaced)?;
-        self.check_place(parent, before)?;
+        self.check_insertion_point(parent, before)?;
         if before == Some(node) || record.next == before {
             return Ok(false);
         }
         self.unlink(node);
         self.link(node, parent, before);
-        self.note_moved(node);
+        self.log_moved(node);
         Ok(true)
     }
 
-    /// Removes a node with all that is in it.
+    /// Removes a node and its descendants.
     ///
     /// # Errors
     /// [`EditError::Misplaced`] for the root.
@@ -189,36 +188,36 @@ impl Document {
         if self.record(node).parent.is_none() {
             return Err(EditError::Misplaced);
         }
-        self.note_removed(node);
-        let mut gone: Vec<NodeId> = vec![node];
-        gone.extend(self.node(node).descendants().map(NodeRef::id));
+        self.log_removed(node);
+        let mut removed: Vec<NodeId> = vec![node];
+        removed.extend(self.node(node).descendants().map(NodeRef::id));
         self.unlink(node);
-        for node in gone {
-            self.forget_id(node);
+        for node in removed {
+            self.unindex_id(node);
             self.free_run(node);
             self.free_node(node);
         }
         Ok(())
     }
 
-    /// For a document that holds parts of another a few levels deeper.
+    /// Allows two more levels than `other` does, so that a patchset can wrap any of its subtrees.
     pub(crate) fn raise_depth_limit(&mut self, other: &Self) {
         self.depth_limit = self.depth_limit.max(other.depth_limit.saturating_add(2));
     }
 
-    pub(super) fn check_place(
+    pub(super) fn check_insertion_point(
         &self,
         parent: NodeId,
         before: Option<NodeId>,
     ) -> Result<(), EditError> {
-        self.need_element(parent)?;
+        self.require_element(parent)?;
         match before {
             Some(before) if self.record(before).parent != Some(parent) => Err(EditError::Misplaced),
             _ => Ok(()),
         }
     }
 
-    fn need_element(&self, node: NodeId) -> Result<(), EditError> {
+    fn require_element(&self, node: NodeId) -> Result<(), EditError> {
         if self.node(node).is_element() { Ok(()) } else { Err(EditError::NotAnElement) }
     }
 
@@ -226,12 +225,12 @@ impl Document {
         if let Some(known) = self.names.find(name) {
             return Ok(known);
         }
-        Arc::make_mut(&mut self.names).intern(name).map_err(|refused| refusal(refused, name))
+        Arc::make_mut(&mut self.names).intern(name).map_err(|error| intern_error(error, name))
     }
 
-    /// Adds a text that was checked.
+    /// Stores a text that has passed [`check_text`].
     pub(super) fn add_text(&mut self, text: &str, is_plain: bool) -> TextRef {
-        if self.texts.is_crowded() {
+        if self.texts.needs_compaction() {
             self.compact_texts();
         }
         self.texts.add(text, is_plain)
@@ -245,19 +244,19 @@ impl Document {
     }
 
     pub(super) fn attrs_mut(&mut self, node: NodeId) -> &mut [AttrRecord] {
-        let Record { attrs, attrs_len, .. } = *self.record(node);
+        let NodeRecord { attrs, attrs_len, .. } = *self.record(node);
         self.attrs.run_mut(attrs as usize, usize::from(attrs_len))
     }
 
-    /// Makes room for one more attribute and gives its place.
+    /// Makes room for one more attribute, and returns its index in the node's run.
     fn grow_attrs(&mut self, node: NodeId) -> Result<usize, EditError> {
         let record = *self.record(node);
         let len = usize::from(record.attrs_len);
         if record.attrs_len == record.attrs_cap && !self.extend_last_run(node) {
             let old: Vec<AttrRecord> = self.attr_records(&record).to_vec();
             self.free_run(node);
-            let least = if self.node(node).is_element() { FIRST_RUN } else { 1 };
-            self.take_run(node, least.max(len + 1))?;
+            let min_capacity = if self.node(node).is_element() { INITIAL_RUN_CAPACITY } else { 1 };
+            self.allocate_run(node, min_capacity.max(len + 1))?;
             let start = self.record(node).attrs as usize;
             self.attrs.run_mut(start, len).copy_from_slice(&old);
         }
@@ -268,7 +267,7 @@ impl Document {
     /// Doubles a node's run in place if it is the last one and its page has room. That is the
     /// usual case while an element is being built.
     fn extend_last_run(&mut self, node: NodeId) -> bool {
-        let Record { attrs, attrs_cap, .. } = *self.record(node);
+        let NodeRecord { attrs, attrs_cap, .. } = *self.record(node);
         let (start, cap) = (attrs as usize, usize::from(attrs_cap));
         let fits = start % super::ATTRIBUTES_PAGE + 2 * cap <= super::ATTRIBUTES_PAGE;
         let extends = cap > 0 && fits && start + cap == self.attrs.len();
@@ -280,12 +279,12 @@ impl Document {
     }
 
     /// Gives a node an empty run with room for `len` attributes.
-    pub(super) fn take_run(&mut self, node: NodeId, len: usize) -> Result<(), EditError> {
-        let room = len.next_power_of_two();
-        let class = room.trailing_zeros() as usize;
+    pub(super) fn allocate_run(&mut self, node: NodeId, len: usize) -> Result<(), EditError> {
+        let capacity = len.next_power_of_two();
+        let class = capacity.trailing_zeros() as usize;
         let head = self.free_attrs[class];
         let (start, cap) = if head == 0 {
-            (self.append_run(room)?, room)
+            (self.append_run(capacity)?, capacity)
         } else {
             let free = *self.attrs.at(head as usize);
             self.free_attrs[class] = free.at;
@@ -298,19 +297,19 @@ impl Document {
         Ok(())
     }
 
-    fn append_run(&mut self, room: usize) -> Result<u32, EditError> {
+    fn append_run(&mut self, capacity: usize) -> Result<u32, EditError> {
         let page = super::ATTRIBUTES_PAGE;
         let mut start = self.attrs.len();
-        if start % page + room > page {
+        if start % page + capacity > page {
             start = start.next_multiple_of(page);
         }
-        let end = u32::try_from(start + room).map_err(|_| EditError::TooLarge)?;
+        let end = u32::try_from(start + capacity).map_err(|_| EditError::TooLarge)?;
         self.attrs.resize(end as usize);
-        Ok(end - u32::try_from(room).expect("a run fits a page"))
+        Ok(end - u32::try_from(capacity).expect("a run fits a page"))
     }
 
     pub(super) fn free_run(&mut self, node: NodeId) {
-        let Record { attrs, attrs_cap, .. } = *self.record(node);
+        let NodeRecord { attrs, attrs_cap, .. } = *self.record(node);
         if attrs_cap == 0 {
             return;
         }
@@ -335,21 +334,22 @@ impl Document {
                 NodeId::from_index(index)
             }
         };
-        *self.record_mut(node) = Record { name, ..Record::default() };
+        *self.record_mut(node) = NodeRecord { name, ..NodeRecord::default() };
         self.count += 1;
         Ok(node)
     }
 
-    /// Puts a record back; a noted change holds it until it is committed.
+    /// Frees a record. If a change is open, the record is not reused until the commit.
     fn free_node(&mut self, node: NodeId) {
-        *self.record_mut(node) = Record::default();
+        *self.record_mut(node) = NodeRecord::default();
         self.count -= 1;
-        if !self.hold_back(node) {
+        if !self.defer_release(node) {
             self.release(node);
         }
     }
 
     pub(super) fn release(&mut self, node: NodeId) {
+        debug_assert!(self.log.is_none(), "a record is not reused while a change is open");
         self.record_mut(node).next = self.free_nodes;
         self.free_nodes = Some(node);
     }
@@ -360,6 +360,7 @@ impl Document {
             None => self.record(parent).last,
         };
         let record = self.record_mut(node);
+        debug_assert!(record.parent.is_none(), "only a detached node is linked");
         (record.parent, record.prev, record.next) = (Some(parent), prev, before);
         match prev {
             Some(prev) => self.record_mut(prev).next = Some(node),
@@ -372,7 +373,7 @@ impl Document {
     }
 
     fn unlink(&mut self, node: NodeId) {
-        let Record { parent, prev, next, .. } = *self.record(node);
+        let NodeRecord { parent, prev, next, .. } = *self.record(node);
         let parent = parent.expect("the root is never unlinked");
         match prev {
             Some(prev) => self.record_mut(prev).next = next,
@@ -387,16 +388,17 @@ impl Document {
     }
 }
 
-pub(super) fn refusal(refused: Refused, name: &str) -> EditError {
-    match refused {
-        Refused::Invalid => EditError::InvalidName(name.to_owned()),
-        Refused::TooMany => EditError::TooManyNames,
+/// The edit error for a name that could not be interned.
+pub(super) fn intern_error(error: InternError, name: &str) -> EditError {
+    match error {
+        InternError::Invalid => EditError::InvalidName(name.to_owned()),
+        InternError::TooMany => EditError::TooManyNames,
     }
 }
 
 /// Returns whether the text can be written without escaping.
 fn check_text(text: &str) -> Result<bool, EditError> {
-    if text.len() >= LONGEST_TEXT {
+    if text.len() >= MAX_TEXT_BYTES {
         return Err(EditError::TooLarge);
     }
     if is_all_plain(text) {

@@ -1,27 +1,27 @@
-//! The index from an `id` to the elements that carry it.
+//! The index from an `id` attribute to the elements that have it [XML-14].
 //!
-//! Ids are not unique in a CIB: a node, its state and its history share one. So
-//! each bucket heads a chain through the records, which costs constant time to
-//! change whoever chose the ids.
+//! IDs are not unique in a CIB: a node, its state and its history share one. Each hash bucket
+//! therefore heads a doubly linked list through the node records, so that an update takes constant
+//! time even if many IDs collide.
 
 use super::{BUCKETS_PAGE, Document, NodeId, NodeRef};
 use crate::names::hash;
 use crate::paged::Paged;
 
-/// Ids for which there is room at first.
-const FEW: usize = 64;
+/// The number of IDs that the smallest index is sized for.
+const MIN_CAPACITY: usize = 64;
 
 #[derive(Debug, Clone)]
-pub(super) struct Ids {
-    /// Heads of chains; a power of two of them.
+pub(super) struct IdIndex {
+    /// The head of each bucket's list. The number of buckets is a power of two.
     buckets: Paged<Option<NodeId>, BUCKETS_PAGE>,
     count: usize,
     seed: u64,
 }
 
-impl Ids {
-    fn with_room_for(count: usize, seed: u64) -> Self {
-        let buckets = count.max(FEW).next_power_of_two() * 2;
+impl IdIndex {
+    fn with_capacity(count: usize, seed: u64) -> Self {
+        let buckets = count.max(MIN_CAPACITY).next_power_of_two() * 2;
         Self { buckets: Paged::filled(buckets), count: 0, seed }
     }
 
@@ -35,9 +35,9 @@ impl Ids {
 }
 
 impl Document {
-    /// Builds the index that [`Document::by_id`] uses; from then on changes
-    /// keep it. `seed` is a number that strangers do not know, so that nobody
-    /// can choose ids that fall together.
+    /// Builds the index that [`Document::by_id`] uses. Later edits keep it up to date.
+    ///
+    /// `seed` must be unknown to clients, so that they cannot choose IDs that collide.
     pub fn index_ids(&mut self, seed: u64) {
         let all: Vec<NodeId> = std::iter::once(self.root())
             .chain(self.root().descendants())
@@ -45,16 +45,16 @@ impl Document {
             .map(NodeRef::id)
             .collect();
         for node in &all {
-            self.record_mut(*node).in_ids = false;
+            self.record_mut(*node).is_indexed = false;
         }
-        self.ids = Some(Ids::with_room_for(all.len(), seed));
+        self.ids = Some(IdIndex::with_capacity(all.len(), seed));
         for node in all.into_iter().rev() {
-            self.learn_id(node);
+            self.index_id(node);
         }
     }
 
-    /// The elements with this `id`, in no particular order; by the index where
-    /// there is one ([`Document::index_ids`]), else by a walk.
+    /// The elements with this `id`, in no particular order. Without an index
+    /// ([`Document::index_ids`]), this scans the whole document.
     pub fn by_id<'a>(&'a self, id: &'a str) -> impl Iterator<Item = NodeRef<'a>> {
         let chain = self.ids.as_ref().map(|ids| {
             let head = *ids.buckets.at(ids.bucket(id));
@@ -67,13 +67,12 @@ impl Document {
         all.filter(move |node| node.xml_id() == Some(id))
     }
 
-    /// Whether the index is there.
     pub fn has_id_index(&self) -> bool {
         self.ids.is_some()
     }
 
-    /// Makes room for twice as many. All that are in the index stay there, also those that
-    /// are not in the tree yet: elements get their ids first.
+    /// Doubles the index. It rehashes the buckets instead of walking the tree, because a copied
+    /// element is indexed before it is linked into the tree.
     fn grow_ids(&mut self) {
         let Some(ids) = self.ids.take() else { return };
         let mut all = Vec::with_capacity(ids.count);
@@ -81,14 +80,14 @@ impl Document {
             let head = *ids.buckets.at(bucket);
             all.extend(std::iter::successors(head, |node| self.record(*node).id_next));
         }
-        self.ids = Some(Ids::with_room_for(2 * all.len(), ids.seed));
+        self.ids = Some(IdIndex::with_capacity(2 * all.len(), ids.seed));
         for node in all.into_iter().rev() {
-            self.learn_id(node);
+            self.index_id(node);
         }
     }
 
-    /// Enters a node that has an id into the index.
-    pub(super) fn learn_id(&mut self, node: NodeId) {
+    /// Adds a node to the index if it has an `id`.
+    pub(super) fn index_id(&mut self, node: NodeId) {
         if self.ids.as_ref().is_some_and(|ids| ids.count >= ids.buckets.len()) {
             self.grow_ids();
         }
@@ -96,25 +95,25 @@ impl Document {
         let Some(id) = self.node(node).xml_id() else { return };
         let bucket = ids.bucket(id);
         let head = *ids.buckets.at(bucket);
-        let ids = self.ids.as_mut().expect("seen above");
+        let ids = self.ids.as_mut().expect("checked above");
         *ids.buckets.at_mut(bucket) = Some(node);
         ids.count += 1;
         let record = self.record_mut(node);
-        (record.in_ids, record.id_prev, record.id_next) = (true, None, head);
+        (record.is_indexed, record.id_prev, record.id_next) = (true, None, head);
         if let Some(head) = head {
             self.record_mut(head).id_prev = Some(node);
         }
     }
 
-    /// Takes a node out of the index, before its id changes.
-    pub(super) fn forget_id(&mut self, node: NodeId) {
+    /// Removes a node from the index. Call it before the node's `id` changes.
+    pub(super) fn unindex_id(&mut self, node: NodeId) {
         let record = *self.record(node);
-        if !record.in_ids {
+        if !record.is_indexed {
             return;
         }
         let (Some(ids), Some(id)) = (&self.ids, self.node(node).xml_id()) else { return };
         let bucket = ids.bucket(id);
-        let ids = self.ids.as_mut().expect("seen above");
+        let ids = self.ids.as_mut().expect("checked above");
         ids.count -= 1;
         if record.id_prev.is_none() {
             *ids.buckets.at_mut(bucket) = record.id_next;
@@ -126,6 +125,6 @@ impl Document {
             self.record_mut(next).id_prev = record.id_prev;
         }
         let record = self.record_mut(node);
-        (record.in_ids, record.id_prev, record.id_next) = (false, None, None);
+        (record.is_indexed, record.id_prev, record.id_next) = (false, None, None);
     }
 }

@@ -1,4 +1,4 @@
-//! The tree: records in pages, links by number.
+//! The document tree: node and attribute records in copy-on-write pages, linked by index.
 
 mod access;
 mod changes;
@@ -12,29 +12,26 @@ use std::num::NonZeroU32;
 
 use triomphe::Arc;
 
-use crate::names::{Name, Names};
+use crate::names::{Name, NameTable};
 use crate::paged::Paged;
-use crate::text::{TextRef, Texts};
+use crate::text::{TextRef, TextStore};
 
 pub use changes::{Changes, Outer, Savepoint};
 pub use node::{Attr, Attrs, Children, Descendants, Kind, NodeRef};
 
-use changes::Log;
-
-/// The most attributes of an element: a run of them lies in one page.
-pub(crate) const MOST_ATTRIBUTES: usize = ATTRIBUTES_PAGE;
+/// An element's attributes must fit into one page.
+pub(crate) const MAX_ATTRIBUTES: usize = ATTRIBUTES_PAGE;
 
 pub(crate) const ATTRIBUTES_PAGE: usize = 1024;
 pub(crate) const NODES_PAGE: usize = 128;
 const BUCKETS_PAGE: usize = 1024;
 
-/// How deep elements may be nested where nothing else is said: libxml2's limit.
-pub(crate) const DEPTH: u32 = 256;
+/// The default nesting limit, which is libxml2's.
+pub(crate) const DEFAULT_MAX_DEPTH: u32 = 256;
 
-/// A node of a document, valid in it and in every snapshot that has the node.
+/// The handle of a node. It is valid in its document and in every snapshot that contains the node.
 ///
-/// A number is used again only after the change that removed its node was
-/// committed.
+/// A handle is reused only after the change that removed its node has been committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(NonZeroU32);
 
@@ -49,35 +46,35 @@ impl NodeId {
         self.0.get() as usize
     }
 
-    /// The number, for tables of a caller's own.
+    /// The handle as a number, for use as a key in the caller's tables.
     pub fn number(self) -> u32 {
         self.0.get()
     }
 }
 
-/// One node: 44 bytes.
+/// The storage of one node (44 bytes).
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Record {
+pub(crate) struct NodeRecord {
     pub(crate) parent: Option<NodeId>,
     pub(crate) prev: Option<NodeId>,
     pub(crate) next: Option<NodeId>,
     pub(crate) first: Option<NodeId>,
     pub(crate) last: Option<NodeId>,
-    /// The neighbours in the index of ids, see `ids`.
+    /// The neighbours in the node's bucket of the ID index.
     pub(crate) id_next: Option<NodeId>,
     pub(crate) id_prev: Option<NodeId>,
-    /// Where its run of attributes starts; a text has its content as the one
-    /// attribute without a name.
+    /// The start of the node's attribute run. A text, CDATA section or comment stores its content
+    /// as a single unnamed attribute.
     pub(crate) attrs: u32,
     pub(crate) attrs_len: u16,
     pub(crate) attrs_cap: u16,
     pub(crate) name: Name,
-    pub(crate) in_ids: bool,
-    /// The offset behind its start tag in the source, 0 for none.
+    pub(crate) is_indexed: bool,
+    /// The offset in the source just after the start tag, or 0 if the node was not parsed.
     pub(crate) source: u32,
 }
 
-/// One attribute: 12 bytes.
+/// The storage of one attribute (12 bytes): its name, and the fields of its value's [`TextRef`].
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct AttrRecord {
     pub(crate) at: u32,
@@ -99,56 +96,55 @@ impl AttrRecord {
     }
 }
 
-/// A document: one element with all that is in it.
+/// An XML document: a root element and its descendants.
 ///
-/// A clone is a snapshot: it costs a few pointers, is `Send`, and never
-/// changes; the document goes on changing beside it. See the crate's header
-/// for the costs.
+/// A clone is a snapshot. It copies a few pointers, is `Send`, and is not affected by later edits
+/// of the original. The crate documentation describes the costs.
 #[derive(Debug, Clone)]
 pub struct Document {
-    nodes: Paged<Record, NODES_PAGE>,
+    nodes: Paged<NodeRecord, NODES_PAGE>,
     attrs: Paged<AttrRecord, ATTRIBUTES_PAGE>,
-    texts: Texts,
-    names: Arc<Names>,
+    texts: TextStore,
+    names: Arc<NameTable>,
     root: NodeId,
     count: u32,
     depth_limit: u32,
     free_nodes: Option<NodeId>,
-    /// Free runs of attributes by the power of two that fits in; the first
-    /// record of a run holds the next run (`at`) and its length.
+    /// Free lists of attribute runs, indexed by the base-2 logarithm of the run's capacity. The
+    /// first record of a free run holds the start of the next one (`at`) and its own capacity.
     free_attrs: [u32; 11],
-    ids: Option<ids::Ids>,
-    log: Option<Box<Log>>,
+    ids: Option<ids::IdIndex>,
+    log: Option<Box<Changes>>,
 }
 
-/// What a parser has gathered, see [`Document::assemble`].
-pub(crate) struct Parts {
-    pub(crate) nodes: Vec<Record>,
+/// The parser's output; see [`Document::assemble`].
+pub(crate) struct ParsedParts {
+    pub(crate) nodes: Vec<NodeRecord>,
     pub(crate) attrs: Paged<AttrRecord, ATTRIBUTES_PAGE>,
     pub(crate) source: Arc<String>,
     pub(crate) decoded: String,
-    pub(crate) names: Names,
+    pub(crate) names: NameTable,
     pub(crate) depth_limit: u32,
 }
 
 impl Document {
-    /// A document that is one empty element.
+    /// A document with only an empty root element.
     ///
     /// # Errors
     /// [`EditError::InvalidName`](crate::EditError::InvalidName).
     pub fn new(root: &str) -> Result<Self, crate::EditError> {
-        let mut names = Names::new();
-        let name = names.intern(root).map_err(|refused| edit::refusal(refused, root))?;
-        let nodes = [Record::default(), Record { name, ..Record::default() }];
+        let mut names = NameTable::new();
+        let name = names.intern(root).map_err(|error| edit::intern_error(error, root))?;
+        let nodes = [NodeRecord::default(), NodeRecord { name, ..NodeRecord::default() }];
         Ok(Self {
-            nodes: Paged::with_room(&nodes, 8),
-            // Record 0 stands for "no run".
-            attrs: Paged::with_room(&[AttrRecord::default()], 32),
-            texts: Texts::empty(),
+            nodes: Paged::with_capacity(&nodes, 8),
+            // Record 0 is reserved, so that index 0 can mean "no run".
+            attrs: Paged::with_capacity(&[AttrRecord::default()], 32),
+            texts: TextStore::empty(),
             names: Arc::new(names),
             root: NodeId::from_index(1),
             count: 1,
-            depth_limit: DEPTH,
+            depth_limit: DEFAULT_MAX_DEPTH,
             free_nodes: None,
             free_attrs: [0; 11],
             ids: None,
@@ -156,14 +152,15 @@ impl Document {
         })
     }
 
-    /// A document of parsed records: 0 is a blank in both arrays, the root is 1.
-    pub(crate) fn assemble(parts: Parts) -> Self {
-        let Parts { nodes, attrs, source, decoded, names, depth_limit } = parts;
+    /// Builds a document from parsed records. Index 0 of both arrays is unused, and the root is
+    /// node 1.
+    pub(crate) fn assemble(parts: ParsedParts) -> Self {
+        let ParsedParts { nodes, attrs, source, decoded, names, depth_limit } = parts;
         Self {
             count: u32::try_from(nodes.len() - 1).expect("bounded by the parser"),
             nodes: Paged::from_slice(&nodes),
             attrs,
-            texts: Texts::parsed(source, decoded),
+            texts: TextStore::parsed(source, decoded),
             names: Arc::new(names),
             root: NodeId::from_index(1),
             depth_limit,
@@ -175,16 +172,16 @@ impl Document {
     }
 
     #[inline]
-    pub(crate) fn record(&self, node: NodeId) -> &Record {
+    pub(crate) fn record(&self, node: NodeId) -> &NodeRecord {
         self.nodes.at(node.index())
     }
 
-    fn record_mut(&mut self, node: NodeId) -> &mut Record {
+    fn record_mut(&mut self, node: NodeId) -> &mut NodeRecord {
         self.nodes.at_mut(node.index())
     }
 
     #[inline]
-    pub(crate) fn attr_records(&self, record: &Record) -> &[AttrRecord] {
+    pub(crate) fn attr_records(&self, record: &NodeRecord) -> &[AttrRecord] {
         self.attrs.run(record.attrs as usize, usize::from(record.attrs_len))
     }
 
@@ -193,11 +190,11 @@ impl Document {
         self.texts.text(attr.value())
     }
 
-    pub(crate) fn names(&self) -> &Names {
+    pub(crate) fn names(&self) -> &NameTable {
         &self.names
     }
 
-    /// About how long the values and contents are together.
+    /// The approximate total length of all values and contents.
     pub(crate) fn texts_bytes(&self) -> usize {
         self.texts.bytes()
     }

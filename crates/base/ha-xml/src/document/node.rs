@@ -1,9 +1,8 @@
-//! Reading: a node with its document, and walks from it.
+//! Read access to a node, and iterators over its attributes and relatives.
 
-use super::{AttrRecord, Document, NodeId, Record};
+use super::{AttrRecord, Document, NodeId, NodeRecord};
 use crate::names::Name;
 
-/// What a node is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// `<name .../>`
@@ -16,7 +15,7 @@ pub enum Kind {
     Comment,
 }
 
-/// A node, to read from. It is two words and `Copy`.
+/// A read-only reference to a node. It is two words and `Copy`.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeRef<'a> {
     doc: &'a Document,
@@ -26,14 +25,13 @@ pub struct NodeRef<'a> {
 /// An attribute's name and value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Attr<'a> {
-    /// The name.
     pub name: &'a str,
-    /// The value, decoded.
+    /// The value, with references resolved.
     pub value: &'a str,
 }
 
 impl PartialEq for NodeRef<'_> {
-    /// The same node of the same document in memory.
+    /// Compares identity: the same node of the same `Document` value.
     fn eq(&self, other: &Self) -> bool {
         self.id == other.id && std::ptr::eq(self.doc, other.doc)
     }
@@ -46,7 +44,7 @@ impl<'a> NodeRef<'a> {
     }
 
     #[inline]
-    fn record(self) -> &'a Record {
+    fn record(self) -> &'a NodeRecord {
         self.doc.record(self.id)
     }
 
@@ -55,17 +53,16 @@ impl<'a> NodeRef<'a> {
         id.map(|id| Self { doc: self.doc, id })
     }
 
-    /// Its handle, with which it is changed.
+    /// The handle that edits take. For the `id` attribute, see [`NodeRef::xml_id`].
     pub fn id(self) -> NodeId {
         self.id
     }
 
-    /// The document or snapshot that it is read from.
+    /// The document or snapshot that the node is read from.
     pub fn document(self) -> &'a Document {
         self.doc
     }
 
-    /// What it is.
     pub fn kind(self) -> Kind {
         match self.record().name {
             Name::TEXT => Kind::Text,
@@ -75,35 +72,33 @@ impl<'a> NodeRef<'a> {
         }
     }
 
-    /// Whether it is an element.
     #[inline]
     pub fn is_element(self) -> bool {
         self.record().name > Name::COMMENT
     }
 
-    /// The element's name; `#text`, `#cdata` or `#comment` of another node.
+    /// The element's name, or `#text`, `#cdata` or `#comment` for another kind of node.
     pub fn name(self) -> &'a str {
         self.doc.names().text(self.record().name)
     }
 
-    /// The name as a number, see [`Document::find_name`].
+    /// The interned name; see [`Document::find_name`].
     pub fn name_number(self) -> Name {
         self.record().name
     }
 
-    /// Whether it is an element of this name.
+    /// Whether this is an element with this name.
     #[inline]
     pub fn is(self, name: &str) -> bool {
         self.is_element() && self.doc.names.is(self.record().name, name)
     }
 
-    /// An attribute's value.
     #[inline]
     pub fn attr(self, name: &str) -> Option<&'a str> {
         self.attr_by(self.doc.find_name(name)?)
     }
 
-    /// An attribute's value by the number of its name.
+    /// Like [`NodeRef::attr`], with an interned name.
     #[inline]
     pub fn attr_by(self, name: Name) -> Option<&'a str> {
         let attrs = self.doc.attr_records(self.record());
@@ -111,20 +106,20 @@ impl<'a> NodeRef<'a> {
         found.map(|attr| self.doc.value(*attr))
     }
 
-    /// The attribute `id`.
+    /// The value of the `id` attribute.
     pub fn xml_id(self) -> Option<&'a str> {
         self.attr_by(Name::ID)
     }
 
-    /// Its attributes in order; none of a text or comment.
+    /// The attributes in order. Only elements have any.
     pub fn attrs(self) -> Attrs<'a> {
         let records: &[AttrRecord] =
             if self.is_element() { self.doc.attr_records(self.record()) } else { &[] };
         Attrs { doc: self.doc, records: records.iter() }
     }
 
-    /// The content of a text, section or comment; of an element, the texts and
-    /// sections in it joined.
+    /// The content of a text, CDATA section or comment. For an element, the concatenation of all
+    /// texts and CDATA sections among its descendants.
     pub fn text(self) -> String {
         match self.kind() {
             Kind::Element => {
@@ -136,7 +131,7 @@ impl<'a> NodeRef<'a> {
         }
     }
 
-    /// The content of a text, section or comment; nothing of an element.
+    /// The content of a text, CDATA section or comment. It is empty for an element.
     pub fn content(self) -> &'a str {
         match self.doc.attr_records(self.record()) {
             [content] if !self.is_element() => self.doc.value(*content),
@@ -144,74 +139,70 @@ impl<'a> NodeRef<'a> {
         }
     }
 
-    /// The element that it is in.
     pub fn parent(self) -> Option<Self> {
         self.at(self.record().parent)
     }
 
-    /// Its first child of any kind.
+    /// The first child of any kind.
     #[inline]
     pub fn first_child(self) -> Option<Self> {
         self.at(self.record().first)
     }
 
-    /// Its last child of any kind.
+    /// The last child of any kind.
     pub fn last_child(self) -> Option<Self> {
         self.at(self.record().last)
     }
 
-    /// The node behind it in its parent.
     #[inline]
     pub fn next_sibling(self) -> Option<Self> {
         self.at(self.record().next)
     }
 
-    /// The node before it in its parent.
     pub fn prev_sibling(self) -> Option<Self> {
         self.at(self.record().prev)
     }
 
-    /// Its children of every kind.
+    /// The children of every kind.
     pub fn children(self) -> Children<'a> {
         Children { next: self.first_child() }
     }
 
-    /// Its child elements.
     pub fn elements(self) -> impl Iterator<Item = NodeRef<'a>> {
         self.children().filter(|child| child.is_element())
     }
 
-    /// The first child element of that name.
+    /// The first child element with this name.
     pub fn child(self, name: &str) -> Option<Self> {
         let name = self.doc.find_name(name)?;
         self.elements().find(|child| child.name_number() == name)
     }
 
-    /// The first child element of that name and `id`.
+    /// The first child element with this name and `id`.
     pub fn child_with_id(self, name: &str, id: &str) -> Option<Self> {
         let name = self.doc.find_name(name)?;
         self.elements().find(|child| child.name_number() == name && child.xml_id() == Some(id))
     }
 
-    /// All that is in it, in document order, without itself.
+    /// The descendants in document order, excluding the node itself.
     pub fn descendants(self) -> Descendants<'a> {
         Descendants { top: self.id, next: self.first_child() }
     }
 
-    /// From its parent to the root.
+    /// The ancestors, from the parent to the root.
     pub fn ancestors(self) -> impl Iterator<Item = NodeRef<'a>> {
         std::iter::successors(self.parent(), |node| node.parent())
     }
 
-    /// How many elements and comments stand before it in its parent: the
-    /// `position` of patchsets.
+    /// The number of preceding siblings that are elements or comments. Patchsets use this as
+    /// `position`.
     pub fn position(self) -> usize {
         let before = std::iter::successors(self.prev_sibling(), |node| node.prev_sibling());
         before.filter(|node| matches!(node.kind(), Kind::Element | Kind::Comment)).count()
     }
 
-    /// The line of the source on which its start tag ends, as libxml2 counts;
-    /// nothing for a node that was not parsed.
+    /// The source line on which the start tag ends, as libxml2 counts it. `None` if the node was
+    /// not parsed from text.
     pub fn line(self) -> Option<u32> {
         let at = self.record().source as usize;
         let source = self.doc.source().filter(|_| at > 0)?;
@@ -219,8 +210,7 @@ impl<'a> NodeRef<'a> {
         u32::try_from(lines + 1).ok()
     }
 
-    /// The path that patchsets carry: names from the root, each with its `id`
-    /// where it has one, such as `/cib/configuration/nodes/node[@id='1']`.
+    /// The node's path as patchsets write it, such as `/cib/configuration/nodes/node[@id='1']`.
     pub fn path(self) -> String {
         let mut steps = Vec::with_capacity(8);
         steps.extend(std::iter::once(self).chain(self.ancestors()));
@@ -239,7 +229,6 @@ impl<'a> NodeRef<'a> {
     }
 }
 
-/// Attributes of an element in order.
 #[derive(Debug, Clone)]
 pub struct Attrs<'a> {
     doc: &'a Document,
@@ -268,7 +257,6 @@ impl DoubleEndedIterator for Attrs<'_> {
 
 impl ExactSizeIterator for Attrs<'_> {}
 
-/// Children of a node in order.
 #[derive(Debug, Clone)]
 pub struct Children<'a> {
     next: Option<NodeRef<'a>>,
@@ -285,7 +273,7 @@ impl<'a> Iterator for Children<'a> {
     }
 }
 
-/// All that is in a node, in document order.
+/// The descendants of a node, in document order.
 #[derive(Debug, Clone)]
 pub struct Descendants<'a> {
     top: NodeId,

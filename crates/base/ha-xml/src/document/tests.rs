@@ -160,8 +160,8 @@ fn the_index_of_ids_follows_every_change() {
     assert_eq!(names(&doc, "x"), ["c", "t"]);
 }
 
-/// Whichever of them makes the index grow: elements have their ids before they are in the
-/// tree, and copies of a CIB that lose one of them go apart.
+/// A copied element is indexed before it is linked into the tree, and any of them can make the
+/// index grow. If that lost an ID, the nodes' copies of the CIB would diverge.
 #[test]
 fn no_id_is_lost_when_the_index_grows() {
     let source: String = (0..3000).map(|n| format!("<b id='{n}'><c id='c{n}'/></b>")).collect();
@@ -205,8 +205,8 @@ fn texts_that_are_gone_do_not_pile_up() {
     assert!(value.len() == 4000 && value.ends_with("02999"));
 }
 
-/// What a log names, by number.
-fn named(log: &crate::Changes, after: &Document) -> [Vec<u32>; 4] {
+/// The handles of the created, modified, moved and deleted nodes in a log.
+fn logged_nodes(log: &crate::Changes, after: &Document) -> [Vec<u32>; 4] {
     let numbers = |nodes: &mut dyn Iterator<Item = crate::NodeRef<'_>>| {
         nodes.map(|node| node.id().number()).collect()
     };
@@ -218,7 +218,7 @@ fn named(log: &crate::Changes, after: &Document) -> [Vec<u32>; 4] {
     ]
 }
 
-/// A change that `seed` chooses; the seed goes on.
+/// Makes one random edit, and advances `seed`.
 fn edit(doc: &mut Document, seed: &mut u64) {
     let mut next = |bound: usize| {
         *seed =
@@ -258,7 +258,7 @@ fn changes_inside_of_a_change_come_to_the_same_log() {
         }
         assert_eq!(text(&whole), text(&nested));
         let (one, two) = (whole.commit().unwrap(), nested.commit().unwrap());
-        assert_eq!(named(&one, &whole), named(&two, &nested), "seed {start}");
+        assert_eq!(logged_nodes(&one, &whole), logged_nodes(&two, &nested), "seed {start}");
         assert_eq!(text(two.before()), text(&doc(source)));
     }
 }

@@ -5,7 +5,7 @@ use std::io::Read;
 
 use crate::file::ReadError;
 
-/// Memory that an xz stream may ask for, in KiB. `xz -9` needs 65 MiB.
+/// The memory limit of the xz decoder, in KiB. `xz -9` needs 65 MiB.
 const XZ_MEMORY_KB: u32 = 256 << 10;
 
 /// The decompressed content, of at most `limit` bytes.

@@ -7,12 +7,12 @@ use std::borrow::Cow;
 use crate::ParseError;
 use encoding_rs::{DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
-use crate::file::error::{Repair, RepairKind, error_after, note};
+use crate::file::error::{Repair, RepairKind, error_after, record_repair};
 
 pub(crate) const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
 
-/// How far into a file the declaration is searched for.
-const DECLARATION_WITHIN: usize = 4096;
+/// How many leading bytes are searched for the XML declaration.
+const DECLARATION_SEARCH_BYTES: usize = 4096;
 
 /// Names of ISO-8859-1. `encoding_rs` follows browsers, which read it as windows-1252.
 const LATIN1: [&str; 4] = ["ISO-8859-1", "ISO-LATIN-1", "ISO LATIN 1", "LATIN1"];
@@ -32,12 +32,15 @@ pub(crate) fn decode<'a>(
         [0, 0, 0, 1..=255, ..] => utf32(bytes, u32::from_be_bytes),
         [1..=255, 0, 1..=255, 0, ..] => decode_as(UTF_16LE, bytes),
         [0, 1..=255, 0, 1..=255, ..] => decode_as(UTF_16BE, bytes),
-        _ => as_declared(bytes, repairs),
+        _ => decode_as_declared(bytes, repairs),
     }
 }
 
-fn as_declared<'a>(bytes: &'a [u8], repairs: &mut Vec<Repair>) -> Result<Cow<'a, str>, ParseError> {
-    let Some(name) = declared(bytes) else { return Ok(utf8_or_latin1(bytes, repairs)) };
+fn decode_as_declared<'a>(
+    bytes: &'a [u8],
+    repairs: &mut Vec<Repair>,
+) -> Result<Cow<'a, str>, ParseError> {
+    let Some(name) = declared_encoding(bytes) else { return Ok(utf8_or_latin1(bytes, repairs)) };
     if LATIN1.contains(&name.as_str()) {
         return Ok(bytes.iter().copied().map(char::from).collect());
     }
@@ -55,15 +58,15 @@ fn as_declared<'a>(bytes: &'a [u8], repairs: &mut Vec<Repair>) -> Result<Cow<'a,
         Some(encoding) => decode_as(encoding, bytes),
         None if bytes.is_ascii() => decode_as(UTF_8, bytes),
         None => {
-            let what = format!("encoding {name:?} is not supported; convert the file to UTF-8");
-            Err(error_after("", what))
+            let reason = format!("encoding {name:?} is not supported; convert the file to UTF-8");
+            Err(error_after("", reason))
         }
     }
 }
 
 /// The encoding that the XML declaration names, in upper case.
-fn declared(bytes: &[u8]) -> Option<String> {
-    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(DECLARATION_WITHIN)]);
+fn declared_encoding(bytes: &[u8]) -> Option<String> {
+    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(DECLARATION_SEARCH_BYTES)]);
     let declaration = start.split_once("<?xml ")?.1.split_once("?>")?.0;
     let value = declaration.split_once("encoding")?.1.trim_start().strip_prefix('=')?;
     let name = value.trim_start().strip_prefix(['"', '\''])?.split(['"', '\'']).next()?;
@@ -78,7 +81,7 @@ fn utf8_or_latin1<'a>(bytes: &'a [u8], repairs: &mut Vec<Repair>) -> Cow<'a, str
     for chunk in bytes.utf8_chunks() {
         text.push_str(chunk.valid());
         if !chunk.invalid().is_empty() {
-            note(repairs, RepairKind::GuessedEncoding, &text);
+            record_repair(repairs, RepairKind::GuessedEncoding, &text);
             text.extend(chunk.invalid().iter().copied().map(char::from));
         }
     }
@@ -87,8 +90,8 @@ fn utf8_or_latin1<'a>(bytes: &'a [u8], repairs: &mut Vec<Repair>) -> Cow<'a, str
 
 fn decode_as(encoding: &'static Encoding, bytes: &[u8]) -> Result<Cow<'static, str>, ParseError> {
     let mut decoder = encoding.new_decoder_without_bom_handling();
-    let longest = decoder.max_utf8_buffer_length_without_replacement(bytes.len());
-    let mut text = String::with_capacity(longest.unwrap_or_default());
+    let max_len = decoder.max_utf8_buffer_length_without_replacement(bytes.len());
+    let mut text = String::with_capacity(max_len.unwrap_or_default());
     match decoder.decode_to_string_without_replacement(bytes, &mut text, true).0 {
         DecoderResult::InputEmpty => Ok(Cow::Owned(text)),
         DecoderResult::OutputFull | DecoderResult::Malformed(..) => {

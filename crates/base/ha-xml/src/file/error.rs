@@ -1,65 +1,34 @@
-//! Why a file was refused, and what was repaired in one that was read.
+//! Why a file was rejected, and what was repaired in one that was accepted.
 
 use std::fmt;
 
 use crate::ParseError;
 
 /// Why a file cannot be read as XML.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// The content is larger than the limit, before or after decompression.
-    TooLarge {
-        /// The limit in bytes.
-        limit: usize,
-    },
-    /// The compressed stream is damaged or truncated.
-    Damaged {
-        /// The compression format, such as `gzip`.
-        format: &'static str,
-        /// The decompressor's message.
-        cause: String,
-    },
-    /// The content is compressed in this format, which is not supported.
+    /// The limit applies both before and after decompression.
+    #[error("the document is larger than the limit of {limit} bytes")]
+    TooLarge { limit: usize },
+    /// `format` is a compression format such as `gzip`, and `cause` is the decompressor's message.
+    #[error("the {format} data is damaged or truncated ({cause})")]
+    Damaged { format: &'static str, cause: String },
+    #[error("{0} compression is not supported; decompress the file first")]
     UnsupportedCompression(&'static str),
-    /// The text has a mistake that cannot be repaired safely.
-    Malformed(ParseError),
+    /// The text has an error that cannot be repaired safely.
+    #[error(transparent)]
+    Malformed(#[from] ParseError),
 }
 
-impl fmt::Display for ReadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TooLarge { limit } => {
-                write!(f, "the document is larger than the limit of {limit} bytes")
-            }
-            Self::Damaged { format, cause } => {
-                write!(f, "the {format} data is damaged or truncated ({cause})")
-            }
-            Self::UnsupportedCompression(format) => {
-                write!(f, "{format} compression is not supported; decompress the file first")
-            }
-            Self::Malformed(error) => error.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for ReadError {}
-
-impl From<ParseError> for ReadError {
-    fn from(error: ParseError) -> Self {
-        Self::Malformed(error)
-    }
-}
-
-/// A mistake that was repaired.
+/// A syntax or encoding error that was repaired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repair {
     /// The line of its first occurrence, from 1.
     pub line: u32,
-    /// What was wrong.
     pub kind: RepairKind,
 }
 
-/// The mistakes that are repaired.
+/// The errors that can be repaired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RepairKind {
     /// Bytes that are not UTF-8 were read as ISO-8859-1. This is the only repair
@@ -77,7 +46,7 @@ pub enum RepairKind {
     InvisibleCharacter,
     /// A missing space, a repeated attribute or a mistyped `/>` in a start tag.
     StartTag,
-    /// A missing end tag that has only one possible place.
+    /// A missing end tag that has only one possible position.
     MissingEndTag,
     /// Text without elements after the root element.
     TrailingText,
@@ -85,7 +54,7 @@ pub enum RepairKind {
 
 impl fmt::Display for Repair {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = match self.kind {
+        let reason = match self.kind {
             RepairKind::GuessedEncoding => {
                 "bytes that are not UTF-8 were read as ISO-8859-1; save the file as UTF-8"
             }
@@ -98,22 +67,22 @@ impl fmt::Display for Repair {
             RepairKind::MissingEndTag => "a missing end tag was added",
             RepairKind::TrailingText => "text after the root element was ignored",
         };
-        write!(f, "line {}: {what}", self.line)
+        write!(f, "line {}: {reason}", self.line)
     }
 }
 
 /// Records a repair at the end of `before`, unless its kind is recorded already.
-pub(crate) fn note(repairs: &mut Vec<Repair>, kind: RepairKind, before: &str) {
+pub(crate) fn record_repair(repairs: &mut Vec<Repair>, kind: RepairKind, before: &str) {
     if repairs.iter().all(|repair| repair.kind != kind) {
         repairs.push(Repair { line: line_after(before), kind });
     }
 }
 
 /// An error at the end of `before`.
-pub(crate) fn error_after(before: &str, what: String) -> ParseError {
+pub(crate) fn error_after(before: &str, reason: String) -> ParseError {
     let last_line = before.rsplit('\n').next().unwrap_or_default();
     let column = u32::try_from(last_line.chars().count() + 1).unwrap_or(u32::MAX);
-    ParseError { line: line_after(before), column, what }
+    ParseError { line: line_after(before), column, reason }
 }
 
 /// The number of the line on which `before` ends.

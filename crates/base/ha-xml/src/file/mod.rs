@@ -1,11 +1,10 @@
-//! Reads XML that a person or an editor wrote: a file, standard input or a
-//! command-line argument. IPC and network input must use `ha_xml` directly.
+//! Reads XML that a person or an editor wrote: a file, standard input or a command-line argument.
+//! IPC and network input must use [`Document::parse`] instead.
 //!
-//! The input is decompressed and decoded, mistakes that have only one reading
-//! are repaired in the text, and the strict parser of `ha_xml` then reads the
-//! result. The document is therefore always well-formed. No repair drops an
-//! element, no entity is expanded and no DTD is loaded. `docs/spec/xml.md` lists
-//! the repairs.
+//! The input is decompressed and decoded, unambiguous errors are repaired in the text, and the
+//! strict parser then reads the result. The document is therefore always well-formed. No repair
+//! drops an element, no entity is expanded and no DTD is loaded. `docs/spec/xml.md` lists the
+//! repairs.
 //!
 //! ```
 //! use ha_xml::ParseOptions;
@@ -29,7 +28,6 @@ pub use error::{ReadError, Repair, RepairKind};
 /// A document, and what had to be repaired to read it.
 #[derive(Clone, Debug)]
 pub struct Parsed {
-    /// The document.
     pub document: Document,
     /// The first repair of each kind.
     pub repairs: Vec<Repair>,

@@ -1,7 +1,7 @@
 //! Removes the namespace declarations and schema hints that XML editors add.
 //!
-//! libxml2 does not count declarations as attributes, so Pacemaker neither
-//! validates nor stores them. `ha_xml` would do both.
+//! libxml2 does not count declarations as attributes, so Pacemaker neither validates nor stores
+//! them. A [`Document`] treats them as ordinary attributes, so Systole would do both.
 
 use std::collections::BTreeSet;
 

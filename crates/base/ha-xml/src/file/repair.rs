@@ -1,15 +1,15 @@
-//! Rewrites text with unambiguous mistakes into well-formed XML.
+//! Rewrites text with unambiguous syntax errors into well-formed XML.
 //!
-//! Line breaks are neither added nor removed before the end of the root, so the
-//! line numbers of later errors are those of the file. Mistakes that this pass
-//! does not recognize are copied for the strict parser to report.
+//! Line breaks are neither added nor removed before the end of the root, so the line numbers of
+//! later errors are those of the file. Errors that this pass does not recognize are copied for the
+//! strict parser to report.
 
 use std::collections::BTreeSet;
 
 use crate::ParseError;
 
 use crate::file::Ending;
-use crate::file::error::{Repair, RepairKind, error_after, line_after, note};
+use crate::file::error::{Repair, RepairKind, error_after, line_after, record_repair};
 
 /// The repaired text, without an XML declaration.
 pub(crate) fn repair(
@@ -75,11 +75,11 @@ impl<'a> Scanner<'a> {
         };
         // A comment that lost its end would swallow the elements up to the next comment.
         if body.contains("<!--") {
-            let what = "the comment contains another <!--; end it with --> before the next one";
-            return Err(self.error(what));
+            let reason = "the comment contains another <!--; end it with --> before the next one";
+            return Err(self.error(reason));
         }
         if body.contains("--") || body.ends_with('-') {
-            self.note(RepairKind::DashesInComment);
+            self.record_repair(RepairKind::DashesInComment);
         }
         self.out.push_str("<!--");
         let mut chars = body.chars().peekable();
@@ -106,13 +106,13 @@ impl<'a> Scanner<'a> {
             return Err(self.error("the XML declaration is not closed; end it with ?>"));
         }
         if is_declaration && self.at > 0 {
-            self.note(RepairKind::MisplacedDeclaration);
+            self.record_repair(RepairKind::MisplacedDeclaration);
         }
         self.blank(len);
         Ok(())
     }
 
-    /// Skips a DOCTYPE. Its entities stay undefined, so any use of one is refused.
+    /// Skips a DOCTYPE. Its entities stay undefined, so any use of one is rejected.
     fn document_type(&mut self) -> Result<(), ParseError> {
         let rest = self.rest();
         let (mut at, mut in_subset) = (1, false);
@@ -126,7 +126,7 @@ impl<'a> Scanner<'a> {
                 b'<' if !in_subset => None,
                 b'<' if rest[at..].starts_with("<!--") => through("-->"),
                 b'>' if !in_subset => {
-                    self.note(RepairKind::DocumentType);
+                    self.record_repair(RepairKind::DocumentType);
                     self.blank(at + 1);
                     return Ok(());
                 }
@@ -165,7 +165,7 @@ impl<'a> Scanner<'a> {
             }
             if let Some(end) = ["/>", "\\>", "/ >"].into_iter().find(|end| rest.starts_with(end)) {
                 if end != "/>" {
-                    self.note(RepairKind::StartTag);
+                    self.record_repair(RepairKind::StartTag);
                 }
                 self.at += end.len();
                 self.out.push_str("/>");
@@ -184,11 +184,11 @@ impl<'a> Scanner<'a> {
         let (start, out_len) = (self.at, self.out.len());
         let name = leading_name(self.rest());
         if name.is_empty() {
-            let what = format!("the tag <{element}> is not closed; check its quotes and its >");
-            return Err(self.error(what));
+            let reason = format!("the tag <{element}> is not closed; check its quotes and its >");
+            return Err(self.error(reason));
         }
         if !spaced {
-            self.note(RepairKind::StartTag);
+            self.record_repair(RepairKind::StartTag);
             self.out.push(' ');
         }
         self.copy(name.len());
@@ -198,16 +198,16 @@ impl<'a> Scanner<'a> {
         self.spaces();
         let quote = self.rest().chars().next().filter(|c| has_equals && matches!(c, '"' | '\''));
         let Some(quote) = quote else {
-            let what = format!(
+            let reason = format!(
                 "attribute {name} has no value in quotes; write {name}=\"...\" with straight \
                  quotes, and check the quotes before it"
             );
-            return Err(self.error(what));
+            return Err(self.error(reason));
         };
         let value = self.value(name, quote)?;
-        // A repetition with another value is ambiguous, and the parser refuses it.
+        // A repetition with another value is ambiguous, so it is left for the parser to reject.
         if !seen.insert((name, value)) {
-            self.note(RepairKind::StartTag);
+            self.record_repair(RepairKind::StartTag);
             let len = self.at - start;
             self.at = start;
             self.out.truncate(out_len);
@@ -224,11 +224,11 @@ impl<'a> Scanner<'a> {
             value.rsplit_once('<').is_some_and(|(before, _)| before.contains(['>', '\n']))
         };
         let Some(value) = value.filter(|value| !reaches_next_tag(value)) else {
-            let what = format!(
+            let reason = format!(
                 "the value of attribute {name} is not closed; add the missing {quote}, or write \
                  &lt; for a < inside it"
             );
-            return Err(self.error(what));
+            return Err(self.error(reason));
         };
         self.copy(1);
         for c in value.chars() {
@@ -256,8 +256,8 @@ impl<'a> Scanner<'a> {
         match self.open.pop() {
             Some(open) if open.name == name => {}
             Some(open) => {
-                let what = format!("found </{name}>, but {}", self.not_closed(&open));
-                return Err(self.error(what));
+                let reason = format!("found </{name}>, but {}", self.not_closed(&open));
+                return Err(self.error(reason));
             }
             None => return Err(self.error(format!("</{name}> has no start tag; remove it"))),
         }
@@ -277,7 +277,7 @@ impl<'a> Scanner<'a> {
                 '&' if !starts_reference(self.rest()) => self.escape(c, "&amp;"),
                 '>' if self.out.ends_with("]]") => self.escape(c, "&gt;"),
                 _ if is_control(c) || (self.open.is_empty() && is_invisible(c)) => {
-                    self.note(RepairKind::InvisibleCharacter);
+                    self.record_repair(RepairKind::InvisibleCharacter);
                     self.blank(c.len_utf8());
                 }
                 _ => self.copy(c.len_utf8()),
@@ -289,15 +289,15 @@ impl<'a> Scanner<'a> {
     fn after_root(&mut self) -> Result<(), ParseError> {
         let name = self.rest().strip_prefix('<').map(leading_name).unwrap_or_default();
         if !name.is_empty() {
-            let what = format!(
+            let reason = format!(
                 "<{name}> comes after the end of the root element; move it inside, or remove an \
                  extra end tag before it"
             );
-            return Err(self.error(what));
+            return Err(self.error(reason));
         }
         let c = self.rest().chars().next().unwrap_or(' ');
         if !c.is_ascii_whitespace() {
-            self.note(RepairKind::TrailingText);
+            self.record_repair(RepairKind::TrailingText);
         }
         self.at += c.len_utf8();
         Ok(())
@@ -312,12 +312,12 @@ impl<'a> Scanner<'a> {
             self.add_end_tag();
             return Ok(());
         }
-        let what = format!("the input may be truncated: {}", self.not_closed(innermost));
-        Err(self.error(what))
+        let reason = format!("the input may be truncated: {}", self.not_closed(innermost));
+        Err(self.error(reason))
     }
 
     fn add_end_tag(&mut self) {
-        self.note(RepairKind::MissingEndTag);
+        self.record_repair(RepairKind::MissingEndTag);
         if let Some(open) = self.open.pop() {
             self.out.extend(["</", open.name, ">"]);
         }
@@ -335,7 +335,7 @@ impl<'a> Scanner<'a> {
             if matches!(c, ' ' | '\t' | '\n' | '\r') {
                 self.copy(1);
             } else if is_invisible(c) {
-                self.note(RepairKind::InvisibleCharacter);
+                self.record_repair(RepairKind::InvisibleCharacter);
                 self.blank(c.len_utf8());
             } else {
                 break;
@@ -366,17 +366,17 @@ impl<'a> Scanner<'a> {
     }
 
     fn escape(&mut self, c: char, reference: &str) {
-        self.note(RepairKind::UnescapedCharacter);
+        self.record_repair(RepairKind::UnescapedCharacter);
         self.out.push_str(reference);
         self.at += c.len_utf8();
     }
 
-    fn note(&mut self, kind: RepairKind) {
-        note(self.repairs, kind, &self.text[..self.at]);
+    fn record_repair(&mut self, kind: RepairKind) {
+        record_repair(self.repairs, kind, &self.text[..self.at]);
     }
 
-    fn error(&self, what: impl Into<String>) -> ParseError {
-        error_after(&self.text[..self.at], what.into())
+    fn error(&self, reason: impl Into<String>) -> ParseError {
+        error_after(&self.text[..self.at], reason.into())
     }
 }
 

@@ -20,7 +20,7 @@ fn text_of(content: &[u8]) -> String {
     text
 }
 
-fn refusal(content: &[u8]) -> String {
+fn error_text(content: &[u8]) -> String {
     match read(content, ParseOptions::default()) {
         Ok(_) => panic!("{} was accepted", content.escape_ascii()),
         Err(error) => error.to_string(),
@@ -76,7 +76,7 @@ fn a_mistake_that_could_lose_an_element_is_refused_with_its_line() {
         ("", "line 1, column 1: the document has no root element"),
     ];
     for (source, start) in cases {
-        let error = refusal(source.as_bytes());
+        let error = error_text(source.as_bytes());
         assert!(error.starts_with(start), "{source}: {error}");
     }
 }
@@ -86,7 +86,7 @@ fn every_truncation_of_a_file_is_refused() {
     let source =
         "<!DOCTYPE a [<!-- \u{e9} -->]><?p x?><a b='\u{e9}&'><!-- -- --><![CDATA[x]]><c/></a>";
     for len in 0..source.len() {
-        refusal(&source.as_bytes()[..len]);
+        error_text(&source.as_bytes()[..len]);
     }
     text_of(source.as_bytes());
 }
@@ -96,7 +96,7 @@ fn only_an_argument_may_lack_the_end_tag_of_its_root() {
     let parsed = read_argument("<group id='g'>", ParseOptions::default()).unwrap();
     assert_eq!(parsed.document.to_text(Form::UNFORMATTED), "<group id=\"g\"/>");
     assert!(read_argument("<a><b><c/>", ParseOptions::default()).is_err());
-    refusal(b"<group id='g'>");
+    error_text(b"<group id='g'>");
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn the_bytes_decide_the_encoding_before_the_declaration_does() {
     assert_eq!(text_of(&with("ISO-8859-15", b"<a b='caf\xe9 \xa4'/>")), CAFE);
     assert_eq!(text_of(&with("UTF-16", CAFE.as_bytes())), CAFE);
     assert_eq!(text_of(&with("no-such", b"<a/>")), "<a/>");
-    assert!(refusal(&with("no-such", CAFE.as_bytes())).contains("\"NO-SUCH\" is not supported"));
+    assert!(error_text(&with("no-such", CAFE.as_bytes())).contains("\"NO-SUCH\" is not supported"));
     let wrong = declared("ISO-8859-1") + CAFE;
     for text in [format!("\u{feff}{wrong}"), wrong.clone()] {
         for unit in [u16::to_le_bytes, u16::to_be_bytes] {
@@ -145,7 +145,7 @@ fn compressed_content_is_read_up_to_the_limit() {
     let packed = gzip(format!("<a>{}</a>", " ".repeat(10_000)).as_bytes());
     let small = ParseOptions { max_bytes: 1000, ..ParseOptions::default() };
     assert_eq!(read(&packed, small).unwrap_err(), ReadError::TooLarge { limit: 1000 });
-    assert!(refusal(&packed[..packed.len() - 4]).starts_with("the gzip data is damaged"));
+    assert!(error_text(&packed[..packed.len() - 4]).starts_with("the gzip data is damaged"));
 }
 
 #[test]

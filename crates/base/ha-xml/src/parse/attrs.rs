@@ -1,29 +1,31 @@
-//! Attributes of a start tag.
+//! Parses the attributes of a start tag.
 
 use super::builder::{Builder, DECODED};
-use super::{Fault, refs};
+use super::{OffsetError, refs};
 use crate::chars::is_space;
 use crate::document::AttrRecord;
 use crate::names::{CommonSet, Name};
-use crate::text::{TextRef, made};
+use crate::text::{TextRef, scanned_ref};
 
-/// Which names the element at hand has already: the element's number by name.
+/// The attribute names of the current element, for detecting repeated ones.
 #[derive(Default)]
-pub(super) struct Seen {
+pub(super) struct SeenAttributes {
+    /// The serial number of the current element.
     element: u32,
     common: CommonSet,
+    /// For each uncommon name, the last element that had it, so that it never needs clearing.
     by_name: Vec<u32>,
 }
 
-impl Seen {
+impl SeenAttributes {
     pub(super) fn begin_element(&mut self) {
         self.element += 1;
         self.common = CommonSet::default();
     }
 
-    /// Notes a name of the element; says whether it was there.
+    /// Records a name, and returns whether the element already had it.
     #[inline]
-    pub(super) fn note(&mut self, name: Name) -> bool {
+    pub(super) fn insert(&mut self, name: Name) -> bool {
         if name.is_common() {
             return !self.common.insert(name);
         }
@@ -35,7 +37,7 @@ impl Seen {
     }
 }
 
-/// What a byte of a value asks for; values of several bytes are or-ed.
+/// Byte classes. The class of a value is the bitwise OR of the classes of its bytes.
 const AS_IS: u8 = 0;
 const NOT_PLAIN: u8 = 1;
 const DECODE: u8 = 2;
@@ -61,9 +63,9 @@ const fn classes() -> [u8; 256] {
     table
 }
 
-/// Reads what stands behind the name in a start tag, which lies at `at` of the
-/// source, onto the builder's attributes.
-pub(super) fn read(builder: &mut Builder<'_>, tag: &str, at: usize) -> Result<(), Fault> {
+/// Parses the part of a start tag after the element's name, and pushes the attributes to the
+/// builder. `at` is the offset of `tag` in the source.
+pub(super) fn read(builder: &mut Builder<'_>, tag: &str, at: usize) -> Result<(), OffsetError> {
     let bytes = tag.as_bytes();
     let mut i = 0;
     loop {
@@ -75,7 +77,7 @@ pub(super) fn read(builder: &mut Builder<'_>, tag: &str, at: usize) -> Result<()
             return Ok(());
         }
         if i == before {
-            return Err(Fault::new(at + i, "white space is missing before an attribute"));
+            return Err(OffsetError::new(at + i, "white space is missing before an attribute"));
         }
         let name_at = i;
         while i < bytes.len() && bytes[i] != b'=' && !is_space(bytes[i]) {
@@ -84,20 +86,20 @@ pub(super) fn read(builder: &mut Builder<'_>, tag: &str, at: usize) -> Result<()
         let name = builder.name(&tag[name_at..i], at + name_at)?;
         let no_value = |i: usize| {
             let text = &tag[name_at..i];
-            Fault::new(at + i, format!("attribute {text} has no value in quotes"))
+            OffsetError::new(at + i, format!("attribute {text} has no value in quotes"))
         };
         let name_end = i;
         i = value_start(bytes, i).ok_or_else(|| no_value(name_end))?;
-        if builder.seen.note(name) {
+        if builder.seen.insert(name) {
             let text = &tag[name_at..name_end];
-            return Err(Fault::new(at + name_at, format!("attribute {text} is repeated")));
+            return Err(OffsetError::new(at + name_at, format!("attribute {text} is repeated")));
         }
         let len = value(builder, name, &tag[i..], bytes[i - 1], at + i)?;
         i += len + 1;
     }
 }
 
-/// Behind `=` and the opening quote.
+/// The offset just after `=` and the opening quote.
 fn value_start(bytes: &[u8], mut i: usize) -> Option<usize> {
     let skip = |mut i: usize| {
         while i < bytes.len() && is_space(bytes[i]) {
@@ -113,14 +115,14 @@ fn value_start(bytes: &[u8], mut i: usize) -> Option<usize> {
     matches!(bytes.get(i), Some(b'"' | b'\'')).then_some(i + 1)
 }
 
-/// Reads a value up to its closing quote; how long it is in the source.
+/// Parses a value up to its closing quote, and returns its length in the source.
 pub(super) fn value(
     builder: &mut Builder<'_>,
     name: Name,
     tag: &str,
     quote: u8,
     at: usize,
-) -> Result<usize, Fault> {
+) -> Result<usize, OffsetError> {
     let mut class = AS_IS;
     let mut len = 0;
     for &b in tag.as_bytes() {
@@ -131,12 +133,12 @@ pub(super) fn value(
         len += 1;
     }
     if len == tag.len() {
-        return Err(Fault::new(at, "an attribute value is not closed"));
+        return Err(OffsetError::new(at, "an attribute value is not closed"));
     }
     let raw = &tag[..len];
     if class & FORBIDDEN != 0 {
         let offset = raw.find('<').unwrap_or(0);
-        return Err(Fault::new(at + offset, "< in an attribute's value; write &lt;"));
+        return Err(OffsetError::new(at + offset, "< in an attribute's value; write &lt;"));
     }
     let number = |n: usize| u32::try_from(n).expect("sources stay below 1 GiB");
     let value = if class & DECODE == 0 {
@@ -144,8 +146,8 @@ pub(super) fn value(
     } else {
         let from = builder.decoded.len();
         refs::push_value(&mut builder.decoded, raw)
-            .map_err(|(offset, what)| Fault::new(at + offset, what))?;
-        made(DECODED, from, &builder.decoded[from..])
+            .map_err(|(offset, error)| OffsetError::new(at + offset, error.to_string()))?;
+        scanned_ref(DECODED, from, &builder.decoded[from..])
     };
     builder.attrs.push(AttrRecord::new(name, value));
     Ok(len)

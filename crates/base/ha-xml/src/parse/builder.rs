@@ -1,71 +1,73 @@
-//! Records from events.
+//! Builds node and attribute records from a tokenizer's events.
 
 use triomphe::Arc;
 
-use super::attrs::{self, Seen};
-use super::runs::Runs;
-use super::{Fault, ParseOptions, TextMode, refs};
+use super::attrs::{self, SeenAttributes};
+use super::runs::AttrPages;
+use super::{OffsetError, ParseOptions, TextMode, refs};
 use crate::chars::is_blank;
 use crate::document::AttrRecord;
-use crate::document::{ATTRIBUTES_PAGE, Document, NodeId, Parts, Record};
-use crate::names::{Name, Names, Refused};
-use crate::text::{TextRef, made};
+use crate::document::{ATTRIBUTES_PAGE, Document, NodeId, NodeRecord, ParsedParts};
+use crate::names::{InternError, Name, NameTable};
+use crate::text::{TextRef, scanned_ref};
 
-/// The page of what was decoded.
+/// The text page for content that differs from the source: resolved references and normalized line
+/// endings.
 pub(super) const DECODED: u16 = 1;
 
-/// Names may share a slot, because a prediction is always compared with the source.
+/// The size of the table that predicts attribute names. Names may share a slot, because a
+/// prediction is always compared with the source.
 const PREDICTIONS: usize = 512;
 
 pub(super) struct Builder<'s> {
     source: &'s str,
     options: ParseOptions,
-    nodes: Vec<Record>,
-    pub(super) attrs: Runs,
-    pub(super) names: Names,
+    nodes: Vec<NodeRecord>,
+    pub(super) attrs: AttrPages,
+    pub(super) names: NameTable,
     pub(super) decoded: String,
-    pub(super) seen: Seen,
-    /// Which attribute stood behind a name (of an element or attribute) last.
+    pub(super) seen: SeenAttributes,
+    /// For each element or attribute name, the attribute that followed it most recently.
     next_names: [Name; PREDICTIONS],
-    /// Elements that are open, each with whether it has text by libxml2's rule.
+    /// The open elements, each with whether it has a text child.
     open: Vec<(NodeId, bool)>,
-    text: Pending,
+    text: PendingText,
     /// Whether the last event was a CDATA section.
     after_cdata: bool,
 }
 
-/// Character data that goes on.
+/// Character data that has been read but has no node yet.
 #[derive(Default)]
-enum Pending {
+enum PendingText {
     #[default]
     None,
-    /// A stretch of the source without references.
+    /// A slice of the source that needs no decoding.
     Source { at: usize, len: usize },
-    /// From here on in `decoded`, with references or with line ends made alike.
+    /// The end of `decoded`, starting at `from`.
     Decoded { from: usize, has_reference: bool },
 }
 
 impl<'s> Builder<'s> {
     pub(super) fn new(source: &'s str, options: ParseOptions) -> Self {
         let mut nodes = Vec::with_capacity(source.len() / 128 + 32);
-        nodes.push(Record::default());
+        nodes.push(NodeRecord::default());
         Self {
             source,
             options,
             nodes,
-            attrs: Runs::new(),
-            names: Names::new(),
+            attrs: AttrPages::new(),
+            names: NameTable::new(),
             decoded: String::new(),
-            seen: Seen::default(),
+            seen: SeenAttributes::default(),
             next_names: [Name::NONE; PREDICTIONS],
             open: Vec::with_capacity(16),
-            text: Pending::None,
+            text: PendingText::None,
             after_cdata: false,
         }
     }
 
-    pub(super) fn follows_cdata(&mut self, does: bool) {
-        self.after_cdata = does;
+    pub(super) fn set_after_cdata(&mut self, after_cdata: bool) {
+        self.after_cdata = after_cdata;
     }
 
     pub(super) fn keeps_text(&self) -> bool {
@@ -81,38 +83,51 @@ impl<'s> Builder<'s> {
         self.open.is_empty()
     }
 
-    /// A start tag, given without its brackets, that starts and ends there.
+    /// Handles a start tag, given without its brackets. `at` and `end` are its offsets in the
+    /// source.
     pub(super) fn start(
         &mut self,
         tag: &str,
         name_len: usize,
         at: usize,
         end: usize,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), OffsetError> {
         let (_, node) = self.begin_tag(&tag[..name_len], at)?;
         attrs::read(self, &tag[name_len..], at + 1 + name_len)?;
         self.finish_tag(node, at, end)
     }
 
     /// Adds an element. The caller pushes its attributes, and then calls [`Self::finish_tag`].
-    pub(super) fn begin_tag(&mut self, name: &str, at: usize) -> Result<(Name, NodeId), Fault> {
+    pub(super) fn begin_tag(
+        &mut self,
+        name: &str,
+        at: usize,
+    ) -> Result<(Name, NodeId), OffsetError> {
         self.flush_text()?;
         if self.open.is_empty() && self.nodes.len() > 1 {
-            return Err(Fault::new(at, "more than one root element"));
+            return Err(OffsetError::new(at, "more than one root element"));
         }
         if self.open.len() >= self.options.max_depth as usize {
-            let what = format!("elements nested deeper than {} levels", self.options.max_depth);
-            return Err(Fault::new(at, what));
+            let reason = format!("elements nested deeper than {} levels", self.options.max_depth);
+            return Err(OffsetError::new(at, reason));
         }
         let name = self.name(name, at + 1)?;
         self.seen.begin_element();
         Ok((name, self.push(name)))
     }
 
-    pub(super) fn finish_tag(&mut self, node: NodeId, at: usize, end: usize) -> Result<(), Fault> {
+    pub(super) fn finish_tag(
+        &mut self,
+        node: NodeId,
+        at: usize,
+        end: usize,
+    ) -> Result<(), OffsetError> {
         let len = self.attrs.open_len();
         if len > self.options.max_attributes.min(ATTRIBUTES_PAGE) {
-            return Err(Fault::new(at, format!("too many attributes ({len}) in one element")));
+            return Err(OffsetError::new(
+                at,
+                format!("too many attributes ({len}) in one element"),
+            ));
         }
         let start = self.attrs.close();
         let record = &mut self.nodes[node.index()];
@@ -128,24 +143,24 @@ impl<'s> Builder<'s> {
         self.open.pop();
     }
 
-    /// An end tag; the tokenizer has compared its name.
-    pub(super) fn close(&mut self) -> Result<(), Fault> {
+    /// Handles an end tag. The tokenizer has already checked its name.
+    pub(super) fn close(&mut self) -> Result<(), OffsetError> {
         self.flush(true)?;
         self.end();
         Ok(())
     }
 
-    pub(super) fn name(&mut self, name: &str, at: usize) -> Result<Name, Fault> {
-        self.names.intern(name).map_err(|refused| {
-            Fault::new(
+    pub(super) fn name(&mut self, name: &str, at: usize) -> Result<Name, OffsetError> {
+        self.names.intern(name).map_err(|error| {
+            OffsetError::new(
                 at,
-                match refused {
-                    Refused::Invalid if name.is_empty() => "a name is missing".to_owned(),
-                    Refused::Invalid => {
+                match error {
+                    InternError::Invalid if name.is_empty() => "a name is missing".to_owned(),
+                    InternError::Invalid => {
                         let shown: String = name.chars().take(40).collect();
                         format!("{shown:?} is not a valid XML name")
                     }
-                    Refused::TooMany => "too many different names".to_owned(),
+                    InternError::TooMany => "too many different names".to_owned(),
                 },
             )
         })
@@ -157,19 +172,19 @@ impl<'s> Builder<'s> {
         self.next_names[prediction_slot(element, previous)]
     }
 
-    pub(super) fn note_attribute(&mut self, element: Name, previous: Name, name: Name) {
+    pub(super) fn update_prediction(&mut self, element: Name, previous: Name, name: Name) {
         self.next_names[prediction_slot(element, previous)] = name;
     }
 
     fn push(&mut self, name: Name) -> NodeId {
         let node = NodeId::from_index(self.nodes.len());
-        let mut record = Record { name, ..Record::default() };
+        let mut record = NodeRecord { name, ..NodeRecord::default() };
         if let Some((parent, _)) = self.open.last() {
-            let above = &mut self.nodes[parent.index()];
+            let parent_record = &mut self.nodes[parent.index()];
             record.parent = Some(*parent);
-            record.prev = above.last.replace(node);
+            record.prev = parent_record.last.replace(node);
             match record.prev {
-                None => above.first = Some(node),
+                None => parent_record.first = Some(node),
                 Some(prev) => self.nodes[prev.index()].next = Some(node),
             }
         }
@@ -185,19 +200,19 @@ impl<'s> Builder<'s> {
         (record.attrs, record.attrs_len, record.attrs_cap) = (start, 1, 1);
     }
 
-    /// Character data without references.
-    pub(super) fn text(&mut self, text: &str, at: usize) -> Result<(), Fault> {
+    /// Handles character data without references.
+    pub(super) fn text(&mut self, text: &str, at: usize) -> Result<(), OffsetError> {
         if text.contains(']')
             && let Some(end) = text.find("]]>")
         {
-            return Err(Fault::new(at + end, "]]> in character data; write ]]&gt;"));
+            return Err(OffsetError::new(at + end, "]]> in character data; write ]]&gt;"));
         }
         if self.options.text == TextMode::Drop {
             return Ok(());
         }
         match self.text {
-            Pending::None if !text.contains('\r') => {
-                self.text = Pending::Source { at, len: text.len() };
+            PendingText::None if !text.contains('\r') => {
+                self.text = PendingText::Source { at, len: text.len() };
             }
             _ => {
                 self.start_decoding();
@@ -207,16 +222,16 @@ impl<'s> Builder<'s> {
         Ok(())
     }
 
-    /// A reference in character data, given without `&` and `;`.
-    pub(super) fn reference(&mut self, name: &str, at: usize) -> Result<(), Fault> {
+    /// Handles a reference in character data, given without `&` and `;`.
+    pub(super) fn reference(&mut self, name: &str, at: usize) -> Result<(), OffsetError> {
         if self.is_outside() {
-            return Err(Fault::new(at, "text outside of the root element"));
+            return Err(OffsetError::new(at, "text outside of the root element"));
         }
-        let c = refs::resolve(name).map_err(|what| Fault::new(at, what))?;
+        let c = refs::resolve(name).map_err(|error| OffsetError::new(at, error.to_string()))?;
         if self.options.text == TextMode::Keep {
             self.start_decoding();
             self.decoded.push(c);
-            if let Pending::Decoded { has_reference, .. } = &mut self.text {
+            if let PendingText::Decoded { has_reference, .. } = &mut self.text {
                 *has_reference = true;
             }
         }
@@ -226,35 +241,35 @@ impl<'s> Builder<'s> {
     fn start_decoding(&mut self) {
         let from = self.decoded.len();
         match self.text {
-            Pending::None => {}
-            Pending::Source { at, len } => self.decoded.push_str(&self.source[at..at + len]),
-            Pending::Decoded { .. } => return,
+            PendingText::None => {}
+            PendingText::Source { at, len } => self.decoded.push_str(&self.source[at..at + len]),
+            PendingText::Decoded { .. } => return,
         }
-        self.text = Pending::Decoded { from, has_reference: false };
+        self.text = PendingText::Decoded { from, has_reference: false };
     }
 
-    /// Makes a node of the character data that ends here before more markup.
-    pub(super) fn flush_text(&mut self) -> Result<(), Fault> {
+    /// Creates the node for the pending character data, before markup other than an end tag.
+    pub(super) fn flush_text(&mut self) -> Result<(), OffsetError> {
         self.flush(false)
     }
 
-    fn flush(&mut self, before_end_tag: bool) -> Result<(), Fault> {
+    fn flush(&mut self, before_end_tag: bool) -> Result<(), OffsetError> {
         let content = match std::mem::take(&mut self.text) {
-            Pending::None => return Ok(()),
-            Pending::Source { at, len } => {
+            PendingText::None => return Ok(()),
+            PendingText::Source { at, len } => {
                 let text = &self.source[at..at + len];
                 if is_blank(text) && !self.keeps_blank(before_end_tag) {
                     return Ok(());
                 }
-                made(0, at, text)
+                scanned_ref(0, at, text)
             }
-            Pending::Decoded { from, has_reference } => {
+            PendingText::Decoded { from, has_reference } => {
                 let text = &self.decoded[from..];
                 if !has_reference && is_blank(text) && !self.keeps_blank(before_end_tag) {
                     self.decoded.truncate(from);
                     return Ok(());
                 }
-                made(DECODED, from, text)
+                scanned_ref(DECODED, from, text)
             }
         };
         if let Some((_, has_text)) = self.open.last_mut() {
@@ -264,8 +279,8 @@ impl<'s> Builder<'s> {
         Ok(())
     }
 
-    /// libxml2's rule for blanks: they count beside text, and where they are
-    /// all that an element has.
+    /// libxml2's `XML_PARSE_NOBLANKS` rule: white space is kept in an element that has other text,
+    /// and if it is the element's only content.
     fn keeps_blank(&self, before_end_tag: bool) -> bool {
         let Some((open, has_text)) = self.open.last() else { return false };
         let record = &self.nodes[open.index()];
@@ -280,21 +295,21 @@ impl<'s> Builder<'s> {
             || is_text(record.last)
     }
 
-    pub(super) fn cdata(&mut self, data: &str, at: usize) -> Result<(), Fault> {
+    pub(super) fn cdata(&mut self, data: &str, at: usize) -> Result<(), OffsetError> {
         if self.is_outside() {
-            return Err(Fault::new(at, "a CDATA section outside of the root element"));
+            return Err(OffsetError::new(at, "a CDATA section outside of the root element"));
         }
         self.flush_text()?;
         if self.after_cdata {
             self.extend_cdata(data);
             return Ok(());
         }
-        let content = self.lines(data);
+        let content = self.normalized_content(data);
         self.push_content(Name::CDATA, content);
         Ok(())
     }
 
-    /// Sections that touch are one, as in libxml2.
+    /// Appends to the previous CDATA section, because libxml2 merges adjacent ones.
     fn extend_cdata(&mut self, data: &str) {
         let last = self.open.last().and_then(|(open, _)| self.nodes[open.index()].last);
         let last = last.expect("a section came before");
@@ -312,40 +327,47 @@ impl<'s> Builder<'s> {
         *attr = AttrRecord::new(Name::NONE, TextRef::unchecked(DECODED, from, len));
     }
 
-    pub(super) fn comment(&mut self, text: &str) -> Result<(), Fault> {
+    pub(super) fn comment(&mut self, text: &str) -> Result<(), OffsetError> {
         self.flush_text()?;
-        // One beside the root belongs to no element and is not written again.
+        // Comments outside the root element are dropped.
         if !self.is_outside() {
-            let content = self.lines(text);
+            let content = self.normalized_content(text);
             self.push_content(Name::COMMENT, content);
         }
         Ok(())
     }
 
-    /// A part of the source as content, its line ends made alike.
-    fn lines(&mut self, text: &str) -> TextRef {
+    /// A slice of the source as node content, with its line endings normalized.
+    fn normalized_content(&mut self, text: &str) -> TextRef {
         if text.contains('\r') {
             let from = self.decoded.len();
             refs::push_lines(&mut self.decoded, text);
-            return made(DECODED, from, &self.decoded[from..]);
+            return scanned_ref(DECODED, from, &self.decoded[from..]);
         }
-        made(0, self.offset(text), text)
+        scanned_ref(0, self.offset(text), text)
     }
 
-    /// Where a part of the source lies in it.
+    /// The offset of a slice within the source.
     fn offset(&self, part: &str) -> usize {
         part.as_ptr().addr() - self.source.as_ptr().addr()
     }
 
-    pub(super) fn finish(mut self, source: &Arc<String>, at: usize) -> Result<Document, Fault> {
+    pub(super) fn finish(
+        mut self,
+        source: &Arc<String>,
+        at: usize,
+    ) -> Result<Document, OffsetError> {
         if let Some(name) = self.open_name() {
-            return Err(Fault::new(at, format!("the document ends before <{name}> is closed")));
+            return Err(OffsetError::new(
+                at,
+                format!("the document ends before <{name}> is closed"),
+            ));
         }
         if self.nodes.len() == 1 {
-            return Err(Fault::new(at, "the document has no root element"));
+            return Err(OffsetError::new(at, "the document has no root element"));
         }
         self.decoded.shrink_to_fit();
-        Ok(Document::assemble(Parts {
+        Ok(Document::assemble(ParsedParts {
             nodes: self.nodes,
             attrs: self.attrs.finish(),
             source: Arc::clone(source),

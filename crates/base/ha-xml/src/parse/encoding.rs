@@ -1,15 +1,14 @@
-//! From bytes to characters: UTF-8, and what a declaration or mark of byte
-//! order says instead.
+//! Decodes the source as UTF-8, unless a byte order mark or the XML declaration names another
+//! encoding [XML-4].
 
 use std::borrow::Cow;
 
 use crate::error::ParseError;
 
-/// The text of a source, without its mark of byte order.
+/// The text of a source, without its byte order mark.
 ///
 /// # Errors
-/// When the encoding is none of UTF-8, US-ASCII, ISO-8859-1 and UTF-16, or the
-/// bytes are not of it.
+/// If the encoding is not UTF-8, US-ASCII, ISO-8859-1 or UTF-16, or the bytes are invalid in it.
 pub(super) fn decode(source: &[u8]) -> Result<Cow<'_, str>, ParseError> {
     match source {
         [0xfe, 0xff, rest @ ..] => return utf16(rest, u16::from_be_bytes),
@@ -25,12 +24,12 @@ pub(super) fn decode(source: &[u8]) -> Result<Cow<'_, str>, ParseError> {
         }
         Some(other) => {
             let shown: String = other.chars().take(40).collect();
-            Err(fault(source, 0, format!("encoding {shown:?} is not supported; use UTF-8")))
+            Err(error_at(source, 0, format!("encoding {shown:?} is not supported; use UTF-8")))
         }
     }
 }
 
-/// The encoding of an XML declaration at the start.
+/// The encoding that an XML declaration at the start of the source names.
 fn declared(source: &[u8]) -> Option<&str> {
     let rest = source.strip_prefix(b"<?xml")?;
     let end = rest.windows(2).take(300).position(|two| two == b"?>")?;
@@ -43,7 +42,7 @@ fn declared(source: &[u8]) -> Option<&str> {
 fn utf8(source: &[u8]) -> Result<Cow<'_, str>, ParseError> {
     std::str::from_utf8(source).map(Cow::Borrowed).map_err(|error| {
         let at = error.valid_up_to();
-        fault(source, at, format!("byte 0x{:02X} is not UTF-8", source[at]))
+        error_at(source, at, format!("byte 0x{:02X} is not UTF-8", source[at]))
     })
 }
 
@@ -53,11 +52,11 @@ fn utf16(source: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Cow<'_, str>, ParseE
         char::decode_utf16(pairs.iter().map(|pair| unit(*pair))).collect();
     match text {
         Ok(text) if rest.is_empty() => Ok(text.into()),
-        _ => Err(fault(b"", 0, "invalid UTF-16 after a UTF-16 byte order mark".to_owned())),
+        _ => Err(error_at(b"", 0, "invalid UTF-16 after a UTF-16 byte order mark".to_owned())),
     }
 }
 
-fn fault(source: &[u8], at: usize, what: String) -> ParseError {
+fn error_at(source: &[u8], at: usize, reason: String) -> ParseError {
     let valid = std::str::from_utf8(&source[..at]).unwrap_or("");
-    super::located(valid, super::Fault::new(at, what))
+    super::to_parse_error(valid, super::OffsetError::new(at, reason))
 }

@@ -1,7 +1,8 @@
-//! From text to tree, in one pass over quick-xml's events unless [`simple`] can read the text.
+//! The strict parser. It tries [`simple`] first, and otherwise makes one pass over quick-xml's
+//! events.
 //!
-//! What libxml2 refuses is refused; document types and any entity but the five
-//! of XML as well. Nothing is ever expanded beyond its own length.
+//! It rejects whatever libxml2 rejects, and also DOCTYPEs and all entities except the five
+//! predefined ones. No reference expands beyond its own length.
 
 mod attrs;
 mod builder;
@@ -21,40 +22,39 @@ use crate::document::Document;
 use crate::error::ParseError;
 use builder::Builder;
 
-const MOST_BYTES: usize = 1 << 30;
+const MAX_SOURCE_BYTES: usize = 1 << 30;
 
-/// What is done with character data.
+/// How the parser treats character data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum TextMode {
-    /// None is kept, as Pacemaker reads files; CDATA sections stay.
+    /// Drop it, as Pacemaker does for files. CDATA sections are kept.
     #[default]
     Drop,
-    /// It is kept, but for blanks between elements by libxml2's rule
-    /// (`XML_PARSE_NOBLANKS`), as Pacemaker reads messages and strings.
+    /// Keep it, except for the white space between elements that libxml2's `XML_PARSE_NOBLANKS`
+    /// removes. Pacemaker does this for messages and strings.
     Keep,
 }
 
-/// Bounds of what is taken, and how.
+/// The parser's limits and its treatment of text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ParseOptions {
-    /// What is done with character data.
     pub text: TextMode,
-    /// The longest source in bytes; at most 1 GiB.
+    /// The size limit of the source. Values above 1 GiB count as 1 GiB.
     pub max_bytes: usize,
-    /// How deep elements may be nested.
+    /// The nesting limit of elements.
     pub max_depth: u32,
-    /// How many attributes an element may have; at most 1024.
+    /// The limit on attributes per element. Values above 1024 count as 1024.
     pub max_attributes: usize,
 }
 
 impl Default for ParseOptions {
-    /// 256 MiB, libxml2's 256 levels, 1024 attributes; no character data.
+    /// 256 MiB, 256 levels as in libxml2, 1024 attributes, and no character data.
     fn default() -> Self {
-        let max_attributes = crate::document::MOST_ATTRIBUTES;
+        let max_attributes = crate::document::MAX_ATTRIBUTES;
         Self {
             text: TextMode::Drop,
             max_bytes: 256 << 20,
-            max_depth: crate::document::DEPTH,
+            max_depth: crate::document::DEFAULT_MAX_DEPTH,
             max_attributes,
         }
     }
@@ -67,24 +67,24 @@ impl ParseOptions {
     }
 }
 
-/// Something wrong at an offset of the source.
+/// A parse error at a byte offset, before its line and column are computed.
 #[derive(Debug)]
-struct Fault {
+struct OffsetError {
     at: usize,
-    what: String,
+    reason: String,
 }
 
-impl Fault {
-    fn new(at: usize, what: impl Into<String>) -> Self {
-        Self { at, what: what.into() }
+impl OffsetError {
+    fn new(at: usize, reason: impl Into<String>) -> Self {
+        Self { at, reason: reason.into() }
     }
 }
 
 impl Document {
-    /// Reads a document as Pacemaker reads its files: without character data.
+    /// Parses a document and drops its character data, as Pacemaker does for files.
     ///
     /// # Errors
-    /// With line, column and what is wrong.
+    /// If the source is not well-formed or exceeds a default limit.
     ///
     /// ```
     /// use ha_xml::Document;
@@ -97,19 +97,19 @@ impl Document {
         Self::parse_with(source, ParseOptions::default())
     }
 
-    /// Reads a document with options.
+    /// Parses a document with the given options.
     ///
     /// # Errors
-    /// With line, column and what is wrong.
+    /// If the source is not well-formed or exceeds a limit.
     pub fn parse_with(source: &[u8], options: ParseOptions) -> Result<Self, ParseError> {
-        let most = options.max_bytes.min(MOST_BYTES);
-        if source.len() > most {
-            let what =
-                format!("the document has {} bytes, more than the {most} allowed", source.len());
-            return Err(ParseError { line: 1, column: 1, what });
+        let limit = options.max_bytes.min(MAX_SOURCE_BYTES);
+        if source.len() > limit {
+            let reason =
+                format!("the document has {} bytes, more than the {limit} allowed", source.len());
+            return Err(ParseError { line: 1, column: 1, reason });
         }
         let source = Arc::new(encoding::decode(source)?.into_owned());
-        let general = || read(&source, options).map_err(|fault| located(&source, fault));
+        let general = || read(&source, options).map_err(|error| to_parse_error(&source, error));
         simple::read(&source, options).map_or_else(general, Ok)
     }
 
@@ -118,7 +118,7 @@ impl Document {
     /// # Errors
     /// Returns any other source unchanged, for [`Document::parse_with`] to read or reject.
     pub fn adopt(source: Vec<u8>, options: ParseOptions) -> Result<Self, Vec<u8>> {
-        if source.len() > options.max_bytes.min(MOST_BYTES) {
+        if source.len() > options.max_bytes.min(MAX_SOURCE_BYTES) {
             return Err(source);
         }
         let source = Arc::new(String::from_utf8(source).map_err(FromUtf8Error::into_bytes)?);
@@ -126,8 +126,8 @@ impl Document {
     }
 }
 
-fn located(source: &str, fault: Fault) -> ParseError {
-    let mut at = fault.at.min(source.len());
+fn to_parse_error(source: &str, error: OffsetError) -> ParseError {
+    let mut at = error.at.min(source.len());
     while !source.is_char_boundary(at) {
         at -= 1;
     }
@@ -137,15 +137,15 @@ fn located(source: &str, fault: Fault) -> ParseError {
     ParseError {
         line: number(before.bytes().filter(|&b| b == b'\n').count() + 1),
         column: number(before[start..].chars().count() + 1),
-        what: fault.what,
+        reason: error.reason,
     }
 }
 
-/// The event loop.
-fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, Fault> {
+/// The general parser.
+fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, OffsetError> {
     if let Some((at, c)) = first_bad_char(source) {
-        let what = format!("character U+{:04X} is not allowed in XML", u32::from(c));
-        return Err(Fault::new(at, what));
+        let reason = format!("character U+{:04X} is not allowed in XML", u32::from(c));
+        return Err(OffsetError::new(at, reason));
     }
     let mut reader = Reader::from_str(source);
     reader.config_mut().check_comments = true;
@@ -155,7 +155,7 @@ fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, Fault> 
         let at = position(reader.buffer_position());
         let event = match reader.read_event() {
             Ok(event) => event,
-            Err(error) => return Err(unreadable(&error, &reader, source)),
+            Err(error) => return Err(tokenizer_error(&error, &reader, source)),
         };
         let end = position(reader.buffer_position());
         let is_cdata = matches!(event, Event::CData(_));
@@ -166,18 +166,18 @@ fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, Fault> 
                 builder.end();
             }
             Event::End(_) => builder.close()?,
-            Event::Text(text) if builder.is_outside() => outside(&text, at)?,
+            Event::Text(text) if builder.is_outside() => check_outside_root(&text, at)?,
             Event::Text(text) => builder.text(&text, at)?,
             Event::GeneralRef(name) => builder.reference(&name, at)?,
             Event::CData(data) => builder.cdata(&data, at)?,
             Event::Comment(text) => builder.comment(&text)?,
             Event::Decl(_) if first => {}
             Event::Decl(_) => {
-                return Err(Fault::new(at, "the XML declaration must be at the very start"));
+                return Err(OffsetError::new(at, "the XML declaration must be at the very start"));
             }
             Event::PI(_) => builder.flush_text()?,
             Event::DocType(_) => {
-                return Err(Fault::new(
+                return Err(OffsetError::new(
                     at,
                     "a document type is not accepted; remove the <!DOCTYPE ...>",
                 ));
@@ -185,7 +185,7 @@ fn read(source: &Arc<String>, options: ParseOptions) -> Result<Document, Fault> 
             Event::Eof => return builder.finish(source, at),
         }
         first = false;
-        builder.follows_cdata(is_cdata);
+        builder.set_after_cdata(is_cdata);
     }
 }
 
@@ -193,18 +193,18 @@ fn position(at: u64) -> usize {
     usize::try_from(at).expect("within a source in memory")
 }
 
-fn outside(text: &str, at: usize) -> Result<(), Fault> {
+fn check_outside_root(text: &str, at: usize) -> Result<(), OffsetError> {
     if is_blank(text) {
         return Ok(());
     }
     let blank = text.len() - text.trim_start().len();
-    Err(Fault::new(at + blank, "text outside of the root element"))
+    Err(OffsetError::new(at + blank, "text outside of the root element"))
 }
 
-/// A fault of markup that the tokenizer found.
-fn unreadable(error: &quick_xml::Error, reader: &Reader<&[u8]>, source: &str) -> Fault {
+/// Converts an error of quick-xml.
+fn tokenizer_error(error: &quick_xml::Error, reader: &Reader<&[u8]>, source: &str) -> OffsetError {
     let at = position(reader.error_position());
-    let what = match error {
+    let reason = match error {
         quick_xml::Error::IllFormed(quick_xml::errors::IllFormedError::UnclosedReference) => {
             "unescaped &; write &amp;".to_owned()
         }
@@ -216,7 +216,7 @@ fn unreadable(error: &quick_xml::Error, reader: &Reader<&[u8]>, source: &str) ->
                 .to_owned()
         }
     };
-    Fault::new(at.min(source.len()), what)
+    OffsetError::new(at.min(source.len()), reason)
 }
 
 #[cfg(test)]

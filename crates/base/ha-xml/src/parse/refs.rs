@@ -1,9 +1,22 @@
-//! References, and the line ends and blanks that XML makes alike.
+//! Entity and character references, and the normalization of line endings and white space.
 
 use crate::chars::is_xml_char;
 
-/// What a reference stands for, given without `&` and `;`.
-pub(super) fn resolve(name: &str) -> Result<char, String> {
+/// Why a reference is invalid. Each text is the reference's name or number, truncated.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReferenceError {
+    #[error("unknown entity &{0}; (use lt, gt, amp, quot, apos or a numeric reference)")]
+    UnknownEntity(String),
+    #[error("&#{0}; is not a valid character reference")]
+    InvalidNumber(String),
+    #[error("&#{0}; refers to a character that is not allowed in XML")]
+    ForbiddenCharacter(String),
+    #[error("unescaped &; write &amp;")]
+    Unterminated,
+}
+
+/// The character that a reference denotes. `name` excludes the `&` and `;`.
+pub(super) fn resolve(name: &str) -> Result<char, ReferenceError> {
     let number = match name {
         "lt" => return Ok('<'),
         "gt" => return Ok('>'),
@@ -12,12 +25,7 @@ pub(super) fn resolve(name: &str) -> Result<char, String> {
         "apos" => return Ok('\''),
         _ => match name.strip_prefix('#') {
             Some(number) => number,
-            None => {
-                let shown: String = name.chars().take(40).collect();
-                return Err(format!(
-                    "unknown entity &{shown}; (use lt, gt, amp, quot, apos or a numeric reference)"
-                ));
-            }
+            None => return Err(ReferenceError::UnknownEntity(name.chars().take(40).collect())),
         },
     };
     let digits = |text: &str, radix: u32| {
@@ -28,13 +36,13 @@ pub(super) fn resolve(name: &str) -> Result<char, String> {
         Some(hex) => digits(hex, 16),
         None => digits(number, 10),
     };
-    let shown: String = number.chars().take(20).collect();
-    let value = value.ok_or_else(|| format!("&#{shown}; is not a valid character reference"))?;
+    let truncated = || number.chars().take(20).collect();
+    let value = value.ok_or_else(|| ReferenceError::InvalidNumber(truncated()))?;
     let c = value.and_then(char::from_u32).filter(|c| is_xml_char(*c));
-    c.ok_or_else(|| format!("&#{shown}; refers to a character that is not allowed in XML"))
+    c.ok_or_else(|| ReferenceError::ForbiddenCharacter(truncated()))
 }
 
-/// Adds character data with `\r\n` and `\r` as `\n`.
+/// Appends character data, with CR and CRLF normalized to LF.
 pub(super) fn push_lines(into: &mut String, text: &str) {
     let mut rest = text;
     while let Some(at) = rest.find('\r') {
@@ -46,12 +54,12 @@ pub(super) fn push_lines(into: &mut String, text: &str) {
     into.push_str(rest);
 }
 
-/// Adds an attribute's value with references resolved, and line ends and tabs
-/// that stand there as such made blanks.
+/// Appends an attribute value. References are resolved, and literal tabs and line endings become
+/// spaces.
 ///
 /// # Errors
-/// The offset in `raw` and what is wrong.
-pub(super) fn push_value(into: &mut String, raw: &str) -> Result<(), (usize, String)> {
+/// The offset of an invalid reference in `raw`, and its defect.
+pub(super) fn push_value(into: &mut String, raw: &str) -> Result<(), (usize, ReferenceError)> {
     let mut at = 0;
     let mut rest = raw;
     while let Some(found) = rest.find(['&', '\t', '\n', '\r']) {
@@ -60,10 +68,8 @@ pub(super) fn push_value(into: &mut String, raw: &str) -> Result<(), (usize, Str
         rest = &rest[found..];
         let used = match rest.strip_prefix('&') {
             Some(reference) => {
-                let len = reference
-                    .find(';')
-                    .ok_or_else(|| (at, "unescaped &; write &amp;".to_owned()))?;
-                into.push(resolve(&reference[..len]).map_err(|what| (at, what))?);
+                let len = reference.find(';').ok_or((at, ReferenceError::Unterminated))?;
+                into.push(resolve(&reference[..len]).map_err(|error| (at, error))?);
                 len + 2
             }
             None => {

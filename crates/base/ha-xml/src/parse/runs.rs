@@ -1,19 +1,20 @@
-//! Runs of attributes, gathered into the pages that the tree keeps.
+//! Collects the parser's attribute records into pages, so that no element's run of attributes
+//! crosses a page boundary.
 
 use triomphe::Arc;
 
 use crate::document::{ATTRIBUTES_PAGE, AttrRecord};
-use crate::paged::{Paged, unshared};
+use crate::paged::{Paged, make_mut};
 
-pub(super) struct Runs {
+pub(super) struct AttrPages {
     pages: Vec<Arc<[AttrRecord]>>,
-    /// The page at hand, and the open run behind what is closed in it.
+    /// The current page: `closed` records of completed runs, followed by the open run.
     page: Vec<AttrRecord>,
     closed: usize,
 }
 
-impl Runs {
-    /// With record 0, which stands for no run.
+impl AttrPages {
+    /// Starts with the reserved record 0, which means "no run".
     pub(super) fn new() -> Self {
         let mut page = Vec::with_capacity(128);
         page.push(AttrRecord::default());
@@ -25,35 +26,39 @@ impl Runs {
         self.page.push(attr);
     }
 
-    /// An attribute of a closed run, the last but few.
+    /// An attribute of a closed run, by its index in the document.
     pub(super) fn at_mut(&mut self, index: usize) -> &mut AttrRecord {
-        let kept = self.pages.len() * ATTRIBUTES_PAGE;
-        match index.checked_sub(kept) {
+        let page_start = self.pages.len() * ATTRIBUTES_PAGE;
+        match index.checked_sub(page_start) {
             Some(at) => &mut self.page[at],
             None => {
                 let page = &mut self.pages[index / ATTRIBUTES_PAGE];
-                &mut unshared(page)[index % ATTRIBUTES_PAGE]
+                &mut make_mut(page)[index % ATTRIBUTES_PAGE]
             }
         }
     }
 
-    /// How long the open run is.
     pub(super) fn open_len(&self) -> usize {
         self.page.len() - self.closed
     }
 
-    /// Closes the run, which is no longer than a page, and gives its start.
+    /// Closes the open run and returns its start. If the run does not fit into the current page, it
+    /// starts the next one.
     pub(super) fn close(&mut self) -> u32 {
+        debug_assert!(
+            self.open_len() <= ATTRIBUTES_PAGE,
+            "the builder limits an element's attributes"
+        );
         if self.page.len() > ATTRIBUTES_PAGE {
-            self.keep_page();
+            self.finish_page();
         }
         let start = self.pages.len() * ATTRIBUTES_PAGE + self.closed;
         self.closed = self.page.len();
         u32::try_from(start).expect("no more attributes than bytes of the source")
     }
 
-    /// Keeps what is closed as a page of its own.
-    fn keep_page(&mut self) {
+    /// Moves the closed runs into a finished page.
+    fn finish_page(&mut self) {
         self.pages.push(self.page[..self.closed].into());
         self.page.drain(..self.closed);
         self.closed = 0;
@@ -64,7 +69,7 @@ impl Runs {
         if self.pages.is_empty() {
             return Paged::from_slice(&self.page[..last]);
         }
-        self.keep_page();
+        self.finish_page();
         Paged::from_pages(self.pages, last)
     }
 }

@@ -71,9 +71,9 @@ impl<'s> Tokenizer<'s> {
             let text = self.name()?;
             skip(self.source, &mut self.at, "=\"").then_some(())?;
             name = self.builder.name(text, self.at).ok()?;
-            self.builder.note_attribute(element, previous, name);
+            self.builder.update_prediction(element, previous, name);
         }
-        if self.builder.seen.note(name) {
+        if self.builder.seen.insert(name) {
             return None;
         }
         let mut len = plain_prefix_len(self.rest());

@@ -1,16 +1,16 @@
 use super::ParseOptions;
 use crate::{Document, Form};
 
-fn round(source: &str) -> String {
+fn round_trip(source: &str) -> String {
     Document::parse(source.as_bytes()).unwrap().to_text(Form::UNFORMATTED)
 }
 
-fn kept(source: &str) -> String {
+fn round_trip_with_text(source: &str) -> String {
     let doc = Document::parse_with(source.as_bytes(), ParseOptions::keeping_text()).unwrap();
     doc.to_text(Form::UNFORMATTED.with_text())
 }
 
-fn refusal(source: &str) -> String {
+fn error_text(source: &str) -> String {
     Document::parse(source.as_bytes()).unwrap_err().to_string()
 }
 
@@ -25,27 +25,27 @@ fn attributes_keep_their_order_and_values_are_decoded() {
 fn comments_and_sections_stay_and_what_is_beside_the_root_goes() {
     let source =
         "<?xml version='1.0'?><!-- o --><a><!-- c --><?pi x?><![CDATA[<]]></a><!-- p -->\n";
-    assert_eq!(round(source), "<a><!-- c --><![CDATA[<]]></a>");
+    assert_eq!(round_trip(source), "<a><!-- c --><![CDATA[<]]></a>");
 }
 
 #[test]
 fn sections_that_touch_are_one() {
     let touching =
         "<a><![CDATA[x]]><![CDATA[]]><![CDATA[<\r\n]]><b/><![CDATA[y]]> <![CDATA[z]]></a>";
-    assert_eq!(round(touching), "<a><![CDATA[x<\n]]><b/><![CDATA[y]]><![CDATA[z]]></a>");
+    assert_eq!(round_trip(touching), "<a><![CDATA[x<\n]]><b/><![CDATA[y]]><![CDATA[z]]></a>");
     let many = "<![CDATA[x]]>".repeat(200_000);
-    assert_eq!(round(&format!("<a>{many}</a>")).len(), 200_000 + "<a><![CDATA[]]></a>".len());
+    assert_eq!(round_trip(&format!("<a>{many}</a>")).len(), 200_000 + "<a><![CDATA[]]></a>".len());
 }
 
 #[test]
 fn character_data_is_dropped_or_kept_by_libxml2s_rule_for_blanks() {
-    assert_eq!(round("<a> x <b/></a>"), "<a><b/></a>");
-    assert_eq!(kept("<a> <b/>\n <c/> </a>"), "<a><b/><c/></a>");
-    assert_eq!(kept("<a>\r\n<b/>\r\n<c/></a>"), "<a><b/><c/></a>");
-    assert_eq!(kept("<a> </a>"), "<a> </a>");
-    assert_eq!(kept("<a>x <b/> </a>"), "<a>x <b/> </a>");
-    assert_eq!(kept("<a>x&amp;<b/>\r\ny</a>"), "<a>x&amp;<b/>\ny</a>");
-    assert_eq!(kept("<a>&#32;<b/></a>"), "<a> <b/></a>");
+    assert_eq!(round_trip("<a> x <b/></a>"), "<a><b/></a>");
+    assert_eq!(round_trip_with_text("<a> <b/>\n <c/> </a>"), "<a><b/><c/></a>");
+    assert_eq!(round_trip_with_text("<a>\r\n<b/>\r\n<c/></a>"), "<a><b/><c/></a>");
+    assert_eq!(round_trip_with_text("<a> </a>"), "<a> </a>");
+    assert_eq!(round_trip_with_text("<a>x <b/> </a>"), "<a>x <b/> </a>");
+    assert_eq!(round_trip_with_text("<a>x&amp;<b/>\r\ny</a>"), "<a>x&amp;<b/>\ny</a>");
+    assert_eq!(round_trip_with_text("<a>&#32;<b/></a>"), "<a> <b/></a>");
 }
 
 #[test]
@@ -92,10 +92,10 @@ fn what_is_wrong_is_told_with_its_place() {
         ("<a><!-- -- --></a>", "line 1, column 9: forbidden string `--` was found in a comment"),
     ];
     for (source, error) in cases {
-        assert_eq!(refusal(source), error, "{source}");
+        assert_eq!(error_text(source), error, "{source}");
     }
-    assert!(refusal("<a></b>").starts_with("line 1, column 4: "));
-    assert!(refusal("<a").starts_with("line 1, column 1: "));
+    assert!(error_text("<a></b>").starts_with("line 1, column 4: "));
+    assert!(error_text("<a").starts_with("line 1, column 1: "));
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn encodings_are_taken_as_declared() {
     assert_eq!(Document::parse(&utf16).unwrap().root().attr("x"), Some("\u{20ac}"));
     assert_eq!(Document::parse(b"\xef\xbb\xbf<a/>").unwrap().root().name(), "a");
     let error = Document::parse(b"<?xml version='1.0' encoding='koi8-r'?><a/>").unwrap_err();
-    assert_eq!(error.what, "encoding \"KOI8-R\" is not supported; use UTF-8");
+    assert_eq!(error.reason, "encoding \"KOI8-R\" is not supported; use UTF-8");
     let error = Document::parse(b"<a>\n\xff</a>").unwrap_err();
     assert_eq!((error.line, error.column), (2, 1));
 }
@@ -118,13 +118,13 @@ fn encodings_are_taken_as_declared() {
 fn limits_hold() {
     let deep = |levels: usize| "<a>".repeat(levels) + &"</a>".repeat(levels);
     assert!(Document::parse(deep(256).as_bytes()).is_ok());
-    assert!(refusal(&deep(257)).ends_with("elements nested deeper than 256 levels"));
+    assert!(error_text(&deep(257)).ends_with("elements nested deeper than 256 levels"));
     let wide = |attrs: usize| {
         let attrs: String = (0..attrs).map(|i| format!(" a{i}='{i}'")).collect();
         format!("<r><x{attrs}/><y b='1'/></r>")
     };
-    assert_eq!(round(&wide(1024)).len(), wide(1024).len());
-    assert!(refusal(&wide(1025)).ends_with("too many attributes (1025) in one element"));
+    assert_eq!(round_trip(&wide(1024)).len(), wide(1024).len());
+    assert!(error_text(&wide(1025)).ends_with("too many attributes (1025) in one element"));
     let options = ParseOptions { max_bytes: 3, ..ParseOptions::default() };
     assert!(Document::parse_with(b"<a/>", options).is_err());
 }
@@ -133,7 +133,7 @@ fn limits_hold() {
 fn attributes_of_many_elements_lie_across_many_pages() {
     let elements: String = (0..5000).map(|i| format!("<e id=\"{i}\" b=\"x\" c=\"y\"/>")).collect();
     let source = format!("<r>{elements}</r>");
-    assert_eq!(round(&source), source);
+    assert_eq!(round_trip(&source), source);
 }
 
 #[test]

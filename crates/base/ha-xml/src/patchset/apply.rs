@@ -1,22 +1,22 @@
-//! Applying patchsets. All of it or nothing.
+//! Applies a patchset, completely or not at all [XML-22].
 
 use super::version::{self, Format};
-use super::{PatchError, digest_for, path, v1};
+use super::{MalformedPatch, PatchError, digest_for, path, v1};
 use crate::document::{Document, NodeId, NodeRef};
-use crate::error::EditError;
 use crate::write::Escaping;
 
-/// What is checked of a patchset beyond its being carried out.
+/// The optional checks of [`apply`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[deprecated = "later:Check=ApplyChecks"]
 pub struct Check {
-    /// That it starts from the document's version and raises it.
+    /// Require that the patchset starts from the document's version and increases it.
     pub version: bool,
-    /// That the outcome has the patchset's digest, where it has one, escaped so.
+    /// If the patchset has a digest, require that the result matches it under this escaping.
     pub digest: Option<Escaping>,
 }
 
 impl Default for Check {
-    /// The digest, not the version.
+    /// Checks the digest but not the version.
     fn default() -> Self {
         Self { version: false, digest: Some(Escaping::default()) }
     }
@@ -25,17 +25,18 @@ impl Default for Check {
 /// Applies a patchset of format 1 or 2 to a document.
 ///
 /// # Errors
-/// When it does not fit; the document and its open change are as before then.
+/// If the patchset does not apply or a check fails. The document and its open change are then
+/// unchanged.
 pub fn apply(doc: &mut Document, patch: NodeRef<'_>, check: Check) -> Result<(), PatchError> {
     if check.version {
         version::check(doc.root(), patch)?;
     }
     let before = doc.savepoint();
-    let outcome = apply_checked(doc, patch, check);
-    if outcome.is_err() {
+    let result = apply_checked(doc, patch, check);
+    if result.is_err() {
         doc.rollback_to(before);
     }
-    outcome
+    result
 }
 
 fn apply_checked(doc: &mut Document, patch: NodeRef<'_>, check: Check) -> Result<(), PatchError> {
@@ -55,9 +56,9 @@ fn apply_checked(doc: &mut Document, patch: NodeRef<'_>, check: Check) -> Result
     Err(PatchError::WrongDigest { expected, calculated })
 }
 
-/// A creation or move that waits until everything else was done.
+/// A creation or move, deferred until all deletions and modifications are done [XML-24].
 struct Placement<'p> {
-    /// The parent of what is created, or the node that is moved.
+    /// The parent of the new node, or the node to move.
     node: NodeId,
     create: Option<NodeRef<'p>>,
     position: usize,
@@ -68,7 +69,7 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
     for change in patch.elements().filter(|change| change.name() != "version") {
         let Some(operation) = change.attr("operation") else { continue };
         let Some(at) = change.attr("path") else {
-            return Err(malformed(format!("a {operation} change has no path")));
+            return Err(MalformedPatch::MissingPath { operation: operation.to_owned() }.into());
         };
         let position = change.attr("position").and_then(|text| text.trim().parse().ok());
         let found = path::find(doc, at, position.filter(|_| operation == "delete"));
@@ -80,11 +81,11 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
             return Err(PatchError::NotFound { operation, path });
         };
         match operation {
-            "delete" => doc.remove(node).map_err(refused)?,
+            "delete" => doc.remove(node)?,
             "modify" => modify(doc, node, change)?,
             "create" => {
-                let new = change.children().find(super::marks::counts);
-                let new = new.ok_or_else(|| malformed("a create change has no content"))?;
+                let new = change.children().find(super::marks::has_position);
+                let new = new.ok_or(MalformedPatch::MissingContent)?;
                 placements.push(Placement {
                     node,
                     create: Some(new),
@@ -92,13 +93,14 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
                 });
             }
             "move" => {
-                // Out of the way: those that stay keep their order.
-                doc.reorder(node, None).map_err(refused)?;
+                // Park the node at the end, so that the positions of the other placements count
+                // only the siblings that stay.
+                doc.reorder(node, None)?;
                 placements.push(Placement { node, create: None, position: position.unwrap_or(0) });
             }
             other => {
-                let shown: String = other.chars().take(40).collect();
-                return Err(malformed(format!("unknown operation {shown:?}")));
+                let operation = other.chars().take(40).collect();
+                return Err(MalformedPatch::UnknownOperation { operation }.into());
             }
         }
     }
@@ -108,43 +110,31 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
 
 fn modify(doc: &mut Document, node: NodeId, change: NodeRef<'_>) -> Result<(), PatchError> {
     let result = change.child("change-result").and_then(|result| result.elements().next());
-    let result = result.ok_or_else(|| malformed("a modify change has no result"))?;
+    let result = result.ok_or(MalformedPatch::MissingResult)?;
     let attrs = result.attrs().map(|attr| (attr.name, attr.value));
-    doc.replace_attrs(node, attrs).map_err(refused)?;
+    doc.replace_attrs(node, attrs)?;
     Ok(())
 }
 
 fn place(doc: &mut Document, placement: &Placement<'_>) -> Result<(), PatchError> {
     let Placement { node, create, position } = *placement;
     if let Some(new) = create {
-        let before = nth(doc.node(node), position, None);
-        doc.insert_copy(node, before, new).map_err(refused)?;
+        let before = child_at(doc.node(node), position, None);
+        doc.insert_copy(node, before, new)?;
         return Ok(());
     }
-    let parent = doc.node(node).parent().ok_or_else(|| malformed("it moves the root element"))?;
-    let before = nth(parent, position, Some(node));
-    doc.reorder(node, before).map_err(refused)?;
-    let now = doc.node(node).position();
-    if now == position {
+    let parent = doc.node(node).parent().ok_or(MalformedPatch::MovesRoot)?;
+    let before = child_at(parent, position, Some(node));
+    doc.reorder(node, before)?;
+    let actual = doc.node(node).position();
+    if actual == position {
         return Ok(());
     }
-    Err(malformed(format!("move to position {position}, but the last position is {now}")))
+    Err(MalformedPatch::PositionOutOfRange { position, last: actual }.into())
 }
 
-/// The child that counts and has so many before it, one of them left out.
-fn nth(parent: NodeRef<'_>, position: usize, without: Option<NodeId>) -> Option<NodeId> {
-    let children = parent.children().filter(super::marks::counts).map(NodeRef::id);
+/// The element or comment at `position` among the children, not counting `without`.
+fn child_at(parent: NodeRef<'_>, position: usize, without: Option<NodeId>) -> Option<NodeId> {
+    let children = parent.children().filter(super::marks::has_position).map(NodeRef::id);
     children.filter(|child| Some(*child) != without).nth(position)
-}
-
-fn malformed(what: impl Into<String>) -> PatchError {
-    PatchError::Malformed(what.into())
-}
-
-pub(super) fn refused(error: EditError) -> PatchError {
-    let what = match error {
-        EditError::Misplaced => "it moves or removes the root element".to_owned(),
-        error => error.to_string(),
-    };
-    malformed(what)
 }

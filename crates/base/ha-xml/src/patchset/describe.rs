@@ -6,7 +6,7 @@ use crate::{Kind, NodeRef};
 
 const MASK: &str = "*****";
 
-/// Formats patchsets of format 2.
+/// Formats the changes of a format 2 patchset as log lines.
 #[derive(Clone, Copy)]
 pub struct Describer<'a> {
     /// The content of a new element is cut short once there are more lines than this.
@@ -58,7 +58,7 @@ impl Describer<'_> {
             if attr.attr("operation") == Some("unset") {
                 unset.push(format!("@{name}"));
             } else {
-                let value = self.shown(element, name, attr.attr("value").unwrap_or_default());
+                let value = self.masked(element, name, attr.attr("value").unwrap_or_default());
                 set.push(format!("@{name}={value}"));
             }
         }
@@ -92,7 +92,7 @@ impl Describer<'_> {
                     (open.len(), format!("{}/>", self.open_tag(child)))
                 }
                 Some(child) if child.kind() == Kind::Comment => {
-                    (open.len(), format!("<!--{}-->", self.shown(None, "", child.content())))
+                    (open.len(), format!("<!--{}-->", self.masked(None, "", child.content())))
                 }
                 Some(_) => continue,
                 None => {
@@ -110,14 +110,14 @@ impl Describer<'_> {
         let mut tag = format!("<{}", element.name());
         for attr in element.attrs() {
             tag.extend([" ", attr.name, "=\""]);
-            let value = self.shown(Some(element), attr.name, attr.value);
+            let value = self.masked(Some(element), attr.name, attr.value);
             push_value(&mut tag, value, Escaping::Current);
             tag.push('"');
         }
         tag
     }
 
-    fn shown<'a>(&self, element: Option<NodeRef<'_>>, name: &str, value: &'a str) -> &'a str {
+    fn masked<'a>(&self, element: Option<NodeRef<'_>>, name: &str, value: &'a str) -> &'a str {
         let parameter = element.filter(|_| name == "value").and_then(|pair| pair.attr("name"));
         if (self.is_secret)(parameter, value) { MASK } else { value }
     }

@@ -1,53 +1,52 @@
-//! A patchset from two documents, by the rules that Pacemaker compares with.
+//! Computes a patchset by comparing two documents with Pacemaker's rules [XML-21].
 //!
-//! Elements are the same when name and `id` are, or, without an id, with the
-//! first of that name; comments when they stand at the same place with the
-//! same text. Which of several moved siblings is said to have moved follows
-//! from the positions that are left when those known to be new, gone or moved
-//! are left out.
+//! An element matches the sibling on the other side that has the same name and `id` or, if it has
+//! no `id`, the first one with that name. A comment matches one with the same position and text. To
+//! decide which siblings moved, positions are counted without the nodes that are already known to
+//! be created, deleted or moved.
 
 use std::collections::BTreeMap;
 
 use super::emit;
-use super::marks::{AttrChange, Deletion, Marks, counts};
+use super::marks::{AttrChange, Deletion, Delta, has_position};
 use crate::document::{Attr, Document, Kind, NodeRef};
 
-/// Whether another order of the same attributes is a difference.
+/// Whether reordering an element's attributes counts as a difference.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AttrOrder {
-    /// It is not: how CIBs are compared (`crm_diff --cib`, `cib_replace`).
+    /// Used for CIBs (`crm_diff --cib`, `cib_replace`).
     Ignored,
-    /// It is: how other XML is compared.
+    /// Used for other XML.
     Significant,
 }
 
-/// The patchset that turns `old` into `new`; nothing when nothing differs, or
-/// when their roots have different names or ids and cannot be compared.
+/// The patchset that turns `old` into `new`. Returns `None` if they do not differ, or if their
+/// roots have different names or IDs and so cannot be compared.
 pub fn diff(old: &Document, new: &Document, order: AttrOrder) -> Option<Document> {
     let (old, root) = (old.root(), new.root());
     if old.name() != root.name() || old.xml_id() != root.xml_id() {
         return None;
     }
-    let mut differ = Differ { marks: Marks::default(), order };
+    let mut differ = Differ { delta: Delta::default(), order };
     differ.node(old, root);
-    let marks = differ.marks;
-    if marks.is_empty() {
+    let delta = differ.delta;
+    if delta.is_empty() {
         return None;
     }
-    Some(emit::patchset(&marks, old, new).expect("names and values of a document"))
+    Some(emit::patchset(&delta, old, new).expect("names and values of a document"))
 }
 
 struct Differ<'a> {
-    marks: Marks<'a>,
+    delta: Delta<'a>,
     order: AttrOrder,
 }
 
 impl<'a> Differ<'a> {
-    /// As deep as the documents are nested, which is bounded.
+    /// Compares two matching elements. The documents' nesting limit bounds the recursion.
     fn node(&mut self, old: NodeRef<'a>, new: NodeRef<'a>) {
         let changes = attr_changes(old, new, self.order);
         if !changes.is_empty() {
-            self.marks.attrs.insert(new.id(), changes);
+            self.delta.attrs.insert(new.id(), changes);
         }
         let (mut before, mut after) = (Siblings::of(old), Siblings::of(new));
         let mut compared = vec![false; after.nodes.len()];
@@ -69,16 +68,17 @@ impl<'a> Differ<'a> {
         }
         for at in 0..after.nodes.len() {
             let child = after.nodes[at];
-            let (p_new, other) = (after.position(at), before.matching(child, after.position(at)));
+            let (new_position, other) =
+                (after.position(at), before.matching(child, after.position(at)));
             let Some(other) = other else {
                 after.skip(at);
-                self.marks.created.insert(child.id());
+                self.delta.created.insert(child.id());
                 continue;
             };
-            let p_old = before.position(other);
-            if p_old != p_new {
-                self.marks.moved.insert(child.id());
-                if p_old > p_new { before.skip(other) } else { after.skip(at) }
+            let old_position = before.position(other);
+            if old_position != new_position {
+                self.delta.moved.insert(child.id());
+                if old_position > new_position { before.skip(other) } else { after.skip(at) }
             }
         }
     }
@@ -94,23 +94,23 @@ impl<'a> Differ<'a> {
             path.extend(["[@id='", id, "']"]);
         }
         let position = (child.kind() == Kind::Comment).then_some(position);
-        self.marks.deleted.push(Deletion { path, position });
+        self.delta.deleted.push(Deletion { path, position });
     }
 }
 
-/// Children with those that are left out of positions.
+/// The children of an element. A child can be "skipped", so that positions do not count it.
 struct Siblings<'a> {
     nodes: Vec<NodeRef<'a>>,
-    /// The first of a name, and of a name and id.
+    /// The index of the first child with each name, and with each name and `id`.
     by_name: BTreeMap<(&'a str, Option<&'a str>), usize>,
     skipped: Vec<bool>,
-    /// Sums of `skipped` as a Fenwick tree.
+    /// Prefix sums of `skipped`, as a Fenwick tree.
     sums: Vec<usize>,
 }
 
 impl<'a> Siblings<'a> {
     fn of(parent: NodeRef<'a>) -> Self {
-        let nodes: Vec<_> = parent.children().filter(counts).collect();
+        let nodes: Vec<_> = parent.children().filter(has_position).collect();
         let mut by_name = BTreeMap::new();
         for (at, node) in nodes.iter().enumerate().filter(|(_, node)| node.is_element()) {
             by_name.entry((node.name(), None)).or_insert(at);
@@ -122,7 +122,7 @@ impl<'a> Siblings<'a> {
         Self { nodes, by_name, skipped: vec![false; len], sums: vec![0; len + 1] }
     }
 
-    /// The one that matches a node of the other side, which stands there.
+    /// The index of the child that matches `node`, which has `position` in the other document.
     fn matching(&self, node: NodeRef<'_>, position: usize) -> Option<usize> {
         if node.kind() == Kind::Element {
             return self.by_name.get(&(node.name(), node.xml_id())).copied();
@@ -137,25 +137,25 @@ impl<'a> Siblings<'a> {
         if std::mem::replace(&mut self.skipped[at], true) {
             return;
         }
-        let mut place = at + 1;
-        while place < self.sums.len() {
-            self.sums[place] += 1;
-            place += place & place.wrapping_neg();
+        let mut index = at + 1;
+        while index < self.sums.len() {
+            self.sums[index] += 1;
+            index += index & index.wrapping_neg();
         }
     }
 
-    /// How many before it count.
+    /// The number of children before index `at` that are not skipped.
     fn position(&self, at: usize) -> usize {
-        let mut place = at;
+        let mut index = at;
         let mut skipped = 0;
-        while place > 0 {
-            skipped += self.sums[place];
-            place -= place & place.wrapping_neg();
+        while index > 0 {
+            skipped += self.sums[index];
+            index -= index & index.wrapping_neg();
         }
         at - skipped
     }
 
-    /// The one that counts and has so many before it.
+    /// The inverse of [`Self::position`].
     fn at_position(&self, position: usize) -> Option<usize> {
         let (mut low, mut high) = (0, self.nodes.len());
         while low < high {
@@ -166,15 +166,14 @@ impl<'a> Siblings<'a> {
     }
 }
 
-/// What differs in the attributes: those of the new element in order, then
-/// those that it has no more.
+/// The changed attributes in the new element's order, followed by the removed ones.
 fn attr_changes<'a>(old: NodeRef<'a>, new: NodeRef<'a>, order: AttrOrder) -> Vec<AttrChange<'a>> {
     if old.attrs().eq(new.attrs()) {
         return Vec::new();
     }
     let (old, new): (Vec<Attr<'a>>, Vec<Attr<'a>>) = (old.attrs().collect(), new.attrs().collect());
     let (mut old_skipped, mut new_skipped) = (vec![false; old.len()], vec![false; new.len()]);
-    // New until an old one is found to match.
+    // An attribute counts as set until a matching old one is found.
     let mut set = vec![true; new.len()];
     let mut unset = Vec::new();
     let counted = |skipped: &[bool], at: usize| skipped[..at].iter().filter(|s| !**s).count();
@@ -184,10 +183,15 @@ fn attr_changes<'a>(old: NodeRef<'a>, new: NodeRef<'a>, order: AttrOrder) -> Vec
             continue;
         };
         set[other] = new[other].value != attr.value;
-        let (p_new, p_old) = (counted(&new_skipped, other), counted(&old_skipped, at));
-        if !set[other] && p_new != p_old && order == AttrOrder::Significant {
+        let (new_position, old_position) =
+            (counted(&new_skipped, other), counted(&old_skipped, at));
+        if !set[other] && new_position != old_position && order == AttrOrder::Significant {
             set[other] = true;
-            if p_old > p_new { old_skipped[at] = true } else { new_skipped[other] = true }
+            if old_position > new_position {
+                old_skipped[at] = true;
+            } else {
+                new_skipped[other] = true;
+            }
         }
     }
     let set = new.iter().zip(set).filter(|(_, set)| *set);

@@ -1,15 +1,14 @@
-//! The document of a patchset, format 2.
+//! Writes a [`Delta`] as a format 2 patchset.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::marks::{AttrChange, Marks};
+use super::marks::{AttrChange, Delta};
 use super::version::FIELDS;
 use crate::document::{Document, NodeId, NodeRef};
 use crate::error::EditError;
 
-/// Writes what differs as a patchset.
 pub(super) fn patchset(
-    marks: &Marks<'_>,
+    delta: &Delta<'_>,
     old: NodeRef<'_>,
     new: &Document,
 ) -> Result<Document, EditError> {
@@ -21,21 +20,21 @@ pub(super) fn patchset(
     for (name, cib) in [("source", old), ("target", new.root())] {
         let part = patch.add_element(version, name)?;
         for field in FIELDS {
-            // What the new document lacks is told as it was, as in the reference.
+            // As in Pacemaker, a version field that the new document lacks keeps its old value.
             let value = cib.attr(field).or_else(|| old.attr(field)).unwrap_or("1");
             patch.set_attr(part, field, value)?;
         }
     }
-    for deletion in &marks.deleted {
+    for deletion in &delta.deleted {
         let change = add_change(&mut patch, "delete", &deletion.path)?;
         if let Some(position) = deletion.position {
             patch.set_attr(change, "position", &position.to_string())?;
         }
     }
     let mut last_created: Option<(NodeRef<'_>, usize)> = None;
-    for node in in_order(marks, new) {
+    for node in visits_in_order(delta, new) {
         match node {
-            Visit::Enter(node) if marks.created.contains(&node.id()) => {
+            Visit::Enter(node) if delta.created.contains(&node.id()) => {
                 // Counting the siblings again for each of many new neighbours would be quadratic.
                 let neighbour = last_created.filter(|last| node.prev_sibling() == Some(last.0));
                 let position = neighbour.map_or_else(|| node.position(), |last| last.1 + 1);
@@ -43,7 +42,7 @@ pub(super) fn patchset(
                 last_created = node.is_element().then_some((node, position));
             }
             Visit::Enter(node) => {
-                if let Some(changes) = marks.attrs.get(&node.id()) {
+                if let Some(changes) = delta.attrs.get(&node.id()) {
                     modify(&mut patch, node, changes)?;
                 }
             }
@@ -91,46 +90,47 @@ fn modify(
     patch.add_shallow_copy(result, node)
 }
 
-/// A touched node when it is come to, and a moved one when it is left.
+/// A step of the walk. A creation or modification is written on entering a node, and a move on
+/// leaving it.
 enum Visit<'a> {
     Enter(NodeRef<'a>),
     Leave(NodeRef<'a>),
 }
 
-/// The touched nodes in the order of the document. Only children of elements
-/// with something touched inside are looked at.
-fn in_order<'a>(marks: &Marks<'_>, new: &'a Document) -> Vec<Visit<'a>> {
-    let touched: BTreeSet<NodeId> = marks.touched().collect();
+/// The touched nodes in document order. The walk descends only into elements that have a touched
+/// descendant.
+fn visits_in_order<'a>(delta: &Delta<'_>, new: &'a Document) -> Vec<Visit<'a>> {
+    let touched: BTreeSet<NodeId> = delta.touched().collect();
     // The children of each element that are touched or lead to a touched node.
-    let mut inside: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
+    let mut relevant_children: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
     for mut child in touched.iter().copied() {
-        for above in new.node(child).ancestors() {
-            if !inside.entry(above.id()).or_default().insert(child) {
+        for ancestor in new.node(child).ancestors() {
+            if !relevant_children.entry(ancestor.id()).or_default().insert(child) {
                 break;
             }
-            child = above.id();
+            child = ancestor.id();
         }
     }
     let mut out = Vec::new();
-    let mut waiting = vec![Visit::Enter(new.root())];
-    while let Some(visit) = waiting.pop() {
+    let mut stack = vec![Visit::Enter(new.root())];
+    while let Some(visit) = stack.pop() {
         let Visit::Enter(node) = visit else {
             out.push(visit);
             continue;
         };
-        let is_new = marks.created.contains(&node.id());
-        if marks.moved.contains(&node.id()) && !is_new {
-            waiting.push(Visit::Leave(node));
+        let is_new = delta.created.contains(&node.id());
+        if delta.moved.contains(&node.id()) && !is_new {
+            stack.push(Visit::Leave(node));
         }
-        match inside.get(&node.id()).filter(|_| !is_new) {
+        match relevant_children.get(&node.id()).filter(|_| !is_new) {
             Some(only) if only.len() == 1 => {
-                waiting.extend(only.iter().map(|child| Visit::Enter(new.node(*child))));
+                stack.extend(only.iter().map(|child| Visit::Enter(new.node(*child))));
             }
-            Some(wanted) => {
+            Some(relevant) => {
                 // New children are usually the last ones, so this search ends early.
                 let backwards = std::iter::successors(node.last_child(), |it| it.prev_sibling());
-                let found = backwards.filter(|child| wanted.contains(&child.id()));
-                waiting.extend(found.take(wanted.len()).map(Visit::Enter));
+                let found = backwards.filter(|child| relevant.contains(&child.id()));
+                stack.extend(found.take(relevant.len()).map(Visit::Enter));
             }
             None => {}
         }

@@ -1,47 +1,47 @@
-//! A patchset from the log of a change: it costs what was touched.
+//! Computes a patchset from a change log, in time proportional to what was touched [XML-20].
 
 use std::collections::BTreeMap;
 
 use super::emit;
-use super::marks::{AttrChange, Deletion, Marks, counts};
+use super::marks::{AttrChange, Deletion, Delta, has_position};
 use crate::document::{Changes, Document, Kind, NodeId, NodeRef};
 
-/// The patchset that turns the document before a change into `after`, or
-/// nothing when nothing differs.
+/// The patchset that turns the document before the change into `after`, or `None` if they do not
+/// differ.
 ///
-/// An element whose own `id` changed is deleted and created: paths name
-/// elements by id, and no peer would find it.
+/// An element whose `id` changed is deleted and created, because paths identify elements by ID and
+/// a peer would not find it under the new one.
 ///
 /// # Panics
-/// When `after` is not the document that the log belongs to.
+/// If `after` is not the document that the log belongs to.
 pub fn from_changes(changes: &Changes, after: &Document) -> Option<Document> {
-    let mut marks = Marks::default();
+    let mut delta = Delta::default();
     let before = changes.before();
-    let mut gone: Vec<NodeRef<'_>> = changes.deleted().filter(counts).collect();
-    marks.created.extend(changes.created(after).filter(counts).map(NodeRef::id));
+    let mut removed: Vec<NodeRef<'_>> = changes.deleted().filter(has_position).collect();
+    delta.created.extend(changes.created(after).filter(has_position).map(NodeRef::id));
     for node in changes.with_attrs_changed(after) {
         let old = before.node(node.id());
         if old.xml_id() != node.xml_id() && node.parent().is_some() {
-            gone.push(old);
-            marks.created.insert(node.id());
+            removed.push(old);
+            delta.created.insert(node.id());
             continue;
         }
         let differing = attr_changes(old, node);
         if !differing.is_empty() {
-            marks.attrs.insert(node.id(), differing);
+            delta.attrs.insert(node.id(), differing);
         }
     }
-    marks.moved.extend(changes.moved(after).filter(counts).map(NodeRef::id));
-    marks.deleted = deletions(&gone);
-    if marks.is_empty() {
+    delta.moved.extend(changes.moved(after).filter(has_position).map(NodeRef::id));
+    delta.deleted = deletions(&removed);
+    if delta.is_empty() {
         return None;
     }
-    Some(emit::patchset(&marks, before.root(), after).expect("names and values of a document"))
+    Some(emit::patchset(&delta, before.root(), after).expect("names and values of a document"))
 }
 
-/// What differs in the attributes: those set in their order, then those gone.
-/// Where only the order differs, the first that stands elsewhere is set anew,
-/// so that the result is told.
+/// The changed attributes in order, followed by the removed ones. If only the order differs, the
+/// first displaced attribute is reported as set, so that the patchset carries the resulting
+/// element.
 fn attr_changes<'a>(old: NodeRef<'a>, new: NodeRef<'a>) -> Vec<AttrChange<'a>> {
     let set = new.attrs().filter(|attr| old.attr(attr.name) != Some(attr.value));
     let unset = old.attrs().filter(|attr| new.attr(attr.name).is_none());
@@ -56,13 +56,13 @@ fn attr_changes<'a>(old: NodeRef<'a>, new: NodeRef<'a>) -> Vec<AttrChange<'a>> {
     changes
 }
 
-/// Paths in the document before, and positions of comments as they are when
-/// the deletions before them have been carried out.
-fn deletions(gone: &[NodeRef<'_>]) -> Vec<Deletion> {
+/// The deletions, with paths in the old document. A comment's position is the one that it has after
+/// the preceding deletions have been applied.
+fn deletions(removed: &[NodeRef<'_>]) -> Vec<Deletion> {
     let mut earlier: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
     let mut out = Vec::new();
-    let needs_positions = gone.iter().any(|node| node.kind() == Kind::Comment);
-    for node in gone {
+    let needs_positions = removed.iter().any(|node| node.kind() == Kind::Comment);
+    for node in removed {
         let siblings = node.parent().map(|parent| earlier.entry(parent.id()).or_default());
         let has_comments = needs_positions
             && node

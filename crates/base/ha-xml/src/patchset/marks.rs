@@ -1,36 +1,33 @@
-//! What a patchset is made of, from whichever source it was learnt.
+//! The differences between two documents, found either by comparing them or from a change log.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::document::{NodeId, NodeRef};
 
-/// A change of one attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct AttrChange<'a> {
     pub(super) name: &'a str,
-    /// The new value, nothing for one that is gone.
+    /// The new value, or `None` if the attribute was removed.
     pub(super) value: Option<&'a str>,
 }
 
-/// Something that is gone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Deletion {
     pub(super) path: String,
-    /// Of comments.
+    /// Set only for comments, which have no ID.
     pub(super) position: Option<usize>,
 }
 
-/// All that differs.
 #[derive(Debug, Default)]
-pub(super) struct Marks<'a> {
+pub(super) struct Delta<'a> {
     pub(super) deleted: Vec<Deletion>,
-    /// Nodes of the new document.
+    /// This field and the following ones refer to nodes of the new document.
     pub(super) created: BTreeSet<NodeId>,
     pub(super) moved: BTreeSet<NodeId>,
     pub(super) attrs: BTreeMap<NodeId, Vec<AttrChange<'a>>>,
 }
 
-impl Marks<'_> {
+impl Delta<'_> {
     pub(super) fn is_empty(&self) -> bool {
         self.deleted.is_empty()
             && self.created.is_empty()
@@ -44,7 +41,7 @@ impl Marks<'_> {
     }
 }
 
-/// Whether a node counts in positions: elements and comments do.
-pub(super) fn counts(node: &NodeRef<'_>) -> bool {
+/// Whether patchset positions count this node. They count elements and comments.
+pub(super) fn has_position(node: &NodeRef<'_>) -> bool {
     matches!(node.kind(), crate::Kind::Element | crate::Kind::Comment)
 }

@@ -1,7 +1,7 @@
-//! Patchsets: what changed in a CIB, as Pacemaker sends and stores it.
+//! Patchsets: the differences between two CIBs, as Pacemaker sends and stores them.
 //!
-//! Format 2 is made and applied; format 1, of peers from before feature set
-//! 3.0.9 and of old files, is applied.
+//! This module creates and applies format 2. It only applies format 1, which old files and peers
+//! below feature set 3.0.9 use.
 //!
 //! ```text
 //! <diff format="2" digest="...">
@@ -15,8 +15,8 @@
 //!   <change operation="move" path="..." position="2"/>
 //! </diff>
 //! ```
-//! First come the deletions in their order, then the rest in the order of the
-//! new document, an element's move behind the changes inside of it.
+//! The deletions come first, in the order in which they happened. The other changes follow in the
+//! order of the new document, with an element's move after the changes inside it.
 //!
 //! ```
 //! use ha_xml::{Document, patchset};
@@ -27,7 +27,7 @@
 //! new.set_attr(a, "v", "1").unwrap();
 //! let patch = patchset::from_changes(&new.commit().unwrap(), &new).unwrap();
 //! let mut copy = old.snapshot();
-//! patchset::apply(&mut copy, patch.root(), patchset::Check::default()).unwrap();
+//! patchset::apply(&mut copy, patch.root(), patchset::ApplyChecks::default()).unwrap();
 //! assert!(copy.same_as(&new));
 //! ```
 
@@ -41,8 +41,6 @@ mod path;
 mod v1;
 mod version;
 
-use std::fmt;
-
 use pcmk_types::FeatureSet;
 
 pub use apply::{Check, apply};
@@ -53,84 +51,80 @@ pub use path::find;
 pub use version::{Version, Versions, versions};
 
 use crate::document::{Document, NodeRef};
+use crate::error::EditError;
 use crate::write::Escaping;
 
-/// Why a patchset was not applied; the document is as before.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Why a patchset was not applied. The document is unchanged. Each variant names Pacemaker's
+/// return code for it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
-    /// The document is older than what the patchset starts from: it needs a
-    /// synchronization (the reference's `pcmk_rc_diff_resync`).
-    TooNew {
-        /// The document's version.
-        have: Version,
-        /// The version that the patchset starts from.
-        need: Version,
-    },
-    /// The document is newer than what the patchset starts from, or the
-    /// patchset raises nothing (the reference's `pcmk_rc_old_data`).
-    TooOld {
-        /// The document's version.
-        have: Version,
-        /// The version that the patchset starts from.
-        need: Version,
-    },
-    /// A path of a change leads to nothing (`pcmk_rc_diff_failed`).
-    NotFound {
-        /// The change's operation.
-        operation: String,
-        /// Its path.
-        path: String,
-    },
-    /// The patchset is not made as patchsets are (`pcmk_rc_diff_failed`).
-    Malformed(String),
-    /// A format that is neither 1 nor 2 (`EINVAL`).
+    /// The patchset is ahead of the document, which needs a full sync (`pcmk_rc_diff_resync`).
+    #[error("the patch applies to version {need}, but the CIB is only at {have}")]
+    TooNew { have: Version, need: Version },
+    /// The document is newer than the patchset's source, or the patchset does not increase the
+    /// version (`pcmk_rc_old_data`).
+    #[error("the patch applies to version {need}, but the CIB is already at {have}")]
+    TooOld { have: Version, need: Version },
+    /// `pcmk_rc_diff_failed`.
+    #[error("cannot apply a {operation} change: {path} does not exist")]
+    NotFound { operation: String, path: String },
+    /// `pcmk_rc_diff_failed`.
+    #[error("the patch is malformed: {0}")]
+    Malformed(MalformedPatch),
+    /// `EINVAL`.
+    #[error("the patch has format {0:?}; only 1 and 2 are supported")]
     UnknownFormat(String),
-    /// The outcome has another digest than the patchset says
-    /// (`pcmk_rc_diff_failed`).
-    WrongDigest {
-        /// What the patchset says.
-        expected: String,
-        /// What came out.
-        calculated: String,
-    },
+    /// `pcmk_rc_diff_failed`.
+    #[error("the patched CIB has digest {calculated}, but the patch expects {expected}")]
+    WrongDigest { expected: String, calculated: String },
 }
 
-impl fmt::Display for PatchError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TooNew { have, need } => {
-                write!(f, "the patch applies to version {need}, but the CIB is only at {have}")
-            }
-            Self::TooOld { have, need } => {
-                write!(f, "the patch applies to version {need}, but the CIB is already at {have}")
-            }
-            Self::NotFound { operation, path } => {
-                write!(f, "cannot apply a {operation} change: {path} does not exist")
-            }
-            Self::Malformed(what) => write!(f, "the patch is malformed: {what}"),
-            Self::UnknownFormat(format) => {
-                write!(f, "the patch has format {format:?}; only 1 and 2 are supported")
-            }
-            Self::WrongDigest { expected, calculated } => {
-                write!(
-                    f,
-                    "the patched CIB has digest {calculated}, but the patch expects {expected}"
-                )
-            }
-        }
+/// The defect of a malformed patchset.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum MalformedPatch {
+    #[error("a {operation} change has no path")]
+    MissingPath { operation: String },
+    #[error("a create change has no content")]
+    MissingContent,
+    #[error("a modify change has no result")]
+    MissingResult,
+    #[error("unknown operation {operation:?}")]
+    UnknownOperation { operation: String },
+    #[error("it moves the root element")]
+    MovesRoot,
+    #[error("it moves or removes the root element")]
+    DisplacesRoot,
+    #[error("move to position {position}, but the last position is {last}")]
+    PositionOutOfRange { position: usize, last: usize },
+    /// `part` is `diff-removed` or `diff-added` of a format 1 patchset.
+    #[error("{part} has more than one element")]
+    SeveralRoots { part: &'static str },
+    #[error(transparent)]
+    Edit(EditError),
+}
+
+impl From<MalformedPatch> for PatchError {
+    fn from(defect: MalformedPatch) -> Self {
+        Self::Malformed(defect)
     }
 }
 
-impl std::error::Error for PatchError {}
+impl From<EditError> for PatchError {
+    fn from(error: EditError) -> Self {
+        Self::Malformed(match error {
+            EditError::Misplaced => MalformedPatch::DisplacesRoot,
+            error => MalformedPatch::Edit(error),
+        })
+    }
+}
 
-/// Writes the digest of the outcome into a patchset.
+/// Stores the digest of the patched document in a patchset.
 pub fn set_digest(patch: &mut Document, digest: &str) {
     let root = patch.root().id();
     patch.set_attr(root, "digest", digest).expect("hexadecimal digits");
 }
 
-/// The digest that a patchset has from a document of this feature set: format
-/// 2 of digests from 3.0.5 on, else format 1.
+/// The digest that patchsets use at this feature set: `v2` from 3.0.5 on, and `v1` below.
 pub fn digest_for(node: NodeRef<'_>, feature_set: Option<&str>, escaping: Escaping) -> String {
     let v2 = FeatureSet::parse_or_zero(feature_set).has_digest_v2();
     if v2 { crate::digest::v2(node, escaping) } else { crate::digest::v1(node, escaping) }

@@ -2,18 +2,18 @@
 
 use crate::document::{Document, Kind, NodeRef};
 
-/// The node of a path as patchsets have them; among twins the first. A comment
-/// is the step `comment`, found by `position` where that is given.
+/// The node at a patchset path. If several siblings match a step, the first is taken. The step
+/// `comment` selects a comment, at `position` if that is given.
 pub fn find<'a>(doc: &'a Document, path: &str, position: Option<usize>) -> Option<NodeRef<'a>> {
     let mut rest = path;
     let mut node: Option<NodeRef<'a>> = None;
     while !rest.is_empty() {
         let (name, id, after) = first_step(rest)?;
         let position = position.filter(|_| after.is_empty());
-        let fits = |candidate: &NodeRef<'a>| fits(*candidate, name, id, position);
+        let is_match = |candidate: &NodeRef<'a>| matches_step(*candidate, name, id, position);
         node = match node {
-            None => Some(doc.root()).filter(fits),
-            Some(parent) => parent.children().find(fits),
+            None => Some(doc.root()).filter(is_match),
+            Some(parent) => parent.children().find(is_match),
         };
         node?;
         rest = after;
@@ -21,7 +21,7 @@ pub fn find<'a>(doc: &'a Document, path: &str, position: Option<usize>) -> Optio
     node
 }
 
-fn fits(node: NodeRef<'_>, name: &str, id: Option<&str>, position: Option<usize>) -> bool {
+fn matches_step(node: NodeRef<'_>, name: &str, id: Option<&str>, position: Option<usize>) -> bool {
     match node.kind() {
         Kind::Comment => {
             name == "comment" && id.is_none() && position.is_none_or(|at| node.position() == at)
@@ -31,7 +31,7 @@ fn fits(node: NodeRef<'_>, name: &str, id: Option<&str>, position: Option<usize>
     }
 }
 
-/// The name and id of the first step, and the steps behind it.
+/// The name and `id` of the first step, and the rest of the path.
 fn first_step(path: &str) -> Option<(&str, Option<&str>, &str)> {
     let path = path.strip_prefix('/')?;
     let end = path.find(['/', '[']).unwrap_or(path.len());

@@ -44,9 +44,9 @@ fn a_change_becomes_a_patchset_in_the_references_order() {
     cib.reorder(three, Some(one)).unwrap();
     let new = cib.insert_element(r, Some(three), "q").unwrap();
     cib.insert_content(new, None, Kind::Comment, "y").unwrap();
-    let made = from_changes(&cib.commit().unwrap(), &cib).unwrap();
+    let scanned_ref = from_changes(&cib.commit().unwrap(), &cib).unwrap();
     assert_eq!(
-        text(&made),
+        text(&scanned_ref),
         "<diff format=\"2\"><version><source admin_epoch=\"1\" epoch=\"1\" num_updates=\"1\"/>\
          <target admin_epoch=\"1\" epoch=\"1\" num_updates=\"1\"/></version>\
          <change operation=\"delete\" path=\"/cib/r/p[@id='2']\"/>\
@@ -59,7 +59,7 @@ fn a_change_becomes_a_patchset_in_the_references_order() {
          <change-result><p id=\"1\" b=\"2\" c=\"&lt;\"/></change-result></change></diff>"
     );
     let mut copy = before.snapshot();
-    apply(&mut copy, made.root(), Check::default()).unwrap();
+    apply(&mut copy, scanned_ref.root(), Check::default()).unwrap();
     assert!(copy.same_as(&cib));
 }
 
@@ -70,9 +70,9 @@ fn an_element_whose_id_changed_is_created_anew() {
     cib.begin();
     let one = cib.by_id("1").next().unwrap().id();
     cib.set_attr(one, "id", "7").unwrap();
-    let made = from_changes(&cib.commit().unwrap(), &cib).unwrap();
+    let scanned_ref = from_changes(&cib.commit().unwrap(), &cib).unwrap();
     let mut copy = before;
-    apply(&mut copy, made.root(), Check::default()).unwrap();
+    apply(&mut copy, scanned_ref.root(), Check::default()).unwrap();
     assert!(copy.same_as(&cib), "{}", text(&copy));
 }
 
@@ -93,9 +93,9 @@ fn what_was_undone_or_touched_in_vain_gives_no_patchset() {
 fn another_order_of_attributes_counts_where_it_is_asked_for() {
     let (old, new) = (doc("<a x='1' y='2' z='3'/>"), doc("<a z='3' x='1' y='2'/>"));
     assert!(diff(&old, &new, AttrOrder::Ignored).is_none());
-    let made = diff(&old, &new, AttrOrder::Significant).unwrap();
+    let scanned_ref = diff(&old, &new, AttrOrder::Significant).unwrap();
     let mut copy = old;
-    apply(&mut copy, made.root(), Check::default()).unwrap();
+    apply(&mut copy, scanned_ref.root(), Check::default()).unwrap();
     assert!(copy.same_as(&new));
     assert!(diff(&doc("<a/>"), &doc("<b/>"), AttrOrder::Ignored).is_none());
 }

@@ -1,30 +1,30 @@
-//! Applying patchsets of format 1: an element with what is removed, one with
-//! what is added. A whole element is marked, what it differs in else stands in
-//! copies of the elements around it. Attributes that are gone are not told.
+//! Applies format 1 patchsets, which have a `diff-removed` and a `diff-added` tree.
+//!
+//! An element that is removed or added as a whole has a marker attribute. The unmarked elements
+//! around it carry the changed attributes. Removed attributes are not applied.
 
-use super::PatchError;
-use super::apply::refused;
+use super::{MalformedPatch, PatchError};
 use crate::document::{Document, Kind, NodeId, NodeRef};
 use crate::error::EditError;
 
 const MARKER: &str = "__crm_diff_marker__";
 
 pub(super) fn apply(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
-    let part = |name: &str| -> Result<Option<NodeRef<'_>>, PatchError> {
+    let part = |name: &'static str| -> Result<Option<NodeRef<'_>>, PatchError> {
         let Some(part) = patch.child(name) else { return Ok(None) };
         let mut elements = part.elements();
         let first = elements.next();
         if elements.next().is_some() {
-            return Err(PatchError::Malformed(format!("{name} has more than one element")));
+            return Err(MalformedPatch::SeveralRoots { part: name }.into());
         }
         Ok(first)
     };
     let root = doc.root().id();
     if let Some(removed) = part("diff-removed")? {
-        remove(doc, root, removed).map_err(refused)?;
+        remove(doc, root, removed)?;
     }
     if let Some(added) = part("diff-added")? {
-        add(doc, root, added).map_err(refused)?;
+        add(doc, root, added)?;
     }
     Ok(())
 }
@@ -33,7 +33,7 @@ fn is_same(node: NodeRef<'_>, other: NodeRef<'_>) -> bool {
     node.is_element() && node.name() == other.name() && node.xml_id() == other.xml_id()
 }
 
-/// Removes what the patch marks; as deep as the patch is nested.
+/// Removes the elements that the patch marks. The patch's nesting limit bounds the recursion.
 fn remove(doc: &mut Document, node: NodeId, patch: NodeRef<'_>) -> Result<(), EditError> {
     if !is_same(doc.node(node), patch) {
         return Ok(());
@@ -55,7 +55,7 @@ fn add(doc: &mut Document, node: NodeId, patch: NodeRef<'_>) -> Result<(), EditE
         return Ok(());
     }
     for attr in patch.attrs().filter(|attr| attr.name != MARKER) {
-        // To the end, so that the order is the patch's.
+        // Remove it first, so that the attributes end up in the patch's order.
         doc.remove_attr(node, attr.name);
         doc.set_attr(node, attr.name, attr.value)?;
     }
@@ -73,7 +73,7 @@ fn add(doc: &mut Document, node: NodeId, patch: NodeRef<'_>) -> Result<(), EditE
     Ok(())
 }
 
-/// The first child that is the same: by name and, where there is one, id; a
+/// The first child of `parent` that matches `child`: an element by its name and any `id`, and a
 /// comment by its text.
 fn matching<'a>(parent: NodeRef<'a>, child: NodeRef<'_>) -> Option<NodeRef<'a>> {
     match (child.kind(), child.xml_id()) {

@@ -1,15 +1,15 @@
-//! The three numbers that say how new a CIB is.
+//! CIB versions, and the version check of patchsets.
 
 use std::fmt;
 
 use super::PatchError;
 use crate::document::NodeRef;
 
-/// `admin_epoch`, `epoch`, `num_updates`, which compare in that order.
+/// A CIB's `admin_epoch`, `epoch` and `num_updates`, compared in that order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Version(pub [i32; 3]);
 
-/// The attributes that hold them.
+/// The attributes that hold a [`Version`].
 pub(super) const FIELDS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
 
 impl fmt::Display for Version {
@@ -20,13 +20,13 @@ impl fmt::Display for Version {
 }
 
 impl Version {
-    /// Of an element's attributes; 0 where one is missing, -1 where it is no
-    /// number.
+    /// Reads the version from an element's attributes. A missing field is 0, and an invalid one is
+    /// -1.
     pub fn of(node: NodeRef<'_>) -> Self {
-        Self::or(Some(node), Self::default())
+        Self::with_defaults(Some(node), Self::default())
     }
 
-    fn or(node: Option<NodeRef<'_>>, default: Self) -> Self {
+    fn with_defaults(node: Option<NodeRef<'_>>, default: Self) -> Self {
         let mut version = default;
         for (number, field) in version.0.iter_mut().zip(FIELDS) {
             let value = node.and_then(|node| node.attr(field));
@@ -38,8 +38,8 @@ impl Version {
     }
 }
 
-/// The number that a text begins with, as Pacemaker reads numbers; nothing
-/// when there is none or it does not fit.
+/// The integer at the start of a text, as Pacemaker parses it. `None` if there is none or it
+/// overflows.
 fn leading_number(text: &str) -> Option<i32> {
     let text = text.trim_ascii_start();
     let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
@@ -48,16 +48,14 @@ fn leading_number(text: &str) -> Option<i32> {
     Some(if text.starts_with('-') { -number } else { number })
 }
 
-/// What a patchset goes from and to.
+/// The versions before and after a patchset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Versions {
-    /// The version that it can be applied to.
     pub source: Version,
-    /// The version of the outcome.
     pub target: Version,
 }
 
-/// The versions of a patchset; what it leaves out is 0.
+/// The versions of a patchset, with 0 for a missing field.
 ///
 /// # Errors
 /// [`PatchError::UnknownFormat`].
@@ -65,7 +63,7 @@ pub fn versions(patch: NodeRef<'_>) -> Result<Versions, PatchError> {
     versions_or(patch, Version::default(), Version::default())
 }
 
-/// With defaults for what it leaves out.
+/// Like [`versions`], but a missing field is taken from `source` or `target`.
 pub(super) fn versions_or(
     patch: NodeRef<'_>,
     source: Version,
@@ -79,7 +77,10 @@ pub(super) fn versions_or(
             (part("source"), part("target"))
         }
     };
-    Ok(Versions { source: Version::or(from, source), target: Version::or(to, target) })
+    Ok(Versions {
+        source: Version::with_defaults(from, source),
+        target: Version::with_defaults(to, target),
+    })
 }
 
 fn v1_part<'a>(patch: NodeRef<'a>, name: &str) -> Option<NodeRef<'a>> {
@@ -93,7 +94,7 @@ pub(super) enum Format {
     V2,
 }
 
-/// Format 1 where nothing is said.
+/// A patchset without a `format` attribute has format 1.
 pub(super) fn format(patch: NodeRef<'_>) -> Result<Format, PatchError> {
     match patch.attr("format").map(str::trim) {
         None | Some("1") => Ok(Format::V1),
@@ -102,7 +103,7 @@ pub(super) fn format(patch: NodeRef<'_>) -> Result<Format, PatchError> {
     }
 }
 
-/// Whether a patchset fits a document: the first number that differs decides.
+/// Checks that the patchset starts from the document's version and increases it [XML-23].
 pub(super) fn check(doc: NodeRef<'_>, patch: NodeRef<'_>) -> Result<(), PatchError> {
     let have = Version(Version::of(doc).0.map(|number| number.max(0)));
     let [admin, epoch, updates] = have.0;
@@ -111,8 +112,8 @@ pub(super) fn check(doc: NodeRef<'_>, patch: NodeRef<'_>) -> Result<(), PatchErr
     if have < source {
         return Err(PatchError::TooNew { have, need: source });
     }
-    let raises = target.0.iter().zip(source.0).any(|(target, source)| *target > source);
-    if have > source || !raises {
+    let increases = target.0.iter().zip(source.0).any(|(target, source)| *target > source);
+    if have > source || !increases {
         return Err(PatchError::TooOld { have, need: source });
     }
     Ok(())

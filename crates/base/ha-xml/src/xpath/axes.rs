@@ -1,16 +1,16 @@
-//! The nodes of an axis, nearest first.
+//! Enumerates the nodes of an axis, nearest to the context node first.
 
 use std::iter::successors;
 
 use super::XPathError;
 use super::eval::{Evaluation, Item};
-use super::tree::{Axis, Test};
+use super::tree::{Axis, NodeTest};
 use crate::document::{Kind, NodeId, NodeRef};
 use crate::names::Name;
 
-/// A test of nodes with its name as the document's number.
+/// A node test whose name has been looked up in the document.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Resolved {
+pub(super) enum ResolvedTest {
     Never,
     Any,
     Name(Name),
@@ -19,8 +19,8 @@ pub(super) enum Resolved {
     Comment,
 }
 
-impl Resolved {
-    fn takes_node(self, node: NodeRef<'_>) -> bool {
+impl ResolvedTest {
+    fn matches(self, node: NodeRef<'_>) -> bool {
         match self {
             Self::Never => false,
             Self::Any => node.is_element(),
@@ -33,7 +33,7 @@ impl Resolved {
 }
 
 impl Axis {
-    /// Whether it goes against the order of the document.
+    /// Whether the axis runs in reverse document order.
     pub(super) fn is_reverse(self) -> bool {
         matches!(
             self,
@@ -42,21 +42,21 @@ impl Axis {
     }
 }
 
-/// What an axis is gathered into.
-struct Gather<'e, 'a> {
+/// Collects up to `limit` nodes that pass a node test.
+struct Collector<'e, 'a> {
     evaluation: &'e Evaluation<'a>,
-    test: Resolved,
-    most: usize,
+    test: ResolvedTest,
+    limit: usize,
     out: Vec<Item>,
 }
 
-impl<'a> Gather<'_, 'a> {
+impl<'a> Collector<'_, 'a> {
     fn nodes(&mut self, nodes: impl Iterator<Item = NodeRef<'a>>) -> Result<(), XPathError> {
         for node in nodes {
             self.evaluation.spend(1)?;
-            if self.test.takes_node(node) {
+            if self.test.matches(node) {
                 self.out.push(Item::Node(node.id()));
-                if self.out.len() >= self.most {
+                if self.out.len() >= self.limit {
                     break;
                 }
             }
@@ -66,45 +66,53 @@ impl<'a> Gather<'_, 'a> {
 }
 
 impl<'a> Evaluation<'a> {
-    pub(super) fn resolve(&self, test: &Test) -> Resolved {
+    pub(super) fn resolve(&self, test: &NodeTest) -> ResolvedTest {
         match test {
-            Test::Any => Resolved::Any,
-            Test::Name(name) => self.doc.find_name(name).map_or(Resolved::Never, Resolved::Name),
-            Test::Node => Resolved::Node,
-            Test::Text => Resolved::Text,
-            Test::Comment => Resolved::Comment,
-            Test::Instruction => Resolved::Never,
+            NodeTest::Any => ResolvedTest::Any,
+            NodeTest::Name(name) => {
+                self.doc.find_name(name).map_or(ResolvedTest::Never, ResolvedTest::Name)
+            }
+            NodeTest::Node => ResolvedTest::Node,
+            NodeTest::Text => ResolvedTest::Text,
+            NodeTest::Comment => ResolvedTest::Comment,
+            NodeTest::Instruction => ResolvedTest::Never,
         }
     }
 
-    /// The first `most` items of an axis that pass the test, nearest first.
+    /// The first `limit` items of an axis that pass the test, nearest first.
     pub(super) fn gather(
         &self,
         axis: Axis,
-        test: Resolved,
+        test: ResolvedTest,
         item: Item,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<Item>, XPathError> {
-        let mut gather = Gather { evaluation: self, test, most, out: Vec::new() };
+        let mut collector = Collector { evaluation: self, test, limit, out: Vec::new() };
         match item {
-            Item::Document => self.document_axis(axis, &mut gather)?,
-            Item::Node(node) => self.node_axis(axis, self.doc.node(node), &mut gather)?,
-            Item::Attr(node, _) => self.attr_axis(axis, item, self.doc.node(node), &mut gather)?,
+            Item::Document => self.document_axis(axis, &mut collector)?,
+            Item::Node(node) => self.node_axis(axis, self.doc.node(node), &mut collector)?,
+            Item::Attr(node, _) => {
+                self.attr_axis(axis, item, self.doc.node(node), &mut collector)?;
+            }
         }
-        Ok(gather.out)
+        Ok(collector.out)
     }
 
-    fn document_axis(&self, axis: Axis, gather: &mut Gather<'_, 'a>) -> Result<(), XPathError> {
+    fn document_axis(
+        &self,
+        axis: Axis,
+        collector: &mut Collector<'_, 'a>,
+    ) -> Result<(), XPathError> {
         let with_self =
             matches!(axis, Axis::Itself | Axis::DescendantOrSelf | Axis::AncestorOrSelf);
-        if with_self && matches!(gather.test, Resolved::Node) {
-            gather.out.push(Item::Document);
+        if with_self && matches!(collector.test, ResolvedTest::Node) {
+            collector.out.push(Item::Document);
         }
         let root = std::iter::once(self.doc.root());
         match axis {
-            Axis::Child => gather.nodes(root),
+            Axis::Child => collector.nodes(root),
             Axis::Descendant | Axis::DescendantOrSelf => {
-                gather.nodes(root.chain(self.doc.root().descendants()))
+                collector.nodes(root.chain(self.doc.root().descendants()))
             }
             _ => Ok(()),
         }
@@ -114,51 +122,52 @@ impl<'a> Evaluation<'a> {
         &self,
         axis: Axis,
         node: NodeRef<'a>,
-        gather: &mut Gather<'_, 'a>,
+        collector: &mut Collector<'_, 'a>,
     ) -> Result<(), XPathError> {
         let itself = std::iter::once(node);
         match axis {
-            Axis::Itself => gather.nodes(itself),
-            Axis::Child => gather.nodes(node.children()),
-            Axis::Descendant => gather.nodes(node.descendants()),
-            Axis::DescendantOrSelf => gather.nodes(itself.chain(node.descendants())),
-            Axis::Attribute => self.attributes(node, gather),
+            Axis::Itself => collector.nodes(itself),
+            Axis::Child => collector.nodes(node.children()),
+            Axis::Descendant => collector.nodes(node.descendants()),
+            Axis::DescendantOrSelf => collector.nodes(itself.chain(node.descendants())),
+            Axis::Attribute => self.attributes(node, collector),
             Axis::Parent => {
-                self.parents(node.parent().into_iter(), node.parent().is_none(), gather)
+                self.parents(node.parent().into_iter(), node.parent().is_none(), collector)
             }
-            Axis::Ancestor => self.parents(node.ancestors(), true, gather),
-            Axis::AncestorOrSelf => self.parents(itself.chain(node.ancestors()), true, gather),
+            Axis::Ancestor => self.parents(node.ancestors(), true, collector),
+            Axis::AncestorOrSelf => self.parents(itself.chain(node.ancestors()), true, collector),
             Axis::FollowingSibling => {
-                gather.nodes(successors(node.next_sibling(), |n| n.next_sibling()))
+                collector.nodes(successors(node.next_sibling(), |n| n.next_sibling()))
             }
             Axis::PrecedingSibling => {
-                gather.nodes(successors(node.prev_sibling(), |n| n.prev_sibling()))
+                collector.nodes(successors(node.prev_sibling(), |n| n.prev_sibling()))
             }
-            Axis::Following => gather.nodes(following(node)),
-            Axis::Preceding => gather.nodes(preceding(node)),
+            Axis::Following => collector.nodes(following(node)),
+            Axis::Preceding => collector.nodes(preceding(node)),
         }
     }
 
-    /// An attribute has a parent, itself, and what comes behind its element's tag.
+    /// The axes of an attribute. Its parent is its element, and the element's descendants follow
+    /// it.
     fn attr_axis(
         &self,
         axis: Axis,
         item: Item,
         node: NodeRef<'a>,
-        gather: &mut Gather<'_, 'a>,
+        collector: &mut Collector<'_, 'a>,
     ) -> Result<(), XPathError> {
         let with_self =
             matches!(axis, Axis::Itself | Axis::DescendantOrSelf | Axis::AncestorOrSelf);
-        if with_self && matches!(gather.test, Resolved::Node) {
-            gather.out.push(item);
+        if with_self && matches!(collector.test, ResolvedTest::Node) {
+            collector.out.push(item);
         }
         match axis {
-            Axis::Parent => gather.nodes(std::iter::once(node)),
+            Axis::Parent => collector.nodes(std::iter::once(node)),
             Axis::Ancestor | Axis::AncestorOrSelf => {
-                self.parents(std::iter::once(node).chain(node.ancestors()), true, gather)
+                self.parents(std::iter::once(node).chain(node.ancestors()), true, collector)
             }
-            Axis::Following => gather.nodes(node.descendants().chain(following(node))),
-            Axis::Preceding => gather.nodes(preceding(node)),
+            Axis::Following => collector.nodes(node.descendants().chain(following(node))),
+            Axis::Preceding => collector.nodes(preceding(node)),
             _ => Ok(()),
         }
     }
@@ -167,33 +176,40 @@ impl<'a> Evaluation<'a> {
         &self,
         nodes: impl Iterator<Item = NodeRef<'a>>,
         to_document: bool,
-        gather: &mut Gather<'_, 'a>,
+        collector: &mut Collector<'_, 'a>,
     ) -> Result<(), XPathError> {
-        gather.nodes(nodes)?;
-        if to_document && matches!(gather.test, Resolved::Node) && gather.out.len() < gather.most {
-            gather.out.push(Item::Document);
+        collector.nodes(nodes)?;
+        if to_document
+            && matches!(collector.test, ResolvedTest::Node)
+            && collector.out.len() < collector.limit
+        {
+            collector.out.push(Item::Document);
         }
         Ok(())
     }
 
-    fn attributes(&self, node: NodeRef<'a>, gather: &mut Gather<'_, 'a>) -> Result<(), XPathError> {
+    fn attributes(
+        &self,
+        node: NodeRef<'a>,
+        collector: &mut Collector<'_, 'a>,
+    ) -> Result<(), XPathError> {
         if !node.is_element() {
             return Ok(());
         }
         let records = self.doc.attr_records(self.doc.record(node.id()));
         self.spend(records.len())?;
-        let takes = |name: Name| match gather.test {
-            Resolved::Any | Resolved::Node => true,
-            Resolved::Name(wanted) => wanted == name,
-            Resolved::Never | Resolved::Text | Resolved::Comment => false,
+        let matches = |name: Name| match collector.test {
+            ResolvedTest::Any | ResolvedTest::Node => true,
+            ResolvedTest::Name(wanted) => wanted == name,
+            ResolvedTest::Never | ResolvedTest::Text | ResolvedTest::Comment => false,
         };
-        let places = records.iter().zip(0u16..).filter(|(attr, _)| takes(attr.name));
-        let found: Vec<Item> = places.map(|(_, at)| Item::Attr(node.id(), at)).collect();
-        gather.out.extend(found);
+        let indexed = records.iter().zip(0u16..).filter(|(attr, _)| matches(attr.name));
+        let found: Vec<Item> = indexed.map(|(_, at)| Item::Attr(node.id(), at)).collect();
+        collector.out.extend(found);
         Ok(())
     }
 
-    /// The elements of an `id` in a part of the document, by the index.
+    /// The children or descendants of `item` that have this name and `id`, from the ID index.
     pub(super) fn with_id(
         &self,
         axis: Axis,
@@ -209,12 +225,12 @@ impl<'a> Evaluation<'a> {
         let mut out: Vec<Item> = Vec::new();
         for node in self.doc.by_id(id) {
             self.spend(1)?;
-            let mut above = node.ancestors().map(NodeRef::id);
-            let is_there = match axis {
-                Axis::Child => above.next() == top,
-                _ => top.is_none_or(|top: NodeId| above.any(|node| node == top)),
+            let mut ancestors = node.ancestors().map(NodeRef::id);
+            let is_on_axis = match axis {
+                Axis::Child => ancestors.next() == top,
+                _ => top.is_none_or(|top: NodeId| ancestors.any(|node| node == top)),
             };
-            if is_there && node.name_number() == name {
+            if is_on_axis && node.name_number() == name {
                 out.push(Item::Node(node.id()));
             }
         }
@@ -223,27 +239,29 @@ impl<'a> Evaluation<'a> {
 }
 
 fn following<'a>(node: NodeRef<'a>) -> impl Iterator<Item = NodeRef<'a>> {
-    let line = std::iter::once(node).chain(node.ancestors());
-    let siblings = line.flat_map(|node| successors(node.next_sibling(), |n| n.next_sibling()));
+    let self_and_ancestors = std::iter::once(node).chain(node.ancestors());
+    let siblings =
+        self_and_ancestors.flat_map(|node| successors(node.next_sibling(), |n| n.next_sibling()));
     siblings.flat_map(|node| std::iter::once(node).chain(node.descendants()))
 }
 
-/// What ends before a node starts, nearest first, so without its ancestors.
+/// The nodes that end before this one starts, nearest first. That excludes its ancestors.
 fn preceding<'a>(node: NodeRef<'a>) -> impl Iterator<Item = NodeRef<'a>> {
-    let line = std::iter::once(node).chain(node.ancestors());
-    let siblings = line.flat_map(|node| successors(node.prev_sibling(), |n| n.prev_sibling()));
-    siblings.flat_map(backwards)
+    let self_and_ancestors = std::iter::once(node).chain(node.ancestors());
+    let siblings =
+        self_and_ancestors.flat_map(|node| successors(node.prev_sibling(), |n| n.prev_sibling()));
+    siblings.flat_map(reverse_subtree)
 }
 
-/// A node and what is in it, the last first.
-fn backwards<'a>(top: NodeRef<'a>) -> impl Iterator<Item = NodeRef<'a>> {
-    let lowest = |node: NodeRef<'a>| {
+/// A node and its descendants, in reverse document order.
+fn reverse_subtree<'a>(top: NodeRef<'a>) -> impl Iterator<Item = NodeRef<'a>> {
+    let last_descendant = |node: NodeRef<'a>| {
         successors(Some(node), |node| node.last_child()).last().expect("the node itself")
     };
-    successors(Some(lowest(top)), move |node| {
+    successors(Some(last_descendant(top)), move |node| {
         if *node == top {
             return None;
         }
-        node.prev_sibling().map(lowest).or_else(|| node.parent())
+        node.prev_sibling().map(last_descendant).or_else(|| node.parent())
     })
 }

@@ -1,25 +1,30 @@
-//! Comparisons: nodes compare when one of them does.
+//! The comparison operators. A comparison with a node set is true if it is true for any of its
+//! nodes.
 
 use super::XPathError;
-use super::eval::{Evaluation, NodeSet, Val, as_bool};
+use super::eval::{Evaluation, NodeSet, RawValue, as_bool};
 use super::number;
 use super::tree::Op;
 
 pub(super) fn compare(
     evaluation: &Evaluation<'_>,
     op: Op,
-    left: &Val,
-    right: &Val,
+    left: &RawValue,
+    right: &RawValue,
 ) -> Result<bool, XPathError> {
     match (left, right) {
-        (Val::Nodes(one), Val::Nodes(two)) => both_sets(evaluation, op, one, two),
-        (Val::Nodes(_), Val::Bool(b)) => Ok(numbers_or_equal(op, as_bool(left), *b)),
-        (Val::Bool(b), Val::Nodes(_)) => Ok(numbers_or_equal(op, *b, as_bool(right))),
-        (Val::Nodes(set), single) => any(evaluation, set, |text| one(evaluation, op, text, single)),
-        (single, Val::Nodes(set)) => {
-            any(evaluation, set, |text| one(evaluation, turned(op), text, single))
+        (RawValue::Nodes(left), RawValue::Nodes(right)) => {
+            compare_sets(evaluation, op, left, right)
         }
-        _ => singles(evaluation, op, left, right),
+        (RawValue::Nodes(_), RawValue::Bool(b)) => Ok(compare_bools(op, as_bool(left), *b)),
+        (RawValue::Bool(b), RawValue::Nodes(_)) => Ok(compare_bools(op, *b, as_bool(right))),
+        (RawValue::Nodes(set), scalar) => {
+            any(evaluation, set, |text| compare_node(evaluation, op, text, scalar))
+        }
+        (scalar, RawValue::Nodes(set)) => {
+            any(evaluation, set, |text| compare_node(evaluation, mirrored(op), text, scalar))
+        }
+        _ => compare_scalars(evaluation, op, left, right),
     }
 }
 
@@ -37,42 +42,47 @@ fn any(
     Ok(false)
 }
 
-/// The text of a node with a text or number.
-fn one(evaluation: &Evaluation<'_>, op: Op, text: &str, single: &Val) -> Result<bool, XPathError> {
-    Ok(match (op, single) {
-        (Op::Eq, Val::Text(other)) => text == other,
-        (Op::Ne, Val::Text(other)) => text != other,
-        _ => numbers(op, number::read(text), evaluation.as_number(single)?),
+/// Compares a node's string value with a string or number.
+fn compare_node(
+    evaluation: &Evaluation<'_>,
+    op: Op,
+    text: &str,
+    scalar: &RawValue,
+) -> Result<bool, XPathError> {
+    Ok(match (op, scalar) {
+        (Op::Eq, RawValue::Text(other)) => text == other,
+        (Op::Ne, RawValue::Text(other)) => text != other,
+        _ => compare_numbers(op, number::read(text), evaluation.as_number(scalar)?),
     })
 }
 
-fn singles(
+fn compare_scalars(
     evaluation: &Evaluation<'_>,
     op: Op,
-    left: &Val,
-    right: &Val,
+    left: &RawValue,
+    right: &RawValue,
 ) -> Result<bool, XPathError> {
     if matches!(op, Op::Eq | Op::Ne) {
-        if matches!(left, Val::Bool(_)) || matches!(right, Val::Bool(_)) {
+        if matches!(left, RawValue::Bool(_)) || matches!(right, RawValue::Bool(_)) {
             return Ok((as_bool(left) == as_bool(right)) == (op == Op::Eq));
         }
-        if let (Val::Text(one), Val::Text(two)) = (left, right) {
+        if let (RawValue::Text(one), RawValue::Text(two)) = (left, right) {
             return Ok((one == two) == (op == Op::Eq));
         }
     }
-    Ok(numbers(op, evaluation.as_number(left)?, evaluation.as_number(right)?))
+    Ok(compare_numbers(op, evaluation.as_number(left)?, evaluation.as_number(right)?))
 }
 
-fn both_sets(
+fn compare_sets(
     evaluation: &Evaluation<'_>,
     op: Op,
-    one: &NodeSet,
-    two: &NodeSet,
+    left: &NodeSet,
+    right: &NodeSet,
 ) -> Result<bool, XPathError> {
     if matches!(op, Op::Eq | Op::Ne) {
-        return equal_sets(evaluation, op, one, two);
+        return equal_sets(evaluation, op, left, right);
     }
-    // Some pair compares when the outermost of each side do.
+    // Some pair satisfies the comparison exactly if the extreme values of the two sets do.
     let range = |set: &NodeSet| -> Result<(f64, f64), XPathError> {
         let mut range = (f64::INFINITY, f64::NEG_INFINITY);
         for item in &set.items {
@@ -83,45 +93,45 @@ fn both_sets(
         }
         Ok(range)
     };
-    let (one, two) = (range(one)?, range(two)?);
-    if one.0 > one.1 || two.0 > two.1 {
+    let (left, right) = (range(left)?, range(right)?);
+    if left.0 > left.1 || right.0 > right.1 {
         return Ok(false);
     }
     Ok(match op {
-        Op::Lt | Op::Le => numbers(op, one.0, two.1),
-        _ => numbers(op, one.1, two.0),
+        Op::Lt | Op::Le => compare_numbers(op, left.0, right.1),
+        _ => compare_numbers(op, left.1, right.0),
     })
 }
 
 fn equal_sets(
     evaluation: &Evaluation<'_>,
     op: Op,
-    one: &NodeSet,
-    two: &NodeSet,
+    left: &NodeSet,
+    right: &NodeSet,
 ) -> Result<bool, XPathError> {
     let mut texts: Vec<_> = Vec::new();
-    for item in &two.items {
+    for item in &right.items {
         texts.push(evaluation.string_value(*item)?);
     }
     texts.sort_unstable();
     texts.dedup();
-    any(evaluation, one, |text| {
+    any(evaluation, left, |text| {
         let found = texts.binary_search_by(|other| other.as_ref().cmp(text)).is_ok();
-        // Not equal: any other text will do.
+        // `!=` holds if the set has any other text.
         Ok(if op == Op::Eq { found } else { texts.len() > usize::from(found) })
     })
 }
 
-fn numbers_or_equal(op: Op, left: bool, right: bool) -> bool {
+fn compare_bools(op: Op, left: bool, right: bool) -> bool {
     match op {
         Op::Eq => left == right,
         Op::Ne => left != right,
-        _ => numbers(op, f64::from(u8::from(left)), f64::from(u8::from(right))),
+        _ => compare_numbers(op, f64::from(u8::from(left)), f64::from(u8::from(right))),
     }
 }
 
 #[expect(clippy::float_cmp, reason = "XPath compares numbers exactly")]
-fn numbers(op: Op, left: f64, right: f64) -> bool {
+fn compare_numbers(op: Op, left: f64, right: f64) -> bool {
     match op {
         Op::Eq => left == right,
         Op::Ne => left != right,
@@ -133,8 +143,8 @@ fn numbers(op: Op, left: f64, right: f64) -> bool {
     }
 }
 
-/// The operator with its sides exchanged.
-fn turned(op: Op) -> Op {
+/// The equivalent operator when the operands are swapped.
+fn mirrored(op: Op) -> Op {
     match op {
         Op::Lt => Op::Gt,
         Op::Le => Op::Ge,

@@ -1,68 +1,69 @@
-//! What an expression comes to, in a context.
+//! Evaluates expressions within a budget of steps.
 
 use std::borrow::Cow;
 use std::cell::{Cell, OnceCell};
 
-use super::order::Order;
+use super::order::DocumentOrder;
 use super::tree::{Expr, Op};
-use super::{Found, Value, XPath, XPathError, compare, number};
+use super::{Found, TypeError, Value, XPath, XPathError, compare, number};
 use crate::document::{Document, NodeId, NodeRef};
 
-/// What a set of nodes holds.
+/// A member of a node set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Item {
     Document,
     Node(NodeId),
-    /// The attribute of an element by its place.
+    /// An element's attribute, by its index.
     Attr(NodeId, u16),
 }
 
-/// Items in document order, each once.
+/// Distinct items in document order.
 #[derive(Debug, Clone, Default)]
 pub(super) struct NodeSet {
     pub(super) items: Vec<Item>,
-    /// Whether no item is known to lie in another.
+    /// Whether it is known that no item is a descendant of another.
     pub(super) flat: bool,
 }
 
+/// An intermediate value. Unlike [`Value`], it does not borrow the document.
 #[derive(Debug, Clone)]
-pub(super) enum Val {
+pub(super) enum RawValue {
     Nodes(NodeSet),
     Bool(bool),
     Number(f64),
     Text(String),
 }
 
-/// Where an expression is evaluated.
+/// XPath's context node, position and size.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Context {
     pub(super) item: Item,
-    /// From 1; 0 for an expression on a whole document, which stands nowhere:
-    /// relative paths lead to nothing there, as in libxml2.
+    /// Counts from 1. It is 0 at the top of an expression that is evaluated on a whole document.
+    /// There is no context node then, so relative paths select nothing, as in libxml2.
     pub(super) position: usize,
     pub(super) size: usize,
 }
 
-/// One evaluation, or several that share a budget, on one document.
+/// Evaluates expressions on one document. All of them share one budget of steps.
 #[derive(Debug)]
 pub struct Evaluation<'a> {
     pub(super) doc: &'a Document,
-    left: Cell<u64>,
-    order: OnceCell<Order>,
+    budget: Cell<u64>,
+    order: OnceCell<DocumentOrder>,
 }
 
 impl<'a> Evaluation<'a> {
-    /// With so many steps to spend.
+    /// `steps` is the budget.
     pub fn new(doc: &'a Document, steps: u64) -> Self {
-        Self { doc, left: Cell::new(steps), order: OnceCell::new() }
+        Self { doc, budget: Cell::new(steps), order: OnceCell::new() }
     }
 
-    /// Steps that are left to spend.
+    #[deprecated = "later:left=steps_left"]
     pub fn left(&self) -> u64 {
-        self.left.get()
+        self.budget.get()
     }
 
-    /// What the expression comes to on the whole document.
+    /// Evaluates an expression on the whole document.
     ///
     /// # Errors
     /// [`XPathError::Type`] and [`XPathError::TooCostly`].
@@ -70,7 +71,7 @@ impl<'a> Evaluation<'a> {
         self.value_in(xpath, Context { item: Item::Document, position: 0, size: 0 })
     }
 
-    /// What it comes to with a node as the context.
+    /// Evaluates an expression with `node` as the context node.
     ///
     /// # Errors
     /// As [`Evaluation::value`].
@@ -80,10 +81,12 @@ impl<'a> Evaluation<'a> {
 
     fn value_in(&self, xpath: &XPath, context: Context) -> Result<Value<'a>, XPathError> {
         Ok(match self.eval(&xpath.expr, context)? {
-            Val::Nodes(set) => Value::Nodes(set.items.iter().map(|i| self.found(*i)).collect()),
-            Val::Bool(b) => Value::Bool(b),
-            Val::Number(n) => Value::Number(n),
-            Val::Text(text) => Value::Text(text),
+            RawValue::Nodes(set) => {
+                Value::Nodes(set.items.iter().map(|i| self.found(*i)).collect())
+            }
+            RawValue::Bool(b) => Value::Bool(b),
+            RawValue::Number(n) => Value::Number(n),
+            RawValue::Text(text) => Value::Text(text),
         })
     }
 
@@ -99,49 +102,47 @@ impl<'a> Evaluation<'a> {
     }
 
     pub(super) fn spend(&self, steps: usize) -> Result<(), XPathError> {
-        let left = self.left.get().checked_sub(steps as u64).ok_or(XPathError::TooCostly)?;
-        self.left.set(left);
+        let budget = self.budget.get().checked_sub(steps as u64).ok_or(XPathError::TooCostly)?;
+        self.budget.set(budget);
         Ok(())
     }
 
-    pub(super) fn order(&self) -> Result<&Order, XPathError> {
+    pub(super) fn order(&self) -> Result<&DocumentOrder, XPathError> {
         if self.order.get().is_none() {
             self.spend(self.doc.count())?;
         }
-        Ok(self.order.get_or_init(|| Order::of(self.doc)))
+        Ok(self.order.get_or_init(|| DocumentOrder::of(self.doc)))
     }
 
-    pub(super) fn eval(&self, expr: &Expr, context: Context) -> Result<Val, XPathError> {
+    pub(super) fn eval(&self, expr: &Expr, context: Context) -> Result<RawValue, XPathError> {
         self.spend(1)?;
         match expr {
             Expr::Chain(first, rest) => self.chain(first, rest, context),
-            Expr::Neg(inner) => Ok(Val::Number(-self.number(inner, context)?)),
-            Expr::Literal(text) => Ok(Val::Text(text.clone())),
-            Expr::Number(number) => Ok(Val::Number(*number)),
+            Expr::Neg(inner) => Ok(RawValue::Number(-self.number(inner, context)?)),
+            Expr::Literal(text) => Ok(RawValue::Text(text.clone())),
+            Expr::Number(number) => Ok(RawValue::Number(*number)),
             Expr::Call(function, args) => self.call(*function, args, context),
             Expr::Path { absolute: false, .. } if context.position == 0 => {
-                Ok(Val::Nodes(NodeSet::default()))
+                Ok(RawValue::Nodes(NodeSet::default()))
             }
             Expr::Path { absolute, steps } => {
                 let start = if *absolute { Item::Document } else { context.item };
                 let set = NodeSet { items: vec![start], flat: true };
-                self.walk(set, steps).map(Val::Nodes)
+                self.walk(set, steps).map(RawValue::Nodes)
             }
             Expr::Filter { base, predicates, steps } => {
                 let base = self.eval(base, context)?;
                 if predicates.is_empty() && steps.is_empty() {
                     return Ok(base);
                 }
-                let Val::Nodes(mut set) = base else {
-                    return Err(XPathError::Type(
-                        "a predicate or path step requires a node set".into(),
-                    ));
+                let RawValue::Nodes(mut set) = base else {
+                    return Err(XPathError::Type(TypeError::FilterNeedsNodeSet));
                 };
-                set.items = self.narrowed(set.items, predicates)?;
-                self.walk(set, steps).map(Val::Nodes)
+                set.items = self.apply_predicates(set.items, predicates)?;
+                self.walk(set, steps).map(RawValue::Nodes)
             }
             Expr::AttrIs { name, value, equal } => {
-                self.attr_is(context.item, name, value, *equal).map(Val::Bool)
+                self.attr_is(context.item, name, value, *equal).map(RawValue::Bool)
             }
         }
     }
@@ -151,14 +152,14 @@ impl<'a> Evaluation<'a> {
         first: &Expr,
         rest: &[(Op, Expr)],
         context: Context,
-    ) -> Result<Val, XPathError> {
+    ) -> Result<RawValue, XPathError> {
         let mut val = self.eval(first, context)?;
         // A run of unions is sorted once, which keeps a long union linear.
         for run in rest.chunk_by(|a, b| a.0 == b.0) {
             for (op, right) in run {
                 val = self.binary(*op, val, right, context)?;
             }
-            if let (Op::Union, Val::Nodes(set)) = (run[0].0, &mut val) {
+            if let (Op::Union, RawValue::Nodes(set)) = (run[0].0, &mut val) {
                 self.sort(set)?;
             }
         }
@@ -166,16 +167,22 @@ impl<'a> Evaluation<'a> {
     }
 
     /// Applies one operator. The result of a union is left for the caller to sort.
-    fn binary(&self, op: Op, left: Val, right: &Expr, context: Context) -> Result<Val, XPathError> {
-        let numbers = |f: fn(f64, f64) -> f64| -> Result<Val, XPathError> {
-            Ok(Val::Number(f(self.as_number(&left)?, self.number(right, context)?)))
+    fn binary(
+        &self,
+        op: Op,
+        left: RawValue,
+        right: &Expr,
+        context: Context,
+    ) -> Result<RawValue, XPathError> {
+        let numbers = |f: fn(f64, f64) -> f64| -> Result<RawValue, XPathError> {
+            Ok(RawValue::Number(f(self.as_number(&left)?, self.number(right, context)?)))
         };
         match op {
-            Op::Or => Ok(Val::Bool(as_bool(&left) || self.truth(right, context)?)),
-            Op::And => Ok(Val::Bool(as_bool(&left) && self.truth(right, context)?)),
+            Op::Or => Ok(RawValue::Bool(as_bool(&left) || self.truth(right, context)?)),
+            Op::And => Ok(RawValue::Bool(as_bool(&left) && self.truth(right, context)?)),
             Op::Eq | Op::Ne | Op::Lt | Op::Le | Op::Gt | Op::Ge => {
                 let right = self.eval(right, context)?;
-                compare::compare(self, op, &left, &right).map(Val::Bool)
+                compare::compare(self, op, &left, &right).map(RawValue::Bool)
             }
             Op::Add => numbers(|a, b| a + b),
             Op::Sub => numbers(|a, b| a - b),
@@ -183,20 +190,20 @@ impl<'a> Evaluation<'a> {
             Op::Div => numbers(|a, b| a / b),
             Op::Mod => numbers(|a, b| a % b),
             Op::Union => {
-                let mut set = only_nodes(left)?;
+                let mut set = into_node_set(left)?;
                 set.items.extend(self.nodes(right, context)?.items);
                 // Operands that overlap must not use more memory than the document justifies.
                 if set.items.len() > 16 * self.doc.count() {
                     self.sort(&mut set)?;
                 }
                 set.flat = false;
-                Ok(Val::Nodes(set))
+                Ok(RawValue::Nodes(set))
             }
         }
     }
 
     pub(super) fn nodes(&self, expr: &Expr, context: Context) -> Result<NodeSet, XPathError> {
-        only_nodes(self.eval(expr, context)?)
+        into_node_set(self.eval(expr, context)?)
     }
 
     pub(super) fn truth(&self, expr: &Expr, context: Context) -> Result<bool, XPathError> {
@@ -228,31 +235,31 @@ impl<'a> Evaluation<'a> {
         self.as_text(val).map(Cow::Owned)
     }
 
-    pub(super) fn as_number(&self, val: &Val) -> Result<f64, XPathError> {
+    pub(super) fn as_number(&self, val: &RawValue) -> Result<f64, XPathError> {
         Ok(match val {
-            Val::Number(number) => *number,
-            Val::Bool(b) => f64::from(u8::from(*b)),
-            Val::Text(text) => number::read(text),
-            Val::Nodes(set) => match set.items.first() {
+            RawValue::Number(number) => *number,
+            RawValue::Bool(b) => f64::from(u8::from(*b)),
+            RawValue::Text(text) => number::read(text),
+            RawValue::Nodes(set) => match set.items.first() {
                 Some(item) => number::read(&self.string_value(*item)?),
                 None => f64::NAN,
             },
         })
     }
 
-    pub(super) fn as_text(&self, val: Val) -> Result<String, XPathError> {
+    pub(super) fn as_text(&self, val: RawValue) -> Result<String, XPathError> {
         Ok(match val {
-            Val::Text(text) => text,
-            Val::Number(number) => number::write(number),
-            Val::Bool(b) => b.to_string(),
-            Val::Nodes(set) => match set.items.first() {
+            RawValue::Text(text) => text,
+            RawValue::Number(number) => number::write(number),
+            RawValue::Bool(b) => b.to_string(),
+            RawValue::Nodes(set) => match set.items.first() {
                 Some(item) => self.string_value(*item)?.into_owned(),
                 None => String::new(),
             },
         })
     }
 
-    /// The text that an item stands for.
+    /// XPath's string-value of an item.
     pub(super) fn string_value(&self, item: Item) -> Result<Cow<'a, str>, XPathError> {
         let text = match item {
             Item::Attr(node, at) => Cow::Borrowed(self.attr_value(node, at)),
@@ -288,7 +295,7 @@ impl<'a> Evaluation<'a> {
         Ok(self.own_value(item, name)?.is_some_and(|is| (is == value) == equal))
     }
 
-    /// The value of an attribute of the context itself.
+    /// The value of an attribute of the context node.
     fn own_value(&self, item: Item, name: &str) -> Result<Option<&'a str>, XPathError> {
         let Item::Node(node) = item else { return Ok(None) };
         self.spend(1 + usize::from(self.doc.record(node).attrs_len) / 16)?;
@@ -296,20 +303,20 @@ impl<'a> Evaluation<'a> {
     }
 }
 
-fn only_nodes(val: Val) -> Result<NodeSet, XPathError> {
+fn into_node_set(val: RawValue) -> Result<NodeSet, XPathError> {
     match val {
-        Val::Nodes(set) => Ok(set),
-        Val::Bool(_) | Val::Number(_) | Val::Text(_) => {
-            Err(XPathError::Type("expected a node set, found another type of value".into()))
+        RawValue::Nodes(set) => Ok(set),
+        RawValue::Bool(_) | RawValue::Number(_) | RawValue::Text(_) => {
+            Err(XPathError::Type(TypeError::ExpectedNodeSet))
         }
     }
 }
 
-pub(super) fn as_bool(val: &Val) -> bool {
+pub(super) fn as_bool(val: &RawValue) -> bool {
     match val {
-        Val::Bool(b) => *b,
-        Val::Number(number) => *number != 0.0 && !number.is_nan(),
-        Val::Text(text) => !text.is_empty(),
-        Val::Nodes(set) => !set.items.is_empty(),
+        RawValue::Bool(b) => *b,
+        RawValue::Number(number) => *number != 0.0 && !number.is_nan(),
+        RawValue::Text(text) => !text.is_empty(),
+        RawValue::Nodes(set) => !set.items.is_empty(),
     }
 }

@@ -1,7 +1,7 @@
-//! The functions of XPath's core.
+//! XPath's core function library.
 
 use super::XPathError;
-use super::eval::{Context, Evaluation, Item, NodeSet, Val, as_bool};
+use super::eval::{Context, Evaluation, Item, NodeSet, RawValue, as_bool};
 use super::number;
 use super::tree::{Expr, Function};
 
@@ -11,19 +11,19 @@ impl Evaluation<'_> {
         function: Function,
         args: &[Expr],
         context: Context,
-    ) -> Result<Val, XPathError> {
+    ) -> Result<RawValue, XPathError> {
         Ok(match function {
-            Function::True => Val::Bool(true),
-            Function::False => Val::Bool(false),
-            Function::Not => Val::Bool(!self.truth(&args[0], context)?),
-            Function::Boolean => Val::Bool(as_bool(&self.eval(&args[0], context)?)),
+            Function::True => RawValue::Bool(true),
+            Function::False => RawValue::Bool(false),
+            Function::Not => RawValue::Bool(!self.truth(&args[0], context)?),
+            Function::Boolean => RawValue::Bool(as_bool(&self.eval(&args[0], context)?)),
             Function::Contains | Function::StartsWith | Function::Lang => {
-                Val::Bool(self.asks(function, args, context)?)
+                RawValue::Bool(self.call_boolean(function, args, context)?)
             }
-            // There is no document type that would declare an attribute as an id.
+            // Only a DTD can declare an attribute as an ID, and documents have none.
             Function::Id => {
                 self.eval(&args[0], context)?;
-                Val::Nodes(NodeSet::default())
+                RawValue::Nodes(NodeSet::default())
             }
             Function::Ceiling
             | Function::Count
@@ -33,16 +33,16 @@ impl Evaluation<'_> {
             | Function::Position
             | Function::Round
             | Function::StringLength
-            | Function::Sum => Val::Number(self.counts(function, args, context)?),
+            | Function::Sum => RawValue::Number(self.call_numeric(function, args, context)?),
             _ => {
-                let text = self.writes(function, args, context)?;
+                let text = self.call_string(function, args, context)?;
                 self.spend(text.len() / 16)?;
-                Val::Text(text)
+                RawValue::Text(text)
             }
         })
     }
 
-    fn asks(
+    fn call_boolean(
         &self,
         function: Function,
         args: &[Expr],
@@ -61,7 +61,7 @@ impl Evaluation<'_> {
         })
     }
 
-    fn counts(
+    fn call_numeric(
         &self,
         function: Function,
         args: &[Expr],
@@ -80,7 +80,9 @@ impl Evaluation<'_> {
             Function::Ceiling => number()?.ceil(),
             Function::Floor => number()?.floor(),
             Function::Round => number::round(number()?),
-            Function::StringLength => count(self.text_or_own(args, context)?.chars().count()),
+            Function::StringLength => {
+                count(self.arg_or_context_text(args, context)?.chars().count())
+            }
             Function::Sum => {
                 let mut sum = 0.0;
                 for item in self.nodes(&args[0], context)?.items {
@@ -92,7 +94,7 @@ impl Evaluation<'_> {
         })
     }
 
-    fn writes(
+    fn call_string(
         &self,
         function: Function,
         args: &[Expr],
@@ -117,8 +119,8 @@ impl Evaluation<'_> {
             }
             Function::Substring => self.substring(args, context)?,
             Function::NormalizeSpace => {
-                let own = self.text_or_own(args, context)?;
-                let words = own.split([' ', '\t', '\r', '\n']).filter(|word| !word.is_empty());
+                let value = self.arg_or_context_text(args, context)?;
+                let words = value.split([' ', '\t', '\r', '\n']).filter(|word| !word.is_empty());
                 words.collect::<Vec<_>>().join(" ")
             }
             Function::Translate => {
@@ -131,11 +133,11 @@ impl Evaluation<'_> {
                 self.name_of(args, context)?;
                 String::new()
             }
-            _ => self.text_or_own(args, context)?,
+            _ => self.arg_or_context_text(args, context)?,
         })
     }
 
-    fn text_or_own(&self, args: &[Expr], context: Context) -> Result<String, XPathError> {
+    fn arg_or_context_text(&self, args: &[Expr], context: Context) -> Result<String, XPathError> {
         match args.first() {
             Some(arg) => Ok(self.text(arg, context)?.into_owned()),
             None => Ok(self.string_value(context.item)?.into_owned()),
@@ -166,8 +168,8 @@ impl Evaluation<'_> {
             Some(len) => from + number::round(self.number(len, context)?),
             None => f64::INFINITY,
         };
-        let places = (1u32..).map(f64::from);
-        let inside = text.chars().zip(places).filter(|(_, at)| *at >= from && *at < to);
+        let positions = (1u32..).map(f64::from);
+        let inside = text.chars().zip(positions).filter(|(_, at)| *at >= from && *at < to);
         Ok(inside.map(|(c, _)| c).collect())
     }
 
@@ -176,8 +178,8 @@ impl Evaluation<'_> {
             Item::Document => return false,
             Item::Node(node) | Item::Attr(node, _) => self.doc.node(node),
         };
-        let mut line = std::iter::once(node).chain(node.ancestors());
-        let lang = line.find_map(|node| node.attr("xml:lang"));
+        let mut self_and_ancestors = std::iter::once(node).chain(node.ancestors());
+        let lang = self_and_ancestors.find_map(|node| node.attr("xml:lang"));
         lang.is_some_and(|lang| {
             let (lang, wanted) = (lang.to_ascii_lowercase(), wanted.to_ascii_lowercase());
             lang.strip_prefix(&*wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))

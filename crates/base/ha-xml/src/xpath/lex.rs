@@ -1,37 +1,36 @@
-//! Tokens of an expression.
+//! Splits an XPath expression into tokens.
 
 use super::XPathError;
 use crate::chars::{is_name_char, is_name_start};
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Token {
-    /// `( ) [ ] . .. @ , :: / // | + - = != < <= > >= *`, the last as an
-    /// operator or test according to what stands before it.
-    Sign(&'static str),
-    /// A `*` that multiplies.
+    /// One of [`SYMBOLS`]. Here `*` is the wildcard.
+    Symbol(&'static str),
+    /// A `*` after an operand, which multiplies.
     Times,
-    /// A name where a name can stand.
+    /// A name in operand position.
     Name(String),
-    /// `and`, `or`, `div`, `mod` where an operator can stand.
+    /// `and`, `or`, `div` or `mod` after an operand.
     Operator(String),
     Literal(String),
     Number(f64),
 }
 
-/// The tokens, each with the character that it starts at, from 1.
+/// The tokens, each with the column at which it starts, counted in characters from 1.
 pub(super) type Tokens = Vec<(usize, Token)>;
 
-/// The longest expression in bytes: eight times what fits into a command-line argument.
-const LONGEST: usize = 1 << 20;
+/// Eight times what fits into a command-line argument.
+const MAX_EXPRESSION_BYTES: usize = 1 << 20;
 
-const SIGNS: [&str; 21] = [
+const SYMBOLS: [&str; 21] = [
     "::", "//", "..", "!=", "<=", ">=", "(", ")", "[", "]", ".", "@", ",", "/", "|", "+", "-", "=",
     "<", ">", "*",
 ];
 
 pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
-    if text.len() > LONGEST {
-        return Err(XPathError::TooLong { limit: LONGEST });
+    if text.len() > MAX_EXPRESSION_BYTES {
+        return Err(XPathError::TooLong { limit: MAX_EXPRESSION_BYTES });
     }
     let mut tokens = Tokens::new();
     let mut rest = text;
@@ -41,7 +40,7 @@ pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
         column += rest.len() - trimmed.len();
         rest = trimmed;
         let Some(c) = rest.chars().next() else { return Ok(tokens) };
-        let may_operate = tokens.last().is_some_and(|(_, token)| ends_operand(token));
+        let expects_operator = tokens.last().is_some_and(|(_, token)| ends_operand(token));
         let (token, len) = match c {
             '"' | '\'' => {
                 literal(rest, c).ok_or_else(|| syntax(column, "a string literal is not closed"))?
@@ -49,10 +48,10 @@ pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
             '$' => return Err(syntax(column, "variables are not supported")),
             c if c.is_ascii_digit() => number(rest),
             '.' if rest[1..].starts_with(|c: char| c.is_ascii_digit()) => number(rest),
-            c if is_name_start(c) && c != ':' => name(rest, may_operate, column)?,
-            _ => match SIGNS.iter().find(|sign| rest.starts_with(**sign)) {
-                Some(&"*") if may_operate => (Token::Times, 1),
-                Some(sign) => (Token::Sign(sign), sign.len()),
+            c if is_name_start(c) && c != ':' => name(rest, expects_operator, column)?,
+            _ => match SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol)) {
+                Some(&"*") if expects_operator => (Token::Times, 1),
+                Some(symbol) => (Token::Symbol(symbol), symbol.len()),
                 None => return Err(syntax(column, format!("unexpected character {c:?}"))),
             },
         };
@@ -62,10 +61,10 @@ pub(super) fn tokens(text: &str) -> Result<Tokens, XPathError> {
     }
 }
 
-/// Whether an operator can follow.
+/// Whether an operator can follow this token.
 fn ends_operand(token: &Token) -> bool {
     match token {
-        Token::Sign(sign) => matches!(*sign, ")" | "]" | "." | ".." | "*"),
+        Token::Symbol(symbol) => matches!(*symbol, ")" | "]" | "." | ".." | "*"),
         Token::Name(_) | Token::Literal(_) | Token::Number(_) => true,
         Token::Times | Token::Operator(_) => false,
     }
@@ -85,22 +84,22 @@ fn number(rest: &str) -> (Token, usize) {
     (Token::Number(rest[..len].parse().unwrap_or(f64::NAN)), len)
 }
 
-fn name(rest: &str, may_operate: bool, column: usize) -> Result<(Token, usize), XPathError> {
+fn name(rest: &str, expects_operator: bool, column: usize) -> Result<(Token, usize), XPathError> {
     let len = rest.find(|c| !is_name_char(c) || c == ':').unwrap_or(rest.len());
     let name = rest[..len].to_owned();
-    if may_operate {
+    if expects_operator {
         return match &*name {
             "and" | "or" | "div" | "mod" => Ok((Token::Operator(name), len)),
             _ => Err(syntax(column, format!("an operator is missing before {name}"))),
         };
     }
-    let behind = &rest[len..];
-    if behind.starts_with(':') && !behind.starts_with("::") {
+    let after = &rest[len..];
+    if after.starts_with(':') && !after.starts_with("::") {
         return Err(syntax(column, format!("namespace prefix {name} is not supported")));
     }
     Ok((Token::Name(name), len))
 }
 
-pub(super) fn syntax(column: usize, what: impl Into<String>) -> XPathError {
-    XPathError::Syntax { column, what: what.into() }
+pub(super) fn syntax(column: usize, reason: impl Into<String>) -> XPathError {
+    XPathError::Syntax { column, reason: reason.into() }
 }

@@ -1,12 +1,11 @@
-//! XPath 1.0 over a document.
+//! XPath 1.0.
 //!
-//! The whole language but variables, namespaces and the `namespace` axis,
-//! which nothing in the field uses; those are refused by name. What daemons
-//! ask most, a step with `[@id='...']`, is answered from the index of ids
-//! where the document has one.
+//! Variables, namespaces and the `namespace` axis are not supported, because no known client uses
+//! them; the error names the feature. The most common query, a step with `[@id='...']`, uses the ID
+//! index if the document has one.
 //!
-//! An expression may come from a client without rights: its length and nesting
-//! are bounded when it is read, and each evaluation has a budget of steps.
+//! An expression may come from an unprivileged client, so its length and nesting are limited, and
+//! each evaluation has a budget of steps.
 
 mod axes;
 mod compare;
@@ -20,28 +19,28 @@ mod pattern;
 mod steps;
 mod tree;
 
-use std::fmt;
-
 use crate::document::{Attr, Document, NodeRef};
 
 pub use eval::Evaluation;
 pub use pattern::{Pattern, Reached};
 use tree::Expr;
 
-/// Steps that one evaluation may take where nothing else is said: about a
-/// second of work, a hundred times what a search through 10 MB needs.
+/// The default budget of one evaluation. It is about a second of work, or a hundred times what a
+/// search through 10 MB needs.
+#[deprecated = "later:STEPS=DEFAULT_STEP_BUDGET"]
 pub const STEPS: u64 = 20_000_000;
 
-/// An expression that was read, to be evaluated any number of times.
+/// A parsed expression, which can be evaluated any number of times.
 #[derive(Debug, Clone)]
 pub struct XPath {
     expr: Expr,
 }
 
-/// What an expression selects: the document itself, a node, or an attribute.
+/// A member of a result node set.
 #[derive(Debug, Clone, Copy, PartialEq)]
+#[deprecated = "later:Found=XPathNode"]
 pub enum Found<'a> {
-    /// The document, which `/` stands for.
+    /// The document node, which `/` selects.
     Document,
     /// An element, text or comment.
     Node(NodeRef<'a>),
@@ -49,87 +48,70 @@ pub enum Found<'a> {
     Attr(NodeRef<'a>, Attr<'a>),
 }
 
-/// What an expression comes to.
+/// The result of an expression.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value<'a> {
-    /// Nodes and attributes, each once, in document order.
+    /// Distinct nodes and attributes, in document order.
     Nodes(Vec<Found<'a>>),
-    /// Yes or no.
     Bool(bool),
-    /// A number; not a number, too.
+    /// May be NaN.
     Number(f64),
-    /// A text.
     Text(String),
 }
 
-/// Why an expression is refused or was given up.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Why an expression could not be parsed or evaluated.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum XPathError {
-    /// It is no expression that we know: where, in characters from 1, and why.
-    Syntax {
-        /// The character.
-        column: usize,
-        /// What is wrong.
-        what: String,
-    },
-    /// The expression is longer than the limit.
-    TooLong {
-        /// The limit in bytes.
-        limit: usize,
-    },
-    /// Parentheses, predicates and arguments are nested deeper than the limit.
-    TooDeep {
-        /// The limit in levels.
-        limit: usize,
-    },
-    /// Values of a kind that an operator or function does not take.
-    Type(String),
-    /// It took more steps than it was given.
+    /// The expression is invalid or unsupported. `column` counts characters from 1.
+    #[error("character {column}: {reason}")]
+    Syntax { column: usize, reason: String },
+    #[error("the expression is longer than the limit of {limit} bytes")]
+    TooLong { limit: usize },
+    /// Parentheses, predicates and function arguments count as levels.
+    #[error("the expression is nested deeper than the limit of {limit} levels")]
+    TooDeep { limit: usize },
+    #[error(transparent)]
+    Type(TypeError),
+    /// The budget of steps is exhausted.
+    #[error("the expression takes too many steps on this document")]
     TooCostly,
 }
 
-impl fmt::Display for XPathError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Syntax { column, what } => write!(f, "character {column}: {what}"),
-            Self::TooLong { limit } => {
-                write!(f, "the expression is longer than the limit of {limit} bytes")
-            }
-            Self::TooDeep { limit } => {
-                write!(f, "the expression is nested deeper than the limit of {limit} levels")
-            }
-            Self::Type(what) => f.write_str(what),
-            Self::TooCostly => f.write_str("the expression takes too many steps on this document"),
-        }
-    }
+/// A boolean, number or string was found where a node set is required.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum TypeError {
+    #[error("a predicate or path step requires a node set")]
+    FilterNeedsNodeSet,
+    #[error("expected a node set, found another type of value")]
+    ExpectedNodeSet,
+    #[error("the expression does not select nodes")]
+    ResultIsNotNodeSet,
 }
 
-impl std::error::Error for XPathError {}
-
 impl XPathError {
-    /// Whether a limit was exceeded. The expression may be valid then, so the
-    /// caller must not treat it as one that matches nothing.
+    /// Whether a limit was exceeded. The expression may be valid then, so the caller must not treat
+    /// it as one that matches nothing.
     pub fn is_limit(&self) -> bool {
         matches!(self, Self::TooLong { .. } | Self::TooDeep { .. } | Self::TooCostly)
     }
 }
 
 impl XPath {
-    /// Reads an expression.
+    /// Parses an expression.
     ///
     /// # Errors
-    /// [`XPathError::Syntax`], also for what is not supported;
-    /// [`XPathError::TooLong`] and [`XPathError::TooDeep`].
+    /// [`XPathError::Syntax`], which includes unsupported features, [`XPathError::TooLong`] and
+    /// [`XPathError::TooDeep`].
     pub fn parse(text: &str) -> Result<Self, XPathError> {
         Ok(Self { expr: parse::parse(text)? })
     }
 
-    /// Whether its form shows that it selects only elements, on any document.
+    /// Whether the syntax alone shows that the expression selects only elements.
     pub fn selects_only_elements(&self) -> bool {
         self.expr.union_operands().into_iter().all(Expr::ends_in_elements)
     }
 
-    /// Evaluates it on the whole document, with [`STEPS`].
+    /// Evaluates the expression on the whole document, with [`DEFAULT_STEP_BUDGET`].
     ///
     /// # Errors
     /// [`XPathError::Type`] and [`XPathError::TooCostly`].
@@ -137,10 +119,10 @@ impl XPath {
         Evaluation::new(doc, STEPS).value(self)
     }
 
-    /// The nodes and attributes that it selects.
+    /// The nodes and attributes that the expression selects.
     ///
     /// # Errors
-    /// As [`XPath::evaluate`], and when it comes to something else than nodes.
+    /// As [`XPath::evaluate`], and if the result is not a node set.
     ///
     /// ```
     /// use ha_xml::{Document, xpath::XPath};
@@ -151,11 +133,11 @@ impl XPath {
     pub fn select<'a>(&self, doc: &'a Document) -> Result<Vec<Found<'a>>, XPathError> {
         match self.evaluate(doc)? {
             Value::Nodes(found) => Ok(found),
-            _ => Err(XPathError::Type("the expression does not select nodes".to_owned())),
+            _ => Err(XPathError::Type(TypeError::ResultIsNotNodeSet)),
         }
     }
 
-    /// The elements that it selects, without anything else.
+    /// The elements among the selected nodes.
     ///
     /// # Errors
     /// As [`XPath::select`].
@@ -169,7 +151,7 @@ impl XPath {
 }
 
 impl Found<'_> {
-    /// The text that it stands for in comparisons.
+    /// The node's text or the attribute's value. It is empty for the document node.
     pub fn text(&self) -> String {
         match self {
             Self::Document => String::new(),

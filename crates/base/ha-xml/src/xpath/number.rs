@@ -1,23 +1,24 @@
-//! Numbers of XPath from text and to text.
+//! Conversions between XPath numbers and strings.
 
-/// The number that a text is, which is not one for most.
+/// Parses a number. Any other text gives NaN.
 pub(super) fn read(text: &str) -> f64 {
     let text = text.trim_matches([' ', '\t', '\r', '\n']);
     let digits = text.strip_prefix('-').unwrap_or(text);
-    // An exponent is not XPath's, but libxml2 takes it.
+    // XPath 1.0 has no exponents, but libxml2 accepts them.
     let (mantissa, exponent) = digits.split_once(['e', 'E']).unwrap_or((digits, "0"));
-    let (whole, part) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let all_digits = |text: &str| text.bytes().all(|b| b.is_ascii_digit());
     let exponent_digits = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
     let is_number = all_digits(whole)
-        && all_digits(part)
-        && !(whole.is_empty() && part.is_empty())
+        && all_digits(fraction)
+        && !(whole.is_empty() && fraction.is_empty())
         && all_digits(exponent_digits)
         && !exponent_digits.is_empty();
     if is_number { text.parse().unwrap_or(f64::NAN) } else { f64::NAN }
 }
 
-/// A number as text: whole ones without a point, others with up to 15 digits.
+/// Formats an integer without a decimal point, and any other number with up to 15 significant
+/// digits.
 pub(super) fn write(number: f64) -> String {
     if number.is_nan() {
         return "NaN".to_owned();
@@ -34,8 +35,8 @@ pub(super) fn write(number: f64) -> String {
     rounded(number)
 }
 
-/// 15 significant digits, with an exponent where it is large or small, as
-/// libxml2 writes them.
+/// Formats 15 significant digits as libxml2 does, with an exponent if the number is very large or
+/// small.
 fn rounded(number: f64) -> String {
     let scientific = format!("{number:.14e}");
     let (mantissa, exponent) = scientific.split_once('e').expect("an exponent");
@@ -53,7 +54,7 @@ fn rounded(number: f64) -> String {
     fixed
 }
 
-/// Rounded half up, as XPath does; what is no number stays.
+/// Rounds half up, as XPath does. NaN stays NaN.
 pub(super) fn round(number: f64) -> f64 {
     if number.fract() == -0.5 { number.ceil() } else { number.round() }
 }

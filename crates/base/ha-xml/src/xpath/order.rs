@@ -4,25 +4,25 @@ use super::XPathError;
 use super::eval::{Evaluation, Item, NodeSet};
 use crate::document::Document;
 
-/// Where each node stands in the document, by its number.
+/// Each node's rank in document order, indexed by its handle.
 #[derive(Debug)]
-pub(super) struct Order(Vec<u32>);
+pub(super) struct DocumentOrder(Vec<u32>);
 
-impl Order {
+impl DocumentOrder {
     pub(super) fn of(doc: &Document) -> Self {
-        let mut places = Vec::new();
+        let mut ranks = Vec::new();
         let all = std::iter::once(doc.root()).chain(doc.root().descendants());
-        for (node, place) in all.zip(1..) {
+        for (node, rank) in all.zip(1..) {
             let index = node.id().index();
-            if index >= places.len() {
-                places.resize(index + 1, 0);
+            if index >= ranks.len() {
+                ranks.resize(index + 1, 0);
             }
-            places[index] = place;
+            ranks[index] = rank;
         }
-        Self(places)
+        Self(ranks)
     }
 
-    /// Ordered as the document is; attributes come behind their element.
+    /// The sort key of an item. Attributes come directly after their element.
     fn key(&self, item: Item) -> (u32, u32) {
         match item {
             Item::Document => (0, 0),
@@ -33,7 +33,7 @@ impl Order {
 }
 
 impl Evaluation<'_> {
-    /// Puts a set in document order, each item once.
+    /// Sorts a set into document order and removes duplicates.
     pub(super) fn sort(&self, set: &mut NodeSet) -> Result<(), XPathError> {
         if set.items.len() > 1 {
             let order = self.order()?;

@@ -1,13 +1,13 @@
-//! From tokens to a tree, one function for each level of the grammar.
+//! A recursive-descent parser for XPath expressions.
 
 use super::XPathError;
 use super::lex::{Token, Tokens, syntax, tokens};
-use super::tree::{Axis, Expr, Function, Op, Step, Test};
+use super::tree::{Axis, Expr, Function, NodeTest, Op, Step};
 
-/// How deep parentheses, predicates and arguments may be nested.
-const DEEPEST: usize = 128;
+/// The nesting limit of parentheses, predicates and function arguments.
+const MAX_NESTING: usize = 128;
 
-/// Operators by level, the loosest first; the last level has the union.
+/// The binary operators by precedence level, the loosest first.
 const LEVELS: [&[(&str, Op)]; 7] = [
     &[("or", Op::Or)],
     &[("and", Op::And)],
@@ -18,8 +18,8 @@ const LEVELS: [&[(&str, Op)]; 7] = [
     &[("|", Op::Union)],
 ];
 
-/// The level of the union, before which a minus stands.
-const UNION: usize = 6;
+/// The level of `|`. Unary minus binds just more loosely than this level.
+const UNION_LEVEL: usize = 6;
 
 pub(super) fn parse(text: &str) -> Result<Expr, XPathError> {
     let mut parser =
@@ -27,7 +27,7 @@ pub(super) fn parse(text: &str) -> Result<Expr, XPathError> {
     let expr = parser.expr()?;
     match parser.peek() {
         None => Ok(expr),
-        Some(_) => Err(parser.fault("unexpected text after the end of the expression")),
+        Some(_) => Err(parser.error("unexpected text after the end of the expression")),
     }
 }
 
@@ -43,29 +43,29 @@ impl Parser {
         self.tokens.get(self.at).map(|(_, token)| token)
     }
 
-    fn behind(&self) -> Option<&Token> {
+    fn peek_second(&self) -> Option<&Token> {
         self.tokens.get(self.at + 1).map(|(_, token)| token)
     }
 
-    fn fault(&self, what: impl Into<String>) -> XPathError {
+    fn error(&self, reason: impl Into<String>) -> XPathError {
         let column = self.tokens.get(self.at).map_or(self.end, |(column, _)| *column);
-        syntax(column, what)
+        syntax(column, reason)
     }
 
-    fn take(&mut self, sign: &'static str) -> bool {
-        let is_it = self.peek() == Some(&Token::Sign(sign));
-        self.at += usize::from(is_it);
-        is_it
+    fn take(&mut self, symbol: &'static str) -> bool {
+        let is_next = self.peek() == Some(&Token::Symbol(symbol));
+        self.at += usize::from(is_next);
+        is_next
     }
 
-    fn need(&mut self, sign: &'static str) -> Result<(), XPathError> {
-        if self.take(sign) { Ok(()) } else { Err(self.fault(format!("{sign} is missing"))) }
+    fn expect_symbol(&mut self, symbol: &'static str) -> Result<(), XPathError> {
+        if self.take(symbol) { Ok(()) } else { Err(self.error(format!("{symbol} is missing"))) }
     }
 
     fn expr(&mut self) -> Result<Expr, XPathError> {
         self.depth += 1;
-        if self.depth > DEEPEST {
-            return Err(XPathError::TooDeep { limit: DEEPEST });
+        if self.depth > MAX_NESTING {
+            return Err(XPathError::TooDeep { limit: MAX_NESTING });
         }
         let expr = self.level(0);
         self.depth -= 1;
@@ -73,13 +73,13 @@ impl Parser {
     }
 
     fn level(&mut self, level: usize) -> Result<Expr, XPathError> {
-        if level == UNION {
+        if level == UNION_LEVEL {
             return self.unary();
         }
         let mut left = self.level(level + 1)?;
         while let Some(op) = self.operator(level) {
             let right = self.level(level + 1)?;
-            left = simpler(op, left, right);
+            left = binary_expr(op, left, right);
         }
         Ok(left)
     }
@@ -92,26 +92,26 @@ impl Parser {
             signs += 1;
         }
         let mut left = self.path()?;
-        while self.operator(UNION).is_some() {
+        while self.operator(UNION_LEVEL).is_some() {
             let right = self.path()?;
             left = left.then(Op::Union, right);
         }
         Ok(match (signs, negative) {
             (0, _) => left,
             (_, true) => Expr::Neg(Box::new(left)),
-            // Two minus signs make a number of it all the same.
+            // An even number of minus signs still converts the operand to a number.
             (_, false) => Expr::Neg(Box::new(Expr::Neg(Box::new(left)))),
         })
     }
 
     fn operator(&mut self, level: usize) -> Option<Op> {
-        let sign = match self.peek()? {
-            Token::Sign(sign) => *sign,
+        let symbol = match self.peek()? {
+            Token::Symbol(symbol) => *symbol,
             Token::Times => "*",
             Token::Operator(name) => name,
             Token::Name(_) | Token::Literal(_) | Token::Number(_) => return None,
         };
-        let found = LEVELS[level].iter().find(|(text, _)| *text == sign)?.1;
+        let found = LEVELS[level].iter().find(|(text, _)| *text == symbol)?.1;
         self.at += 1;
         Some(found)
     }
@@ -120,7 +120,7 @@ impl Parser {
         if self.starts_filter() {
             let base = Box::new(self.primary()?);
             let mut predicates = Vec::new();
-            while self.peek() == Some(&Token::Sign("[")) {
+            while self.peek() == Some(&Token::Symbol("[")) {
                 predicates.push(self.predicate()?);
             }
             let steps = self.further_steps()?;
@@ -130,7 +130,7 @@ impl Parser {
             return Ok(Expr::Filter { base, predicates, steps });
         }
         let mut steps = Vec::new();
-        let absolute = matches!(self.peek(), Some(Token::Sign("/" | "//")));
+        let absolute = matches!(self.peek(), Some(Token::Symbol("/" | "//")));
         if self.take("//") {
             steps.push(any_descendant());
             steps.push(self.step()?);
@@ -143,7 +143,7 @@ impl Parser {
             steps.push(self.step()?);
         }
         steps.extend(self.further_steps()?);
-        Ok(Expr::Path { absolute, steps: joined(steps) })
+        Ok(Expr::Path { absolute, steps: merge_descendant_steps(steps) })
     }
 
     fn further_steps(&mut self) -> Result<Vec<Step>, XPathError> {
@@ -152,7 +152,7 @@ impl Parser {
             if self.take("//") {
                 steps.push(any_descendant());
             } else if !self.take("/") {
-                return Ok(joined(steps));
+                return Ok(merge_descendant_steps(steps));
             }
             steps.push(self.step()?);
         }
@@ -160,16 +160,16 @@ impl Parser {
 
     fn starts_filter(&self) -> bool {
         match self.peek() {
-            Some(Token::Literal(_) | Token::Number(_) | Token::Sign("(")) => true,
+            Some(Token::Literal(_) | Token::Number(_) | Token::Symbol("(")) => true,
             Some(Token::Name(name)) => {
-                self.behind() == Some(&Token::Sign("(")) && node_type(name).is_none()
+                self.peek_second() == Some(&Token::Symbol("(")) && node_type(name).is_none()
             }
             _ => false,
         }
     }
 
     fn starts_step(&self) -> bool {
-        matches!(self.peek(), Some(Token::Name(_) | Token::Sign("." | ".." | "@" | "*")))
+        matches!(self.peek(), Some(Token::Name(_) | Token::Symbol("." | ".." | "@" | "*")))
     }
 
     fn primary(&mut self) -> Result<Expr, XPathError> {
@@ -185,37 +185,37 @@ impl Parser {
             }
             Some(Token::Name(name)) => self.call(&name),
             _ => {
-                self.need("(")?;
+                self.expect_symbol("(")?;
                 let expr = self.expr()?;
-                self.need(")")?;
+                self.expect_symbol(")")?;
                 Ok(expr)
             }
         }
     }
 
     fn call(&mut self, name: &str) -> Result<Expr, XPathError> {
-        let (function, fewest, most) = Function::named(name)
-            .ok_or_else(|| self.fault(format!("unknown function {name}()")))?;
+        let (function, min_args, max_args) = Function::named(name)
+            .ok_or_else(|| self.error(format!("unknown function {name}()")))?;
         let start = self.at;
         self.at += 1;
-        self.need("(")?;
+        self.expect_symbol("(")?;
         let mut args = Vec::new();
         if !self.take(")") {
             args.push(self.expr()?);
             while self.take(",") {
                 args.push(self.expr()?);
             }
-            self.need(")")?;
+            self.expect_symbol(")")?;
         }
-        if args.len() < fewest || args.len() > most {
+        if args.len() < min_args || args.len() > max_args {
             self.at = start;
-            return Err(self.fault(format!("{name}() does not take {} arguments", args.len())));
+            return Err(self.error(format!("{name}() does not take {} arguments", args.len())));
         }
         Ok(Expr::Call(function, args))
     }
 
     fn step(&mut self) -> Result<Step, XPathError> {
-        let short = |axis| Step { axis, test: Test::Node, predicates: Vec::new() };
+        let short = |axis| Step { axis, test: NodeTest::Node, predicates: Vec::new() };
         if self.take(".") {
             return Ok(short(Axis::Itself));
         }
@@ -225,7 +225,7 @@ impl Parser {
         let axis = self.axis()?;
         let test = self.test()?;
         let mut predicates = Vec::new();
-        while self.peek() == Some(&Token::Sign("[")) {
+        while self.peek() == Some(&Token::Symbol("[")) {
             predicates.push(self.predicate()?);
         }
         Ok(Step { axis, test, predicates })
@@ -235,69 +235,71 @@ impl Parser {
         if self.take("@") {
             return Ok(Axis::Attribute);
         }
-        let (Some(Token::Name(name)), Some(Token::Sign("::"))) = (self.peek(), self.behind())
+        let (Some(Token::Name(name)), Some(Token::Symbol("::"))) =
+            (self.peek(), self.peek_second())
         else {
             return Ok(Axis::Child);
         };
         let axis = Axis::named(name)
-            .ok_or_else(|| self.fault(format!("axis {name}:: is not supported")))?;
+            .ok_or_else(|| self.error(format!("axis {name}:: is not supported")))?;
         self.at += 2;
         Ok(axis)
     }
 
-    fn test(&mut self) -> Result<Test, XPathError> {
+    fn test(&mut self) -> Result<NodeTest, XPathError> {
         if self.take("*") {
-            return Ok(Test::Any);
+            return Ok(NodeTest::Any);
         }
         let Some(Token::Name(name)) = self.peek().cloned() else {
-            return Err(self.fault("the name of an element or attribute is missing"));
+            return Err(self.error("the name of an element or attribute is missing"));
         };
         self.at += 1;
         if !self.take("(") {
-            return Ok(Test::Name(name));
+            return Ok(NodeTest::Name(name));
         }
         let test = node_type(&name)
-            .ok_or_else(|| self.fault(format!("{name}() cannot be used as a path step")))?;
-        if test == Test::Instruction && matches!(self.peek(), Some(Token::Literal(_))) {
+            .ok_or_else(|| self.error(format!("{name}() cannot be used as a path step")))?;
+        if test == NodeTest::Instruction && matches!(self.peek(), Some(Token::Literal(_))) {
             self.at += 1;
         }
-        self.need(")")?;
+        self.expect_symbol(")")?;
         Ok(test)
     }
 
     fn predicate(&mut self) -> Result<Expr, XPathError> {
-        self.need("[")?;
+        self.expect_symbol("[")?;
         let expr = self.expr()?;
-        self.need("]")?;
+        self.expect_symbol("]")?;
         Ok(expr)
     }
 }
 
-fn node_type(name: &str) -> Option<Test> {
+fn node_type(name: &str) -> Option<NodeTest> {
     Some(match name {
-        "node" => Test::Node,
-        "text" => Test::Text,
-        "comment" => Test::Comment,
-        "processing-instruction" => Test::Instruction,
+        "node" => NodeTest::Node,
+        "text" => NodeTest::Text,
+        "comment" => NodeTest::Comment,
+        "processing-instruction" => NodeTest::Instruction,
         _ => return None,
     })
 }
 
 fn any_descendant() -> Step {
-    Step { axis: Axis::DescendantOrSelf, test: Test::Node, predicates: Vec::new() }
+    Step { axis: Axis::DescendantOrSelf, test: NodeTest::Node, predicates: Vec::new() }
 }
 
-/// `//name` searches the descendants at once where no predicate counts.
-fn joined(steps: Vec<Step>) -> Vec<Step> {
+/// Rewrites `//name` into a single step on the descendant axis, unless a predicate depends on the
+/// position.
+fn merge_descendant_steps(steps: Vec<Step>) -> Vec<Step> {
     let mut out: Vec<Step> = Vec::new();
     for mut step in steps {
-        let behind_any = out.last().is_some_and(|last| {
+        let follows_any_descendant = out.last().is_some_and(|last| {
             last.axis == Axis::DescendantOrSelf
-                && last.test == Test::Node
+                && last.test == NodeTest::Node
                 && last.predicates.is_empty()
         });
-        let counts = step.predicates.iter().any(Expr::is_positional);
-        if behind_any && step.axis == Axis::Child && !counts {
+        let is_positional = step.predicates.iter().any(Expr::is_positional);
+        if follows_any_descendant && step.axis == Axis::Child && !is_positional {
             out.pop();
             step.axis = Axis::Descendant;
         }
@@ -306,8 +308,8 @@ fn joined(steps: Vec<Step>) -> Vec<Step> {
     out
 }
 
-/// The tree of two sides, or the short form of what most predicates are.
-fn simpler(op: Op, left: Expr, right: Expr) -> Expr {
+/// Builds a binary expression, using [`Expr::AttrIs`] for the common `@name = 'value'`.
+fn binary_expr(op: Op, left: Expr, right: Expr) -> Expr {
     let (path, literal) = match (&left, &right) {
         (path @ Expr::Path { .. }, Expr::Literal(text))
         | (Expr::Literal(text), path @ Expr::Path { .. }) => (path, text),

@@ -1,49 +1,49 @@
-//! Whether an expression selects a node, asked from the node.
+//! Tests whether an expression selects a given node, without evaluating it on the whole document.
 //!
-//! Access control wants to know of a few nodes which of many expressions select
-//! them. An expression that only walks down ([`XPath::pattern`]) is answered
-//! along the line from the document to the node: the cost follows the depth and
-//! not the size of the document.
+//! Access control matches many expressions against a few nodes. An expression that only descends
+//! ([`XPath::pattern`]) can be run as an automaton along the path from the document to the node, so
+//! the cost depends on the node's depth and not on the document's size.
 
 use super::eval::{Context, Evaluation, Item};
-use super::tree::{Axis, Expr, Step, Test};
+use super::tree::{Axis, Expr, NodeTest, Step};
 use super::{XPath, XPathError};
 use crate::document::NodeRef;
 
-/// Steps of one path; each is a bit of a state, and so is its end.
-const MOST_STEPS: usize = 31;
+/// A state has one bit for each step of a path, and one for its end.
+const MAX_PATH_STEPS: usize = 31;
 
-/// An expression that can be asked of one node.
+/// An expression that can be matched against a single node.
 #[derive(Debug, Clone)]
 pub struct Pattern {
-    /// The sides of a union.
+    /// The operands of the union.
     paths: Vec<Vec<Step>>,
 }
 
-/// How far one path of a pattern has come at a node: bit `n` stands for its
-/// first `n` steps.
+/// The progress of one path of a [`Pattern`] at a node. Bit `n` is set if the path's first `n`
+/// steps match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[deprecated = "later:Reached=PatternState"]
 pub struct Reached {
-    /// With the last of these steps on the node itself.
+    /// Matches that end at the node itself.
     here: u32,
-    /// On one of the nodes around it.
+    /// Matches that end at one of its ancestors.
     above: u32,
 }
 
 impl XPath {
-    /// This expression as a pattern, when it selects elements by steps down
-    /// from the document (or attributes of such) and no predicate counts.
+    /// Converts the expression into a pattern. That is possible if it selects elements or their
+    /// attributes by descending from the document, and no predicate depends on the position.
     ///
     /// ```
     /// use ha_xml::{Document, xpath::{Evaluation, XPath}};
     /// let doc = Document::parse(b"<r><p id='a'><q/></p><q/></r>").unwrap();
     /// let pattern = XPath::parse("//p[@id='a']//q").unwrap().pattern().unwrap();
     /// let evaluation = Evaluation::new(&doc, 1000);
-    /// let (mut line, mut selected) = (pattern.start(), Vec::new());
+    /// let (mut states, mut selected) = (pattern.start(), Vec::new());
     /// let p = doc.root().first_child().unwrap();
     /// for node in [doc.root(), p, p.first_child().unwrap()] {
-    ///     line = pattern.enter(&evaluation, &line, node).unwrap();
-    ///     selected.push(pattern.selects(&line));
+    ///     states = pattern.enter(&evaluation, &states, node).unwrap();
+    ///     selected.push(pattern.selects(&states));
     /// }
     /// assert_eq!(selected, [false, false, true]);
     /// ```
@@ -54,42 +54,42 @@ impl XPath {
 }
 
 fn path_of(expr: &Expr) -> Option<Vec<Step>> {
-    // A relative path leads to nothing, which a search finds out.
+    // A relative path selects nothing. Leave it to the general evaluation.
     let Expr::Path { absolute: true, steps } = expr else { return None };
     let (last, before) = steps.split_last()?;
-    let fits = steps.len() <= MOST_STEPS && before.iter().all(goes_down) && ends_well(last);
-    fits.then(|| steps.clone())
+    let is_supported =
+        steps.len() <= MAX_PATH_STEPS && before.iter().all(descends) && is_valid_last_step(last);
+    is_supported.then(|| steps.clone())
 }
 
-fn goes_down(step: &Step) -> bool {
-    let counts = step.predicates.iter().any(Expr::is_positional);
+fn descends(step: &Step) -> bool {
+    let is_positional = step.predicates.iter().any(Expr::is_positional);
     match step.axis {
-        Axis::Child | Axis::Descendant => !counts,
-        // The document is what these may select beside nodes.
+        Axis::Child | Axis::Descendant => !is_positional,
+        // These axes can select the document node, on which a pattern cannot evaluate predicates.
         Axis::DescendantOrSelf | Axis::Itself => {
-            !counts && (step.test != Test::Node || step.predicates.is_empty())
+            !is_positional && (step.test != NodeTest::Node || step.predicates.is_empty())
         }
         _ => false,
     }
 }
 
-fn ends_well(step: &Step) -> bool {
-    let names_something = matches!(step.test, Test::Name(_) | Test::Any);
+fn is_valid_last_step(step: &Step) -> bool {
+    let names_something = matches!(step.test, NodeTest::Name(_) | NodeTest::Any);
     let is_attribute = step.axis == Axis::Attribute && step.predicates.is_empty();
-    names_something && (is_attribute || goes_down(step))
+    names_something && (is_attribute || descends(step))
 }
 
 impl Pattern {
-    /// Where its paths stand at the document, above the root.
+    /// The state of each path at the document node, which is the parent of the root element.
     pub fn start(&self) -> Vec<Reached> {
         self.paths.iter().map(|path| at_document(path)).collect()
     }
 
-    /// Where they stand at a node, from where they stand at its parent (at the
-    /// document for the root).
+    /// The states at `node`, computed from those at its parent.
     ///
     /// # Errors
-    /// [`XPathError::TooCostly`], and [`XPathError::Type`] of a predicate.
+    /// [`XPathError::TooCostly`], and [`XPathError::Type`] from a predicate.
     pub fn enter(
         &self,
         evaluation: &Evaluation<'_>,
@@ -97,12 +97,12 @@ impl Pattern {
         node: NodeRef<'_>,
     ) -> Result<Vec<Reached>, XPathError> {
         let paths = self.paths.iter().zip(parent);
-        paths.map(|(path, reached)| evaluation.reach(path, *reached, node)).collect()
+        paths.map(|(path, state)| evaluation.advance(path, *state, node)).collect()
     }
 
-    /// Whether the node that was entered, or an attribute of it, is selected.
-    pub fn selects(&self, reached: &[Reached]) -> bool {
-        self.paths.iter().zip(reached).any(|(path, reached)| reached.here >> path.len() & 1 == 1)
+    /// Whether the node with these states, or one of its attributes, is selected.
+    pub fn selects(&self, state: &[Reached]) -> bool {
+        self.paths.iter().zip(state).any(|(path, state)| state.here >> path.len() & 1 == 1)
     }
 }
 
@@ -110,7 +110,7 @@ fn at_document(path: &[Step]) -> Reached {
     let mut here = 1;
     for (at, step) in path.iter().enumerate() {
         let stays = matches!(step.axis, Axis::DescendantOrSelf | Axis::Itself)
-            && step.test == Test::Node
+            && step.test == NodeTest::Node
             && step.predicates.is_empty();
         if !stays || here >> at & 1 == 0 {
             break;
@@ -121,7 +121,7 @@ fn at_document(path: &[Step]) -> Reached {
 }
 
 impl Evaluation<'_> {
-    fn reach(
+    fn advance(
         &self,
         path: &[Step],
         parent: Reached,
@@ -137,29 +137,29 @@ impl Evaluation<'_> {
                 Axis::DescendantOrSelf => above | here,
                 _ => here,
             };
-            if from >> at & 1 == 1 && self.takes(step, node)? {
+            if from >> at & 1 == 1 && self.step_matches(step, node)? {
                 here |= 2 << at;
             }
         }
         Ok(Reached { here, above })
     }
 
-    fn takes(&self, step: &Step, node: NodeRef<'_>) -> Result<bool, XPathError> {
+    fn step_matches(&self, step: &Step, node: NodeRef<'_>) -> Result<bool, XPathError> {
         if step.axis == Axis::Attribute {
             return Ok(match &step.test {
-                Test::Name(name) => node.attr(name).is_some(),
+                NodeTest::Name(name) => node.attr(name).is_some(),
                 _ => node.attrs().next().is_some(),
             });
         }
-        let fits = match &step.test {
-            Test::Any => node.is_element(),
-            Test::Name(name) => node.is_element() && node.is(name),
-            Test::Node => true,
-            Test::Text | Test::Comment | Test::Instruction => false,
+        let is_match = match &step.test {
+            NodeTest::Any => node.is_element(),
+            NodeTest::Name(name) => node.is_element() && node.is(name),
+            NodeTest::Node => true,
+            NodeTest::Text | NodeTest::Comment | NodeTest::Instruction => false,
         };
         let context = Context { item: Item::Node(node.id()), position: 1, size: 1 };
         let passes = |predicate: &Expr| self.passes(predicate, context);
-        Ok(fits && all(&step.predicates, passes)?)
+        Ok(is_match && all(&step.predicates, passes)?)
     }
 }
 

@@ -1,12 +1,13 @@
-//! Steps of a path, and predicates.
+//! Evaluates location steps and predicates.
 
 use super::XPathError;
-use super::axes::Resolved;
-use super::eval::{Context, Evaluation, Item, NodeSet, Val, as_bool};
+use super::axes::ResolvedTest;
+use super::eval::{Context, Evaluation, Item, NodeSet, RawValue, as_bool};
 use super::tree::{Axis, Expr, Step};
 
-/// From so few items the index of ids is asked for each.
-const FEW: usize = 8;
+/// A step uses the ID index only if it starts from at most this many items, because each needs its
+/// own lookup.
+const MAX_INDEX_LOOKUPS: usize = 8;
 
 impl Evaluation<'_> {
     pub(super) fn walk(&self, mut set: NodeSet, steps: &[Step]) -> Result<NodeSet, XPathError> {
@@ -22,27 +23,27 @@ impl Evaluation<'_> {
     fn step(&self, from: &NodeSet, step: &Step) -> Result<NodeSet, XPathError> {
         let test = self.resolve(&step.test);
         let mut out = Vec::new();
-        let one_walk = is_one_walk(from, step);
+        let skips_nested = can_skip_nested(from, step);
         let mut walked = None;
         for item in &from.items {
-            if one_walk {
+            if skips_nested {
                 if self.is_inside(*item, walked) {
                     continue;
                 }
                 walked = Some(*item);
             }
             let found = match self.by_index(from, step, test, *item)? {
-                Some(found) => self.narrowed(found, &step.predicates[1..])?,
+                Some(found) => self.apply_predicates(found, &step.predicates[1..])?,
                 None => {
-                    let most = first_only(&step.predicates);
-                    let found = self.gather(step.axis, test, *item, most)?;
-                    self.narrowed(found, &step.predicates)?
+                    let limit = items_needed(&step.predicates);
+                    let found = self.gather(step.axis, test, *item, limit)?;
+                    self.apply_predicates(found, &step.predicates)?
                 }
             };
             out.extend(found);
         }
         let mut set = NodeSet { items: out, flat: is_flat(from, step.axis) };
-        let single = from.items.len() == 1 || one_walk;
+        let single = from.items.len() == 1 || skips_nested;
         let in_order = match step.axis {
             Axis::Attribute | Axis::Itself => true,
             Axis::Child | Axis::Descendant | Axis::DescendantOrSelf => from.flat || single,
@@ -56,32 +57,33 @@ impl Evaluation<'_> {
         Ok(set)
     }
 
-    /// Whether an item lies in one that came before it.
+    /// Whether `item` is a descendant of `other`.
     fn is_inside(&self, item: Item, other: Option<Item>) -> bool {
         match (item, other) {
             (Item::Node(_), Some(Item::Document)) => true,
             (Item::Node(node), Some(Item::Node(top))) => {
-                self.doc.node(node).ancestors().any(|above| above.id() == top)
+                self.doc.node(node).ancestors().any(|ancestor| ancestor.id() == top)
             }
             _ => false,
         }
     }
 
-    /// What `name[@id='...']` selects, where the index of ids can say it.
+    /// The result of a `name[@id='...']` step from the ID index, or `None` if the index cannot be
+    /// used.
     fn by_index(
         &self,
         from: &NodeSet,
         step: &Step,
-        test: Resolved,
+        test: ResolvedTest,
         item: Item,
     ) -> Result<Option<Vec<Item>>, XPathError> {
-        let asks_id = match step.predicates.first() {
+        let wanted_id = match step.predicates.first() {
             Some(Expr::AttrIs { name, value, equal: true }) if name == "id" => Some(value),
             _ => None,
         };
-        let (Some(id), Resolved::Name(name)) = (asks_id, test) else { return Ok(None) };
+        let (Some(id), ResolvedTest::Name(name)) = (wanted_id, test) else { return Ok(None) };
         let is_down = matches!(step.axis, Axis::Child | Axis::Descendant);
-        if !is_down || !self.doc.has_id_index() || from.items.len() > FEW {
+        if !is_down || !self.doc.has_id_index() || from.items.len() > MAX_INDEX_LOOKUPS {
             return Ok(None);
         }
         let mut set = NodeSet { items: self.with_id(step.axis, name, id, item)?, flat: false };
@@ -89,9 +91,8 @@ impl Evaluation<'_> {
         Ok(Some(set.items))
     }
 
-    /// Those of the items that pass all predicates, which count them in the
-    /// order given.
-    pub(super) fn narrowed(
+    /// The items that pass all predicates. Positions follow the order of `items`.
+    pub(super) fn apply_predicates(
         &self,
         mut items: Vec<Item>,
         predicates: &[Expr],
@@ -118,15 +119,15 @@ impl Evaluation<'_> {
         }
         Ok(match self.eval(predicate, context)? {
             #[expect(clippy::cast_precision_loss, reason = "fewer nodes than 2^52")]
-            Val::Number(number) => number == context.position as f64,
+            RawValue::Number(number) => number == context.position as f64,
             val => as_bool(&val),
         })
     }
 }
 
-/// Whether a walk down from the outermost items alone selects all, in order:
-/// what lies in an item that was walked was seen.
-fn is_one_walk(from: &NodeSet, step: &Step) -> bool {
+/// Whether descending from the outermost items alone gives the whole result in document order.
+/// Nested items can then be skipped, because their subtrees have been visited.
+fn can_skip_nested(from: &NodeSet, step: &Step) -> bool {
     !from.flat
         && from.items.len() > 1
         && matches!(step.axis, Axis::Descendant | Axis::DescendantOrSelf)
@@ -134,8 +135,8 @@ fn is_one_walk(from: &NodeSet, step: &Step) -> bool {
         && !from.items.iter().any(|item| matches!(item, Item::Attr(..)))
 }
 
-/// How many items are enough when the first predicate is a number.
-fn first_only(predicates: &[Expr]) -> usize {
+/// How many items of the axis are needed. A numeric first predicate limits that.
+fn items_needed(predicates: &[Expr]) -> usize {
     match predicates.first() {
         #[expect(
             clippy::cast_possible_truncation,
@@ -147,7 +148,7 @@ fn first_only(predicates: &[Expr]) -> usize {
     }
 }
 
-/// Whether no item of a step's result lies in another.
+/// Whether no item of a step's result is a descendant of another.
 fn is_flat(from: &NodeSet, axis: Axis) -> bool {
     match axis {
         Axis::Itself | Axis::Child => from.flat || (from.items.len() == 1),

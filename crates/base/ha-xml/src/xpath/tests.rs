@@ -48,7 +48,7 @@ fn paths_select_in_document_order_with_and_without_the_index() {
         ("//@type", "@type=x"),
         ("//primitive[@id='zz']", ""),
         ("id('a')", ""),
-        // Nowhere is where a whole document is asked from.
+        // There is no context node when a whole document is queried.
         ("cib", ""),
         (".//op | //lrm", "a"),
         ("count(*)", "0"),
@@ -153,7 +153,7 @@ fn a_context_other_than_the_document_is_possible() {
     assert!(matches!(value, Ok(Value::Nodes(found)) if found.len() == 1));
 }
 
-/// What a pattern selects, by walking down the whole document.
+/// The nodes that a pattern selects, found by matching it against every node.
 fn by_pattern(doc: &Document, pattern: &Pattern) -> Vec<NodeId> {
     let evaluation = Evaluation::new(doc, u64::MAX);
     let mut lines = std::collections::BTreeMap::<NodeId, Vec<super::Reached>>::new();

@@ -1,6 +1,6 @@
-//! An expression as a tree.
+//! The syntax tree of an XPath expression.
 
-/// Operators of two sides.
+/// A binary operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Op {
     Or,
@@ -28,18 +28,18 @@ pub(super) enum Expr {
     Literal(String),
     Number(f64),
     Call(Function, Vec<Expr>),
-    /// Steps from the document (`absolute`) or the context.
+    /// A location path, from the document node if `absolute` and otherwise from the context node.
     Path {
         absolute: bool,
         steps: Vec<Step>,
     },
-    /// A value narrowed by predicates, and steps from it.
+    /// A primary expression, followed by predicates and further steps.
     Filter {
         base: Box<Expr>,
         predicates: Vec<Expr>,
         steps: Vec<Step>,
     },
-    /// `@name = 'value'` (or `!=`): what most predicates are.
+    /// `@name = 'value'`, or `!=` if not `equal`. Most predicates have this form.
     AttrIs {
         name: String,
         value: String,
@@ -50,7 +50,7 @@ pub(super) enum Expr {
 #[derive(Debug, Clone)]
 pub(super) struct Step {
     pub(super) axis: Axis,
-    pub(super) test: Test,
+    pub(super) test: NodeTest,
     pub(super) predicates: Vec<Expr>,
 }
 
@@ -67,6 +67,7 @@ pub(super) enum Axis {
     Parent,
     Preceding,
     PrecedingSibling,
+    /// The `self` axis.
     Itself,
 }
 
@@ -91,7 +92,7 @@ impl Axis {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Test {
+pub(super) enum NodeTest {
     /// `*`
     Any,
     Name(String),
@@ -101,7 +102,7 @@ pub(super) enum Test {
     Text,
     /// `comment()`
     Comment,
-    /// `processing-instruction()`, of which none is kept.
+    /// `processing-instruction()`, which matches nothing because the parser drops them.
     Instruction,
 }
 
@@ -137,7 +138,7 @@ pub(super) enum Function {
 }
 
 impl Function {
-    /// The function of a name, with the fewest and most arguments it takes.
+    /// The function with this name, and its minimum and maximum number of arguments.
     pub(super) fn named(name: &str) -> Option<(Self, usize, usize)> {
         Some(match name {
             "boolean" => (Self::Boolean, 1, 1),
@@ -200,15 +201,15 @@ impl Expr {
         steps.last().is_some_and(|last| {
             last.axis != Axis::Attribute
                 && !matches!(last.axis, Axis::Itself | Axis::AncestorOrSelf)
-                && matches!(last.test, Test::Name(_) | Test::Any)
+                && matches!(last.test, NodeTest::Name(_) | NodeTest::Any)
         })
     }
 
-    /// The name when this is `@name`, an attribute of the context itself.
+    /// The attribute's name if this expression is `@name`.
     pub(super) fn own_attr(&self) -> Option<&str> {
         let Self::Path { absolute: false, steps } = self else { return None };
         match &steps[..] {
-            [Step { axis: Axis::Attribute, test: Test::Name(name), predicates }]
+            [Step { axis: Axis::Attribute, test: NodeTest::Name(name), predicates }]
                 if predicates.is_empty() =>
             {
                 Some(name)
@@ -217,10 +218,10 @@ impl Expr {
         }
     }
 
-    /// Whether it may come to a number, or asks where a node stands: then a
-    /// predicate of it depends on the order and number of its nodes.
+    /// Whether this expression, as a predicate, depends on the context position or size. It does if
+    /// it may evaluate to a number, or calls `position()` or `last()`.
     pub(super) fn is_positional(&self) -> bool {
-        self.may_be_number() || self.asks_position()
+        self.may_be_number() || self.uses_position()
     }
 
     fn may_be_number(&self) -> bool {
@@ -248,15 +249,15 @@ impl Expr {
         }
     }
 
-    fn asks_position(&self) -> bool {
+    fn uses_position(&self) -> bool {
         match self {
             Self::Call(Function::Last | Function::Position, _) => true,
-            Self::Call(_, args) => args.iter().any(Self::asks_position),
+            Self::Call(_, args) => args.iter().any(Self::uses_position),
             Self::Chain(first, rest) => {
-                first.asks_position() || rest.iter().any(|(_, operand)| operand.asks_position())
+                first.uses_position() || rest.iter().any(|(_, operand)| operand.uses_position())
             }
-            Self::Neg(a) => a.asks_position(),
-            Self::Filter { base, .. } => base.asks_position(),
+            Self::Neg(a) => a.uses_position(),
+            Self::Filter { base, .. } => base.uses_position(),
             Self::Literal(_) | Self::Number(_) | Self::Path { .. } | Self::AttrIs { .. } => false,
         }
     }
