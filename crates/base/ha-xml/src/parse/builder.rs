@@ -2,8 +2,8 @@
 
 use triomphe::Arc;
 
+use super::attr_pages::AttrPages;
 use super::attrs::{self, SeenAttributes};
-use super::runs::AttrPages;
 use super::{OffsetError, ParseOptions, TextMode, refs};
 use crate::chars::is_blank;
 use crate::document::AttrRecord;

@@ -1,15 +1,15 @@
-//! The strict parser. It tries [`simple`] first, and otherwise makes one pass over quick-xml's
+//! The strict parser. It tries [`fast_path`] first, and otherwise makes one pass over quick-xml's
 //! events.
 //!
 //! It rejects whatever libxml2 rejects, and also DOCTYPEs and all entities except the five
 //! predefined ones. No reference expands beyond its own length.
 
+mod attr_pages;
 mod attrs;
 mod builder;
 mod encoding;
+mod fast_path;
 mod refs;
-mod runs;
-mod simple;
 
 use std::string::FromUtf8Error;
 
@@ -110,7 +110,7 @@ impl Document {
         }
         let source = Arc::new(encoding::decode(source)?.into_owned());
         let general = || read(&source, options).map_err(|error| to_parse_error(&source, error));
-        simple::read(&source, options).map_or_else(general, Ok)
+        fast_path::read(&source, options).map_or_else(general, Ok)
     }
 
     /// Reads XML in the form that Pacemaker writes, and keeps its buffer instead of a copy.
@@ -122,7 +122,7 @@ impl Document {
             return Err(source);
         }
         let source = Arc::new(String::from_utf8(source).map_err(FromUtf8Error::into_bytes)?);
-        simple::read(&source, options).ok_or_else(|| Arc::unwrap_or_clone(source).into_bytes())
+        fast_path::read(&source, options).ok_or_else(|| Arc::unwrap_or_clone(source).into_bytes())
     }
 }
 

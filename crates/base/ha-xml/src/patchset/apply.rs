@@ -84,7 +84,7 @@ fn apply_v2(doc: &mut Document, patch: NodeRef<'_>) -> Result<(), PatchError> {
             "delete" => doc.remove(node)?,
             "modify" => modify(doc, node, change)?,
             "create" => {
-                let new = change.children().find(super::marks::has_position);
+                let new = change.children().find(super::delta::has_position);
                 let new = new.ok_or(MalformedPatch::MissingContent)?;
                 placements.push(Placement {
                     node,
@@ -135,6 +135,6 @@ fn place(doc: &mut Document, placement: &Placement<'_>) -> Result<(), PatchError
 
 /// The element or comment at `position` among the children, not counting `without`.
 fn child_at(parent: NodeRef<'_>, position: usize, without: Option<NodeId>) -> Option<NodeId> {
-    let children = parent.children().filter(super::marks::has_position).map(NodeRef::id);
+    let children = parent.children().filter(super::delta::has_position).map(NodeRef::id);
     children.filter(|child| Some(*child) != without).nth(position)
 }

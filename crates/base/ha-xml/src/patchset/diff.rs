@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
+use super::delta::{AttrChange, Deletion, Delta, has_position};
 use super::emit;
-use super::marks::{AttrChange, Deletion, Delta, has_position};
 use crate::document::{Attr, Document, Kind, NodeRef};
 
 /// Whether reordering an element's attributes counts as a difference.

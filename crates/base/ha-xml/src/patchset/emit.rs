@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::marks::{AttrChange, Delta};
+use super::delta::{AttrChange, Delta};
 use super::version::FIELDS;
 use crate::document::{Document, NodeId, NodeRef};
 use crate::error::EditError;

@@ -32,11 +32,11 @@
 //! ```
 
 mod apply;
+mod delta;
 mod describe;
 mod diff;
 mod emit;
-mod make;
-mod marks;
+mod from_log;
 mod path;
 mod v1;
 mod version;
@@ -46,7 +46,7 @@ use pcmk_types::FeatureSet;
 pub use apply::{Check, apply};
 pub use describe::Describer;
 pub use diff::{AttrOrder, diff};
-pub use make::from_changes;
+pub use from_log::from_changes;
 pub use path::find;
 pub use version::{Version, Versions, versions};
 

@@ -3,8 +3,8 @@
 use std::iter::successors;
 
 use super::XPathError;
+use super::ast::{Axis, NodeTest};
 use super::eval::{Evaluation, Item};
-use super::tree::{Axis, NodeTest};
 use crate::document::{Kind, NodeId, NodeRef};
 use crate::names::Name;
 

@@ -2,9 +2,9 @@
 //! nodes.
 
 use super::XPathError;
+use super::ast::Op;
 use super::eval::{Evaluation, NodeSet, RawValue, as_bool};
 use super::number;
-use super::tree::Op;
 
 pub(super) fn compare(
     evaluation: &Evaluation<'_>,

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::cell::{Cell, OnceCell};
 
+use super::ast::{Expr, Op};
 use super::order::DocumentOrder;
-use super::tree::{Expr, Op};
 use super::{Found, TypeError, Value, XPath, XPathError, compare, number};
 use crate::document::{Document, NodeId, NodeRef};
 

@@ -1,9 +1,9 @@
 //! XPath's core function library.
 
 use super::XPathError;
+use super::ast::{Expr, Function};
 use super::eval::{Context, Evaluation, Item, NodeSet, RawValue, as_bool};
 use super::number;
-use super::tree::{Expr, Function};
 
 impl Evaluation<'_> {
     pub(super) fn call(

@@ -7,6 +7,7 @@
 //! An expression may come from an unprivileged client, so its length and nesting are limited, and
 //! each evaluation has a budget of steps.
 
+mod ast;
 mod axes;
 mod compare;
 mod eval;
@@ -17,13 +18,12 @@ mod order;
 mod parse;
 mod pattern;
 mod steps;
-mod tree;
 
 use crate::document::{Attr, Document, NodeRef};
 
+use ast::Expr;
 pub use eval::Evaluation;
 pub use pattern::{Pattern, Reached};
-use tree::Expr;
 
 /// The default budget of one evaluation. It is about a second of work, or a hundred times what a
 /// search through 10 MB needs.

@@ -1,8 +1,8 @@
 //! A recursive-descent parser for XPath expressions.
 
 use super::XPathError;
+use super::ast::{Axis, Expr, Function, NodeTest, Op, Step};
 use super::lex::{Token, Tokens, syntax, tokens};
-use super::tree::{Axis, Expr, Function, NodeTest, Op, Step};
 
 /// The nesting limit of parentheses, predicates and function arguments.
 const MAX_NESTING: usize = 128;

@@ -4,8 +4,8 @@
 //! ([`XPath::pattern`]) can be run as an automaton along the path from the document to the node, so
 //! the cost depends on the node's depth and not on the document's size.
 
+use super::ast::{Axis, Expr, NodeTest, Step};
 use super::eval::{Context, Evaluation, Item};
-use super::tree::{Axis, Expr, NodeTest, Step};
 use super::{XPath, XPathError};
 use crate::document::NodeRef;
 

@@ -1,9 +1,9 @@
 //! Evaluates location steps and predicates.
 
 use super::XPathError;
+use super::ast::{Axis, Expr, Step};
 use super::axes::ResolvedTest;
 use super::eval::{Context, Evaluation, Item, NodeSet, RawValue, as_bool};
-use super::tree::{Axis, Expr, Step};
 
 /// A step uses the ID index only if it starts from at most this many items, because each needs its
 /// own lookup.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use super::delta::{AttrChange, Deletion, Delta, has_position};
 use super::emit;
-use super::marks::{AttrChange, Deletion, Delta, has_position};
 use crate::document::{Changes, Document, Kind, NodeId, NodeRef};
 
 /// The patchset that turns the document before the change into `after`, or `None` if they do not
