@@ -1,4 +1,4 @@
-//! `rsc_expression` and `op_expression`: which resources, which operations.
+//! `rsc_expression` and `op_expression`, which match a resource's agent and an operation [RULE-10].
 
 use ha_xml::NodeRef;
 use pcmk_types::codes::ReturnCode;
@@ -6,26 +6,26 @@ use pcmk_types::interval::interval_ms;
 
 use crate::{Facts, Findings};
 
-/// Whether the resource's agent has each part that the expression names.
+/// Passes if the resource's agent matches every field that the expression specifies.
 pub(crate) fn rsc_expression(
     element: NodeRef<'_>,
-    facts: &Facts<'_>,
+    input: &Facts<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     if element.xml_id().is_none_or(str::is_empty) {
         findings.warn("rsc_expression has no id".to_string());
     }
-    let parts = [("class", facts.standard), ("provider", facts.provider), ("type", facts.agent)];
-    let fits = |(name, actual): (&str, Option<&str>)| {
-        element.attr(name).is_none_or(|wanted| actual == Some(wanted))
+    let fields = [("class", input.standard), ("provider", input.provider), ("type", input.agent)];
+    let matches = |(name, actual): (&str, Option<&str>)| {
+        element.attr(name).is_none_or(|expected| actual == Some(expected))
     };
-    if parts.into_iter().all(fits) { ReturnCode::OK } else { ReturnCode::OP_UNSATISFIED }
+    if fields.into_iter().all(matches) { ReturnCode::OK } else { ReturnCode::OP_UNSATISFIED }
 }
 
-/// Whether the operation has the name, and the interval where one is given.
+/// Passes if the operation has the expression's name and, if one is specified, its interval.
 pub(crate) fn op_expression(
     element: NodeRef<'_>,
-    facts: &Facts<'_>,
+    input: &Facts<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     let id = match element.xml_id() {
@@ -39,7 +39,7 @@ pub(crate) fn op_expression(
         findings.warn(format!("Treating op_expression {id} as not passing because it has no name"));
         return ReturnCode::UNPACK_ERROR;
     };
-    let wanted = match element.attr("interval") {
+    let expected = match element.attr("interval") {
         None => None,
         Some(text) => match interval_ms(text) {
             Some(interval) => Some(interval),
@@ -52,7 +52,7 @@ pub(crate) fn op_expression(
             }
         },
     };
-    let fits = facts.operation == Some(name)
-        && wanted.is_none_or(|interval| interval == facts.interval_ms);
-    if fits { ReturnCode::OK } else { ReturnCode::OP_UNSATISFIED }
+    let matches = input.operation == Some(name)
+        && expected.is_none_or(|interval| interval == input.interval_ms);
+    if matches { ReturnCode::OK } else { ReturnCode::OP_UNSATISFIED }
 }

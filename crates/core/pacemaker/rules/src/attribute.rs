@@ -1,14 +1,14 @@
-//! `expression`: an attribute of the node compared with a value.
+//! `expression`, which compares a node attribute with a value [RULE-7].
 
 use std::cmp::Ordering;
 
 use ha_xml::NodeRef;
 use pcmk_types::codes::ReturnCode;
 
-use crate::value::{Type, compare};
+use crate::value::{ValueType, compare};
 use crate::{Facts, Findings, Values};
 
-/// How the attribute must stand to the value.
+/// An expression's `operation`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Comparison {
     Defined,
@@ -32,19 +32,19 @@ const COMPARISONS: [(&str, Comparison); 8] = [
     ("gte", Comparison::GreaterOrEqual),
 ];
 
-const TYPES: [(&str, Type); 4] = [
-    ("string", Type::Text),
-    ("integer", Type::Integer),
-    ("number", Type::Number),
-    ("version", Type::Version),
+const TYPES: [(&str, ValueType); 4] = [
+    ("string", ValueType::Text),
+    ("integer", ValueType::Integer),
+    ("number", ValueType::Number),
+    ("version", ValueType::Version),
 ];
 
 pub(crate) fn expression(
     element: NodeRef<'_>,
-    facts: &Facts<'_>,
+    input: &Facts<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
-    let id = id_for_complaints(element, findings);
+    let id = id_for_messages(element, findings);
     let Some(attribute) = element.attr("attribute") else {
         findings.error(format!(
             "Treating expression {id} as not passing because attribute was not specified"
@@ -53,34 +53,34 @@ pub(crate) fn expression(
     };
     // As an undefined attribute it would pass "ne", and a ban that Pacemaker 2.1.5 never
     // applied would stop the resource on every node.
-    if attribute == "#role" && !facts.feature_set.ignores_invalid_input() {
+    if attribute == "#role" && !input.feature_set.ignores_invalid_input() {
         findings.warn(format!(
             "Treating expression {id} as not passing because #role is not supported (set the \
              role of the location constraint or its rule instead)"
         ));
         return ReturnCode::OP_UNSATISFIED;
     }
-    let expanded = facts.matched.and_then(|matched| matched.replace(attribute));
+    let expanded = input.matched.and_then(|matched| matched.replace(attribute));
     let attribute = expanded.as_deref().unwrap_or(attribute);
     let Some(comparison) = comparison(element, id, findings) else {
         return ReturnCode::UNPACK_ERROR;
     };
-    if facts.feature_set.ignores_invalid_input()
+    if input.feature_set.ignores_invalid_input()
         && let Some(defect) = defect(element, comparison)
     {
         findings.error(format!("Treating expression {id} as not passing because {defect}"));
         return ReturnCode::UNPACK_ERROR;
     }
-    let actual = facts.node.and_then(|node| node.value(attribute));
+    let actual = input.node.and_then(|node| node.value(attribute));
     // An empty value matches an empty attribute as well as a missing one.
     let both_empty = actual == Some("") && element.attr("value") == Some("");
-    let reference = reference(element, comparison, id, facts, findings);
+    let reference = reference(element, comparison, id, input, findings);
     let reference = if both_empty { actual } else { reference };
-    let by = type_of(element, comparison, actual, reference, id, findings);
-    holds(comparison, actual, reference, by)
+    let value_type = type_of(element, comparison, actual, reference, id, findings);
+    apply_comparison(comparison, actual, reference, value_type)
 }
 
-/// What is wrong with an expression that older feature sets evaluate with a warning.
+/// A defect that fails the expression from Pacemaker 3 on. Older feature sets only warn about it.
 fn defect(element: NodeRef<'_>, comparison: Comparison) -> Option<String> {
     let invalid = |name: &str, valid: &[&str]| {
         let value = element.attr(name)?;
@@ -97,7 +97,7 @@ fn defect(element: NodeRef<'_>, comparison: Comparison) -> Option<String> {
         .or_else(|| invalid("type", &TYPES.map(|(name, _)| name)))
 }
 
-fn id_for_complaints<'d>(element: NodeRef<'d>, findings: &mut Findings) -> &'d str {
+fn id_for_messages<'d>(element: NodeRef<'d>, findings: &mut Findings) -> &'d str {
     match element.xml_id() {
         Some(id) if !id.is_empty() => id,
         _ => {
@@ -115,30 +115,30 @@ fn comparison(element: NodeRef<'_>, id: &str, findings: &mut Findings) -> Option
     };
     let known = operation.and_then(named);
     if known.is_none() {
-        let why = match operation {
+        let reason = match operation {
             None => "it has no operation".to_string(),
             Some(text) => format!("'{text}' is not a valid operation"),
         };
-        findings.error(format!("Treating expression {id} as not passing because {why}"));
+        findings.error(format!("Treating expression {id} as not passing because {reason}"));
     }
     known
 }
 
-/// The value to compare with, from where `value-source` says. Before
-/// Pacemaker 3, an empty one counts as none.
+/// The value to compare with: a literal, a resource parameter or a meta-attribute, as
+/// `value-source` selects [RULE-8]. Before Pacemaker 3, an empty `value` counts as missing.
 fn reference<'a>(
     element: NodeRef<'a>,
     comparison: Comparison,
     id: &str,
-    facts: &Facts<'a>,
+    input: &Facts<'a>,
     findings: &mut Findings,
 ) -> Option<&'a str> {
     let source = element.attr("value-source").unwrap_or("literal");
     let is = |name: &str| source.eq_ignore_ascii_case(name);
-    let table: Option<Option<&'a dyn Values>> = if is("param") {
-        Some(facts.parameters)
+    let lookup: Option<Option<&'a dyn Values>> = if is("param") {
+        Some(input.parameters)
     } else if is("meta") {
-        Some(facts.meta)
+        Some(input.meta)
     } else {
         if !is("literal") {
             findings.warn(format!(
@@ -158,14 +158,15 @@ fn reference<'a>(
         None if !unused => findings.warn(format!("expression {id} has no value")),
         _ => {}
     }
-    let keeps_empty = facts.feature_set.ignores_invalid_input();
+    let keeps_empty = input.feature_set.ignores_invalid_input();
     let value = value.filter(|value| keeps_empty || !value.is_empty())?;
-    match table {
+    match lookup {
         None => Some(value),
-        Some(table) => table.and_then(|table| table.value(value)),
+        Some(lookup) => lookup.and_then(|lookup| lookup.value(value)),
     }
 }
 
+/// The expression's `type`, or the default for its operation and values.
 fn type_of(
     element: NodeRef<'_>,
     comparison: Comparison,
@@ -173,7 +174,7 @@ fn type_of(
     reference: Option<&str>,
     id: &str,
     findings: &mut Findings,
-) -> Type {
+) -> ValueType {
     let Some(name) = element.attr("type") else {
         let has_dot = |value: Option<&str>| value.is_some_and(|value| value.contains('.'));
         return match comparison {
@@ -183,16 +184,16 @@ fn type_of(
             | Comparison::GreaterOrEqual
                 if has_dot(actual) || has_dot(reference) =>
             {
-                Type::Number
+                ValueType::Number
             }
             Comparison::Less
             | Comparison::LessOrEqual
             | Comparison::Greater
-            | Comparison::GreaterOrEqual => Type::Integer,
+            | Comparison::GreaterOrEqual => ValueType::Integer,
             Comparison::Defined
             | Comparison::NotDefined
             | Comparison::Equal
-            | Comparison::NotEqual => Type::Text,
+            | Comparison::NotEqual => ValueType::Text,
         };
     };
     let known = TYPES.iter().find(|(known, _)| name.eq_ignore_ascii_case(known));
@@ -202,28 +203,27 @@ fn type_of(
                 "Non-empty node attribute values will be treated as equal for expression {id} \
                  because '{name}' is not a valid type"
             ));
-            Type::Unknown
+            ValueType::Unknown
         },
         |(_, known)| *known,
     )
 }
 
-/// A value that is not there is less than any, alike another that is not there,
-/// and in no order with anything.
-fn holds(
+/// A missing value equals only another missing value, and fails every ordering comparison.
+fn apply_comparison(
     comparison: Comparison,
     actual: Option<&str>,
     reference: Option<&str>,
-    by: Type,
+    value_type: ValueType,
 ) -> ReturnCode {
     let order = match (actual, reference) {
-        (Some(actual), Some(reference)) => compare(actual, reference, by),
+        (Some(actual), Some(reference)) => compare(actual, reference, value_type),
         (None, None) => Ordering::Equal,
         (None, Some(_)) => Ordering::Less,
         (Some(_), None) => Ordering::Greater,
     };
     let ordered = actual.is_some() && reference.is_some();
-    let (holds, otherwise) = match comparison {
+    let (passes, otherwise) = match comparison {
         Comparison::Defined => (actual.is_some(), ReturnCode::OP_UNSATISFIED),
         Comparison::NotDefined => (actual.is_none(), ReturnCode::OP_UNSATISFIED),
         Comparison::Equal => (order.is_eq(), ReturnCode::OP_UNSATISFIED),
@@ -234,5 +234,5 @@ fn holds(
         Comparison::Greater => (order.is_gt(), ReturnCode::BEFORE_RANGE),
         Comparison::GreaterOrEqual => (order.is_ge(), ReturnCode::BEFORE_RANGE),
     };
-    if holds { ReturnCode::OK } else { otherwise }
+    if passes { ReturnCode::OK } else { otherwise }
 }

@@ -1,66 +1,83 @@
-//! Whether a rule of a constraint is in effect by its date, as `crm_rule`
-//! answers it.
+//! The check of `crm_rule`: whether a rule is in effect according to its date expression.
 
 use ha_xml::{Document, NodeRef};
 use pcmk_types::codes::ReturnCode;
 
 use crate::{Facts, Findings, date_expression};
 
-/// Why a rule cannot be judged by date.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Refused {
-    /// The kind of failure.
-    pub code: ReturnCode,
-    /// In the reference's words.
-    pub why: &'static str,
+/// Why a rule cannot be checked by date. The messages are Pacemaker's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DateCheckError {
+    #[error("Rule not found")]
+    NotFound,
+    #[error("Found more than one rule with matching ID")]
+    DuplicateId,
+    #[error("Rule does not have a date expression")]
+    NoDateExpression,
+    #[error("Rule has more than one date expression")]
+    SeveralDateExpressions,
+    #[error("Rule must either not use date_spec, or use date_spec with years= but not moon=")]
+    UnsupportedDateSpec,
+    #[error("Error parsing rule")]
+    Malformed,
 }
 
-/// Judges the only date expression of the rule with this id, wherever it stands
-/// in a configuration that has constraints: a code for before, within or after its range, or `OK` for a
-/// `date_spec` that holds.
+impl DateCheckError {
+    /// The return code that Pacemaker gives for this error.
+    pub fn code(self) -> ReturnCode {
+        match self {
+            Self::NotFound => ReturnCode(errno::ENXIO),
+            Self::DuplicateId => ReturnCode::DUPLICATE_ID,
+            Self::NoDateExpression | Self::SeveralDateExpressions | Self::UnsupportedDateSpec => {
+                ReturnCode(errno::EOPNOTSUPP)
+            }
+            Self::Malformed => ReturnCode::UNDETERMINED,
+        }
+    }
+}
+
+/// Evaluates the only date expression of the rule with this ID. The result is the code for before,
+/// within or after its range, or `OK` for a `date_spec` that passes.
+///
+/// The rule may be anywhere in the CIB, but it is found only if the CIB has a `constraints`
+/// section.
 ///
 /// # Errors
-/// No rule or several have the id; it has no date expression or several, or one
-/// of a kind that is not judged (a `date_spec` without years or with the moon).
+/// If the rule is not unique, or does not have exactly one date expression of a supported kind.
+#[deprecated = "later:in_effect=check_date_rule"]
 pub fn in_effect(
     cib: &Document,
     id: &str,
-    facts: &Facts<'_>,
+    input: &Facts<'_>,
     findings: &mut Findings,
-) -> Result<ReturnCode, Refused> {
-    let refuse = |code, why| Err(Refused { code, why });
+) -> Result<ReturnCode, DateCheckError> {
     let constraints = cib.root().child("configuration").and_then(|all| all.child("constraints"));
-    let within = constraints.into_iter().flat_map(|_| cib.root().descendants());
+    let candidates = constraints.into_iter().flat_map(|_| cib.root().descendants());
     let rules: Vec<NodeRef<'_>> =
-        within.filter(|node| node.is("rule") && node.xml_id() == Some(id)).collect();
+        candidates.filter(|node| node.is("rule") && node.xml_id() == Some(id)).collect();
     let rule = match rules[..] {
-        [] => return refuse(ReturnCode(libc_codes::ENXIO), "Rule not found"),
+        [] => return Err(DateCheckError::NotFound),
         [rule] => rule,
-        _ => {
-            return refuse(ReturnCode::DUPLICATE_ID, "Found more than one rule with matching ID");
-        }
+        _ => return Err(DateCheckError::DuplicateId),
     };
-    let unsupported = ReturnCode(libc_codes::EOPNOTSUPP);
     let dates: Vec<NodeRef<'_>> =
         rule.descendants().filter(|node| node.is("date_expression")).collect();
     let date = match dates[..] {
-        [] => return refuse(unsupported, "Rule does not have a date expression"),
+        [] => return Err(DateCheckError::NoDateExpression),
         [date] => date,
-        _ => return refuse(unsupported, "Rule has more than one date expression"),
+        _ => return Err(DateCheckError::SeveralDateExpressions),
     };
-    if !is_judged(date) {
-        return refuse(
-            unsupported,
-            "Rule must either not use date_spec, or use date_spec with years= but not moon=",
-        );
+    if !is_supported(date) {
+        return Err(DateCheckError::UnsupportedDateSpec);
     }
-    match date_expression(date, facts, findings) {
-        ReturnCode::UNDETERMINED => refuse(ReturnCode::UNDETERMINED, "Error parsing rule"),
+    match date_expression(date, input, findings) {
+        ReturnCode::UNDETERMINED => Err(DateCheckError::Malformed),
         code => Ok(code),
     }
 }
 
-fn is_judged(date: NodeRef<'_>) -> bool {
+/// `crm_rule` supports a `date_spec` only if it has `years` and no `moon`.
+fn is_supported(date: NodeRef<'_>) -> bool {
     let specs = || date.elements().filter(|child| child.is("date_spec"));
     match date.attr("operation") {
         Some("date_spec") => {
@@ -72,8 +89,8 @@ fn is_judged(date: NodeRef<'_>) -> bool {
     }
 }
 
-/// Numbers of the system's errors, which a core has from nowhere else.
-mod libc_codes {
+/// Linux errno values. A core crate cannot depend on libc.
+mod errno {
     pub(super) const ENXIO: i32 = 6;
     pub(super) const EOPNOTSUPP: i32 = 95;
 }

@@ -1,4 +1,4 @@
-//! `date_expression`: when.
+//! `date_expression`, which compares the current time with a range or a `date_spec` [RULE-4].
 
 use std::cmp::Ordering;
 
@@ -10,11 +10,11 @@ use pcmk_types::time::Time;
 use crate::value::range;
 use crate::{Facts, Findings};
 
-/// The result is one of the codes for ranges, `OK` for a `date_spec` that holds,
-/// `UNDETERMINED` for what cannot be told.
+/// Returns the code for before, within or after the range, `OK` for a `date_spec` that passes, or
+/// `UNDETERMINED` for a malformed expression.
 pub(crate) fn expression(
     element: NodeRef<'_>,
-    facts: &Facts<'_>,
+    input: &Facts<'_>,
     findings: &mut Findings,
 ) -> ReturnCode {
     let id = match element.xml_id() {
@@ -26,46 +26,46 @@ pub(crate) fn expression(
     };
     let operation = element.attr("operation").unwrap_or("in_range");
     let is = |name: &str| operation.eq_ignore_ascii_case(name);
-    let mut expression = Expression { element, id, facts, findings, is_rejected: false };
+    let mut expression = DateExpression { element, id, input, findings, is_rejected: false };
     let result = if is("in_range") {
         expression.in_range()
     } else if is("date_spec") {
         expression.date_spec()
     } else if is("gt") {
-        expression.later()
+        expression.greater_than()
     } else if is("lt") {
-        expression.earlier()
+        expression.less_than()
     } else {
         expression.not_passing(&format!("'{operation}' is not a valid operation"))
     };
     if expression.is_rejected { ReturnCode::UNDETERMINED } else { result }
 }
 
-struct Expression<'d, 'f> {
+struct DateExpression<'d, 'f> {
     element: NodeRef<'d>,
     id: &'d str,
-    facts: &'f Facts<'f>,
+    input: &'f Facts<'f>,
     findings: &'f mut Findings,
     /// A part is invalid, and the feature set does not allow skipping it.
     is_rejected: bool,
 }
 
-impl Expression<'_, '_> {
+impl DateExpression<'_, '_> {
     fn in_range(&mut self) -> ReturnCode {
-        let start = self.bound_of_range("start");
-        let mut end = self.bound_of_range("end");
+        let start = self.range_bound("start");
+        let mut end = self.range_bound("end");
         if start.is_none() && end.is_none() {
             return self.not_passing("in_range requires at least one of start or end");
         }
         if end.is_none() {
             let duration = self.element.child("duration");
             let both = start.zip(duration);
-            end = both.map(|(start, duration)| self.after(start, duration));
+            end = both.map(|(start, duration)| self.add_duration(start, duration));
         }
         if self.is_rejected {
             return ReturnCode::UNDETERMINED;
         }
-        let now = self.facts.now;
+        let now = self.input.now;
         if let Some(start) = start.filter(|start| now.compare(*start) == Ordering::Less) {
             self.findings.changes_at(start);
             return ReturnCode::BEFORE_RANGE;
@@ -74,25 +74,27 @@ impl Expression<'_, '_> {
             if now.compare(end) == Ordering::Greater {
                 return ReturnCode::AFTER_RANGE;
             }
-            // The end itself is still within.
+            // The range includes its end, so the result changes one second later.
             self.findings.changes_at(end.plus_seconds(1));
         }
         ReturnCode::WITHIN_RANGE
     }
 
-    fn later(&mut self) -> ReturnCode {
-        let Some(start) = self.only_bound("start", "gt") else { return ReturnCode::UNDETERMINED };
-        if self.facts.now.compare(start) == Ordering::Greater {
+    fn greater_than(&mut self) -> ReturnCode {
+        let Some(start) = self.required_bound("start", "gt") else {
+            return ReturnCode::UNDETERMINED;
+        };
+        if self.input.now.compare(start) == Ordering::Greater {
             return ReturnCode::WITHIN_RANGE;
         }
         self.findings.changes_at(start.plus_seconds(1));
         ReturnCode::BEFORE_RANGE
     }
 
-    fn earlier(&mut self) -> ReturnCode {
-        // The reference's text names the other operation here.
-        let Some(end) = self.only_bound("end", "gt") else { return ReturnCode::UNDETERMINED };
-        if self.facts.now.compare(end) == Ordering::Less {
+    fn less_than(&mut self) -> ReturnCode {
+        // Pacemaker's message names `gt` here too, although the operation is `lt`.
+        let Some(end) = self.required_bound("end", "gt") else { return ReturnCode::UNDETERMINED };
+        if self.input.now.compare(end) == Ordering::Less {
             self.findings.changes_at(end);
             return ReturnCode::WITHIN_RANGE;
         }
@@ -106,22 +108,22 @@ impl Expression<'_, '_> {
         }
     }
 
-    /// Each part of the date that is given must lie in its range.
+    /// Passes if each field that the `date_spec` specifies is within its range [RULE-5].
     fn spec(&mut self, spec: NodeRef<'_>) -> ReturnCode {
         let id = self.id_of(spec, "date_spec");
-        let has_moon = !self.facts.feature_set.has_schema_4_0();
+        let has_moon = !self.input.feature_set.has_schema_4_0();
         if has_moon && spec.attr("moon").is_some() {
             self.findings.warn(format!(
                 "Support for 'moon' in date_spec elements (such as {id}) is deprecated and will \
                  be removed in a future release of Pacemaker"
             ));
         }
-        for (name, value) in parts_of(self.facts.now) {
+        for (name, value) in date_fields(self.input.now) {
             let Some(text) = spec.attr(name).filter(|_| has_moon || name != "moon") else {
                 continue;
             };
             let Some((low, high)) = range(text) else {
-                if self.facts.feature_set.ignores_invalid_input() {
+                if self.input.feature_set.ignores_invalid_input() {
                     self.reject(&format!("'{text}' is not a valid range of {name}"), String::new());
                     break;
                 }
@@ -140,8 +142,8 @@ impl Expression<'_, '_> {
         ReturnCode::OK
     }
 
-    /// A moment later by what the parts of a `duration` say.
-    fn after(&mut self, start: Time, duration: NodeRef<'_>) -> Time {
+    /// The end of a range that is given as `start` plus a `duration` element.
+    fn add_duration(&mut self, start: Time, duration: NodeRef<'_>) -> Time {
         let id = self.id_of(duration, "duration");
         type Add = fn(Time, i64) -> Time;
         const PARTS: [(&str, Add); 7] = [
@@ -156,7 +158,7 @@ impl Expression<'_, '_> {
         let mut end = start;
         for (name, add) in PARTS {
             let Some(text) = duration.attr(name) else { continue };
-            let why = match integer(text) {
+            let reason = match integer(text) {
                 Some(0) => continue,
                 Some(amount) if i32::try_from(amount).is_ok() => {
                     end = add(end, amount);
@@ -166,7 +168,7 @@ impl Expression<'_, '_> {
                 None => "Unable to parse CIB XML",
             };
             let workaround =
-                format!("Ignoring {name} in duration {id} because it is invalid: {why}");
+                format!("Ignoring {name} in duration {id} because it is invalid: {reason}");
             self.reject(&format!("{name} in duration {id} is invalid"), workaround);
         }
         end
@@ -183,9 +185,10 @@ impl Expression<'_, '_> {
         }
     }
 
-    fn bound_of_range(&mut self, name: &str) -> Option<Time> {
+    /// The optional `start` or `end` of an `in_range` expression.
+    fn range_bound(&mut self, name: &str) -> Option<Time> {
         let text = self.element.attr(name)?;
-        let time = Time::parse(text, self.facts.here).ok();
+        let time = Time::parse(text, self.input.here).ok();
         if time.is_none() {
             let workaround =
                 format!("Ignoring {name} in date_expression {} because it is invalid", self.id);
@@ -194,12 +197,13 @@ impl Expression<'_, '_> {
         time
     }
 
-    fn only_bound(&mut self, name: &str, operation: &str) -> Option<Time> {
+    /// The mandatory bound of a `gt` or `lt` expression.
+    fn required_bound(&mut self, name: &str, operation: &str) -> Option<Time> {
         let Some(text) = self.element.attr(name) else {
             self.not_passing(&format!("{operation} requires {name}"));
             return None;
         };
-        let time = Time::parse(text, self.facts.here).ok();
+        let time = Time::parse(text, self.input.here).ok();
         if time.is_none() {
             self.not_passing(&format!("{name} is invalid"));
         }
@@ -207,18 +211,18 @@ impl Expression<'_, '_> {
     }
 
     fn reject(&mut self, defect: &str, workaround: String) {
-        self.is_rejected |= self.findings.rejects(self.facts, self.element, defect, workaround);
+        self.is_rejected |= self.findings.rejects(self.input, self.element, defect, workaround);
     }
 
-    fn not_passing(&mut self, why: &str) -> ReturnCode {
+    fn not_passing(&mut self, reason: &str) -> ReturnCode {
         self.findings
-            .warn(format!("Treating date_expression {} as not passing because {why}", self.id));
+            .warn(format!("Treating date_expression {} as not passing because {reason}", self.id));
         ReturnCode::UNDETERMINED
     }
 }
 
-/// The parts of a date by the names of `date_spec`, in the order of judging.
-fn parts_of(time: Time) -> [(&'static str, i64); 11] {
+/// The fields of a time under their `date_spec` names, in the order of evaluation.
+fn date_fields(time: Time) -> [(&'static str, i64); 11] {
     let (year, month, day) = time.gregorian();
     let (hour, minute, second) = time.time_of_day();
     let (_, year_day) = time.ordinal();
@@ -238,8 +242,8 @@ fn parts_of(time: Time) -> [(&'static str, i64); 11] {
     ]
 }
 
-/// 0 is the new moon, 4 the full moon: the approximation that NetHack made
-/// known, by the epact of the year in a cycle of 19 and phases of some 22/6 days.
+/// The phase from 0 (new moon) to 7, where 4 is the full moon. This is NetHack's approximation,
+/// from the year's epact in the 19-year cycle and phases of about 22/6 days.
 fn phase_of_the_moon(year: i32, year_day: u32) -> u32 {
     let golden = year.cast_unsigned() % 19 + 1;
     let epact = match (11 * golden + 18) % 30 {

@@ -1,4 +1,4 @@
-//! What rules are judged over.
+//! The input of rule evaluation.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -6,9 +6,9 @@ use std::ops::Range;
 use pcmk_types::FeatureSet;
 use pcmk_types::time::{Here, Time};
 
-/// Names with values.
+/// A lookup of values by name, such as a node's attributes.
+#[deprecated = "later:Values=ValueLookup"]
 pub trait Values {
-    /// The value of a name.
     fn value(&self, name: &str) -> Option<&str>;
 }
 
@@ -24,23 +24,25 @@ impl Values for BTreeMap<&str, &str> {
     }
 }
 
-/// A resource's name and what the groups of a constraint's `rsc-pattern` matched
-/// in it: the whole first, as ranges of bytes. Groups that matched nothing are
-/// `None`.
+/// The result of matching a constraint's `rsc-pattern` against a resource's ID.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Match=PatternMatch"]
 pub struct Match<'a> {
-    /// The resource's name.
+    /// The resource's ID.
     pub text: &'a str,
-    /// The whole match, then each group.
+    /// The byte ranges of the whole match and then of each group. A group that took no part in the
+    /// match is `None`.
     pub groups: &'a [Option<Range<usize>>],
 }
 
-/// What is known where a rule is judged. What is not given matches nothing.
+/// Everything that a rule can test, like Pacemaker's `pcmk_rule_input_t`. An unset field matches
+/// nothing.
 #[derive(Clone, Copy)]
+#[deprecated = "later:Facts=RuleInput"]
 pub struct Facts<'a> {
     /// The time that date expressions are compared with, in local time.
     pub now: Time,
-    /// For dates in the configuration that leave out the day or the offset.
+    /// Supplies the day and the UTC offset for dates in the configuration that omit them.
     pub here: Here,
     /// The attributes of the node.
     pub node: Option<&'a dyn Values>,
@@ -48,24 +50,22 @@ pub struct Facts<'a> {
     pub parameters: Option<&'a dyn Values>,
     /// The resource's meta-attributes (`value-source="meta"`).
     pub meta: Option<&'a dyn Values>,
-    /// Standard of the resource's agent.
+    /// The class of the resource's agent, such as `ocf`.
     pub standard: Option<&'a str>,
-    /// Provider of the resource's agent.
     pub provider: Option<&'a str>,
-    /// Type of the resource's agent.
+    /// The type of the resource's agent, such as `IPaddr2`.
     pub agent: Option<&'a str>,
-    /// Name of the operation.
+    /// The name of the operation.
     pub operation: Option<&'a str>,
-    /// Interval of the operation.
     pub interval_ms: u32,
-    /// What a constraint's pattern matched.
+    /// The match of the constraint's `rsc-pattern`, for `%0` to `%9`.
     pub matched: Option<Match<'a>>,
     /// The cluster's feature set, which decides whether an invalid part is skipped or fails.
     pub feature_set: FeatureSet,
 }
 
 impl Facts<'_> {
-    /// Nothing is known but the time.
+    /// An input with only the time set.
     pub fn at(now: Time) -> Self {
         Self {
             now,
@@ -85,14 +85,14 @@ impl Facts<'_> {
 }
 
 impl Match<'_> {
-    /// A text with each `%0` to `%9` replaced by what that group matched, by
-    /// nothing where it matched nothing. `None` where there is none to replace.
+    /// Replaces each `%0` to `%9` in `text` with that group's match, or with nothing if the group
+    /// did not match [RULE-9]. Returns `None` if there is nothing to replace.
     pub fn replace(&self, text: &str) -> Option<String> {
         if text.is_empty() || self.text.is_empty() {
             return None;
         }
         let mut replaced = String::new();
-        let mut any = false;
+        let mut is_changed = false;
         let mut rest = text;
         while let Some(at) = rest.find('%') {
             let digit = rest.as_bytes().get(at + 1).filter(|byte| byte.is_ascii_digit());
@@ -101,13 +101,13 @@ impl Match<'_> {
                 rest = &rest[at + 1..];
                 continue;
             };
-            any = true;
+            is_changed = true;
             replaced.push_str(&rest[..at]);
             replaced.push_str(self.group(usize::from(digit - b'0')));
             rest = &rest[at + 2..];
         }
         replaced.push_str(rest);
-        any.then_some(replaced)
+        is_changed.then_some(replaced)
     }
 
     fn group(&self, number: usize) -> &str {

@@ -1,4 +1,4 @@
-//! What comes up beside the result.
+//! The by-products of rule evaluation: configuration problems, and the time of the next change.
 
 use std::cmp::Ordering;
 
@@ -7,30 +7,29 @@ use pcmk_types::time::Time;
 
 use crate::Facts;
 
-/// How bad a complaint is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// Something counts otherwise than written.
+    /// The configuration is used, but not exactly as written.
     Warning,
-    /// Something does not count.
+    /// Part of the configuration is ignored.
     Error,
 }
 
-/// What is wrong with the configuration, in the reference's words.
+/// A problem in the configuration, in Pacemaker's wording [RULE-30].
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[deprecated = "later:Complaint=ConfigIssue"]
 pub struct Complaint {
-    /// How bad it is.
     pub severity: Severity,
-    /// For the administrator.
     pub text: String,
 }
 
-/// Collected over as many rules as the caller likes.
+/// Accumulates over any number of evaluations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Findings {
-    /// The earliest moment at which a result changes, as far as it is known.
+    /// The earliest known time at which the result of an evaluated rule changes [RULE-6].
     pub next_change: Option<Time>,
-    /// What is wrong, in the order found, each once.
+    /// The distinct problems, in the order in which they were found.
+    #[deprecated = "later:complaints=issues"]
     pub complaints: Vec<Complaint>,
 }
 
@@ -43,19 +42,19 @@ impl Findings {
     }
 
     pub(crate) fn warn(&mut self, text: String) {
-        self.complain(Severity::Warning, text);
+        self.report(Severity::Warning, text);
     }
 
     /// Reports a defect that older feature sets work around, and returns whether the condition
     /// must fail instead. `workaround` is the warning of those feature sets.
     pub(crate) fn rejects(
         &mut self,
-        facts: &Facts<'_>,
+        input: &Facts<'_>,
         condition: NodeRef<'_>,
         defect: &str,
         workaround: String,
     ) -> bool {
-        let is_strict = facts.feature_set.ignores_invalid_input();
+        let is_strict = input.feature_set.ignores_invalid_input();
         if is_strict {
             let (kind, id) = (condition.name(), condition.xml_id().unwrap_or("without id"));
             self.error(format!("Treating {kind} {id} as not passing because {defect}"));
@@ -66,16 +65,16 @@ impl Findings {
     }
 
     pub(crate) fn error(&mut self, text: String) {
-        self.complain(Severity::Error, text);
+        self.report(Severity::Error, text);
     }
 
-    fn complain(&mut self, severity: Severity, text: String) {
-        let complaint = Complaint { severity, text };
-        if self.complaints.len() < MAX_COMPLAINTS && !self.complaints.contains(&complaint) {
-            self.complaints.push(complaint);
+    fn report(&mut self, severity: Severity, text: String) {
+        let issue = Complaint { severity, text };
+        if self.complaints.len() < MAX_ISSUES && !self.complaints.contains(&issue) {
+            self.complaints.push(issue);
         }
     }
 }
 
-/// A configuration of nothing but mistakes is told of this many.
-const MAX_COMPLAINTS: usize = 1000;
+/// Further problems are dropped.
+const MAX_ISSUES: usize = 1000;

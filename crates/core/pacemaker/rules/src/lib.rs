@@ -1,17 +1,16 @@
-//! Rules of the configuration, and the sets of names and values that stand
-//! under them.
+//! Evaluation of CIB rules, and of the attribute sets that they control.
 //!
-//! A rule says when, where and for what something of the configuration counts.
-//! Here it is judged over plain facts ([`Facts`]): nothing is looked up, no
-//! clock is read. What the judging brings up beside its result is handed back
-//! ([`Findings`]): when the result may change, and what is wrong with the
-//! configuration. `docs/spec/rules.md` has the requirements; behaviour and
-//! texts are those of Pacemaker 2.1.9.
+//! A rule restricts part of the configuration to certain times, nodes, resources or operations.
+//! Evaluation is a pure function of a [`RuleInput`] and reads no clock. Besides its result, it
+//! reports [`Findings`]: configuration problems, and when the result may next change.
+//!
+//! `docs/spec/rules.md` has the requirements. The behaviour and the messages are those of Pacemaker
+//! 2.1.9.
 //!
 //! ```
 //! use pcmk_types::time::{Here, Time};
 //! use ha_xml::Document;
-//! use rules::{Facts, Findings, Sets};
+//! use rules::{AttributeSets, Findings, RuleInput};
 //! use std::collections::BTreeMap;
 //!
 //! let cib = Document::parse(br##"<primitive id="web">
@@ -26,7 +25,7 @@
 //! let mut stickiness = |text| {
 //!     let now = Time::parse(text, Here::default()).unwrap();
 //!     let mut values: BTreeMap<&str, &str> = BTreeMap::new();
-//!     Sets::new("meta_attributes").unpack(cib.root(), &Facts::at(now), &mut findings, &mut values);
+//!     AttributeSets::new("meta_attributes").unpack(cib.root(), &RuleInput::at(now), &mut findings, &mut values);
 //!     values["resource-stickiness"]
 //! };
 //! assert_eq!(stickiness("2024-02-28 09:00:00Z"), "100");
@@ -45,10 +44,10 @@ mod reference;
 mod sets;
 mod value;
 
-pub use check::{Refused, in_effect};
+pub use check::{DateCheckError, in_effect};
 pub use facts::{Facts, Match, Values};
 pub use findings::{Complaint, Findings, Severity};
-pub use judge::{OVER_LIMIT, date_expression, evaluate, evaluate_all, judge};
-pub use patterns::{Groups, Patterns};
+pub use judge::{OVER_LIMIT, date_expression, evaluate, evaluate_all, evaluate_to_code};
+pub use patterns::{Groups, PatternError, Patterns};
 pub use reference::resolve;
 pub use sets::{Sets, Table};

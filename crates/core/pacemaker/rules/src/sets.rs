@@ -1,5 +1,5 @@
-//! Sets of names and values (`instance_attributes`, `meta_attributes`,
-//! `utilization`, `cluster_property_set`): which count, in which order.
+//! Merges attribute sets (`instance_attributes`, `meta_attributes`, `utilization` and
+//! `cluster_property_set`) according to their rules and scores.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -9,13 +9,11 @@ use pcmk_types::score::parse_score;
 
 use crate::{Facts, Findings, evaluate_all, resolve};
 
-/// Where the values of sets go.
+/// The destination of the merged name-value pairs.
+#[deprecated = "later:Table=AttributeTable"]
 pub trait Table<'d> {
-    /// Whether a name has a value.
     fn has(&self, name: &str) -> bool;
-    /// Gives a name a value.
     fn set(&mut self, name: &'d str, value: &'d str);
-    /// Takes a name away.
     fn remove(&mut self, name: &str);
 }
 
@@ -47,8 +45,9 @@ impl<'d> Table<'d> for BTreeMap<String, String> {
     }
 }
 
-/// Which sets of an element are meant, and how they are put together.
+/// Selects an element's attribute sets, and specifies how they are merged.
 #[derive(Clone, Copy, Debug)]
+#[deprecated = "later:Sets=AttributeSets"]
 pub struct Sets<'a> {
     name: &'a str,
     first: Option<&'a str>,
@@ -56,39 +55,39 @@ pub struct Sets<'a> {
 }
 
 impl<'a> Sets<'a> {
-    /// Sets by the name of their element. What a table already has stays, and of
-    /// several sets the one with the highest score counts.
+    /// Selects the child elements with this name. By default, a value that the table already has is
+    /// kept, and the set with the highest score wins [RULE-20].
     pub fn new(name: &'a str) -> Self {
         Self { name, first: None, overwrite: false }
     }
 
-    /// The set with this id counts before all others.
+    /// Applies the set with this ID before all others.
     #[must_use]
     pub fn first(self, id: &'a str) -> Self {
         Self { first: Some(id), ..self }
     }
 
-    /// What a table already has is replaced.
+    /// Replaces values that the table already has [RULE-21].
     #[must_use]
     pub fn overwriting(self) -> Self {
         Self { overwrite: true, ..self }
     }
 
-    /// Puts what the sets in an element give into a table, from those sets whose
-    /// rules hold. A value of `#default` takes its name out of the table.
+    /// Merges the sets whose rules pass into `table`. The value `#default` removes the name from
+    /// the table [RULE-22].
     ///
-    /// Of sets with equal scores the one that stands last counts, or with
-    /// [`Sets::overwriting`] the one that stands first.
+    /// Among sets with equal scores, the last in the document wins, or the first with
+    /// [`AttributeSets::overwriting`].
     pub fn unpack<'d>(
         &self,
         element: NodeRef<'d>,
-        facts: &Facts<'_>,
+        input: &Facts<'_>,
         findings: &mut Findings,
         table: &mut impl Table<'d>,
     ) {
         for set in self.in_order(element, findings) {
-            if evaluate_all(set, facts, findings) {
-                self.fill(set, findings, table);
+            if evaluate_all(set, input, findings) {
+                self.apply_set(set, findings, table);
             }
         }
     }
@@ -102,6 +101,7 @@ impl<'a> Sets<'a> {
             .into_iter()
             .map(|set| (score_of(set, findings), set))
             .collect();
+        // The sort is stable, so sets with equal scores stay in reverse document order.
         sets.reverse();
         sets.sort_by(|(left_score, left), (right_score, right)| {
             let first = |set: &NodeRef<'_>| self.first.is_some() && set.xml_id() == self.first;
@@ -115,12 +115,13 @@ impl<'a> Sets<'a> {
         sets.into_iter().map(|(_, set)| set).collect()
     }
 
-    fn fill<'d>(&self, set: NodeRef<'d>, findings: &mut Findings, table: &mut impl Table<'d>) {
-        // Configurations of old wrapped the values.
+    fn apply_set<'d>(&self, set: NodeRef<'d>, findings: &mut Findings, table: &mut impl Table<'d>) {
+        // Old configurations wrap the pairs in an `attributes` element.
         let wrapper = set.elements().next().filter(|first| first.is("attributes"));
         for pair in wrapper.unwrap_or(set).elements().filter(|child| child.is("nvpair")) {
-            let meant = resolve(pair, findings);
-            let attr = |name| pair.attr(name).or_else(|| meant.and_then(|meant| meant.attr(name)));
+            let target = resolve(pair, findings);
+            let attr =
+                |name| pair.attr(name).or_else(|| target.and_then(|target| target.attr(name)));
             let (Some(name), Some(value)) = (attr("name"), attr("value")) else { continue };
             if value.eq_ignore_ascii_case("#default") {
                 findings.warn(format!(

@@ -1,52 +1,51 @@
-//! Values as Pacemaker reads and compares them.
+//! Parses and compares attribute values as Pacemaker does.
 
 use std::cmp::Ordering;
 
 use pcmk_types::number::{integer, is_space, leading_integer};
 use pcmk_types::version::compare_versions;
 
-/// How two values are compared.
+/// An expression's `type`, which selects how values are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Type {
-    /// As text without case.
+pub(crate) enum ValueType {
+    /// As strings, ignoring case.
     Text,
-    /// As whole numbers; as text where one is none.
+    /// As integers, or as strings if either is not one.
     Integer,
-    /// As numbers; as text where one is none.
+    /// As floating-point numbers, or as strings if either is not one.
     Number,
-    /// As versions: numbers between dots.
+    /// As dotted version numbers.
     Version,
-    /// A type that nobody knows: all values are alike.
+    /// The type is invalid, so all values compare equal.
     Unknown,
 }
 
-/// Compares two values.
-pub(crate) fn compare(left: &str, right: &str, by: Type) -> Ordering {
-    match by {
-        Type::Text => compare_text(left, right),
-        Type::Integer => match (integer(left), integer(right)) {
+pub(crate) fn compare(left: &str, right: &str, value_type: ValueType) -> Ordering {
+    match value_type {
+        ValueType::Text => compare_text(left, right),
+        ValueType::Integer => match (integer(left), integer(right)) {
             (Some(left), Some(right)) => left.cmp(&right),
             _ => compare_text(left, right),
         },
-        Type::Number => match (number(left), number(right)) {
+        ValueType::Number => match (number(left), number(right)) {
             (Some(left), Some(right)) => left.partial_cmp(&right).unwrap_or(Ordering::Equal),
             _ => compare_text(left, right),
         },
-        Type::Version => compare_versions(left, right),
-        Type::Unknown => Ordering::Equal,
+        ValueType::Version => compare_versions(left, right),
+        ValueType::Unknown => Ordering::Equal,
     }
 }
 
-/// Compares as C's `strcasecmp`.
+/// Compares like C's `strcasecmp`.
 pub(crate) fn compare_text(left: &str, right: &str) -> Ordering {
     let lower = |text: &str| text.bytes().map(|byte| byte.to_ascii_lowercase()).collect::<Vec<_>>();
     lower(left).cmp(&lower(right))
 }
 
-/// A lower and an upper bound: `5`, `5-`, `-5`, `5-9`. A bound that is not given
-/// is `None`. The outer `None` is for what has another form.
+/// Parses `5`, `5-`, `-5` or `5-9` into a lower and an upper bound, with `None` for an open end.
+/// Returns `None` for any other form.
 pub(crate) fn range(text: &str) -> Option<(Option<i64>, Option<i64>)> {
-    // -1 stands for no bound, also where somebody writes it.
+    // -1 means "no bound", even if the configuration spells it out.
     let bound = |number: i64| (number != -1).then_some(number);
     let whole =
         |text: &str| split_integer(text).filter(|(_, rest)| rest.is_empty()).map(|(n, _)| n);
@@ -63,15 +62,15 @@ pub(crate) fn range(text: &str) -> Option<(Option<i64>, Option<i64>)> {
     Some((bound(start), bound(end)))
 }
 
-/// The number that a text begins with, as C's `strtod` reads it. `None` for no
-/// number, one that is too large, and one too small to be told from 0 (also 0
-/// itself when it is written with anything but `0.eE`, as in the reference).
+/// The number at the start of a text, as C's `strtod` parses it. Returns `None` if there is none,
+/// or if it overflows or underflows. As in Pacemaker, a zero counts as an underflow if it is
+/// written with any character outside `0.eE`.
 pub(crate) fn number(text: &str) -> Option<f64> {
     let unsigned_at = text.len() - text.trim_start_matches(is_space).len();
     let signed = &text[unsigned_at..];
     let unsigned = signed.strip_prefix(['+', '-']).unwrap_or(signed);
-    let (value, length, infinite) = unsigned_number(unsigned)?;
-    if value.is_infinite() && !infinite {
+    let (value, length, is_literal_infinity) = unsigned_number(unsigned)?;
+    if value.is_infinite() && !is_literal_infinity {
         return None;
     }
     let end = text.len() - unsigned.len() + length;
@@ -88,21 +87,21 @@ fn split_integer(text: &str) -> Option<(i64, &str)> {
     Some((number.value, number.rest))
 }
 
-/// A number without sign: its value, its length, and whether it says itself that
-/// it is infinite.
+/// Parses an unsigned number into its value, its length in bytes, and whether it is a literal
+/// infinity, as opposed to an overflow.
 fn unsigned_number(text: &str) -> Option<(f64, usize, bool)> {
-    let begins =
+    let starts_with_word =
         |word: &str| text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word));
-    if begins("infinity") {
+    if starts_with_word("infinity") {
         return Some((f64::INFINITY, 8, true));
     }
-    if begins("inf") {
+    if starts_with_word("inf") {
         return Some((f64::INFINITY, 3, true));
     }
-    if begins("nan") {
+    if starts_with_word("nan") {
         return Some((f64::NAN, 3, false));
     }
-    if begins("0x") {
+    if starts_with_word("0x") {
         return hexadecimal(text);
     }
     let digits = |text: &str| text.bytes().take_while(u8::is_ascii_digit).count();
@@ -124,26 +123,26 @@ fn unsigned_number(text: &str) -> Option<(f64, usize, bool)> {
     Some((text[..end].parse().ok()?, end, false))
 }
 
-/// `0x` with digits and perhaps a fraction and a binary exponent.
+/// Parses `0x` and hexadecimal digits, with an optional fraction and binary exponent.
 fn hexadecimal(text: &str) -> Option<(f64, usize, bool)> {
     let mut value = 0.0_f64;
     let mut scale = 1.0_f64;
     let mut end = 2;
-    let (mut seen, mut behind_dot) = (0, false);
+    let (mut digit_count, mut in_fraction) = (0, false);
     for c in text[2..].chars() {
         match c.to_digit(16) {
             Some(digit) => {
                 value = value * 16.0 + f64::from(digit);
-                scale *= if behind_dot { 16.0 } else { 1.0 };
-                seen += 1;
+                scale *= if in_fraction { 16.0 } else { 1.0 };
+                digit_count += 1;
             }
-            None if c == '.' && !behind_dot => behind_dot = true,
+            None if c == '.' && !in_fraction => in_fraction = true,
             None => break,
         }
         end += 1;
     }
-    if seen == 0 {
-        // The 0 alone is the number.
+    if digit_count == 0 {
+        // `0x` without digits is the number 0 followed by other text.
         return Some((0.0, 1, false));
     }
     let mut exponent = 0;
@@ -195,11 +194,11 @@ mod tests {
 
     #[test]
     fn by_type() {
-        assert_eq!(compare("Abc", "aBC", Type::Text), Ordering::Equal);
-        assert_eq!(compare("10", "9", Type::Integer), Ordering::Greater);
-        assert_eq!(compare("10", "9", Type::Text), Ordering::Less);
-        assert_eq!(compare("x10", "x9", Type::Integer), Ordering::Less);
-        assert_eq!(compare("1.5", "1.25", Type::Number), Ordering::Greater);
-        assert_eq!(compare("a", "b", Type::Unknown), Ordering::Equal);
+        assert_eq!(compare("Abc", "aBC", ValueType::Text), Ordering::Equal);
+        assert_eq!(compare("10", "9", ValueType::Integer), Ordering::Greater);
+        assert_eq!(compare("10", "9", ValueType::Text), Ordering::Less);
+        assert_eq!(compare("x10", "x9", ValueType::Integer), Ordering::Less);
+        assert_eq!(compare("1.5", "1.25", ValueType::Number), Ordering::Greater);
+        assert_eq!(compare("a", "b", ValueType::Unknown), Ordering::Equal);
     }
 }

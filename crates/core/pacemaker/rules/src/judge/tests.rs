@@ -13,15 +13,15 @@ fn now() -> Time {
     Time::parse(NOW, Here::default()).expect("a time")
 }
 
-fn judged(inner: &str, facts: &Facts<'_>) -> (bool, Findings) {
+fn evaluated(inner: &str, input: &Facts<'_>) -> (bool, Findings) {
     let text = format!(r#"<rule id="r" boolean-op="and">{inner}</rule>"#);
     let rule = Document::parse(text.as_bytes()).expect(inner);
     let mut findings = Findings::default();
-    (evaluate(rule.root(), facts, &mut findings), findings)
+    (evaluate(rule.root(), input, &mut findings), findings)
 }
 
-fn holds(inner: &str) -> bool {
-    judged(inner, &Facts::at(now())).0
+fn passes(inner: &str) -> bool {
+    evaluated(inner, &Facts::at(now())).0
 }
 
 fn date(attributes: &str, inner: &str) -> (ReturnCode, Findings) {
@@ -110,14 +110,14 @@ fn attributes() {
             .into();
     let meta: BTreeMap<&str, &str> = [("wanted", "10")].into();
     let groups = [Some(0..2)];
-    let facts = Facts {
+    let input = Facts {
         node: Some(&node),
         meta: Some(&meta),
         matched: Some(Match { text: "db", groups: &groups }),
         ..Facts::at(now())
     };
     let expression =
-        |attributes: &str| judged(&format!(r#"<expression id="e" {attributes}/>"#), &facts).0;
+        |attributes: &str| evaluated(&format!(r#"<expression id="e" {attributes}/>"#), &input).0;
     for (attributes, expected) in [
         (r##"attribute="#uname" operation="eq" value="N1""##, true),
         (r##"attribute="#uname" operation="ne" value="n2""##, true),
@@ -149,7 +149,7 @@ fn attributes() {
 
 #[test]
 fn agents_and_operations() {
-    let facts = Facts {
+    let input = Facts {
         standard: Some("ocf"),
         provider: Some("heartbeat"),
         agent: Some("IPaddr2"),
@@ -170,10 +170,10 @@ fn agents_and_operations() {
         (r#"<op_expression id="e" name="start"/>"#, false),
         (r#"<op_expression id="e" interval="10s"/>"#, false),
     ] {
-        assert_eq!(judged(condition, &facts).0, expected, "{condition}");
+        assert_eq!(evaluated(condition, &input).0, expected, "{condition}");
     }
-    assert!(!holds(r#"<rsc_expression id="e" type="IPaddr2"/>"#));
-    assert!(!holds(r#"<op_expression id="e" name="monitor"/>"#));
+    assert!(!passes(r#"<rsc_expression id="e" type="IPaddr2"/>"#));
+    assert!(!passes(r#"<op_expression id="e" name="monitor"/>"#));
 }
 
 #[test]
@@ -182,15 +182,15 @@ fn rules_combine() {
     let no = r#"<date_expression id="n" operation="gt" start="2025-01-01"/>"#;
     let nested =
         |op: &str, inner: &str| format!(r#"<rule id="i" boolean-op="{op}">{inner}</rule>"#);
-    assert!(holds(&format!("{yes}{yes}")));
-    assert!(!holds(&format!("{yes}{no}")));
-    assert!(holds(&nested("or", &format!("{no}{yes}"))));
-    assert!(!holds(&nested("or", &format!("{no}{no}"))));
-    assert!(!holds(&nested("xor", &format!("{no}{yes}"))));
-    assert!(holds(&nested("and", "")));
-    assert!(!holds(&nested("or", "")));
-    assert!(!holds("<unknown/>"));
-    let (_, findings) = judged(&format!("{no}{yes}"), &Facts::at(now()));
+    assert!(passes(&format!("{yes}{yes}")));
+    assert!(!passes(&format!("{yes}{no}")));
+    assert!(passes(&nested("or", &format!("{no}{yes}"))));
+    assert!(!passes(&nested("or", &format!("{no}{no}"))));
+    assert!(!passes(&nested("xor", &format!("{no}{yes}"))));
+    assert!(passes(&nested("and", "")));
+    assert!(!passes(&nested("or", "")));
+    assert!(!passes("<unknown/>"));
+    let (_, findings) = evaluated(&format!("{no}{yes}"), &Facts::at(now()));
     let change = findings.next_change.map(|time| time.show(Style::UTC));
     assert_eq!(change.as_deref(), Some("2025-01-01 00:00:01Z"), "what decided may change");
 }
@@ -220,8 +220,8 @@ fn several_rules_beside_each_other() {
         let text = format!("<lifetime>{inner}</lifetime>");
         let element = Document::parse(text.as_bytes()).expect(inner);
         let mut findings = Findings::default();
-        let holds = evaluate_all(element.root(), &Facts::at(now()), &mut findings);
-        (holds, findings.complaints.len())
+        let passes = evaluate_all(element.root(), &Facts::at(now()), &mut findings);
+        (passes, findings.complaints.len())
     };
     let no = r#"<rule id="n"><rsc_expression id="e" class="x"/></rule>"#;
     let yes = r#"<rule id="y"><rsc_expression id="f"/></rule>"#;
