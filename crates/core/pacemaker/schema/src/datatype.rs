@@ -1,28 +1,27 @@
-//! Types of attribute values: those of XML Schema that the CIB uses, as
-//! libxml2 checks them, and a few of our own.
+//! The datatypes of attribute values: the XML Schema types that the CIB uses, checked as libxml2
+//! checks them, and a few restrictions of those.
 
 use crate::version::{OTHER_NAMES, VERSIONS};
 
-/// A type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Datatype {
-    /// A name that no other element has.
+    /// `xs:ID`: a name that is unique in the document.
     Id,
-    /// A name, usually of another element; nobody checks that there is one.
+    /// `xs:IDREF`. Only its syntax is checked here; the validator checks that the ID exists.
     IdRef,
     Boolean,
     Integer,
-    /// An integer from 0.
+    /// A non-negative integer.
     Count,
-    /// An integer from 1.
+    /// A positive integer.
     Positive,
     /// An integer from 1 to 9.
     FencingLevel,
-    /// What `validate-with` may say.
+    /// A value of `validate-with`.
     SchemaName,
-    /// Names of devices, with commas between.
+    /// Comma-separated names of fence devices.
     DeviceList,
-    /// Numbers of ports.
+    /// A port or a range of ports.
     DigitsAndDashes,
 }
 
@@ -43,19 +42,21 @@ impl Datatype {
         })
     }
 
-    /// Whether a value is of this type. White space around it does not count,
-    /// except for the two that are texts of a certain form.
-    pub(crate) fn admits(self, value: &str) -> bool {
+    /// Whether a value has this type. Surrounding white space is ignored, except for `DeviceList`
+    /// and `DigitsAndDashes`, which are strings restricted by a pattern.
+    pub(crate) fn accepts(self, value: &str) -> bool {
         let collapsed = value.trim_matches(is_space);
         match self {
             Self::Id | Self::IdRef => is_ncname(collapsed),
             Self::Boolean => matches!(collapsed, "true" | "false" | "1" | "0"),
-            Self::Integer => Integer::of(collapsed).is_some(),
-            Self::Count => Integer::of(collapsed).is_some_and(|i| i.is_zero || !i.is_negative),
-            Self::Positive => Integer::of(collapsed).is_some_and(|i| !i.is_zero && !i.is_negative),
+            Self::Integer => Integer::parse(collapsed).is_some(),
+            Self::Count => Integer::parse(collapsed).is_some_and(|i| i.is_zero || !i.is_negative),
+            Self::Positive => {
+                Integer::parse(collapsed).is_some_and(|i| !i.is_zero && !i.is_negative)
+            }
             Self::FencingLevel => {
                 let digits = collapsed.trim_start_matches(['+', '0']);
-                Self::Positive.admits(collapsed) && digits.len() == 1
+                Self::Positive.accepts(collapsed) && digits.len() == 1
             }
             Self::SchemaName => {
                 OTHER_NAMES.contains(&collapsed) || VERSIONS.iter().any(|v| v.name() == collapsed)
@@ -67,8 +68,8 @@ impl Datatype {
         }
     }
 
-    /// What it is, for a message.
-    pub(crate) fn described(self) -> &'static str {
+    /// A description of the type for error messages.
+    pub(crate) fn description(self) -> &'static str {
         match self {
             Self::Id => "a valid XML ID (starting with a letter or _, without spaces or colons)",
             Self::IdRef => "the ID of another element",
@@ -84,8 +85,8 @@ impl Datatype {
     }
 }
 
-/// Collapses white space as the words of a schema are compared.
-pub(crate) fn as_word(value: &str) -> String {
+/// Trims and collapses white space, as RELAX NG does before it compares a value with a literal.
+pub(crate) fn collapse_space(value: &str) -> String {
     value.split(is_space).filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
@@ -103,26 +104,26 @@ struct Integer {
 }
 
 impl Integer {
-    /// libxml2 takes up to 24 digits, zeros in front not counted.
-    fn of(text: &str) -> Option<Self> {
+    /// libxml2 accepts up to 24 digits, not counting leading zeros.
+    fn parse(text: &str) -> Option<Self> {
         let (is_negative, digits) = match text.strip_prefix(['+', '-']) {
             Some(digits) => (text.starts_with('-'), digits),
             None => (false, text),
         };
-        let counted = digits.trim_start_matches('0');
+        let significant = digits.trim_start_matches('0');
         let is_number = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
-        let number = Self { is_negative, is_zero: counted.is_empty() };
-        (is_number && counted.len() <= 24).then_some(number)
+        let number = Self { is_negative, is_zero: significant.is_empty() };
+        (is_number && significant.len() <= 24).then_some(number)
     }
 }
 
-/// Names without a colon, of XML.
+/// Whether the text is an XML name without a colon.
 fn is_ncname(text: &str) -> bool {
     let mut chars = text.chars();
-    chars.next().is_some_and(|c| c == '_' || is_letter(c)) && chars.all(is_inner)
+    chars.next().is_some_and(|c| c == '_' || is_letter(c)) && chars.all(is_name_char)
 }
 
-fn is_inner(c: char) -> bool {
+fn is_name_char(c: char) -> bool {
     is_letter(c)
         || matches!(c, '-' | '.' | '_' | '\u{b7}')
         || c.is_ascii_digit()
@@ -141,30 +142,30 @@ mod tests {
     #[test]
     fn numbers_are_those_of_xml_schema() {
         for good in ["0", "-0", "+5", " 7\n", "000000000000000000000000000000001"] {
-            assert!(Datatype::Integer.admits(good), "{good:?}");
+            assert!(Datatype::Integer.accepts(good), "{good:?}");
         }
         for bad in ["", "-", "+-1", "1.0", "1 2", "0x1", "1000000000000000000000000"] {
-            assert!(!Datatype::Integer.admits(bad), "{bad:?}");
+            assert!(!Datatype::Integer.accepts(bad), "{bad:?}");
         }
-        assert!(Datatype::Count.admits("-0") && !Datatype::Count.admits("-1"));
-        assert!(Datatype::Positive.admits("1") && !Datatype::Positive.admits("0"));
+        assert!(Datatype::Count.accepts("-0") && !Datatype::Count.accepts("-1"));
+        assert!(Datatype::Positive.accepts("1") && !Datatype::Positive.accepts("0"));
     }
 
     #[test]
     fn names_begin_with_a_letter_and_have_no_colon() {
         for good in ["a", "_1", "a.b-c_d", "\u{fc}ber", " spaced "] {
-            assert!(Datatype::Id.admits(good), "{good:?}");
+            assert!(Datatype::Id.accepts(good), "{good:?}");
         }
         for bad in ["", "1a", "-a", "a:b", "a b", ".a", "a/b"] {
-            assert!(!Datatype::Id.admits(bad), "{bad:?}");
+            assert!(!Datatype::Id.accepts(bad), "{bad:?}");
         }
     }
 
     #[test]
     fn lists_of_devices_have_no_gaps() {
-        assert!(Datatype::DeviceList.admits("a,b-1,c.d"));
+        assert!(Datatype::DeviceList.accepts("a,b-1,c.d"));
         for bad in ["", "a,", ",a", "a, b", "a,,b"] {
-            assert!(!Datatype::DeviceList.admits(bad), "{bad:?}");
+            assert!(!Datatype::DeviceList.accepts(bad), "{bad:?}");
         }
     }
 }

@@ -1,18 +1,16 @@
-//! The language of the CIB, in all its versions.
+//! All versions of the CIB schema: validation, RELAX NG files and upgrades.
 //!
-//! One description (`description/cib.schema`) holds every version; what differs
-//! between two of them stands beside the line that it concerns. From it come
-//! the validator that the daemons and tools use, and the RELAX NG files that
-//! clients such as crmsh read.
+//! One file, `description/cib.schema`, describes every version, with a version guard on each part
+//! that differs. Both the validator of the daemons and tools, and the RELAX NG files that clients
+//! such as crmsh read, are derived from it.
 //!
 //! ```text
-//!   cib.schema ──▶ language of one version ──▶ grammar ──▶ Validator
-//!                                          └─▶ rng(): pacemaker-3.9.rng
+//!   cib.schema ──▶ definitions of a version ──▶ grammar ──▶ Validator
+//!                                           └─▶ rng(): pacemaker-3.9.rng
 //! ```
 //!
-//! A document is checked element by element: what an element may hold depends
-//! on its name and on the definitions of those around it, nothing else. So a
-//! change costs what it touches.
+//! A document is validated element by element. An element's definition depends only on its own name
+//! and those of its ancestors, so a change can be validated by checking only what it touched.
 
 mod datatype;
 mod description;
@@ -23,6 +21,6 @@ mod validate;
 mod version;
 
 pub use rng::{files, rng, versions_rng};
-pub use upgrade::{UpgradeError, Upgraded, upgrade, without_legacy_syntax};
-pub use validate::{MOST_VIOLATIONS, Names, NamesChange, Rule, Validator, Violation};
-pub use version::{NoVersion, OTHER_NAMES, VERSIONS, Version, disables_validation};
+pub use upgrade::{TransformError, UpgradeError, UpgradeReport, upgrade, without_legacy_syntax};
+pub use validate::{MAX_VIOLATIONS, Names, NamesChange, Validator, Violation, ViolationKind};
+pub use version::{OTHER_NAMES, ParseVersionError, VERSIONS, Version, disables_validation};

@@ -1,42 +1,41 @@
-//! The language of a version as a RELAX NG file, for clients that read it.
+//! Generates RELAX NG files for clients [SCHEMA-2].
 //!
-//! One grammar, without references to other files: crmsh walks it by name, and
-//! libxml2 compiles it once.
+//! Each file is a self-contained grammar, because crmsh looks up definitions by name and libxml2
+//! then has only one file to compile.
 
 use std::fmt::Write;
 
 use crate::Version;
 use crate::datatype::Datatype;
-use crate::description::{Pattern, Values, language};
+use crate::description::{Pattern, ValueSet, definitions};
 use crate::version::{OTHER_NAMES, VERSIONS};
 
 const NAMESPACE: &str = "http://relaxng.org/ns/structure/1.0";
 const DATATYPES: &str = "http://www.w3.org/2001/XMLSchema-datatypes";
-/// The definition of what may stand anywhere.
+/// The name of the definition that matches any content.
 const ANYTHING: &str = "anything";
 
-/// The file for one version, as `pacemaker-3.9.rng`.
+/// The content of a version's file, such as `pacemaker-3.9.rng`.
 pub fn rng(version: Version) -> String {
-    let language = language(version);
+    let definitions = definitions(version);
     let mut writer = Writer::begin();
     writer.open("start", &[]);
     writer.empty("ref", &[("name", "cib")]);
     writer.close("start");
-    // Clients look for the first element of a name: begin with the document.
-    for (name, pattern) in language.iter().filter(|(name, _)| *name == "cib") {
+    // Clients take the first element with a given name, so the root's definition comes first.
+    for (name, pattern) in definitions.iter().filter(|(name, _)| *name == "cib") {
         writer.definition(name, pattern);
     }
-    for (name, pattern) in language.iter().filter(|(name, _)| *name != "cib") {
+    for (name, pattern) in definitions.iter().filter(|(name, _)| *name != "cib") {
         writer.definition(name, pattern);
     }
     writer.anything();
     writer.end()
 }
 
-/// The file `versions.rng`: the attributes of a document that carry its
-/// version, with the names of all schemas.
+/// The content of `versions.rng`: the CIB's version attributes, with the names of all schemas.
 pub fn versions_rng() -> String {
-    let versions = &language(Version::V3_10)["versions"];
+    let versions = &definitions(Version::V3_10)["versions"];
     let mut writer = Writer::begin();
     writer.open("start", &[]);
     writer.pattern(versions);
@@ -44,8 +43,8 @@ pub fn versions_rng() -> String {
     writer.end()
 }
 
-/// All files that belong below the schema directory, by name: one for each
-/// version, `pacemaker.rng` for the newest of Pacemaker 2, and `versions.rng`.
+/// The name and content of each file in the schema directory: one for each version, `pacemaker.rng`
+/// for the newest of Pacemaker 2, and `versions.rng`.
 pub fn files() -> Vec<(String, String)> {
     let mut files: Vec<_> =
         VERSIONS.iter().map(|v| (format!("{}.rng", v.name()), rng(*v))).collect();
@@ -119,16 +118,16 @@ impl Writer {
                 self.pattern(inner);
                 self.close("element");
             }
-            Pattern::Sequence(parts) => self.all("group", parts),
-            Pattern::Interleave(parts) => self.all("interleave", parts),
-            Pattern::Choice(parts) => self.all("choice", parts),
-            Pattern::Optional(inner) => self.all("optional", std::slice::from_ref(inner)),
-            Pattern::Any(inner) => self.all("zeroOrMore", std::slice::from_ref(inner)),
-            Pattern::AtLeastOne(inner) => self.all("oneOrMore", std::slice::from_ref(inner)),
+            Pattern::Sequence(parts) => self.container("group", parts),
+            Pattern::Interleave(parts) => self.container("interleave", parts),
+            Pattern::Choice(parts) => self.container("choice", parts),
+            Pattern::Optional(inner) => self.container("optional", std::slice::from_ref(inner)),
+            Pattern::ZeroOrMore(inner) => self.container("zeroOrMore", std::slice::from_ref(inner)),
+            Pattern::OneOrMore(inner) => self.container("oneOrMore", std::slice::from_ref(inner)),
         }
     }
 
-    fn all(&mut self, tag: &str, parts: &[impl std::borrow::Borrow<Pattern>]) {
+    fn container(&mut self, tag: &str, parts: &[impl std::borrow::Borrow<Pattern>]) {
         self.open(tag, &[]);
         for part in parts {
             self.pattern(part.borrow());
@@ -136,18 +135,18 @@ impl Writer {
         self.close(tag);
     }
 
-    fn attribute(&mut self, name: &str, values: &Values) {
+    fn attribute(&mut self, name: &str, values: &ValueSet) {
         self.open("attribute", &[("name", name)]);
         match values {
-            Values::Text => self.empty("text", &[]),
-            Values::Not(words) => {
+            ValueSet::Text => self.empty("text", &[]),
+            ValueSet::Not(words) => {
                 self.open("data", &[("type", "string")]);
                 self.open("except", &[]);
                 self.choice(words, &[]);
                 self.close("except");
                 self.close("data");
             }
-            Values::OneOf(words, datatypes) => self.choice(words, datatypes),
+            ValueSet::OneOf(words, datatypes) => self.choice(words, datatypes),
         }
         self.close("attribute");
     }
@@ -184,8 +183,8 @@ impl Writer {
             Datatype::FencingLevel => {
                 self.restricted("positiveInteger", "maxInclusive", "9");
             }
-            Datatype::DeviceList => self.matching("[A-Za-z0-9._\\-]+(,[A-Za-z0-9._\\-]+)*"),
-            Datatype::DigitsAndDashes => self.matching("[0-9\\-]+"),
+            Datatype::DeviceList => self.string_pattern("[A-Za-z0-9._\\-]+(,[A-Za-z0-9._\\-]+)*"),
+            Datatype::DigitsAndDashes => self.string_pattern("[0-9\\-]+"),
             Datatype::SchemaName => {
                 let names = OTHER_NAMES.iter().map(ToString::to_string);
                 let names: Vec<_> = names.chain(VERSIONS.iter().map(|v| v.name())).collect();
@@ -194,7 +193,7 @@ impl Writer {
         }
     }
 
-    fn matching(&mut self, pattern: &str) {
+    fn string_pattern(&mut self, pattern: &str) {
         self.restricted("string", "pattern", pattern);
     }
 

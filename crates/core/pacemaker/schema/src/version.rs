@@ -3,12 +3,11 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// A version of the schema, as in `pacemaker-3.9`.
+/// A schema version, as in `pacemaker-3.9`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version {
-    /// The language: documents of another one need an upgrade.
+    /// A new major version may need a transformation of the document.
     pub major: u8,
-    /// What was added to it.
     pub minor: u8,
 }
 
@@ -18,17 +17,17 @@ impl Version {
     /// The schema of Pacemaker 3.
     pub const V4_0: Self = Self::new(4, 0);
 
-    /// A version.
     pub const fn new(major: u8, minor: u8) -> Self {
         Self { major, minor }
     }
 
-    /// The value of `validate-with` for it, and the name of its file less `.rng`.
+    /// The value of `validate-with`, which is also the schema's file name without `.rng`.
     pub fn name(self) -> String {
         format!("pacemaker-{self}")
     }
 
-    /// The version that `validate-with` names.
+    /// Parses a value of `validate-with`.
+    #[deprecated = "later:named=from_name"]
     pub fn named(name: &str) -> Option<Self> {
         name.strip_prefix("pacemaker-")?.parse().ok()
     }
@@ -46,24 +45,24 @@ pub fn disables_validation(name: &str) -> bool {
     name.eq_ignore_ascii_case("none")
 }
 
-/// A text is not a version.
+/// The text is not of the form `MAJOR.MINOR`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NoVersion;
+pub struct ParseVersionError;
 
 impl FromStr for Version {
-    type Err = NoVersion;
+    type Err = ParseVersionError;
 
-    fn from_str(text: &str) -> Result<Self, NoVersion> {
+    fn from_str(text: &str) -> Result<Self, ParseVersionError> {
         let number = |text: &str| {
             let is_plain = !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-            text.parse().ok().filter(|_| is_plain).ok_or(NoVersion)
+            text.parse().ok().filter(|_| is_plain).ok_or(ParseVersionError)
         };
-        let (major, minor) = text.split_once('.').ok_or(NoVersion)?;
+        let (major, minor) = text.split_once('.').ok_or(ParseVersionError)?;
         Ok(Self::new(number(major)?, number(minor)?))
     }
 }
 
-/// All versions that there are, oldest first. There never was a 1.1.
+/// All supported versions, oldest first. Version 1.1 never existed.
 pub const VERSIONS: [Version; 26] = {
     let mut all = [Version::new(1, 0); 26];
     all[1] = Version::new(1, 2);
@@ -78,8 +77,9 @@ pub const VERSIONS: [Version; 26] = {
     all
 };
 
-/// Names that `validate-with` may have although no file of that name is there:
-/// what very old documents carry, and two that switch validation off or ahead.
+/// The other valid values of `validate-with`, which have no schema file: the names in very old
+/// documents, `none`, and `pacemaker-next`.
+#[deprecated = "later:OTHER_NAMES=OTHER_SCHEMA_NAMES"]
 pub const OTHER_NAMES: [&str; 6] = [
     "none",
     "pacemaker-0.6",

@@ -1,36 +1,40 @@
-//! Words and signs of the description.
+//! The tokenizer of `cib.schema`.
 
-use super::Mistake;
+use super::DescriptionError;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Token {
-    /// A name, or a word in a type. Quoted words may hold spaces.
+    /// A name or a literal value. A quoted one may contain spaces.
     Word(String),
     /// `@name`
     Attribute(String),
     /// `<name>`
     Datatype(String),
-    /// `[from..to]`, as written
+    /// `[from..to]`, without the brackets and not yet parsed.
     Guard(String),
-    /// Any of `= : , & | ? * + ( ) { }`
-    Sign(char),
+    /// One of [`SYMBOLS`].
+    Symbol(char),
 }
 
-/// A token and the line that it stands in, from 1.
-pub(super) type Placed = (Token, usize);
+/// A token and its line number, counted from 1.
+pub(super) type LineToken = (Token, usize);
 
-const SIGNS: &str = "=:,&|?*+(){}";
+const SYMBOLS: &str = "=:,&|?*+(){}";
 
-pub(super) fn tokens(text: &str) -> Result<Vec<Placed>, Mistake> {
-    let mut all = Vec::new();
+pub(super) fn tokens(text: &str) -> Result<Vec<LineToken>, DescriptionError> {
+    let mut tokens = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let code = line.split('#').next().unwrap_or_default();
-        of_line(code, index + 1, &mut all)?;
+        tokenize_line(code, index + 1, &mut tokens)?;
     }
-    Ok(all)
+    Ok(tokens)
 }
 
-fn of_line(mut rest: &str, line: usize, all: &mut Vec<Placed>) -> Result<(), Mistake> {
+fn tokenize_line(
+    mut rest: &str,
+    line: usize,
+    tokens: &mut Vec<LineToken>,
+) -> Result<(), DescriptionError> {
     loop {
         rest = rest.trim_start();
         let Some(first) = rest.chars().next() else { return Ok(()) };
@@ -42,33 +46,33 @@ fn of_line(mut rest: &str, line: usize, all: &mut Vec<Placed>) -> Result<(), Mis
                 let name = word(&rest[1..]);
                 (Token::Attribute(name.to_string()), 1 + name.len())
             }
-            // A plus that begins a word is part of it: `+INFINITY`.
+            // A plus sign before a capital letter is part of a literal, as in `+INFINITY`.
             '+' if rest[1..].starts_with(|c: char| c.is_ascii_uppercase()) => {
                 let name = word(&rest[1..]);
                 (Token::Word(format!("+{name}")), 1 + name.len())
             }
-            sign if SIGNS.contains(sign) => (Token::Sign(sign), 1),
+            symbol if SYMBOLS.contains(symbol) => (Token::Symbol(symbol), 1),
             _ => {
                 let name = word(rest);
                 if name.is_empty() {
-                    return Err(Mistake::new(line, format!("stray character {first:?}")));
+                    return Err(DescriptionError::new(line, format!("stray character {first:?}")));
                 }
                 (Token::Word(name.to_string()), name.len())
             }
         };
-        all.push((token, line));
+        tokens.push((token, line));
         rest = &rest[used..];
     }
 }
 
-fn enclosed(rest: &str, end: char, line: usize) -> Result<(String, usize), Mistake> {
+fn enclosed(rest: &str, end: char, line: usize) -> Result<(String, usize), DescriptionError> {
     match rest[1..].split_once(end) {
         Some((inner, _)) => Ok((inner.to_string(), inner.len() + 2)),
-        None => Err(Mistake::new(line, format!("{end:?} is missing"))),
+        None => Err(DescriptionError::new(line, format!("{end:?} is missing"))),
     }
 }
 
 fn word(text: &str) -> &str {
-    let is_inner = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
-    text.split(|c| !is_inner(c)).next().unwrap_or_default()
+    let is_word_char = |c: char| c.is_ascii_alphanumeric() || "_-.".contains(c);
+    text.split(|c| !is_word_char(c)).next().unwrap_or_default()
 }

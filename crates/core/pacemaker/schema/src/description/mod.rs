@@ -1,82 +1,75 @@
-//! The one description of all versions, and what it says of a single one.
+//! Reads `cib.schema`, which describes all schema versions. Its header explains the notation.
 //!
-//! `cib.schema` holds the language; its head explains the notation.
-//! [`language`] gives the definitions that stand in one version: without
-//! guards, without parameters, with each type spelled out.
+//! [`definitions`] resolves the description for one version: it applies the version guards,
+//! instantiates parameterized definitions and expands named types.
 
 mod lexer;
 mod parser;
 mod resolve;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use crate::Version;
 use crate::datatype::Datatype;
 
-const TEXT: &str = include_str!("cib.schema");
+const CIB_SCHEMA: &str = include_str!("cib.schema");
 
-/// The definitions of one version, by name; `cib` is where a document begins.
-pub(crate) type Language = BTreeMap<String, Pattern>;
+/// The definitions of one schema version, by name. `cib` is the start pattern.
+pub(crate) type Definitions = BTreeMap<String, Pattern>;
 
-/// A pattern of one version.
+/// A RELAX NG pattern of one schema version.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Pattern {
     Empty,
     /// Any attributes, elements and text.
     Anything,
-    /// Another definition.
+    /// A reference to another definition.
     Ref(String),
-    Attribute(String, Values),
+    Attribute(String, ValueSet),
     Element(String, Box<Pattern>),
-    /// In this order.
+    /// The parts in this order.
     Sequence(Vec<Pattern>),
-    /// In any order, mixed.
+    /// The parts in any order.
     Interleave(Vec<Pattern>),
     Choice(Vec<Pattern>),
     Optional(Box<Pattern>),
-    Any(Box<Pattern>),
-    AtLeastOne(Box<Pattern>),
+    ZeroOrMore(Box<Pattern>),
+    OneOrMore(Box<Pattern>),
 }
 
-/// What an attribute may hold.
+/// The values that an attribute may have.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Values {
+pub(crate) enum ValueSet {
     Text,
-    /// One of these words, or something of these types.
+    /// One of these literals, or a value of one of these datatypes.
     OneOf(Vec<String>, Vec<Datatype>),
-    /// Any text but these words.
+    /// Any text except these literals.
     Not(Vec<String>),
 }
 
-/// The description cannot be understood. Only whoever changes it sees this.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Mistake {
+/// An error in `cib.schema`. The file is compiled in, so only a developer who edits it sees this.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("cib.schema:{line}: {reason}")]
+pub(crate) struct DescriptionError {
     line: usize,
-    what: String,
+    reason: String,
 }
 
-impl Mistake {
-    fn new(line: usize, what: impl Into<String>) -> Self {
-        Self { line, what: what.into() }
+impl DescriptionError {
+    fn new(line: usize, reason: impl Into<String>) -> Self {
+        Self { line, reason: reason.into() }
     }
 }
 
-impl fmt::Display for Mistake {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "cib.schema:{}: {}", self.line, self.what)
-    }
-}
-
-/// The language of a version.
+/// The definitions of a schema version.
 ///
 /// # Panics
-/// The description is wrong; a test reads it for every version.
-pub(crate) fn language(version: Version) -> Language {
-    try_language(TEXT, version).unwrap_or_else(|mistake| panic!("{mistake}"))
+/// If `cib.schema` has an error. A test resolves it for every version.
+pub(crate) fn definitions(version: Version) -> Definitions {
+    try_definitions(CIB_SCHEMA, version).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn try_language(text: &str, version: Version) -> Result<Language, Mistake> {
+fn try_definitions(text: &str, version: Version) -> Result<Definitions, DescriptionError> {
     resolve::resolve(&parser::parse(text)?, version)
 }
 

@@ -1,12 +1,12 @@
-//! The description as it is written: with guards and parameters.
+//! Parses `cib.schema` into a syntax tree that still has its version guards and parameters.
 
 use std::collections::BTreeMap;
 
-use super::Mistake;
-use super::lexer::{Placed, Token, tokens};
+use super::DescriptionError;
+use super::lexer::{LineToken, Token, tokens};
 use crate::Version;
 
-/// The versions in which something exists, both ends included.
+/// The inclusive range of schema versions in which a term exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Guard {
     from: Option<Version>,
@@ -28,7 +28,7 @@ impl Guard {
     }
 }
 
-/// Something that exists in some versions, and the line that it begins in.
+/// A term or literal with its optional version guard and its line number.
 #[derive(Clone, Debug)]
 pub(super) struct Guarded<T> {
     pub(super) guard: Option<Guard>,
@@ -43,12 +43,21 @@ pub(super) enum Join {
     Choice,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Quantifier {
+    /// `x?`
+    Optional,
+    /// `x*`
+    ZeroOrMore,
+    /// `x+`
+    OneOrMore,
+}
+
 #[derive(Clone, Debug)]
 pub(super) enum Term {
-    /// Terms joined by the same sign.
+    /// Terms joined by the same operator.
     Joined(Join, Vec<Guarded<Term>>),
-    /// `x?`, `x*`, `x+`
-    Repeated(Box<Term>, char),
+    Repeated(Box<Term>, Quantifier),
     Ref(String, Vec<String>),
     Attribute(String, Type),
     Element(String, Box<Term>),
@@ -85,7 +94,7 @@ pub(super) struct Description {
     pub(super) types: BTreeMap<String, Words>,
 }
 
-pub(super) fn parse(text: &str) -> Result<Description, Mistake> {
+pub(super) fn parse(text: &str) -> Result<Description, DescriptionError> {
     let mut parser = Parser { tokens: tokens(text)?, at: 0 };
     let mut description = Description::default();
     while parser.at < parser.tokens.len() {
@@ -95,12 +104,12 @@ pub(super) fn parse(text: &str) -> Result<Description, Mistake> {
 }
 
 struct Parser {
-    tokens: Vec<Placed>,
+    tokens: Vec<LineToken>,
     at: usize,
 }
 
 impl Parser {
-    fn definition(&mut self, description: &mut Description) -> Result<(), Mistake> {
+    fn definition(&mut self, description: &mut Description) -> Result<(), DescriptionError> {
         let line = self.line();
         let mut name = self.word()?;
         let is_type = name == "type";
@@ -117,11 +126,15 @@ impl Parser {
             let definition = Definition { parameters, body, line };
             description.definitions.insert(name.clone(), definition).is_none()
         };
-        if is_new { Ok(()) } else { Err(Mistake::new(line, format!("{name} is defined twice"))) }
+        if is_new {
+            Ok(())
+        } else {
+            Err(DescriptionError::new(line, format!("{name} is defined twice")))
+        }
     }
 
-    /// `(A, B)` after a name, or nothing.
-    fn names(&mut self) -> Result<Vec<String>, Mistake> {
+    /// The optional parameter or argument list `(A, B)` after a name.
+    fn names(&mut self) -> Result<Vec<String>, DescriptionError> {
         let mut names = Vec::new();
         if self.take('(') {
             names.push(self.word()?);
@@ -133,12 +146,12 @@ impl Parser {
         Ok(names)
     }
 
-    fn pattern(&mut self) -> Result<Term, Mistake> {
+    fn pattern(&mut self) -> Result<Term, DescriptionError> {
         let mut terms = vec![self.guarded(Self::term)?];
         let mut join = None;
         while let Some(next) = self.join() {
             if *join.get_or_insert(next) != next {
-                return Err(self.mistake("different joins side by side: use parentheses"));
+                return Err(self.error("different joins side by side: use parentheses"));
             }
             self.at += 1;
             terms.push(self.guarded(Self::term)?);
@@ -151,21 +164,21 @@ impl Parser {
 
     fn join(&self) -> Option<Join> {
         match self.peek()? {
-            Token::Sign(',') => Some(Join::Sequence),
-            Token::Sign('&') => Some(Join::Interleave),
-            Token::Sign('|') => Some(Join::Choice),
+            Token::Symbol(',') => Some(Join::Sequence),
+            Token::Symbol('&') => Some(Join::Interleave),
+            Token::Symbol('|') => Some(Join::Choice),
             _ => None,
         }
     }
 
     fn guarded<T>(
         &mut self,
-        inner: impl FnOnce(&mut Self) -> Result<T, Mistake>,
-    ) -> Result<Guarded<T>, Mistake> {
+        inner: impl FnOnce(&mut Self) -> Result<T, DescriptionError>,
+    ) -> Result<Guarded<T>, DescriptionError> {
         let line = self.line();
         let guard = match self.peek() {
             Some(Token::Guard(text)) => {
-                let guard = Guard::parse(text).ok_or_else(|| self.mistake("odd versions"))?;
+                let guard = Guard::parse(text).ok_or_else(|| self.error("odd versions"))?;
                 self.at += 1;
                 Some(guard)
             }
@@ -174,25 +187,25 @@ impl Parser {
         Ok(Guarded { guard, inner: inner(self)?, line })
     }
 
-    fn term(&mut self) -> Result<Term, Mistake> {
+    fn term(&mut self) -> Result<Term, DescriptionError> {
         let term = self.primary()?;
-        match self.peek() {
-            Some(Token::Sign(sign @ ('?' | '*' | '+'))) => {
-                let sign = *sign;
-                self.at += 1;
-                Ok(Term::Repeated(Box::new(term), sign))
-            }
-            _ => Ok(term),
-        }
+        let quantifier = match self.peek() {
+            Some(Token::Symbol('?')) => Quantifier::Optional,
+            Some(Token::Symbol('*')) => Quantifier::ZeroOrMore,
+            Some(Token::Symbol('+')) => Quantifier::OneOrMore,
+            _ => return Ok(term),
+        };
+        self.at += 1;
+        Ok(Term::Repeated(Box::new(term), quantifier))
     }
 
-    fn primary(&mut self) -> Result<Term, Mistake> {
+    fn primary(&mut self) -> Result<Term, DescriptionError> {
         match self.next()? {
             Token::Attribute(name) => {
-                let of = if self.take(':') { self.of_attribute()? } else { Type::Text };
-                Ok(Term::Attribute(name, of))
+                let value_type = if self.take(':') { self.attribute_type()? } else { Type::Text };
+                Ok(Term::Attribute(name, value_type))
             }
-            Token::Sign('(') => {
+            Token::Symbol('(') => {
                 let inner = self.pattern()?;
                 self.expect(')')?;
                 Ok(inner)
@@ -211,13 +224,13 @@ impl Parser {
             },
             _ => {
                 self.at -= 1;
-                Err(self.mistake("a pattern is missing"))
+                Err(self.error("a pattern is missing"))
             }
         }
     }
 
-    fn of_attribute(&mut self) -> Result<Type, Mistake> {
-        if self.peek() == Some(&Token::Sign('(')) {
+    fn attribute_type(&mut self) -> Result<Type, DescriptionError> {
+        if self.peek() == Some(&Token::Symbol('(')) {
             return Ok(Type::Words(self.words()?));
         }
         match self.word()? {
@@ -226,7 +239,7 @@ impl Parser {
         }
     }
 
-    fn words(&mut self) -> Result<Words, Mistake> {
+    fn words(&mut self) -> Result<Words, DescriptionError> {
         self.expect('(')?;
         let mut words = vec![self.guarded(Self::literal)?];
         while self.take('|') {
@@ -236,13 +249,13 @@ impl Parser {
         Ok(words)
     }
 
-    fn literal(&mut self) -> Result<Word, Mistake> {
+    fn literal(&mut self) -> Result<Word, DescriptionError> {
         match self.next()? {
             Token::Word(word) => Ok(Word::Literal(word)),
             Token::Datatype(name) => Ok(Word::Datatype(name)),
             _ => {
                 self.at -= 1;
-                Err(self.mistake("a word is missing"))
+                Err(self.error("a word is missing"))
             }
         }
     }
@@ -251,28 +264,28 @@ impl Parser {
         self.tokens.get(self.at).map(|(token, _)| token)
     }
 
-    fn next(&mut self) -> Result<Token, Mistake> {
-        let token = self.peek().cloned().ok_or_else(|| self.mistake("it ends too early"))?;
+    fn next(&mut self) -> Result<Token, DescriptionError> {
+        let token = self.peek().cloned().ok_or_else(|| self.error("it ends too early"))?;
         self.at += 1;
         Ok(token)
     }
 
-    fn take(&mut self, sign: char) -> bool {
-        let found = self.peek() == Some(&Token::Sign(sign));
+    fn take(&mut self, symbol: char) -> bool {
+        let found = self.peek() == Some(&Token::Symbol(symbol));
         self.at += usize::from(found);
         found
     }
 
-    fn expect(&mut self, sign: char) -> Result<(), Mistake> {
-        if self.take(sign) { Ok(()) } else { Err(self.mistake(format!("{sign:?} is missing"))) }
+    fn expect(&mut self, symbol: char) -> Result<(), DescriptionError> {
+        if self.take(symbol) { Ok(()) } else { Err(self.error(format!("{symbol:?} is missing"))) }
     }
 
-    fn word(&mut self) -> Result<String, Mistake> {
+    fn word(&mut self) -> Result<String, DescriptionError> {
         match self.next()? {
             Token::Word(word) => Ok(word),
             _ => {
                 self.at -= 1;
-                Err(self.mistake("a name is missing"))
+                Err(self.error("a name is missing"))
             }
         }
     }
@@ -282,7 +295,7 @@ impl Parser {
         self.tokens.get(at).map_or(0, |(_, line)| *line)
     }
 
-    fn mistake(&self, what: impl Into<String>) -> Mistake {
-        Mistake::new(self.line(), what)
+    fn error(&self, reason: impl Into<String>) -> DescriptionError {
+        DescriptionError::new(self.line(), reason)
     }
 }

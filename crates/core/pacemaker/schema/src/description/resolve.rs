@@ -1,70 +1,86 @@
-//! What the description says of one version.
+//! Resolves the parsed description into the definitions of one schema version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::parser::{Definition, Description, Guarded, Join, Term, Type, Word, Words};
-use super::{Language, Mistake, Pattern, Values};
+use super::parser::{Definition, Description, Guarded, Join, Quantifier, Term, Type, Word, Words};
+use super::{Definitions, DescriptionError, Pattern, ValueSet};
 use crate::Version;
 use crate::datatype::Datatype;
 
-/// Where a document begins.
+/// The name of the start pattern.
 const START: &str = "cib";
 
-pub(super) fn resolve(description: &Description, version: Version) -> Result<Language, Mistake> {
+pub(super) fn resolve(
+    description: &Description,
+    version: Version,
+) -> Result<Definitions, DescriptionError> {
     let mut resolver =
-        Resolver { description, version, done: Language::new(), begun: BTreeSet::new() };
+        Resolver { description, version, resolved: Definitions::new(), started: BTreeSet::new() };
     resolver.reference(START, &[], 0)?;
-    Ok(resolver.done)
+    Ok(resolver.resolved)
 }
 
-/// What the parameters of the definition at hand stand for.
+/// The argument for each parameter of the definition that is being resolved.
 type Arguments = BTreeMap<String, String>;
 
 struct Resolver<'a> {
     description: &'a Description,
     version: Version,
-    done: Language,
-    begun: BTreeSet<String>,
+    resolved: Definitions,
+    /// The instances that are finished or in progress, so that recursive definitions terminate.
+    started: BTreeSet<String>,
 }
 
 impl Resolver<'_> {
-    /// Makes the definition for these arguments, if it was not made yet, and
-    /// gives its name.
-    fn reference(&mut self, name: &str, given: &[String], line: usize) -> Result<String, Mistake> {
-        let full = std::iter::once(name).chain(given.iter().map(String::as_str));
-        let full = full.collect::<Vec<_>>().join(".");
-        if !self.begun.insert(full.clone()) {
-            return Ok(full);
+    /// Instantiates a definition for these arguments, unless that has been done, and returns the
+    /// instance's name, such as `nvset.nv-rule.pair`.
+    fn reference(
+        &mut self,
+        name: &str,
+        actual: &[String],
+        line: usize,
+    ) -> Result<String, DescriptionError> {
+        let instance = std::iter::once(name).chain(actual.iter().map(String::as_str));
+        let instance = instance.collect::<Vec<_>>().join(".");
+        if !self.started.insert(instance.clone()) {
+            return Ok(instance);
         }
         let definition = self.description.definitions.get(name);
         let definition = definition
-            .filter(|definition| definition.parameters.len() == given.len())
-            .ok_or_else(|| Mistake::new(line, format!("{full} is not defined")))?;
-        let arguments = arguments(definition, given);
+            .filter(|definition| definition.parameters.len() == actual.len())
+            .ok_or_else(|| DescriptionError::new(line, format!("{instance} is not defined")))?;
+        let arguments = arguments(definition, actual);
         let pattern = self.term(&definition.body, &arguments, definition.line)?;
-        self.done.insert(full.clone(), pattern);
-        Ok(full)
+        self.resolved.insert(instance.clone(), pattern);
+        Ok(instance)
     }
 
-    fn term(&mut self, term: &Term, args: &Arguments, line: usize) -> Result<Pattern, Mistake> {
+    fn term(
+        &mut self,
+        term: &Term,
+        args: &Arguments,
+        line: usize,
+    ) -> Result<Pattern, DescriptionError> {
         Ok(match term {
             Term::Empty => Pattern::Empty,
             Term::Anything => Pattern::Anything,
-            Term::Ref(name, given) => {
-                let meant = |name: &String| args.get(name).unwrap_or(name).clone();
-                let given: Vec<String> = given.iter().map(meant).collect();
-                Pattern::Ref(self.reference(&meant(name), &given, line)?)
+            Term::Ref(name, actual) => {
+                let substitute = |name: &String| args.get(name).unwrap_or(name).clone();
+                let actual: Vec<String> = actual.iter().map(substitute).collect();
+                Pattern::Ref(self.reference(&substitute(name), &actual, line)?)
             }
-            Term::Attribute(name, of) => Pattern::Attribute(name.clone(), self.values(of, line)?),
+            Term::Attribute(name, value_type) => {
+                Pattern::Attribute(name.clone(), self.values(value_type, line)?)
+            }
             Term::Element(name, inner) => {
                 Pattern::Element(name.clone(), Box::new(self.term(inner, args, line)?))
             }
-            Term::Repeated(inner, sign) => {
+            Term::Repeated(inner, quantifier) => {
                 let inner = Box::new(self.term(inner, args, line)?);
-                match sign {
-                    '?' => Pattern::Optional(inner),
-                    '*' => Pattern::Any(inner),
-                    _ => Pattern::AtLeastOne(inner),
+                match quantifier {
+                    Quantifier::Optional => Pattern::Optional(inner),
+                    Quantifier::ZeroOrMore => Pattern::ZeroOrMore(inner),
+                    Quantifier::OneOrMore => Pattern::OneOrMore(inner),
                 }
             }
             Term::Joined(join, terms) => self.joined(*join, terms, args)?,
@@ -76,7 +92,7 @@ impl Resolver<'_> {
         join: Join,
         terms: &[Guarded<Term>],
         args: &Arguments,
-    ) -> Result<Pattern, Mistake> {
+    ) -> Result<Pattern, DescriptionError> {
         let mut parts = Vec::new();
         for term in terms {
             if term.guard.is_none_or(|guard| guard.holds(self.version)) {
@@ -85,7 +101,9 @@ impl Resolver<'_> {
         }
         let line = terms.first().map_or(0, |term| term.line);
         Ok(match (join, parts.len()) {
-            (Join::Choice, 0) => return Err(Mistake::new(line, "nothing is left to choose")),
+            (Join::Choice, 0) => {
+                return Err(DescriptionError::new(line, "nothing is left to choose"));
+            }
             (_, 0) => Pattern::Empty,
             (_, 1) => parts.remove(0),
             (Join::Sequence, _) => Pattern::Sequence(parts),
@@ -94,29 +112,30 @@ impl Resolver<'_> {
         })
     }
 
-    fn values(&self, of: &Type, line: usize) -> Result<Values, Mistake> {
-        match of {
-            Type::Text => Ok(Values::Text),
-            Type::Not(words) => Ok(Values::Not(self.words(words)?.0)),
+    fn values(&self, value_type: &Type, line: usize) -> Result<ValueSet, DescriptionError> {
+        match value_type {
+            Type::Text => Ok(ValueSet::Text),
+            Type::Not(words) => Ok(ValueSet::Not(self.words(words)?.0)),
             Type::Words(words) => {
-                self.words(words).map(|(words, types)| Values::OneOf(words, types))
+                self.words(words).map(|(words, types)| ValueSet::OneOf(words, types))
             }
             Type::Named(name) => match (self.description.types.get(name), Datatype::named(name)) {
                 (Some(words), _) => self.values(&Type::Words(words.clone()), line),
-                (None, Some(datatype)) => Ok(Values::OneOf(Vec::new(), vec![datatype])),
-                (None, None) => Err(Mistake::new(line, format!("{name} is not a type"))),
+                (None, Some(datatype)) => Ok(ValueSet::OneOf(Vec::new(), vec![datatype])),
+                (None, None) => Err(DescriptionError::new(line, format!("{name} is not a type"))),
             },
         }
     }
 
-    fn words(&self, words: &Words) -> Result<(Vec<String>, Vec<Datatype>), Mistake> {
+    fn words(&self, words: &Words) -> Result<(Vec<String>, Vec<Datatype>), DescriptionError> {
         let (mut literals, mut datatypes) = (Vec::new(), Vec::new());
-        let is_there = |word: &&Guarded<Word>| word.guard.is_none_or(|g| g.holds(self.version));
-        for word in words.iter().filter(is_there) {
+        let applies = |word: &&Guarded<Word>| word.guard.is_none_or(|g| g.holds(self.version));
+        for word in words.iter().filter(applies) {
             match &word.inner {
                 Word::Literal(literal) => literals.push(literal.clone()),
                 Word::Datatype(name) => {
-                    let unknown = || Mistake::new(word.line, format!("{name} is not a type"));
+                    let unknown =
+                        || DescriptionError::new(word.line, format!("{name} is not a type"));
                     datatypes.push(Datatype::named(name).ok_or_else(unknown)?);
                 }
             }
@@ -125,6 +144,6 @@ impl Resolver<'_> {
     }
 }
 
-fn arguments(definition: &Definition, given: &[String]) -> Arguments {
-    definition.parameters.iter().cloned().zip(given.iter().cloned()).collect()
+fn arguments(definition: &Definition, actual: &[String]) -> Arguments {
+    definition.parameters.iter().cloned().zip(actual.iter().cloned()).collect()
 }

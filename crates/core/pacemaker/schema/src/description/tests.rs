@@ -2,14 +2,14 @@ use super::*;
 use crate::VERSIONS;
 
 fn fails(text: &str) -> String {
-    try_language(text, Version::new(3, 0)).unwrap_err().to_string()
+    try_definitions(text, Version::new(3, 0)).unwrap_err().to_string()
 }
 
 #[test]
 fn every_version_can_be_read() {
     for version in VERSIONS {
-        let language = language(version);
-        assert!(matches!(language["cib"], Pattern::Element(..)), "{version}");
+        let definitions = definitions(version);
+        assert!(matches!(definitions["cib"], Pattern::Element(..)), "{version}");
     }
 }
 
@@ -41,21 +41,21 @@ fn guards_and_parameters_are_gone() {
         x = @x
         y = @y: (<integer> | INFINITY | +INFINITY)
     ";
-    let language = try_language(text, Version::new(3, 0)).unwrap();
-    let names: Vec<_> = language.keys().map(String::as_str).collect();
+    let definitions = try_definitions(text, Version::new(3, 0)).unwrap();
+    let names: Vec<_> = definitions.keys().map(String::as_str).collect();
     assert_eq!(names, ["cib", "f.x", "f.y", "x", "y"]);
-    let Pattern::Element(_, body) = &language["cib"] else { panic!() };
+    let Pattern::Element(_, body) = &definitions["cib"] else { panic!() };
     let Pattern::Sequence(parts) = &**body else { panic!() };
     let words = |list: &[&str]| list.iter().map(ToString::to_string).collect::<Vec<_>>();
     assert_eq!(
         parts[2..],
-        [Pattern::Attribute("new".into(), Values::OneOf(words(&["a", "b"]), vec![]))]
+        [Pattern::Attribute("new".into(), ValueSet::OneOf(words(&["a", "b"]), vec![]))]
     );
     assert_eq!(
-        language["y"],
+        definitions["y"],
         Pattern::Attribute(
             "y".into(),
-            Values::OneOf(words(&["INFINITY", "+INFINITY"]), vec![Datatype::Integer])
+            ValueSet::OneOf(words(&["INFINITY", "+INFINITY"]), vec![Datatype::Integer])
         )
     );
 }

@@ -1,30 +1,30 @@
-//! From the definitions of a version to the compiled language.
+//! Compiles the definitions of a schema version into a [`Grammar`].
 
 use std::collections::BTreeMap;
 
 use super::pattern::{Arena, AttributeId, Pattern as Compiled, PatternId};
 use super::{Attribute, Element, ElementId, Grammar};
-use crate::description::{Language, Pattern, Values};
+use crate::description::{Definitions, Pattern, ValueSet};
 
-/// The most kinds of values that attributes of one name in one element have: a
-/// bit for each.
-const MOST_KINDS: usize = 32;
+/// An element may declare an attribute several times with different values. A step has one bit for
+/// each declaration.
+const MAX_DECLARATIONS: usize = 32;
 
-pub(super) fn build(language: &Language) -> Grammar {
+pub(super) fn build(definitions: &Definitions) -> Grammar {
     let mut builder = Builder {
-        language,
+        definitions,
         arena: Arena::new(),
         elements: Vec::new(),
         bodies: Vec::new(),
-        known: BTreeMap::new(),
+        element_ids: BTreeMap::new(),
         attributes: Vec::new(),
-        numbers: BTreeMap::new(),
+        attribute_ids: BTreeMap::new(),
     };
     let root = builder.compile(&Pattern::Ref("cib".into()));
-    // Compiling a body finds elements whose bodies are compiled in turn.
+    // Compiling an element's body discovers further elements, which are compiled in turn.
     let mut done = 0;
     while done < builder.bodies.len() {
-        builder.complete(done);
+        builder.compile_body(done);
         done += 1;
     }
     let Compiled::Element(root) = builder.arena.at(root) else {
@@ -40,18 +40,18 @@ pub(super) fn build(language: &Language) -> Grammar {
 }
 
 struct Builder<'a> {
-    language: &'a Language,
+    definitions: &'a Definitions,
     arena: Arena,
     elements: Vec<Element>,
-    /// The description of each element's body.
+    /// The uncompiled body of each element.
     bodies: Vec<Pattern>,
-    known: BTreeMap<(String, Pattern), ElementId>,
+    element_ids: BTreeMap<(String, Pattern), ElementId>,
     attributes: Vec<Attribute>,
-    numbers: BTreeMap<(String, Values), AttributeId>,
+    attribute_ids: BTreeMap<(String, ValueSet), AttributeId>,
 }
 
 impl Builder<'_> {
-    fn complete(&mut self, index: usize) {
+    fn compile_body(&mut self, index: usize) {
         let description = self.bodies[index].clone();
         let is_open = description == Pattern::Anything;
         let body = if is_open { PatternId::EMPTY } else { self.compile(&description) };
@@ -67,8 +67,8 @@ impl Builder<'_> {
             Pattern::Empty => PatternId::EMPTY,
             Pattern::Anything => unreachable!("anything is the whole body of an element"),
             Pattern::Ref(name) => {
-                let language = self.language;
-                self.compile(&language[name])
+                let definitions = self.definitions;
+                self.compile(&definitions[name])
             }
             Pattern::Attribute(name, values) => {
                 let id = self.attribute(name, values);
@@ -85,14 +85,14 @@ impl Builder<'_> {
                 let inner = self.compile(inner);
                 self.arena.optional(inner)
             }
-            Pattern::Any(inner) => {
+            Pattern::ZeroOrMore(inner) => {
                 let inner = self.compile(inner);
-                let some = self.arena.at_least_one(inner);
+                let some = self.arena.one_or_more(inner);
                 self.arena.optional(some)
             }
-            Pattern::AtLeastOne(inner) => {
+            Pattern::OneOrMore(inner) => {
                 let inner = self.compile(inner);
-                self.arena.at_least_one(inner)
+                self.arena.one_or_more(inner)
             }
         }
     }
@@ -107,9 +107,9 @@ impl Builder<'_> {
         parts.into_iter().rev().fold(neutral, |rest, part| join(&mut self.arena, part, rest))
     }
 
-    fn attribute(&mut self, name: &str, values: &Values) -> AttributeId {
+    fn attribute(&mut self, name: &str, values: &ValueSet) -> AttributeId {
         let next = AttributeId::new(self.attributes.len());
-        let id = *self.numbers.entry((name.into(), values.clone())).or_insert(next);
+        let id = *self.attribute_ids.entry((name.into(), values.clone())).or_insert(next);
         if id == next {
             self.attributes.push(Attribute { name: name.into(), values: values.clone() });
         }
@@ -117,8 +117,8 @@ impl Builder<'_> {
     }
 
     fn element(&mut self, name: &str, body: &Pattern) -> ElementId {
-        let next = ElementId(u32::try_from(self.elements.len()).expect("the language is small"));
-        let id = *self.known.entry((name.into(), body.clone())).or_insert(next);
+        let next = ElementId(u32::try_from(self.elements.len()).expect("the schema is small"));
+        let id = *self.element_ids.entry((name.into(), body.clone())).or_insert(next);
         if id == next {
             self.bodies.push(body.clone());
             self.elements.push(Element {
@@ -132,7 +132,8 @@ impl Builder<'_> {
         id
     }
 
-    /// What occurs in a body, not looking into its children.
+    /// Collects the attributes and children that occur in a body, without descending into the
+    /// children.
     fn collect(
         &self,
         id: PatternId,
@@ -143,23 +144,26 @@ impl Builder<'_> {
             Compiled::Nothing | Compiled::Empty => {}
             Compiled::Attribute(attribute) => {
                 let name = &self.attributes[attribute.index()].name;
-                let kinds = attributes.entry(name.clone()).or_default();
-                if !kinds.contains(&attribute) {
-                    kinds.push(attribute);
+                let declarations = attributes.entry(name.clone()).or_default();
+                if !declarations.contains(&attribute) {
+                    declarations.push(attribute);
                 }
-                assert!(kinds.len() <= MOST_KINDS, "{name} has too many kinds of values");
+                assert!(
+                    declarations.len() <= MAX_DECLARATIONS,
+                    "{name} has too many kinds of values"
+                );
             }
             Compiled::Element(element) => {
                 let name = &self.elements[element.0 as usize].name;
                 let other = children.insert(name.clone(), element);
-                // What a child may hold is to depend on its name alone.
+                // Incremental validation needs a child's definition to follow from its name alone.
                 assert!(other.is_none_or(|other| other == element), "{name} is ambiguous");
             }
             Compiled::Sequence(a, b) | Compiled::Interleave(a, b) | Compiled::Choice(a, b) => {
                 self.collect(a, attributes, children);
                 self.collect(b, attributes, children);
             }
-            Compiled::AtLeastOne(inner) => self.collect(inner, attributes, children),
+            Compiled::OneOrMore(inner) => self.collect(inner, attributes, children),
         }
     }
 }

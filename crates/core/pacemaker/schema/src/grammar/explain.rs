@@ -1,49 +1,49 @@
-//! What could have stood where something is wrong, for messages.
+//! Derives from the grammar what was expected, for error messages.
 
 use std::collections::BTreeSet;
 
 use super::pattern::{Pattern, PatternId};
 use super::{ElementId, Grammar, State};
-use crate::description::Values;
+use crate::description::ValueSet;
 
-/// What may come next, by name.
+/// The attributes or children that an element lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Expected {
-    /// Attributes, or children.
     pub(crate) names: BTreeSet<String>,
-    /// Whether all of them are needed, or one of them.
+    /// Whether all of the names are required, as opposed to any one of them.
     pub(crate) all: bool,
 }
 
 impl Grammar {
-    /// Attributes that are missing in a state.
+    /// The attributes that are still required in a state.
     pub(crate) fn missing_attributes(&self, state: State) -> Expected {
-        let all = self.needed(state.0, true);
+        let all = self.required_names(state.0, true);
         self.or_any_of(all, |this, names| this.occurring(state.0, true, names))
     }
 
-    /// Children that are missing in a state.
+    /// The children that are still required in a state.
     pub(crate) fn missing_children(&self, state: State) -> Expected {
-        let all = self.needed(state.0, false);
+        let all = self.required_names(state.0, false);
         self.or_any_of(all, |this, names| this.occurring(state.0, false, names))
     }
 
-    /// Names of the attributes that an element may have at all.
+    /// The names of all attributes that an element may have.
     pub(crate) fn attributes_of(&self, element: ElementId) -> impl Iterator<Item = &str> {
         self.element(element).attributes.keys().map(String::as_str)
     }
 
-    /// Names of the children that an element may have at all.
+    /// The names of all children that an element may have.
     pub(crate) fn children_of(&self, element: ElementId) -> impl Iterator<Item = &str> {
         self.element(element).children.keys().map(String::as_str)
     }
 
-    /// What an attribute may hold, in words.
+    /// A description of the values that an attribute may have.
     pub(crate) fn values_of(&self, element: ElementId, attribute: &str) -> String {
-        let kinds = self.element(element).attributes.get(attribute);
-        let kinds = kinds.into_iter().flatten();
-        let texts: Vec<_> =
-            kinds.map(|kind| described(&self.attributes[kind.index()].values)).collect();
+        let declarations = self.element(element).attributes.get(attribute);
+        let declarations = declarations.into_iter().flatten();
+        let texts: Vec<_> = declarations
+            .map(|declaration| describe_values(&self.attributes[declaration.index()].values))
+            .collect();
         texts.join(", or ")
     }
 
@@ -60,18 +60,20 @@ impl Grammar {
         Expected { names, all: false }
     }
 
-    /// What every way to match a pattern has in it.
-    fn needed(&self, id: PatternId, attributes: bool) -> BTreeSet<String> {
+    /// The attribute names, or else the element names, that every match of the pattern contains.
+    fn required_names(&self, id: PatternId, attributes: bool) -> BTreeSet<String> {
         match self.arena.at(id) {
             Pattern::Nothing | Pattern::Empty => BTreeSet::new(),
             Pattern::Attribute(_) | Pattern::Element(_) => {
                 self.name_at(id, attributes).map(String::from).into_iter().collect()
             }
             Pattern::Sequence(a, b) | Pattern::Interleave(a, b) => {
-                &self.needed(a, attributes) | &self.needed(b, attributes)
+                &self.required_names(a, attributes) | &self.required_names(b, attributes)
             }
-            Pattern::Choice(a, b) => &self.needed(a, attributes) & &self.needed(b, attributes),
-            Pattern::AtLeastOne(inner) => self.needed(inner, attributes),
+            Pattern::Choice(a, b) => {
+                &self.required_names(a, attributes) & &self.required_names(b, attributes)
+            }
+            Pattern::OneOrMore(inner) => self.required_names(inner, attributes),
         }
     }
 
@@ -85,7 +87,7 @@ impl Grammar {
                 self.occurring(a, attributes, names);
                 self.occurring(b, attributes, names);
             }
-            Pattern::AtLeastOne(inner) => self.occurring(inner, attributes, names),
+            Pattern::OneOrMore(inner) => self.occurring(inner, attributes, names),
         }
     }
 
@@ -98,12 +100,12 @@ impl Grammar {
     }
 }
 
-fn described(values: &Values) -> String {
+fn describe_values(values: &ValueSet) -> String {
     match values {
-        Values::Text => "any text".into(),
-        Values::Not(words) => format!("any text except {}", words.join(", ")),
-        Values::OneOf(words, datatypes) => {
-            let datatypes = datatypes.iter().map(|datatype| datatype.described());
+        ValueSet::Text => "any text".into(),
+        ValueSet::Not(words) => format!("any text except {}", words.join(", ")),
+        ValueSet::OneOf(words, datatypes) => {
+            let datatypes = datatypes.iter().map(|datatype| datatype.description());
             let all: Vec<_> = datatypes.chain(words.iter().map(String::as_str)).collect();
             match all.as_slice() {
                 [one] => (*one).to_string(),

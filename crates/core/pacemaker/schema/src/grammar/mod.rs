@@ -1,9 +1,8 @@
-//! The language of a version as states: what may still come in an element.
+//! A schema version as a lazily built automaton.
 //!
-//! A state is a pattern, and each attribute or child leads to the pattern of
-//! what may follow (Brzozowski's derivatives, as James Clark applied them to
-//! RELAX NG). Equal patterns are one number, and each step is computed once,
-//! so that checking an element is a walk through a table that fills itself.
+//! A state is the pattern that the rest of an element must match. Each attribute or child leads to
+//! a new pattern (Brzozowski derivatives, as James Clark applied them to RELAX NG). Patterns are
+//! interned and each transition is cached, so validating an element is mostly table lookups.
 
 mod build;
 mod explain;
@@ -12,18 +11,18 @@ mod pattern;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use crate::datatype::{Datatype, as_word};
-use crate::description::{Values, language};
+use crate::datatype::{Datatype, collapse_space};
+use crate::description::{ValueSet, definitions};
 use crate::{VERSIONS, Version};
 use pattern::{Arena, AttributeId, PatternId};
 
 pub(crate) use explain::Expected;
 
-/// An element of the language: a name at a place.
+/// An element definition. The same name can have different definitions under different parents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct ElementId(u32);
 
-/// What may still come in an element.
+/// The pattern that the rest of an element must match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct State(PatternId);
 
@@ -31,41 +30,41 @@ pub(crate) struct State(PatternId);
 struct Element {
     name: String,
     body: PatternId,
-    /// Whether it may hold anything, which nobody looks at then.
+    /// Whether the element may contain anything, so that its content is not validated.
     is_open: bool,
-    /// Attributes of the body by name: those of one name differ in values.
+    /// The declarations of each attribute. Several of one name differ in their values.
     attributes: BTreeMap<String, Vec<AttributeId>>,
-    /// Children of the body by name.
     children: BTreeMap<String, ElementId>,
 }
 
 #[derive(Clone, Debug)]
 struct Attribute {
     name: String,
-    values: Values,
+    values: ValueSet,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
-    /// One attribute; a bit for each of its kinds of values that admits it.
+    /// An attribute, identified by its first declaration, with a bit for each declaration that
+    /// accepts its value.
     Attribute(AttributeId, u32),
-    /// No more attributes.
+    /// The end of the start tag.
     Close,
     Child(ElementId),
 }
 
-/// Why an attribute is refused.
+/// Why an attribute is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Refused {
-    /// The element never has it.
+pub(crate) enum AttributeError {
+    /// The element does not allow it at all.
     Unknown,
-    /// Its value is of none of the kinds that it may have.
+    /// No declaration accepts its value.
     Value,
-    /// Not together with what was there before it.
+    /// It conflicts with the attributes before it.
     Combination,
 }
 
-/// The language of one version, compiled.
+/// The compiled grammar of one schema version, with its cache of transitions.
 #[derive(Clone, Debug)]
 pub(crate) struct Grammar {
     arena: Arena,
@@ -79,14 +78,14 @@ impl Grammar {
     /// Each version is compiled once in a process, because that costs more than most validations.
     pub(crate) fn new(version: Version) -> Self {
         static COMPILED: [OnceLock<Grammar>; VERSIONS.len()] = [const { OnceLock::new() }; _];
-        let compile = || build::build(&language(version));
+        let compile = || build::build(&definitions(version));
         match VERSIONS.binary_search(&version) {
             Ok(index) => COMPILED[index].get_or_init(compile).clone(),
             Err(_) => compile(),
         }
     }
 
-    /// The element that a document begins with.
+    /// The definition of the root element.
     pub(crate) fn root(&self) -> ElementId {
         self.root
     }
@@ -95,82 +94,86 @@ impl Grammar {
         &self.element(element).name
     }
 
-    /// Whether an element may hold anything.
+    /// Whether an element may contain anything.
     pub(crate) fn is_open(&self, element: ElementId) -> bool {
         self.element(element).is_open
     }
 
-    /// The child of an element that has a name.
+    /// The definition of an element's child with this name.
     pub(crate) fn child(&self, element: ElementId, name: &str) -> Option<ElementId> {
         self.element(element).children.get(name).copied()
     }
 
-    /// Whether an attribute of an element is a name that no other may have.
+    /// Whether an attribute has the type `xs:ID`.
     pub(crate) fn is_id(&self, element: ElementId, attribute: &str) -> bool {
-        self.may_be(element, attribute, Datatype::Id)
+        self.has_datatype(element, attribute, Datatype::Id)
     }
 
-    /// Whether an attribute of an element is a name that some element must have.
+    /// Whether an attribute has the type `xs:IDREF`.
     pub(crate) fn is_reference(&self, element: ElementId, attribute: &str) -> bool {
-        self.may_be(element, attribute, Datatype::IdRef)
+        self.has_datatype(element, attribute, Datatype::IdRef)
     }
 
-    fn may_be(&self, element: ElementId, attribute: &str, datatype: Datatype) -> bool {
-        let kinds = self.element(element).attributes.get(attribute);
-        let is_so = |kind: &AttributeId| match &self.attributes[kind.index()].values {
-            Values::OneOf(_, datatypes) => datatypes.contains(&datatype),
-            Values::Text | Values::Not(_) => false,
-        };
-        kinds.is_some_and(|kinds| kinds.iter().any(is_so))
+    fn has_datatype(&self, element: ElementId, attribute: &str, datatype: Datatype) -> bool {
+        let declarations = self.element(element).attributes.get(attribute);
+        let has_type =
+            |declaration: &AttributeId| match &self.attributes[declaration.index()].values {
+                ValueSet::OneOf(_, datatypes) => datatypes.contains(&datatype),
+                ValueSet::Text | ValueSet::Not(_) => false,
+            };
+        declarations.is_some_and(|declarations| declarations.iter().any(has_type))
     }
 
-    /// The state of an element of which nothing was seen yet.
+    /// The initial state of an element.
     pub(crate) fn begin(&self, element: ElementId) -> State {
         State(self.element(element).body)
     }
 
-    /// The state behind an attribute.
+    /// The state after an attribute.
     pub(crate) fn attribute(
         &mut self,
         element: ElementId,
         state: State,
         name: &str,
         value: &str,
-    ) -> Result<State, Refused> {
-        let kinds = self.element(element).attributes.get(name).ok_or(Refused::Unknown)?;
-        let admits = |kind: &AttributeId| admits(&self.attributes[kind.index()].values, value);
-        let bits = kinds.iter().enumerate().filter(|(_, kind)| admits(kind));
+    ) -> Result<State, AttributeError> {
+        let declarations =
+            self.element(element).attributes.get(name).ok_or(AttributeError::Unknown)?;
+        let accepts = |declaration: &AttributeId| {
+            accepts(&self.attributes[declaration.index()].values, value)
+        };
+        let bits = declarations.iter().enumerate().filter(|(_, declaration)| accepts(declaration));
         let mask = bits.fold(0_u32, |mask, (index, _)| mask | 1 << index);
         if mask == 0 {
-            return Err(Refused::Value);
+            return Err(AttributeError::Value);
         }
-        let first = kinds[0];
+        let first = declarations[0];
         let matching = |this: &Self| {
-            let kinds = &this.element(element).attributes[name];
+            let declarations = &this.element(element).attributes[name];
             let is_set = |index: usize| mask & (1 << index) != 0;
-            kinds.iter().enumerate().filter(|(i, _)| is_set(*i)).map(|(_, k)| *k).collect()
+            declarations.iter().enumerate().filter(|(i, _)| is_set(*i)).map(|(_, k)| *k).collect()
         };
         let next = self.step(state, Step::Attribute(first, mask), |this| {
             let matching: Vec<AttributeId> = matching(this);
             this.arena.after_attribute(state.0, &matching)
         });
-        if next == State(PatternId::NOTHING) { Err(Refused::Combination) } else { Ok(next) }
+        if next == State(PatternId::NOTHING) { Err(AttributeError::Combination) } else { Ok(next) }
     }
 
-    /// The state behind the last attribute; None: one is missing.
+    /// The state after the last attribute, or `None` if a required one is missing.
     pub(crate) fn close(&mut self, state: State) -> Option<State> {
         let next = self.step(state, Step::Close, |this| this.arena.without_attributes(state.0));
         (next != State(PatternId::NOTHING)).then_some(next)
     }
 
-    /// The state behind a child; None: it may not stand there.
+    /// The state after a child, or `None` if the child is not allowed there.
     pub(crate) fn after(&mut self, state: State, child: ElementId) -> Option<State> {
         let next =
             self.step(state, Step::Child(child), |this| this.arena.after_child(state.0, child));
         (next != State(PatternId::NOTHING)).then_some(next)
     }
 
-    /// Whether the element may end here.
+    /// Whether the element is complete in this state.
     pub(crate) fn may_end(&self, state: State) -> bool {
         self.arena.is_nullable(state.0)
     }
@@ -194,14 +197,14 @@ impl Grammar {
     }
 }
 
-fn admits(values: &Values, value: &str) -> bool {
+fn accepts(values: &ValueSet, value: &str) -> bool {
     match values {
-        Values::Text => true,
-        Values::Not(words) => !words.contains(&as_word(value)),
-        Values::OneOf(words, datatypes) => {
-            datatypes.iter().any(|datatype| datatype.admits(value))
+        ValueSet::Text => true,
+        ValueSet::Not(words) => !words.contains(&collapse_space(value)),
+        ValueSet::OneOf(words, datatypes) => {
+            datatypes.iter().any(|datatype| datatype.accepts(value))
                 || words.iter().any(|word| *word == value)
-                || words.contains(&as_word(value))
+                || words.contains(&collapse_space(value))
         }
     }
 }

@@ -1,17 +1,20 @@
-//! Patterns as numbers, and what is left of one after a step.
+//! Interned patterns and their derivatives.
+//!
+//! The constructors normalize their operands, so that equivalent patterns get the same ID and the
+//! number of states stays finite.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ElementId;
 
-/// A pattern. Equal patterns have equal numbers.
+/// An interned pattern. Equal patterns have equal IDs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct PatternId(u32);
 
 impl PatternId {
-    /// Matches nothing at all.
+    /// Matches no input at all (RELAX NG's `notAllowed`).
     pub(super) const NOTHING: Self = Self(0);
-    /// Matches the end.
+    /// Matches only empty input.
     pub(super) const EMPTY: Self = Self(1);
 }
 
@@ -20,7 +23,7 @@ pub(super) struct AttributeId(u32);
 
 impl AttributeId {
     pub(super) fn new(index: usize) -> Self {
-        Self(u32::try_from(index).expect("the language is small"))
+        Self(u32::try_from(index).expect("the schema is small"))
     }
 
     pub(super) fn index(self) -> usize {
@@ -37,21 +40,21 @@ pub(super) enum Pattern {
     Sequence(PatternId, PatternId),
     Interleave(PatternId, PatternId),
     Choice(PatternId, PatternId),
-    AtLeastOne(PatternId),
+    OneOrMore(PatternId),
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Arena {
     patterns: Vec<Pattern>,
     nullable: Vec<bool>,
-    known: BTreeMap<Pattern, PatternId>,
+    ids: BTreeMap<Pattern, PatternId>,
 }
 
 impl Arena {
     pub(super) fn new() -> Self {
-        let mut arena = Self { patterns: Vec::new(), nullable: Vec::new(), known: BTreeMap::new() };
-        arena.number(Pattern::Nothing);
-        arena.number(Pattern::Empty);
+        let mut arena = Self { patterns: Vec::new(), nullable: Vec::new(), ids: BTreeMap::new() };
+        arena.intern(Pattern::Nothing);
+        arena.intern(Pattern::Empty);
         arena
     }
 
@@ -59,12 +62,13 @@ impl Arena {
         self.patterns[id.0 as usize]
     }
 
+    /// Whether the pattern matches empty input.
     pub(super) fn is_nullable(&self, id: PatternId) -> bool {
         self.nullable[id.0 as usize]
     }
 
-    fn number(&mut self, pattern: Pattern) -> PatternId {
-        if let Some(id) = self.known.get(&pattern) {
+    fn intern(&mut self, pattern: Pattern) -> PatternId {
+        if let Some(id) = self.ids.get(&pattern) {
             return *id;
         }
         let id = PatternId(u32::try_from(self.patterns.len()).expect("patterns are few"));
@@ -75,19 +79,19 @@ impl Arena {
                 self.is_nullable(a) && self.is_nullable(b)
             }
             Pattern::Choice(a, b) => self.is_nullable(a) || self.is_nullable(b),
-            Pattern::AtLeastOne(inner) => self.is_nullable(inner),
+            Pattern::OneOrMore(inner) => self.is_nullable(inner),
         });
         self.patterns.push(pattern);
-        self.known.insert(pattern, id);
+        self.ids.insert(pattern, id);
         id
     }
 
     pub(super) fn attribute(&mut self, id: AttributeId) -> PatternId {
-        self.number(Pattern::Attribute(id))
+        self.intern(Pattern::Attribute(id))
     }
 
     pub(super) fn element(&mut self, id: ElementId) -> PatternId {
-        self.number(Pattern::Element(id))
+        self.intern(Pattern::Element(id))
     }
 
     pub(super) fn sequence(&mut self, a: PatternId, b: PatternId) -> PatternId {
@@ -95,12 +99,12 @@ impl Arena {
             (PatternId::NOTHING, _) | (_, PatternId::NOTHING) => PatternId::NOTHING,
             (PatternId::EMPTY, other) | (other, PatternId::EMPTY) => other,
             (a, b) => match self.at(a) {
-                // Nested to the right, so that equal sequences are one.
+                // Nest to the right, so that equal sequences get the same ID.
                 Pattern::Sequence(first, second) => {
                     let rest = self.sequence(second, b);
                     self.sequence(first, rest)
                 }
-                _ => self.number(Pattern::Sequence(a, b)),
+                _ => self.intern(Pattern::Sequence(a, b)),
             },
         }
     }
@@ -115,7 +119,7 @@ impl Arena {
         parts.sort_unstable();
         let mut parts = parts.into_iter().rev();
         let last = parts.next().unwrap_or(PatternId::EMPTY);
-        parts.fold(last, |rest, part| self.number(Pattern::Interleave(part, rest)))
+        parts.fold(last, |rest, part| self.intern(Pattern::Interleave(part, rest)))
     }
 
     fn parts_of_interleave(&self, id: PatternId, parts: &mut Vec<PatternId>) {
@@ -135,7 +139,7 @@ impl Arena {
         self.parts_of_choice(b, &mut parts);
         let mut parts = parts.into_iter().rev();
         let last = parts.next().unwrap_or(PatternId::NOTHING);
-        parts.fold(last, |rest, part| self.number(Pattern::Choice(part, rest)))
+        parts.fold(last, |rest, part| self.intern(Pattern::Choice(part, rest)))
     }
 
     fn parts_of_choice(&self, id: PatternId, parts: &mut BTreeSet<PatternId>) {
@@ -151,10 +155,10 @@ impl Arena {
         }
     }
 
-    pub(super) fn at_least_one(&mut self, inner: PatternId) -> PatternId {
+    pub(super) fn one_or_more(&mut self, inner: PatternId) -> PatternId {
         match self.at(inner) {
-            Pattern::Nothing | Pattern::Empty | Pattern::AtLeastOne(_) => inner,
-            _ => self.number(Pattern::AtLeastOne(inner)),
+            Pattern::Nothing | Pattern::Empty | Pattern::OneOrMore(_) => inner,
+            _ => self.intern(Pattern::OneOrMore(inner)),
         }
     }
 
@@ -162,8 +166,8 @@ impl Arena {
         self.choice(inner, PatternId::EMPTY)
     }
 
-    /// What is left behind an attribute that is any of these. Attributes have no
-    /// order, so both halves of a sequence are looked at.
+    /// The derivative for an attribute that matches any of these declarations. Attributes are
+    /// unordered, so it may match either half of a sequence.
     pub(super) fn after_attribute(&mut self, id: PatternId, any_of: &[AttributeId]) -> PatternId {
         match self.at(id) {
             Pattern::Nothing | Pattern::Empty | Pattern::Element(_) => PatternId::NOTHING,
@@ -190,7 +194,7 @@ impl Arena {
                 let (left, right) = (self.interleave(left, b), self.interleave(a, right));
                 self.choice(left, right)
             }
-            Pattern::AtLeastOne(inner) => {
+            Pattern::OneOrMore(inner) => {
                 let first = self.after_attribute(inner, any_of);
                 let more = self.optional(id);
                 self.sequence(first, more)
@@ -198,7 +202,7 @@ impl Arena {
         }
     }
 
-    /// What is left when no attribute comes any more.
+    /// The derivative for the end of the start tag, after which no attribute can match.
     pub(super) fn without_attributes(&mut self, id: PatternId) -> PatternId {
         match self.at(id) {
             Pattern::Nothing | Pattern::Empty | Pattern::Element(_) => id,
@@ -215,14 +219,14 @@ impl Arena {
                 let (a, b) = (self.without_attributes(a), self.without_attributes(b));
                 self.interleave(a, b)
             }
-            Pattern::AtLeastOne(inner) => {
+            Pattern::OneOrMore(inner) => {
                 let inner = self.without_attributes(inner);
-                self.at_least_one(inner)
+                self.one_or_more(inner)
             }
         }
     }
 
-    /// What is left behind a child.
+    /// The derivative for a child element.
     pub(super) fn after_child(&mut self, id: PatternId, child: ElementId) -> PatternId {
         match self.at(id) {
             Pattern::Nothing | Pattern::Empty | Pattern::Attribute(_) => PatternId::NOTHING,
@@ -251,7 +255,7 @@ impl Arena {
                 let (left, right) = (self.interleave(left, b), self.interleave(a, right));
                 self.choice(left, right)
             }
-            Pattern::AtLeastOne(inner) => {
+            Pattern::OneOrMore(inner) => {
                 let first = self.after_child(inner, child);
                 let more = self.optional(id);
                 self.sequence(first, more)

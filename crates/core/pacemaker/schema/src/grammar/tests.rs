@@ -7,8 +7,12 @@ fn path(grammar: &Grammar, names: &[&str]) -> ElementId {
     names.iter().fold(grammar.root(), |at, name| grammar.child(at, name).expect(name))
 }
 
-/// The state behind attributes, written `name=value`.
-fn with(grammar: &mut Grammar, element: ElementId, attributes: &[&str]) -> Result<State, Refused> {
+/// The state after these attributes, each given as `name=value`.
+fn with(
+    grammar: &mut Grammar,
+    element: ElementId,
+    attributes: &[&str],
+) -> Result<State, AttributeError> {
     let begin = grammar.begin(element);
     attributes.iter().try_fold(begin, |state, attribute| {
         let (name, value) = attribute.split_once('=').unwrap();
@@ -38,10 +42,10 @@ fn alternatives_exclude_each_other() {
     assert_eq!(ends(&["type=t", "class=lsb", "id=a"]), Ok(true), "attributes have no order");
     assert_eq!(ends(&["id=a", "template=t"]), Ok(true));
     assert_eq!(ends(&["id=a", "class=ocf", "type=t"]), Ok(false), "no provider");
-    assert_eq!(ends(&["id=a", "class=lsb", "provider=p"]), Err(Refused::Combination));
-    assert_eq!(ends(&["id=a", "template=t", "type=t"]), Err(Refused::Combination));
-    assert_eq!(ends(&["id=a", "class=what"]), Err(Refused::Value));
-    assert_eq!(ends(&["id=a", "colour=red"]), Err(Refused::Unknown));
+    assert_eq!(ends(&["id=a", "class=lsb", "provider=p"]), Err(AttributeError::Combination));
+    assert_eq!(ends(&["id=a", "template=t", "type=t"]), Err(AttributeError::Combination));
+    assert_eq!(ends(&["id=a", "class=what"]), Err(AttributeError::Value));
+    assert_eq!(ends(&["id=a", "colour=red"]), Err(AttributeError::Unknown));
 }
 
 #[test]

@@ -1,78 +1,55 @@
-//! Old documents made new ones, with Pacemaker's results.
+//! Upgrades a CIB to a newer schema, with the same result as Pacemaker [SCHEMA-6].
 //!
-//! Within one language an upgrade only names a newer version in which the
-//! document is valid as it is. Three steps change it: from 1.3 to 2.0
-//! ([`permissions`]), from 2.10 to 3.0 ([`to_three`]) and from 3.10 to 4.0
-//! ([`to_four`]); the second sees each
-//! set that is given by reference as a set of its own, so that what becomes of
-//! it may depend on where it stands ([`references`]).
+//! Most steps only change `validate-with`, because the document is already valid in the next
+//! version. Three steps transform it: 1.3 to 2.0 ([`permissions`]), 2.10 to 3.0 ([`to_three`]) and 3.10
+//! to 4.0 ([`to_four`]).
 
+mod error;
 mod permissions;
 mod references;
 mod to_four;
 mod to_three;
 
-use std::fmt;
-
 use ha_xml::Document;
 
-use crate::{VERSIONS, Validator, Version, Violation};
+use crate::{VERSIONS, Validator, Version};
 
-/// What an upgrade did.
+pub use error::{TransformError, UpgradeError};
+
+/// The outcome of a successful upgrade.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Upgraded {
-    /// The version before; None: none was named, or an unknown one.
+pub struct UpgradeReport {
+    /// The previous version, or `None` if `validate-with` was missing or unknown.
     pub from: Option<Version>,
-    /// The version now; None: valid in none.
+    /// The resulting version. It equals `from` if nothing was upgraded.
     pub to: Option<Version>,
-    /// What was renamed, moved or dropped, and why, for the log.
+    /// Log messages about what was renamed, moved or dropped.
     pub notes: Vec<String>,
 }
 
-/// A document could not be upgraded; it is as it was.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum UpgradeError {
-    /// It is valid in no version that it may have, with what the last one says.
-    Invalid(Vec<Violation>),
-    /// A step could not be made, and why.
-    Impossible(String),
-}
-
-impl fmt::Display for UpgradeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Invalid(found) => {
-                let first = found.first().map(ToString::to_string).unwrap_or_default();
-                write!(f, "the configuration is not valid in any schema version: {first}")
-            }
-            Self::Impossible(why) => write!(f, "the configuration cannot be upgraded: {why}"),
-        }
-    }
-}
-
-/// Upgrades a document as far as it goes, but not beyond `limit`. One whose
-/// version is the limit or newer stays as it is.
+/// Upgrades a document to the newest version, up to `limit`, in which it is valid. It is left
+/// unchanged if its version is already `limit` or newer, or if it disables validation.
 ///
 /// Source: `cibadmin --upgrade` (2.1.5 and 2.1.9).
 ///
 /// # Errors
-/// The document is as it was.
-pub fn upgrade(document: &mut Document, limit: Version) -> Result<Upgraded, UpgradeError> {
+/// If no upgrade is possible. The document is then unchanged.
+pub fn upgrade(document: &mut Document, limit: Version) -> Result<UpgradeReport, UpgradeError> {
     let named = document.root().attr("validate-with");
     let from = named.and_then(Version::named).filter(|version| VERSIONS.contains(version));
-    let mut done = Upgraded { from, to: from, notes: Vec::new() };
+    let mut report = UpgradeReport { from, to: from, notes: Vec::new() };
     if from.is_some_and(|from| from >= limit) || named.is_some_and(crate::disables_validation) {
-        return Ok(done);
+        return Ok(report);
     }
-    let mut work = document.snapshot();
+    let mut upgraded = document.snapshot();
     let mut best = None;
     let mut failure = None;
     let reachable = VERSIONS.into_iter().filter(|v| Some(*v) >= from && *v <= limit);
     for version in reachable {
-        match Validator::new(version).validate(&work) {
+        match Validator::new(version).validate(&upgraded) {
             Err(_) if best.is_some() => break,
-            Err(found) => {
-                failure.get_or_insert(UpgradeError::Invalid(found));
+            Err(violations) => {
+                failure.get_or_insert(UpgradeError::Invalid(violations));
                 continue;
             }
             Ok(_) => best = Some(version),
@@ -80,8 +57,8 @@ pub fn upgrade(document: &mut Document, limit: Version) -> Result<Upgraded, Upgr
         if version == limit {
             break;
         }
-        match step(&work, version, &mut done.notes) {
-            Ok(Some(next)) => work = next,
+        match transform(&upgraded, version, &mut report.notes) {
+            Ok(Some(next)) => upgraded = next,
             Ok(None) => {}
             Err(error) => {
                 failure = Some(error);
@@ -93,35 +70,35 @@ pub fn upgrade(document: &mut Document, limit: Version) -> Result<Upgraded, Upgr
         return Err(failure.unwrap_or_else(|| UpgradeError::Invalid(Vec::new())));
     };
     if from.is_none_or(|from| best > from) {
-        let root = work.root().id();
-        // The name of a version is a value that always fits.
-        let _ = work.set_attr(root, "validate-with", &best.name());
-        done.to = Some(best);
+        let root = upgraded.root().id();
+        // This cannot fail, because a version's name is a valid attribute value.
+        let _ = upgraded.set_attr(root, "validate-with", &best.name());
+        report.to = Some(best);
     } else if let Some(failure) = failure {
         return Err(failure);
     }
-    *document = work;
-    Ok(done)
+    *document = upgraded;
+    Ok(report)
 }
 
-/// Converts a document of a schema from 3.0 to 3.10 that uses syntax which 4.0 refuses, as
+/// Converts a document of a schema from 3.0 to 3.10 that uses syntax which 4.0 rejects, as
 /// Pacemaker 3 does before it reads a CIB. Returns `None` if there is nothing to convert.
 ///
 /// # Errors
-/// The conversion has no valid result.
+/// If the conversion has no valid result.
 pub fn without_legacy_syntax(
     document: &Document,
     notes: &mut Vec<String>,
 ) -> Result<Option<Document>, UpgradeError> {
     match document.root().attr("validate-with").and_then(Version::named) {
-        Some(Version { major: 3, .. }) => step(document, Version::V3_10, notes),
+        Some(Version { major: 3, .. }) => transform(document, Version::V3_10, notes),
         _ => Ok(None),
     }
 }
 
-/// The step out of a version, where it takes one; nothing where the next
-/// version takes the document as it is.
-fn step(
+/// Transforms a document of `version` for the next version. Returns `None` if that step has no
+/// transformation, or if the document is already valid in the next version.
+fn transform(
     document: &Document,
     version: Version,
     notes: &mut Vec<String>,
@@ -136,27 +113,29 @@ fn step(
     if validator.validate(document).is_ok() {
         return Ok(None);
     }
-    let mut work = document.snapshot();
-    let mut said = Vec::new();
-    let made = match next.major {
-        2 => permissions::upgrade(&mut work),
-        3 => three(&mut work, &mut said),
-        _ => to_four::convert(document, &mut said).map(|converted| work = converted),
+    let mut upgraded = document.snapshot();
+    let mut step_notes = Vec::new();
+    let result = match next.major {
+        2 => permissions::upgrade(&mut upgraded).map_err(TransformError::Edit),
+        3 => transform_to_three(&mut upgraded, &mut step_notes),
+        _ => to_four::convert(document, &mut step_notes).map(|converted| upgraded = converted),
     };
-    made.map_err(UpgradeError::Impossible)?;
-    let root = work.root().id();
-    let _ = work.set_attr(root, "validate-with", &next.name());
-    if let Err(found) = validator.validate(&work) {
-        let first = found.first().map(ToString::to_string).unwrap_or_default();
-        let why = format!("converting {version} to {next} gives an invalid result: {first}");
-        return Err(UpgradeError::Impossible(why));
+    result.map_err(UpgradeError::Impossible)?;
+    let root = upgraded.root().id();
+    let _ = upgraded.set_attr(root, "validate-with", &next.name());
+    if let Err(violations) = validator.validate(&upgraded) {
+        let error = TransformError::InvalidResult { from: version, to: next, violations };
+        return Err(UpgradeError::Impossible(error));
     }
-    notes.append(&mut said);
-    Ok(Some(work))
+    notes.append(&mut step_notes);
+    Ok(Some(upgraded))
 }
 
-fn three(document: &mut Document, notes: &mut Vec<String>) -> Result<(), String> {
-    references::unfold(document)?;
-    to_three::upgrade(document, notes).map_err(|error| error.to_string())?;
-    references::fold(document)
+fn transform_to_three(
+    document: &mut Document,
+    notes: &mut Vec<String>,
+) -> Result<(), TransformError> {
+    references::expand(document)?;
+    to_three::upgrade(document, notes)?;
+    references::restore(document)
 }

@@ -1,26 +1,25 @@
-//! From 1.3 to 2.0: access control lists.
+//! The transformation from schema 1.3 to 2.0, which concerns only ACLs.
 //!
-//! Permissions of a user become those of a role of his own; `read`, `write` and
-//! `deny` become one element with a kind.
+//! Each `acl_user` becomes an `acl_target`, and its own permissions move to a generated role.
+//! `read`, `write` and `deny` become `acl_permission` elements with a `kind`.
 
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 
-pub(super) fn upgrade(document: &mut Document) -> Result<(), String> {
+pub(super) fn upgrade(document: &mut Document) -> Result<(), EditError> {
     let old = document.snapshot();
     let acls = old.root().child("configuration").and_then(|node| node.child("acls"));
     let Some(acls) = acls else { return Ok(()) };
     for user in acls.elements() {
-        let changed = match user.name() {
-            "acl_user" => of_user(document, acls.id(), user),
-            "acl_role" => of_role(document, user),
-            _ => Ok(()),
-        };
-        changed.map_err(|error| error.to_string())?;
+        match user.name() {
+            "acl_user" => convert_user(document, acls.id(), user)?,
+            "acl_role" => convert_role(document, user)?,
+            _ => {}
+        }
     }
     Ok(())
 }
 
-fn of_role(document: &mut Document, role: NodeRef<'_>) -> Result<(), EditError> {
+fn convert_role(document: &mut Document, role: NodeRef<'_>) -> Result<(), EditError> {
     for permission in role.elements() {
         add_permission(document, role.id(), Some(permission.id()), permission)?;
         document.remove(permission.id())?;
@@ -28,7 +27,7 @@ fn of_role(document: &mut Document, role: NodeRef<'_>) -> Result<(), EditError> 
     Ok(())
 }
 
-fn of_user(document: &mut Document, acls: NodeId, user: NodeRef<'_>) -> Result<(), EditError> {
+fn convert_user(document: &mut Document, acls: NodeId, user: NodeRef<'_>) -> Result<(), EditError> {
     let target = document.insert_element(acls, Some(user.id()), "acl_target")?;
     for attr in user.attrs() {
         document.set_attr(target, attr.name, attr.value)?;
@@ -42,11 +41,11 @@ fn of_user(document: &mut Document, acls: NodeId, user: NodeRef<'_>) -> Result<(
         }
     }
     if roles.is_empty() && user.elements().next().is_some() {
-        let own = format!("auto-{id}");
+        let role_id = format!("auto-{id}");
         let reference = document.add_element(target, "role")?;
-        document.set_attr(reference, "id", &own)?;
+        document.set_attr(reference, "id", &role_id)?;
         let role = document.insert_element(acls, Some(user.id()), "acl_role")?;
-        document.set_attr(role, "id", &own)?;
+        document.set_attr(role, "id", &role_id)?;
         for permission in user.elements() {
             add_permission(document, role, None, permission)?;
         }
@@ -54,8 +53,9 @@ fn of_user(document: &mut Document, acls: NodeId, user: NodeRef<'_>) -> Result<(
     document.remove(user.id())
 }
 
-/// A `read`, `write` or `deny` in its new form. It names an element or a kind
-/// of elements or a path; an attribute besides stays where that has one.
+/// Converts a `read`, `write` or `deny` element. It selects by ID, by element name or by XPath. An
+/// `attribute` is kept with an element name, becomes a predicate of an XPath, and is dropped with
+/// an ID.
 fn add_permission(
     document: &mut Document,
     role: NodeId,

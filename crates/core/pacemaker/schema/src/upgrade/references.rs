@@ -1,39 +1,39 @@
-//! Sets that are given by reference, as sets of their own for as long as an
-//! upgrade looks at them.
+//! Temporarily expands `id-ref` attribute sets for the transformation to 3.0, which treats a set
+//! differently depending on where it is used.
 //!
-//! [`unfold`] puts a copy in the place of each reference, with ids that tell
-//! where it came from; [`fold`] puts the reference back where the copy still
-//! equals the set that it is a copy of.
+//! [`expand`] replaces each reference with a copy whose IDs record the original. [`restore`] turns
+//! a copy back into a reference if it still equals the original.
 
 use ha_xml::{Document, NodeId, NodeRef};
 
+use super::TransformError;
+
 const SETS: [&str; 3] = ["cluster_property_set", "instance_attributes", "meta_attributes"];
-/// Before the id of a copied set, as Pacemaker has it: it stays where a copy
-/// stays.
-const OF_SET: &str = "_cibtr-2_";
+/// Pacemaker's prefix for the ID of a copied set. It remains in the result if the copy does.
+const COPY_PREFIX: &str = "_cibtr-2_";
 
 fn sets<'d>(document: &'d Document) -> impl Iterator<Item = NodeRef<'d>> {
     let all = document.root().descendants();
     all.filter(|node| node.is_element() && SETS.contains(&node.name()))
 }
 
-/// The one set of a name that has an id.
+/// All sets with this element name and ID.
 fn originals<'d>(document: &'d Document, name: &str, id: &str) -> Vec<NodeRef<'d>> {
     sets(document).filter(|set| set.name() == name && set.xml_id() == Some(id)).collect()
 }
 
-pub(super) fn unfold(document: &mut Document) -> Result<(), String> {
+pub(super) fn expand(document: &mut Document) -> Result<(), TransformError> {
     let old = document.snapshot();
     for set in sets(&old) {
         let Some(id) = set.attr("id-ref") else { continue };
         let [original] = originals(&old, set.name(), id)[..] else {
-            return Err(format!(
-                "{} refers to {id}, which is not the ID of exactly one {}",
-                set.path(),
-                set.name()
-            ));
+            return Err(TransformError::UnresolvedReference {
+                path: set.path(),
+                id: id.to_owned(),
+                element: set.name().to_owned(),
+            });
         };
-        copy(document, set.id(), original, id).map_err(|error| error.to_string())?;
+        copy(document, set.id(), original, id)?;
     }
     Ok(())
 }
@@ -45,7 +45,7 @@ fn copy(
     id: &str,
 ) -> Result<(), ha_xml::EditError> {
     document.clear_attrs(into);
-    document.set_attr(into, "id", &format!("{OF_SET}{id}"))?;
+    document.set_attr(into, "id", &format!("{COPY_PREFIX}{id}"))?;
     for attr in original.attrs().filter(|attr| attr.name != "id") {
         document.set_attr(into, attr.name, attr.value)?;
     }
@@ -56,23 +56,23 @@ fn copy(
     let ids: Vec<_> =
         inside.filter_map(|node| Some((node.id(), node.xml_id()?.to_string()))).collect();
     for (node, inner) in ids {
-        document.set_attr(node, "id", &format!("_{OF_SET}{id}__{inner}"))?;
+        document.set_attr(node, "id", &format!("_{COPY_PREFIX}{id}__{inner}"))?;
     }
     Ok(())
 }
 
-pub(super) fn fold(document: &mut Document) -> Result<(), String> {
+pub(super) fn restore(document: &mut Document) -> Result<(), TransformError> {
     let old = document.snapshot();
     for set in sets(&old) {
-        let Some(id) = set.xml_id().and_then(|id| id.strip_prefix(OF_SET)) else { continue };
+        let Some(id) = set.xml_id().and_then(|id| id.strip_prefix(COPY_PREFIX)) else { continue };
         match originals(&old, set.name(), id)[..] {
-            // It went with the upgrade; the copy stays.
+            // The upgrade removed the original, so the copy stays.
             [] => {}
             [original] if are_equal(original, set) => {
-                collapse(document, set.id(), id).map_err(|error| error.to_string())?;
+                collapse(document, set.id(), id)?;
             }
             [_] => {}
-            _ => return Err(format!("several sets have the ID {id}")),
+            _ => return Err(TransformError::AmbiguousSet { id: id.to_owned() }),
         }
     }
     Ok(())
@@ -87,28 +87,28 @@ fn collapse(document: &mut Document, set: NodeId, id: &str) -> Result<(), ha_xml
     document.set_attr(set, "id-ref", id).map(drop)
 }
 
-/// The same but for ids, down to the last comment.
+/// Whether two subtrees are equal apart from their IDs. Comments count too.
 fn are_equal(a: NodeRef<'_>, b: NodeRef<'_>) -> bool {
     let (mut inside_a, mut inside_b) = (a.descendants(), b.descendants());
-    let base = |node: NodeRef<'_>| node.ancestors().count();
-    let (depth_a, depth_b) = (base(a), base(b));
-    let alike = |a: NodeRef<'_>, b: NodeRef<'_>| {
-        let others = |node: NodeRef<'_>| {
+    let depth = |node: NodeRef<'_>| node.ancestors().count();
+    let (depth_a, depth_b) = (depth(a), depth(b));
+    let nodes_equal = |a: NodeRef<'_>, b: NodeRef<'_>| {
+        let attrs_without_id = |node: NodeRef<'_>| {
             let attrs = node.attrs().filter(|attr| attr.name != "id");
             attrs.map(|attr| (attr.name.to_string(), attr.value.to_string())).collect::<Vec<_>>()
         };
         a.name() == b.name()
             && a.content() == b.content()
-            && others(a) == others(b)
-            && base(a) - depth_a == base(b) - depth_b
+            && attrs_without_id(a) == attrs_without_id(b)
+            && depth(a) - depth_a == depth(b) - depth_b
     };
-    if !alike(a, b) {
+    if !nodes_equal(a, b) {
         return false;
     }
     loop {
         match (inside_a.next(), inside_b.next()) {
             (None, None) => return true,
-            (Some(a), Some(b)) if alike(a, b) => {}
+            (Some(a), Some(b)) if nodes_equal(a, b) => {}
             _ => return false,
         }
     }

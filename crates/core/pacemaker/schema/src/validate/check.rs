@@ -1,74 +1,78 @@
-//! One element at a time: its attributes, its children and their order.
+//! Validates single elements: their attributes, and the names and order of their children.
 
 use ha_xml::{Kind, NodeRef};
 
-use super::{MOST_VIOLATIONS, Rule, Violation};
-use crate::grammar::{ElementId, Expected, Grammar, Refused, State};
+use super::{MAX_VIOLATIONS, Violation, ViolationKind};
+use crate::grammar::{AttributeError, ElementId, Expected, Grammar, State};
 
-/// An element as messages name it: `primitive vip`.
-fn named(node: NodeRef<'_>) -> String {
+/// An element as messages name it, such as `primitive vip`.
+fn element_label(node: NodeRef<'_>) -> String {
     match node.xml_id() {
         Some(id) => format!("{} {id}", node.name()),
         None => node.name().into(),
     }
 }
 
-pub(super) struct Check<'c> {
+pub(super) struct ElementChecker<'c> {
     pub(super) grammar: &'c mut Grammar,
-    pub(super) found: Vec<Violation>,
+    pub(super) violations: Vec<Violation>,
 }
 
-impl Check<'_> {
+impl ElementChecker<'_> {
     fn is_full(&self) -> bool {
-        self.found.len() >= MOST_VIOLATIONS
+        self.violations.len() >= MAX_VIOLATIONS
     }
 
-    fn tell(&mut self, node: NodeRef<'_>, attribute: Option<&str>, what: impl Into<String>) {
+    fn report(&mut self, node: NodeRef<'_>, attribute: Option<&str>, message: impl Into<String>) {
         if !self.is_full() {
-            self.found.push(Violation::new(node, Rule::Language, attribute, what));
+            self.violations.push(Violation::new(node, ViolationKind::Grammar, attribute, message));
         }
     }
 }
 
-impl<'c> Check<'c> {
-    /// Checks an element and all in it.
-    pub(super) fn all<'d>(
+impl<'c> ElementChecker<'c> {
+    /// Validates a subtree, and calls `visit` for each element that has a definition.
+    pub(super) fn check_subtree<'d>(
         &mut self,
         top: NodeRef<'d>,
         element: ElementId,
-        mut also: impl FnMut(&mut Check<'c>, NodeRef<'d>, ElementId),
+        mut visit: impl FnMut(&mut ElementChecker<'c>, NodeRef<'d>, ElementId),
     ) {
-        let mut open = vec![(top, element)];
-        while let Some((node, element)) = open.pop() {
+        let mut pending = vec![(top, element)];
+        while let Some((node, element)) = pending.pop() {
             if self.is_full() {
                 return;
             }
-            self.one(node, element);
-            also(self, node, element);
+            self.check_element(node, element);
+            visit(self, node, element);
             if self.grammar.is_open(element) {
                 continue;
             }
-            let from = open.len();
+            let from = pending.len();
             for child in node.elements() {
-                // One that is not known here was told of with its parent.
+                // An unknown child has already been reported with its parent.
                 if let Some(element) = self.grammar.child(element, child.name()) {
-                    open.push((child, element));
+                    pending.push((child, element));
                 }
             }
-            open[from..].reverse();
+            pending[from..].reverse();
         }
     }
 
-    /// Checks an element's attributes, and which children it has in which order.
-    pub(super) fn one(&mut self, node: NodeRef<'_>, element: ElementId) {
+    /// Validates an element's attributes and its sequence of children, but not their content.
+    pub(super) fn check_element(&mut self, node: NodeRef<'_>, element: ElementId) {
         if self.grammar.is_open(element) {
             return;
         }
         let Some(state) = self.attributes(node, element) else { return };
         let Some(state) = self.children(node, element, state) else { return };
         if !self.grammar.may_end(state) {
-            let missing = listed(&self.grammar.missing_children(state), "");
-            self.tell(node, None, format!("{} lacks child element {missing}", named(node)));
+            let missing = join_names(&self.grammar.missing_children(state), "");
+            self.report(
+                node,
+                None,
+                format!("{} lacks child element {missing}", element_label(node)),
+            );
         }
     }
 
@@ -77,42 +81,43 @@ impl<'c> Check<'c> {
         for attr in node.attrs() {
             match self.grammar.attribute(element, state, attr.name, attr.value) {
                 Ok(next) => state = next,
-                Err(refused) => {
-                    let what = self.refused(node, element, (attr.name, attr.value), refused);
-                    self.tell(node, Some(attr.name), what);
+                Err(error) => {
+                    let message =
+                        self.attribute_message(node, element, (attr.name, attr.value), error);
+                    self.report(node, Some(attr.name), message);
                     return None;
                 }
             }
         }
         let closed = self.grammar.close(state);
         if closed.is_none() {
-            let missing = listed(&self.grammar.missing_attributes(state), "attribute ");
-            self.tell(node, None, format!("{} lacks {missing}", named(node)));
+            let missing = join_names(&self.grammar.missing_attributes(state), "attribute ");
+            self.report(node, None, format!("{} lacks {missing}", element_label(node)));
         }
         closed
     }
 
-    fn refused(
+    fn attribute_message(
         &self,
         node: NodeRef<'_>,
         element: ElementId,
         (name, value): (&str, &str),
-        refused: Refused,
+        error: AttributeError,
     ) -> String {
-        let owner = named(node);
-        match refused {
-            Refused::Unknown => {
+        let owner = element_label(node);
+        match error {
+            AttributeError::Unknown => {
                 let known: Vec<_> = self.grammar.attributes_of(element).collect();
                 let known = if known.is_empty() { "none".into() } else { known.join(", ") };
                 format!("Invalid attribute {name} for element {owner} (allowed: {known})")
             }
-            Refused::Value => {
-                let right = self.grammar.values_of(element, name);
+            AttributeError::Value => {
+                let allowed = self.grammar.values_of(element, name);
                 format!(
-                    "Invalid value \"{value}\" of attribute {name} of {owner}: it must be {right}"
+                    "Invalid value \"{value}\" of attribute {name} of {owner}: it must be {allowed}"
                 )
             }
-            Refused::Combination => {
+            AttributeError::Combination => {
                 let others: Vec<_> = node.attrs().take_while(|a| a.name != name).collect();
                 let others = others.iter().map(|a| format!("{}=\"{}\"", a.name, a.value));
                 let others = others.collect::<Vec<_>>().join(" ");
@@ -127,14 +132,18 @@ impl<'c> Check<'c> {
         element: ElementId,
         mut state: State,
     ) -> Option<State> {
-        // Lists of hundreds of equal children take the same step again and again.
+        // Cache the last transition, because a long list of siblings repeats it.
         let mut last: Option<(ha_xml::Name, State, State)> = None;
         for child in node.children() {
             match child.kind() {
                 Kind::Comment => continue,
                 Kind::Text | Kind::CData => {
                     if !child.content().trim_matches([' ', '\t', '\r', '\n']).is_empty() {
-                        self.tell(node, None, format!("{} must not contain text", named(node)));
+                        self.report(
+                            node,
+                            None,
+                            format!("{} must not contain text", element_label(node)),
+                        );
                         return None;
                     }
                     continue;
@@ -150,8 +159,8 @@ impl<'c> Check<'c> {
             let next = self.grammar.child(element, child.name());
             let next = next.and_then(|child| self.grammar.after(state, child));
             let Some(next) = next else {
-                let what = self.misplaced(node, element, child);
-                self.tell(child, None, what);
+                let message = self.misplaced_message(node, element, child);
+                self.report(child, None, message);
                 return None;
             };
             last = Some((child.name_number(), state, next));
@@ -160,23 +169,28 @@ impl<'c> Check<'c> {
         Some(state)
     }
 
-    fn misplaced(&self, node: NodeRef<'_>, element: ElementId, child: NodeRef<'_>) -> String {
-        let (owner, child_named) = (named(node), named(child));
+    fn misplaced_message(
+        &self,
+        node: NodeRef<'_>,
+        element: ElementId,
+        child: NodeRef<'_>,
+    ) -> String {
+        let (owner, child_label) = (element_label(node), element_label(child));
         if self.grammar.child(element, child.name()).is_some() {
             return format!(
-                "{child_named} is not allowed at this position in {owner}: it occurs too often, \
+                "{child_label} is not allowed at this position in {owner}: it occurs too often, \
                  is out of order, or conflicts with the attributes of {}",
                 node.name()
             );
         }
         let known: Vec<_> = self.grammar.children_of(element).collect();
         let known = if known.is_empty() { "no elements".into() } else { known.join(", ") };
-        format!("Did not expect element {child_named} there: {owner} may contain {known}")
+        format!("Did not expect element {child_label} there: {owner} may contain {known}")
     }
 }
 
-/// `attribute a`, `attributes a, b`, or `one of a, b`.
-fn listed(expected: &Expected, kind: &str) -> String {
+/// Joins the names with `and` or `or`, after the prefix `kind`.
+fn join_names(expected: &Expected, kind: &str) -> String {
     let names: Vec<_> = expected.names.iter().map(String::as_str).collect();
     match (names.as_slice(), expected.all) {
         ([one], _) => format!("{kind}{one}"),

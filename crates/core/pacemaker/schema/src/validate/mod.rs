@@ -1,4 +1,4 @@
-//! Whether a document is of the language, and what is wrong if not.
+//! Validates a whole document, or only a change to one.
 
 mod check;
 mod names;
@@ -12,61 +12,60 @@ use ha_xml::{Changes, Document, NodeId, NodeRef};
 
 use crate::Version;
 use crate::grammar::{ElementId, Grammar};
-use check::Check;
+use check::ElementChecker;
 
 pub use names::{Names, NamesChange};
 
-/// How many violations are told; who has more has another problem.
-pub const MOST_VIOLATIONS: usize = 50;
+/// Validation stops after this many violations.
+pub const MAX_VIOLATIONS: usize = 50;
 
-/// What a violation is against.
+/// The kind of requirement that is violated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rule {
-    /// The language: elements, attributes, values, their order.
-    Language,
-    /// No two elements have one id.
+pub enum ViolationKind {
+    /// The grammar: elements, attributes, their values and their order.
+    Grammar,
+    /// IDs must be unique.
     UniqueId,
-    /// What is referred to is there.
+    /// A reference must name an existing ID.
     Reference,
 }
 
-/// Something in a document that the schema does not allow.
+/// A validation error.
 ///
-/// Its text begins as libxml2's does, since crmsh reads that; what follows says
-/// which element it is, what is wrong with it and what would be right.
+/// Its text begins like libxml2's, because crmsh parses that [SCHEMA-5]. The rest names the
+/// element, the error, and what is allowed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The element.
+    /// The invalid element.
     pub node: NodeId,
-    /// What it violates.
-    pub rule: Rule,
-    /// Its line in the text that the document was parsed from.
+    pub kind: ViolationKind,
+    /// The element's line in the source, if it was parsed from text.
     pub line: Option<u32>,
     /// The element's name.
     pub element: String,
-    /// Its id.
+    /// The element's `id`.
     pub id: Option<String>,
-    /// The attribute, when it is about one.
+    /// The attribute, if the error concerns one.
     pub attribute: Option<String>,
-    /// What is wrong, and what would be right.
-    pub what: String,
+    /// The error and what is allowed, without libxml2's prefix.
+    pub message: String,
 }
 
 impl Violation {
     fn new(
         node: NodeRef<'_>,
-        rule: Rule,
+        kind: ViolationKind,
         attribute: Option<&str>,
-        what: impl Into<String>,
+        message: impl Into<String>,
     ) -> Self {
         Self {
             node: node.id(),
-            rule,
+            kind,
             line: node.line(),
             element: node.name().into(),
             id: node.xml_id().map(Into::into),
             attribute: attribute.map(Into::into),
-            what: what.into(),
+            message: message.into(),
         }
     }
 }
@@ -76,17 +75,17 @@ impl fmt::Display for Violation {
         if let Some(line) = self.line {
             write!(f, "Entity: line {line}: ")?;
         }
-        let kind = match self.rule {
-            Rule::Language | Rule::UniqueId => "Relax-NG validity error",
-            Rule::Reference => "validity error",
+        let kind = match self.kind {
+            ViolationKind::Grammar | ViolationKind::UniqueId => "Relax-NG validity error",
+            ViolationKind::Reference => "validity error",
         };
-        write!(f, "element {}: {kind} : {}", self.element, self.what)
+        write!(f, "element {}: {kind} : {}", self.element, self.message)
     }
 }
 
-/// Checks documents against one version of the schema.
+/// Validates documents against one schema version.
 ///
-/// It gets faster with use: each step from state to state is computed once.
+/// Reuse a validator where possible, because it caches the grammar's transitions.
 #[derive(Clone, Debug)]
 pub struct Validator {
     version: Version,
@@ -94,106 +93,105 @@ pub struct Validator {
 }
 
 impl Validator {
-    /// For one of [`crate::VERSIONS`].
+    /// `version` should be one of [`crate::VERSIONS`].
     pub fn new(version: Version) -> Self {
         Self { version, grammar: Grammar::new(version) }
     }
 
-    /// The version that it checks.
     pub fn version(&self) -> Version {
         self.version
     }
 
-    /// Checks a whole document. Its names are what [`Self::validate_changes`]
-    /// wants to know of it.
+    /// Validates a whole document, and returns the ID counts that [`Self::validate_changes`] needs.
     ///
     /// # Errors
-    /// All that is wrong, in document order, up to [`MOST_VIOLATIONS`].
-    /// References are looked at only when everything else is right, as
-    /// libxml2 does.
+    /// The violations in document order, up to [`MAX_VIOLATIONS`]. As in libxml2, broken references
+    /// are reported only if there is no other error.
     pub fn validate(&mut self, document: &Document) -> Result<Names, Vec<Violation>> {
         let root = document.root();
         let element = self.grammar.root();
         if !root.is(self.grammar.name(element)) {
-            let what = format!("The root element is {}, not cib", root.name());
-            return Err(vec![Violation::new(root, Rule::Language, None, what)]);
+            let message = format!("The root element is {}, not cib", root.name());
+            return Err(vec![Violation::new(root, ViolationKind::Grammar, None, message)]);
         }
-        let mut check = Check { grammar: &mut self.grammar, found: Vec::new() };
+        let mut checker = ElementChecker { grammar: &mut self.grammar, violations: Vec::new() };
         let mut change = NamesChange::default();
-        check.all(root, element, |check, node, element| change.add(check.grammar, node, element));
-        let found = check.found;
-        let names = Names::default();
-        self.judge(found, &names, change, document).map(|change| {
-            let mut names = names;
-            names.apply(change);
-            names
+        checker.check_subtree(root, element, |checker, node, element| {
+            change.add(checker.grammar, node, element);
+        });
+        let violations = checker.violations;
+        let ids = Names::default();
+        self.check_ids(violations, &ids, change, document).map(|change| {
+            let mut ids = ids;
+            ids.apply(change);
+            ids
         })
     }
 
-    /// Checks what a change did to a document that was right before, at the
-    /// cost of what the change touched and of the lists that it stands in.
-    /// `names` are those of the document before; apply the result to them
-    /// when the change stands.
+    /// Validates a change to a document that was valid before it [SCHEMA-4]. The cost is
+    /// proportional to the touched elements and their lists of siblings.
     ///
-    /// When the change gave the document another schema, the whole document
-    /// must be validated instead.
+    /// `ids` are the counts of the old document. Apply the result to them if the change is
+    /// committed. If the change selects another schema, validate the whole document instead.
     ///
     /// # Errors
     /// As [`Self::validate`].
     pub fn validate_changes(
         &mut self,
-        names: &Names,
+        ids: &Names,
         after: &Document,
         changes: &Changes,
     ) -> Result<NamesChange, Vec<Violation>> {
         let touched = Touched::of(changes, after);
-        let mut check = Check { grammar: &mut self.grammar, found: Vec::new() };
+        let mut checker = ElementChecker { grammar: &mut self.grammar, violations: Vec::new() };
         let mut change = NamesChange::default();
         for node in &touched.created {
-            if let Some(element) = definition(check.grammar, *node) {
-                let add =
-                    |check: &mut Check<'_>, node, element| change.add(check.grammar, node, element);
-                check.all(*node, element, add);
+            if let Some(element) = definition(checker.grammar, *node) {
+                let add = |checker: &mut ElementChecker<'_>, node, element| {
+                    change.add(checker.grammar, node, element);
+                };
+                checker.check_subtree(*node, element, add);
             }
         }
-        for node in &touched.again {
-            if let Some(element) = definition(check.grammar, *node) {
-                check.one(*node, element);
+        for node in &touched.modified {
+            if let Some(element) = definition(checker.grammar, *node) {
+                checker.check_element(*node, element);
             }
         }
-        let found = check.found;
+        let violations = checker.violations;
         for node in &touched.deleted {
             change.remove_all(&self.grammar, *node);
         }
         for node in changes.with_attrs_changed(after) {
             change.replace(&self.grammar, changes.before().node(node.id()), node);
         }
-        self.judge(found, names, change, after)
+        self.check_ids(violations, ids, change, after)
     }
 
-    fn judge(
+    /// Adds the violations of duplicate IDs and broken references.
+    fn check_ids(
         &self,
-        mut found: Vec<Violation>,
-        names: &Names,
+        mut violations: Vec<Violation>,
+        ids: &Names,
         change: NamesChange,
         document: &Document,
     ) -> Result<NamesChange, Vec<Violation>> {
-        found.extend(names.twice(&change, &self.grammar, document));
-        if found.is_empty() {
-            found.extend(names.dangling(&change, &self.grammar, document));
+        violations.extend(ids.duplicates(&change, &self.grammar, document));
+        if violations.is_empty() {
+            violations.extend(ids.dangling(&change, &self.grammar, document));
         }
-        found.truncate(MOST_VIOLATIONS);
-        if found.is_empty() { Ok(change) } else { Err(found) }
+        violations.truncate(MAX_VIOLATIONS);
+        if violations.is_empty() { Ok(change) } else { Err(violations) }
     }
 }
 
-/// What the language says of an element where it stands. None: nothing, or it
-/// is inside something that may hold anything.
+/// The definition of an element, found from the names of its ancestors. `None` if it has none,
+/// which includes the content of an element that may contain anything.
 fn definition(grammar: &Grammar, node: NodeRef<'_>) -> Option<ElementId> {
-    let mut line: Vec<_> = node.ancestors().map(NodeRef::name).collect();
-    line.reverse();
-    line.push(node.name());
-    let mut names = line.into_iter();
+    let mut path: Vec<_> = node.ancestors().map(NodeRef::name).collect();
+    path.reverse();
+    path.push(node.name());
+    let mut names = path.into_iter();
     let root = grammar.root();
     let is_root = names.next() == Some(grammar.name(root));
     is_root
@@ -201,34 +199,36 @@ fn definition(grammar: &Grammar, node: NodeRef<'_>) -> Option<ElementId> {
         .and_then(|root| names.try_fold(root, |at, name| grammar.child(at, name)))
 }
 
-/// The nodes that a change makes it necessary to look at.
+/// The nodes that must be validated after a change.
 struct Touched<'d> {
-    /// New elements, with all in them, none inside another.
+    /// The roots of the new subtrees.
     created: Vec<NodeRef<'d>>,
-    /// Old elements whose attributes or list of children is another one.
-    again: Vec<NodeRef<'d>>,
-    /// In the document before: what is gone, none inside another.
+    /// Existing elements whose attributes or children changed.
+    modified: Vec<NodeRef<'d>>,
+    /// The roots of the removed subtrees, in the old document.
     deleted: Vec<NodeRef<'d>>,
 }
 
 impl<'d> Touched<'d> {
     fn of(changes: &'d Changes, after: &'d Document) -> Self {
-        let is_new_inside = |node: NodeRef<'_>| node.parent().is_some_and(|p| changes.is_new(p));
-        let created = changes.created(after).filter(|node| !is_new_inside(*node));
+        let has_new_parent = |node: NodeRef<'_>| node.parent().is_some_and(|p| changes.is_new(p));
+        let created = changes.created(after).filter(|node| !has_new_parent(*node));
         let created: Vec<_> = created.collect();
-        let gone: BTreeSet<NodeId> = changes.deleted().map(NodeRef::id).collect();
-        let is_gone_inside = |node: NodeRef<'_>| node.ancestors().any(|n| gone.contains(&n.id()));
-        let deleted: Vec<_> = changes.deleted().filter(|node| !is_gone_inside(*node)).collect();
+        let deleted_ids: BTreeSet<NodeId> = changes.deleted().map(NodeRef::id).collect();
+        let has_deleted_ancestor =
+            |node: NodeRef<'_>| node.ancestors().any(|n| deleted_ids.contains(&n.id()));
+        let deleted: Vec<_> =
+            changes.deleted().filter(|node| !has_deleted_ancestor(*node)).collect();
 
-        let mut again: BTreeSet<NodeId> =
+        let mut modified: BTreeSet<NodeId> =
             changes.with_attrs_changed(after).map(NodeRef::id).collect();
         let parent_of = |node: NodeRef<'_>| Some(node.parent()?.id());
-        again.extend(changes.moved(after).filter_map(parent_of));
-        again.extend(created.iter().copied().filter_map(parent_of));
-        again.extend(deleted.iter().copied().filter_map(parent_of));
-        let again = again.into_iter().map(|id| after.node(id));
-        let again = again.filter(|node| !changes.is_new(*node)).collect();
+        modified.extend(changes.moved(after).filter_map(parent_of));
+        modified.extend(created.iter().copied().filter_map(parent_of));
+        modified.extend(deleted.iter().copied().filter_map(parent_of));
+        let modified = modified.into_iter().map(|id| after.node(id));
+        let modified = modified.filter(|node| !changes.is_new(*node)).collect();
         let created = created.into_iter().filter(|node| node.is_element()).collect();
-        Self { created, again, deleted }
+        Self { created, modified, deleted }
     }
 }

@@ -1,39 +1,41 @@
-//! Ids that elements have, and ids that they refer to.
+//! Tracks IDs and references, so that duplicates and broken references are found without scanning
+//! the document [SCHEMA-3].
 
 use std::collections::BTreeMap;
 
 use ha_xml::{Document, NodeRef};
 
-use super::{Rule, Violation, definition};
+use super::{Violation, ViolationKind, definition};
 use crate::grammar::{ElementId, Grammar};
 
-/// How often each id is given and referred to in a document.
+/// How often each ID is defined and referred to in a document.
 ///
-/// Only where the schema types an attribute as an id or a reference: numbers of
-/// nodes, for one, are any text, and what stands in the status section is not
-/// looked at.
+/// Only attributes of the types `xs:ID` and `xs:IDREF` count. Node IDs, for example, are arbitrary
+/// text, and the status section is not validated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:Names=IdCounts"]
 pub struct Names {
     counts: BTreeMap<Box<str>, Count<u32>>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Count<T> {
-    given: T,
+    defined: T,
     referred: T,
 }
 
-/// What a change does to [`Names`].
+/// The effect of a change on [`IdCounts`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[deprecated = "later:NamesChange=IdCountsChange"]
 pub struct NamesChange {
     counts: BTreeMap<Box<str>, Count<i32>>,
 }
 
 impl Names {
-    /// Follows a change that stands.
+    /// Updates the counts for a committed change.
     pub fn apply(&mut self, change: NamesChange) {
-        for (id, by) in change.counts {
-            let count = self.count_with(&id, by);
+        for (id, delta) in change.counts {
+            let count = self.count_with(&id, delta);
             if count == Count::default() {
                 self.counts.remove(&id);
             } else {
@@ -42,22 +44,24 @@ impl Names {
         }
     }
 
-    fn count_with(&self, id: &str, by: Count<i32>) -> Count<u32> {
-        let now = self.counts.get(id).copied().unwrap_or_default();
+    fn count_with(&self, id: &str, delta: Count<i32>) -> Count<u32> {
+        let current = self.counts.get(id).copied().unwrap_or_default();
         Count {
-            given: now.given.saturating_add_signed(by.given),
-            referred: now.referred.saturating_add_signed(by.referred),
+            defined: current.defined.saturating_add_signed(delta.defined),
+            referred: current.referred.saturating_add_signed(delta.referred),
         }
     }
 
-    /// Ids that the change gives to a second element.
-    pub(super) fn twice(
+    /// The violations for IDs that the change defines a second time. The document is scanned only
+    /// if there are any.
+    pub(super) fn duplicates(
         &self,
         change: &NamesChange,
         grammar: &Grammar,
         document: &Document,
     ) -> Vec<Violation> {
-        let ids = change.ids(|id, by| by.given > 0 && self.count_with(id, by).given > 1);
+        let ids =
+            change.ids(|id, delta| delta.defined > 0 && self.count_with(id, delta).defined > 1);
         if ids.is_empty() {
             return Vec::new();
         }
@@ -65,10 +69,10 @@ impl Names {
         let mut found = Vec::new();
         for (node, element) in known_elements(grammar, document) {
             let Some(id) = own_id(grammar, node, element) else { continue };
-            let Some(id) = ids.iter().find(|twice| **twice == id) else { continue };
+            let Some(id) = ids.iter().find(|duplicate| **duplicate == id) else { continue };
             if let Some(other) = first.get(id) {
-                let what = format!("ID {id} already defined by {}", other.path());
-                found.push(Violation::new(node, Rule::UniqueId, Some("id"), what));
+                let message = format!("ID {id} already defined by {}", other.path());
+                found.push(Violation::new(node, ViolationKind::UniqueId, Some("id"), message));
             } else {
                 first.insert(id, node);
             }
@@ -76,16 +80,16 @@ impl Names {
         found
     }
 
-    /// References that the change makes, or leaves, without what they refer to.
+    /// The violations for references whose target is missing after the change.
     pub(super) fn dangling(
         &self,
         change: &NamesChange,
         grammar: &Grammar,
         document: &Document,
     ) -> Vec<Violation> {
-        let dangles = |id: &str, by| {
-            let count = self.count_with(id, by);
-            count.given == 0 && count.referred > 0
+        let dangles = |id: &str, delta| {
+            let count = self.count_with(id, delta);
+            count.defined == 0 && count.referred > 0
         };
         let ids = change.ids(dangles);
         if ids.is_empty() {
@@ -95,9 +99,14 @@ impl Names {
         for (node, element) in known_elements(grammar, document) {
             for (attribute, id) in references(grammar, node, element) {
                 if ids.contains(&id) {
-                    let what =
+                    let message =
                         format!("IDREF attribute {attribute} references an unknown ID \"{id}\"");
-                    found.push(Violation::new(node, Rule::Reference, Some(attribute), what));
+                    found.push(Violation::new(
+                        node,
+                        ViolationKind::Reference,
+                        Some(attribute),
+                        message,
+                    ));
                 }
             }
         }
@@ -106,34 +115,34 @@ impl Names {
 }
 
 impl NamesChange {
-    /// What takes this change back.
+    /// The change that undoes this one.
     #[must_use]
     pub fn inverted(mut self) -> Self {
         for count in self.counts.values_mut() {
-            (count.given, count.referred) = (-count.given, -count.referred);
+            (count.defined, count.referred) = (-count.defined, -count.referred);
         }
         self
     }
 
-    fn ids(&self, which: impl Fn(&str, Count<i32>) -> bool) -> Vec<&str> {
-        let ids = self.counts.iter().filter(|(id, by)| which(id, **by));
+    fn ids(&self, is_selected: impl Fn(&str, Count<i32>) -> bool) -> Vec<&str> {
+        let ids = self.counts.iter().filter(|(id, delta)| is_selected(id, **delta));
         ids.map(|(id, _)| &**id).collect()
     }
 
-    /// An element, without what is in it.
+    /// Counts a new element, without its descendants.
     pub(super) fn add(&mut self, grammar: &Grammar, node: NodeRef<'_>, element: ElementId) {
         self.count(grammar, node, element, 1);
     }
 
-    /// An element of the document before, with all that was in it.
+    /// Subtracts a removed subtree of the old document.
     pub(super) fn remove_all(&mut self, grammar: &Grammar, top: NodeRef<'_>) {
         let Some(element) = definition(grammar, top) else { return };
-        for (node, element) in below(grammar, top, element) {
+        for (node, element) in known_subtree(grammar, top, element) {
             self.count(grammar, node, element, -1);
         }
     }
 
-    /// An element whose attributes changed.
+    /// Recounts an element whose attributes changed.
     pub(super) fn replace(&mut self, grammar: &Grammar, before: NodeRef<'_>, after: NodeRef<'_>) {
         if let Some(element) = definition(grammar, after) {
             self.count(grammar, before, element, -1);
@@ -141,15 +150,15 @@ impl NamesChange {
         }
     }
 
-    fn count(&mut self, grammar: &Grammar, node: NodeRef<'_>, element: ElementId, by: i32) {
+    fn count(&mut self, grammar: &Grammar, node: NodeRef<'_>, element: ElementId, delta: i32) {
         if grammar.is_open(element) {
             return;
         }
         if let Some(id) = own_id(grammar, node, element) {
-            self.counts.entry(id.into()).or_default().given += by;
+            self.counts.entry(id.into()).or_default().defined += delta;
         }
         for (_, id) in references(grammar, node, element) {
-            self.counts.entry(id.into()).or_default().referred += by;
+            self.counts.entry(id.into()).or_default().referred += delta;
         }
     }
 }
@@ -171,27 +180,27 @@ fn trimmed(value: &str) -> &str {
     value.trim_matches([' ', '\t', '\r', '\n'])
 }
 
-/// All elements that the language speaks of, in document order.
+/// All elements that have a definition, in document order.
 fn known_elements<'d>(
     grammar: &Grammar,
     document: &'d Document,
 ) -> impl Iterator<Item = (NodeRef<'d>, ElementId)> {
-    below(grammar, document.root(), grammar.root())
+    known_subtree(grammar, document.root(), grammar.root())
 }
 
-fn below<'d>(
+fn known_subtree<'d>(
     grammar: &Grammar,
     top: NodeRef<'d>,
     element: ElementId,
 ) -> impl Iterator<Item = (NodeRef<'d>, ElementId)> {
-    let mut open = vec![(top, element)];
+    let mut pending = vec![(top, element)];
     std::iter::from_fn(move || {
-        let (node, element) = open.pop()?;
-        let from = open.len();
+        let (node, element) = pending.pop()?;
+        let from = pending.len();
         if !grammar.is_open(element) {
             let child = |child: NodeRef<'d>| Some((child, grammar.child(element, child.name())?));
-            open.extend(node.elements().filter_map(child));
-            open[from..].reverse();
+            pending.extend(node.elements().filter_map(child));
+            pending[from..].reverse();
         }
         Some((node, element))
     })

@@ -4,7 +4,7 @@ use super::*;
 
 const VERSION: Version = Version::new(3, 9);
 
-/// A document whose resources are these.
+/// A CIB with this content in its `resources` section.
 fn with_resources(resources: &str) -> Document {
     let text = format!(
         "<cib admin_epoch=\"0\" epoch=\"0\" num_updates=\"0\"><configuration><crm_config/><nodes/>\n\
@@ -13,7 +13,7 @@ fn with_resources(resources: &str) -> Document {
     Document::parse(text.as_bytes()).unwrap()
 }
 
-fn told_with_text(resources: &str) -> Vec<String> {
+fn messages_with_text(resources: &str) -> Vec<String> {
     let text = format!(
         "<cib admin_epoch='0' epoch='0' num_updates='0'><configuration><crm_config/><nodes/>\n\
         <resources>{resources}</resources><constraints/></configuration><status/></cib>"
@@ -23,7 +23,7 @@ fn told_with_text(resources: &str) -> Vec<String> {
     found.err().unwrap_or_default().iter().map(ToString::to_string).collect()
 }
 
-fn told(resources: &str) -> Vec<String> {
+fn messages(resources: &str) -> Vec<String> {
     let found = Validator::new(VERSION).validate(&with_resources(resources));
     found.err().unwrap_or_default().iter().map(ToString::to_string).collect()
 }
@@ -31,13 +31,13 @@ fn told(resources: &str) -> Vec<String> {
 #[test]
 fn messages_say_where_what_and_what_would_be_right() {
     assert_eq!(
-        told("<primitive id=\"vip\" class=\"ocf\" type=\"IPaddr2\"/>"),
+        messages("<primitive id=\"vip\" class=\"ocf\" type=\"IPaddr2\"/>"),
         [
             "Entity: line 2: element primitive: Relax-NG validity error : primitive vip lacks attribute provider"
         ]
     );
     assert_eq!(
-        told(
+        messages(
             "<group id=\"g\" colour=\"red\"><primitive id=\"a\" class=\"lsb\" type=\"t\"/></group>"
         ),
         [
@@ -46,30 +46,30 @@ fn messages_say_where_what_and_what_would_be_right() {
         ]
     );
     assert_eq!(
-        told("<group id=\"g\"/>"),
+        messages("<group id=\"g\"/>"),
         ["Entity: line 2: element group: Relax-NG validity error : group g lacks child element \
           primitive"]
     );
     assert_eq!(
-        told("<primitive id=\"a\" class=\"upstairs\" type=\"t\"/>"),
+        messages("<primitive id=\"a\" class=\"upstairs\" type=\"t\"/>"),
         [
             "Entity: line 2: element primitive: Relax-NG validity error : Invalid value \"upstairs\" of attribute \
           class of primitive a: it must be ocf, or one of lsb, heartbeat, stonith, upstart, service, systemd, nagios"
         ]
     );
     assert_eq!(
-        told("<clone id=\"c\"><bundle id=\"b\"/></clone>"),
+        messages("<clone id=\"c\"><bundle id=\"b\"/></clone>"),
         [
             "Entity: line 2: element bundle: Relax-NG validity error : Did not expect element bundle b there: \
           clone c may contain group, instance_attributes, meta_attributes, primitive"
         ]
     );
-    // Where text is kept at all: the daemons and tools drop it, as Pacemaker does.
+    // This needs a parser that keeps text. The daemons and tools drop it, as Pacemaker does.
     let kept = with_resources("stray<primitive id=\"a\" class=\"lsb\" type=\"t\"/>")
         .to_text(Form::FORMATTED);
     assert!(!kept.contains("stray"));
     assert_eq!(
-        told_with_text("stray<primitive id=\"a\" class=\"lsb\" type=\"t\"/>"),
+        messages_with_text("stray<primitive id=\"a\" class=\"lsb\" type=\"t\"/>"),
         ["Entity: line 2: element resources: Relax-NG validity error : resources must not \
              contain text"]
     );
@@ -77,31 +77,34 @@ fn messages_say_where_what_and_what_would_be_right() {
 
 #[test]
 fn several_mistakes_are_told_in_the_order_of_the_document() {
-    let found = told("<primitive id=\"a\" class=\"lsb\"/>\n<group id=\"b\" x=\"1\"/>\n<clone/>");
+    let found =
+        messages("<primitive id=\"a\" class=\"lsb\"/>\n<group id=\"b\" x=\"1\"/>\n<clone/>");
     let lines: Vec<_> = found.iter().map(|text| &text[..15]).collect();
     assert_eq!(lines, ["Entity: line 2:", "Entity: line 3:", "Entity: line 4:"]);
 }
 
 #[test]
 fn an_id_is_given_once_and_a_reference_leads_somewhere() {
-    let twice = told(
+    let duplicates = messages(
         "<primitive id=\"a\" class=\"lsb\" type=\"t\"/><primitive id=\" a \" class=\"lsb\" type=\"t\"/>",
     );
     assert_eq!(
-        twice,
+        duplicates,
         ["Entity: line 2: element primitive: Relax-NG validity error : ID a already defined by \
           /cib/configuration/resources/primitive[@id='a']"]
     );
     assert_eq!(
-        told("<primitive id=\"a\" template=\"nowhere\"/>"),
+        messages("<primitive id=\"a\" template=\"nowhere\"/>"),
         [
             "Entity: line 2: element primitive: validity error : IDREF attribute template references an \
           unknown ID \"nowhere\""
         ]
     );
     assert!(
-        told("<template id=\"t\" class=\"lsb\" type=\"t\"/><primitive id=\"a\" template=\"t\"/>")
-            .is_empty()
+        messages(
+            "<template id=\"t\" class=\"lsb\" type=\"t\"/><primitive id=\"a\" template=\"t\"/>"
+        )
+        .is_empty()
     );
 }
 
@@ -119,8 +122,8 @@ fn what_others_refer_to_cannot_be_taken_away() {
     document.remove(template).unwrap();
     let changes = document.changes().unwrap().clone();
     let found = validator.validate_changes(&names, &document, &changes).unwrap_err();
-    assert_eq!((found[0].node, found[0].rule), (primitive, Rule::Reference));
-    // Both together may go.
+    assert_eq!((found[0].node, found[0].kind), (primitive, ViolationKind::Reference));
+    // The reference and its target may be removed together.
     document.remove(primitive).unwrap();
     let changes = document.changes().unwrap().clone();
     assert!(validator.validate_changes(&names, &document, &changes).is_ok());
@@ -136,8 +139,8 @@ fn the_status_section_is_nobodys_business() {
 #[test]
 fn complaints_have_an_end() {
     let many: String = (0..200).map(|n| format!("<clone id=\"c{n}\"/>")).collect();
-    assert_eq!(told(&many).len(), MOST_VIOLATIONS);
+    assert_eq!(messages(&many).len(), MAX_VIOLATIONS);
     let other = Document::parse(b"<html/>").unwrap();
     let found = Validator::new(VERSION).validate(&other).unwrap_err();
-    assert_eq!(found[0].what, "The root element is html, not cib");
+    assert_eq!(found[0].message, "The root element is html, not cib");
 }

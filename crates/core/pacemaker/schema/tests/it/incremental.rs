@@ -1,25 +1,25 @@
-//! A change is judged as the whole document would be.
+//! Validating a change must give the same result as validating the whole document.
 
 use sansio::Rng;
 use schema::{VERSIONS, Validator, Version};
 
-use crate::mutate::Stock;
+use crate::mutate::Mutator;
 
 #[test]
 fn a_change_is_judged_as_the_whole_document_is() {
-    let stock = Stock::new();
+    let mutator = Mutator::new();
     let mut rng = Rng::new(7);
     let (mut right, mut wrong) = (0, 0);
     for version in ["1.3", "2.10", "3.9", "3.10"].map(|v| v.parse::<Version>().unwrap()) {
         let mut validator = Validator::new(version);
         for _ in 0..150 {
-            let mut document = stock.document(&mut validator, &mut rng);
+            let mut document = mutator.document(&mut validator, &mut rng);
             let Ok(mut names) = validator.validate(&document) else { continue };
-            // Several changes on top of each other, each of one or more steps.
+            // Several consecutive changes, each with one or more edits.
             for _ in 0..4 {
                 document.begin();
                 for _ in 0..=rng.below(3) {
-                    stock.mutate(&mut document, &mut rng);
+                    mutator.mutate(&mut document, &mut rng);
                 }
                 let changes = document.changes().unwrap().clone();
                 let judged = validator.validate_changes(&names, &document, &changes);

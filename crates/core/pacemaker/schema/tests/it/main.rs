@@ -1,5 +1,5 @@
-//! The schema against xmllint with Debian's files, and its own halves against
-//! each other.
+//! Compares the validator and the upgrades with libxml2 and Pacemaker, and incremental validation
+//! with full validation.
 
 mod incremental;
 mod mutate;

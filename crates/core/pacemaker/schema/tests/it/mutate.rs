@@ -1,4 +1,4 @@
-//! Small changes to documents, most of which make them wrong.
+//! Small random mutations of documents, most of which make them invalid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,15 +12,15 @@ pub(crate) const DOCUMENTS: [&str; 3] = [
     include_str!("../documents/3.xml"),
 ];
 
-/// What mutations are made of: everything that stands in the documents.
-pub(crate) struct Stock {
+/// The elements, attribute names and values of the sample documents, from which mutations draw.
+pub(crate) struct Mutator {
     documents: Vec<Document>,
     names: Vec<String>,
     attributes: Vec<String>,
     values: BTreeMap<String, Vec<String>>,
 }
 
-impl Stock {
+impl Mutator {
     pub(crate) fn new() -> Self {
         let documents: Vec<_> =
             DOCUMENTS.iter().map(|text| Document::parse(text.as_bytes()).unwrap()).collect();
@@ -34,7 +34,7 @@ impl Stock {
                 }
             }
         }
-        // Wrong for some, right for others, odd for all.
+        // Edge cases that some datatypes accept and others reject.
         for all in values.values_mut() {
             let more =
                 ["", "1", "-1", "true", "a b", " x ", "a:b", "INFINITY", "1x", "no_quorum_policy"];
@@ -51,7 +51,7 @@ impl Stock {
         }
     }
 
-    /// One of the documents, made right for a version in most cases, then changed
+    /// A sample document, usually repaired to be valid in the validator's version, and then mutated
     /// up to twice.
     pub(crate) fn document(&self, validator: &mut Validator, rng: &mut Rng) -> Document {
         let mut document = rng.pick(&self.documents).unwrap().clone();
@@ -65,7 +65,7 @@ impl Stock {
         document
     }
 
-    /// Changes a document a little. What cannot be changed like that stays.
+    /// Makes one random edit. An edit that the document rejects is skipped.
     pub(crate) fn mutate(&self, document: &mut Document, rng: &mut Rng) {
         let nodes: Vec<NodeId> = document
             .root()
@@ -114,12 +114,12 @@ impl Stock {
         let nodes: Vec<_> = source.root().descendants().filter(|node| node.is_element()).collect();
         let before: Vec<_> = document.node(parent).elements().map(|n| Some(n.id())).collect();
         let before = rng.pick(&before).copied().flatten();
-        // A copy too deep or too large for the document stays out.
+        // A copy that would exceed the document's limits is skipped.
         let _ = document.insert_copy(parent, before, *rng.pick(&nodes).unwrap());
     }
 }
 
-/// Takes away what a validator complains about, for as long as it does.
+/// Repeatedly removes whatever the validator reports.
 fn repair(document: &mut Document, validator: &mut Validator) {
     while let Err(found) = validator.validate(document) {
         let first = &found[0];

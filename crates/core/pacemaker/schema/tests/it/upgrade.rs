@@ -1,4 +1,4 @@
-//! Upgrades against Debian's `cibadmin --upgrade`.
+//! Compares upgrades with Debian's `cibadmin --upgrade`.
 //! Needs the package pacemaker-cli-utils.
 
 #![allow(clippy::disallowed_methods, reason = "a test's shell runs the judge")]
@@ -11,9 +11,9 @@ use sansio::Rng;
 use schema::{UpgradeError, Validator, Version, upgrade};
 
 use crate::mutate::DOCUMENTS;
-use crate::xmllint::Folder;
+use crate::xmllint::TempDir;
 
-/// Debian 12 knows no newer one.
+/// The newest schema in Debian 12.
 const NEWEST: Version = Version::new(3, 9);
 const BASE: &str = include_str!("../documents/upgrade.xml");
 const NAMES: &[&str] = &[
@@ -70,7 +70,7 @@ const VALUES: &[&str] = &[
 #[test]
 #[ignore = "long: runs Debian's programs hundreds of times"]
 fn results_are_cibadmins() {
-    let folder = Folder::new("upgrade");
+    let dir = TempDir::new("upgrade");
     let mut rng = Rng::new(5);
     let (mut done, mut refused) = (0, 0);
     for round in 0..110 {
@@ -85,10 +85,14 @@ fn results_are_cibadmins() {
             continue;
         }
         let before = document.to_text(Form::FORMATTED);
-        match (upgrade(&mut document, NEWEST), cibadmin(&folder.0, &before)) {
+        match (upgrade(&mut document, NEWEST), cibadmin(&dir.0, &before)) {
             (Ok(said), Some(theirs)) => {
                 let theirs = Document::parse(theirs.as_bytes()).unwrap();
-                assert_eq!(essence(&document), essence(&theirs), "{said:?}\n{before}");
+                assert_eq!(
+                    upgraded_parts(&document),
+                    upgraded_parts(&theirs),
+                    "{said:?}\n{before}"
+                );
                 done += 1;
             }
             (Err(_), None) => refused += 1,
@@ -98,13 +102,13 @@ fn results_are_cibadmins() {
     assert!(done > 50, "{done} done, {refused} refused");
 }
 
-/// Old ones, and of the others some: all by `UPGRADE_CASES=all`.
+/// Covers the cases with old schemas and a sample of the others. `UPGRADE_CASES=all` covers all.
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
 fn scheduler_cases_are_upgraded_as_by_cibadmin() {
     let cases = testkit::scheduler_inputs();
     let all = std::env::var_os("UPGRADE_CASES").is_some();
-    let folder = Folder::new("cases");
+    let dir = TempDir::new("cases");
     let (mut done, mut refused) = (0, 0);
     for (at, case) in cases.iter().enumerate() {
         let Ok(mut document) = Document::parse(&std::fs::read(case).unwrap()) else { continue };
@@ -113,13 +117,18 @@ fn scheduler_cases_are_upgraded_as_by_cibadmin() {
         if named > Some(NEWEST) || !(all || is_old || at % 25 == 0) {
             continue;
         }
-        // Debian's refuses CIBs of later feature sets, whatever their schema.
+        // Debian's cibadmin rejects CIBs of later feature sets, whatever their schema.
         document.set_attr(document.root().id(), "crm_feature_set", "3.0.10").unwrap();
         let before = document.to_text(Form::FORMATTED);
-        match (upgrade(&mut document, NEWEST), cibadmin(&folder.0, &before)) {
+        match (upgrade(&mut document, NEWEST), cibadmin(&dir.0, &before)) {
             (Ok(said), Some(theirs)) => {
                 let theirs = Document::parse(theirs.as_bytes()).unwrap();
-                assert_eq!(essence(&document), essence(&theirs), "{}: {said:?}", case.display());
+                assert_eq!(
+                    upgraded_parts(&document),
+                    upgraded_parts(&theirs),
+                    "{}: {said:?}",
+                    case.display()
+                );
                 done += 1;
             }
             (Err(_), None) => refused += 1,
@@ -130,21 +139,21 @@ fn scheduler_cases_are_upgraded_as_by_cibadmin() {
     assert!(done > 20, "{done} done, {refused} refused");
 }
 
-/// The two steps that change documents, each beside Debian's style sheets alone.
+/// Compares the transformations to 2.0 and 3.0, one at a time, with Debian's XSLT style sheets.
 #[test]
 fn steps_are_those_of_the_style_sheets() {
-    compare_steps(&Folder::new("sheets"), Vec::new());
+    compare_steps(&TempDir::new("sheets"), Vec::new());
 }
 
 #[test]
 #[ignore = "needs upstream's scheduler cases"]
 fn steps_on_scheduler_cases_are_those_of_the_style_sheets() {
     let cases = testkit::scheduler_inputs().iter().filter_map(old).collect();
-    compare_steps(&Folder::new("sheets-of-cases"), cases);
+    compare_steps(&TempDir::new("sheets-of-cases"), cases);
 }
 
 /// Compares the steps on `documents` and on generated ones.
-fn compare_steps(folder: &Folder, mut documents: Vec<Document>) {
+fn compare_steps(dir: &TempDir, mut documents: Vec<Document>) {
     let mut rng = Rng::new(17);
     for _ in 0..25 {
         let mut document = Document::parse(BASE.as_bytes()).unwrap();
@@ -166,9 +175,9 @@ fn compare_steps(folder: &Folder, mut documents: Vec<Document>) {
             if !takes_step || upgrade(&mut own, to).is_err() {
                 continue;
             }
-            let theirs = xsltproc(&folder.0, document.snapshot(), sheets);
+            let theirs = xsltproc(&dir.0, document.snapshot(), sheets);
             let text = || document.to_text(Form::FORMATTED);
-            assert_eq!(essence(&own).1, essence(&theirs).1, "{}", text());
+            assert_eq!(upgraded_parts(&own).1, upgraded_parts(&theirs).1, "{}", text());
             compared += 1;
         }
         println!("{compared} documents stepped from {from} to {to}");
@@ -197,24 +206,24 @@ fn an_upgrade_ends_at_its_limit() {
     assert!(document.same_as(&before));
 }
 
-/// What an upgrade is about: the schema and the configuration.
-fn essence(document: &Document) -> (String, String) {
+/// The parts that an upgrade changes: the schema name and the configuration.
+fn upgraded_parts(document: &Document) -> (String, String) {
     let root = document.root();
     let schema = root.attr("validate-with").unwrap_or_default().to_string();
     (schema, root.child("configuration").unwrap().to_text(Form::FORMATTED))
 }
 
-/// A shared case whose language is older than 3.0.
+/// The document of a shared scheduler case, if its schema is older than 3.0.
 fn old(case: &PathBuf) -> Option<Document> {
     let document = Document::parse(&std::fs::read(case).ok()?).ok()?;
     let named = document.root().attr("validate-with").and_then(Version::named);
     named.is_some_and(|version| version.major < 3).then_some(document)
 }
 
-/// The document behind Debian's style sheets, one after the other. They take it without
-/// blanks, as Pacemaker reads it: some ask whether an element has anything in it.
-fn xsltproc(folder: &Path, mut document: Document, sheets: &[&str]) -> Document {
-    let file = folder.join("document.xml");
+/// Applies Debian's style sheets in order. The input has no indentation, as when Pacemaker parses
+/// it, because some of them test whether an element is empty.
+fn xsltproc(dir: &Path, mut document: Document, sheets: &[&str]) -> Document {
+    let file = dir.join("document.xml");
     for sheet in sheets {
         std::fs::write(&file, document.to_text(Form::UNFORMATTED)).unwrap();
         let sheet = format!("/usr/share/pacemaker/upgrade-{sheet}.xsl");
@@ -226,10 +235,10 @@ fn xsltproc(folder: &Path, mut document: Document, sheets: &[&str]) -> Document 
     document
 }
 
-/// The document as Debian's tool upgrades it; None: it refuses.
-fn cibadmin(folder: &Path, text: &str) -> Option<String> {
-    let file = folder.join("cib.xml");
-    let _ = std::fs::remove_file(folder.join("cib.xml.sig"));
+/// The result of Debian's `cibadmin --upgrade`, or `None` if that fails.
+fn cibadmin(dir: &Path, text: &str) -> Option<String> {
+    let file = dir.join("cib.xml");
+    let _ = std::fs::remove_file(dir.join("cib.xml.sig"));
     std::fs::write(&file, text).unwrap();
     let run =
         Command::new("cibadmin").args(["--upgrade", "--force"]).env("CIB_file", &file).output();

@@ -1,4 +1,4 @@
-//! Verdicts of libxml2, with Debian's files and with ours, and of the validator.
+//! Compares the validator with libxml2, using both Debian's schema files and the generated ones.
 //! Needs the packages libxml2-utils and pacemaker.
 
 #![allow(clippy::disallowed_methods, reason = "a test's shell runs the judge")]
@@ -11,28 +11,28 @@ use ha_xml::{Document, Form};
 use sansio::Rng;
 use schema::{VERSIONS, Validator, Version};
 
-use crate::mutate::Stock;
+use crate::mutate::Mutator;
 
 const DEBIAN: &str = "/usr/share/pacemaker";
-/// Debian 12 knows no newer one.
-const DEBIANS_NEWEST: Version = Version::new(3, 9);
+/// The newest schema in Debian 12.
+const NEWEST_IN_DEBIAN: Version = Version::new(3, 9);
 const PER_VERSION: usize = 60;
 
 #[test]
 fn verdicts_on_mutated_documents_are_libxml2s() {
-    let folder = Folder::new("mutated");
-    let ours = folder.0.join("rng");
+    let dir = TempDir::new("mutated");
+    let ours = dir.0.join("rng");
     std::fs::create_dir(&ours).unwrap();
     for (name, text) in schema::files() {
         std::fs::write(ours.join(name), text).unwrap();
     }
-    let (stock, mut rng) = (Stock::new(), Rng::new(11));
+    let (mutator, mut rng) = (Mutator::new(), Rng::new(11));
     let mut valid = 0;
-    for version in VERSIONS.into_iter().filter(|version| *version <= DEBIANS_NEWEST) {
+    for version in VERSIONS.into_iter().filter(|version| *version <= NEWEST_IN_DEBIAN) {
         let mut validator = Validator::new(version);
-        let next = |_| stock.document(&mut validator, &mut rng);
+        let next = |_| mutator.document(&mut validator, &mut rng);
         let documents: Vec<_> = (0..PER_VERSION).map(next).collect();
-        let files = folder.write(&documents);
+        let files = dir.write(&documents);
         let name = format!("{}.rng", version.name());
         let debians = verdicts(&Path::new(DEBIAN).join(&name), &files);
         let of_our_file = verdicts(&ours.join(&name), &files);
@@ -56,7 +56,7 @@ fn verdicts_on_scheduler_cases_are_libxml2s() {
         let text = std::fs::read(&case).unwrap();
         let Ok(document) = Document::parse(&text) else { continue };
         let named = document.root().attr("validate-with").and_then(Version::named);
-        if let Some(version) = named.filter(|v| *v <= DEBIANS_NEWEST && VERSIONS.contains(v)) {
+        if let Some(version) = named.filter(|v| *v <= NEWEST_IN_DEBIAN && VERSIONS.contains(v)) {
             by_version.entry(version).or_default().push(case);
         }
     }
@@ -73,7 +73,7 @@ fn verdicts_on_scheduler_cases_are_libxml2s() {
     }
 }
 
-/// What libxml2 says of each file.
+/// Whether libxml2 accepts each file.
 fn verdicts(schema: &Path, files: &[PathBuf]) -> BTreeMap<PathBuf, bool> {
     let run =
         Command::new("xmllint").arg("--noout").arg("--relaxng").arg(schema).args(files).output();
@@ -91,9 +91,9 @@ fn verdicts(schema: &Path, files: &[PathBuf]) -> BTreeMap<PathBuf, bool> {
     verdicts
 }
 
-pub(crate) struct Folder(pub(crate) PathBuf);
+pub(crate) struct TempDir(pub(crate) PathBuf);
 
-impl Folder {
+impl TempDir {
     pub(crate) fn new(name: &str) -> Self {
         let path =
             Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
@@ -113,7 +113,7 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }

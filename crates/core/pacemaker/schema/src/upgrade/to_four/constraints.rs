@@ -1,4 +1,5 @@
-//! Constraints: one rule for each location, no lifetimes, and bans in place of ping nodes.
+//! Converts constraints: each location gets a single rule, lifetimes are removed, and each ping
+//! node gets a ban.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ pub(super) fn convert(cib: &mut Tree, ping_nodes: &[String], notes: &mut Vec<Str
     cib.visit(&mut |element| match element.name() {
         "constraints" => element.children.extend(holder.take()),
         "rsc_location" => merge_lifetime(element),
-        "acl_permission" => follow_split(element, &replacements),
+        "acl_permission" => retarget_permission(element, &replacements),
         _ if loses_lifetime(element) => {
             notes.push(format!("constraint {}: dropping its lifetime", element.id()));
             element.children.retain(|child| !child.is("lifetime"));
@@ -35,7 +36,8 @@ fn split(constraint: Tree, replacements: &mut BTreeMap<String, Vec<String>>) -> 
     let mut parts = Vec::new();
     for (index, rule) in constraint.named("rule").enumerate() {
         let id = format!("{PREFIX}{}-{}", constraint.id(), index + 1);
-        // The first part has the definitions of what all parts share.
+        // The first part keeps the shared children, and the others get copies that become
+        // references.
         let share = |child: &Tree| if index == 0 { child.clone() } else { child.duplicate() };
         let mut part = constraint.duplicate();
         part.set_attr("id", &id);
@@ -49,7 +51,7 @@ fn split(constraint: Tree, replacements: &mut BTreeMap<String, Vec<String>>) -> 
 }
 
 /// Makes a permission for a constraint that was split apply to all its parts.
-fn follow_split(permission: &mut Tree, replacements: &BTreeMap<String, Vec<String>>) {
+fn retarget_permission(permission: &mut Tree, replacements: &BTreeMap<String, Vec<String>>) {
     if let Some(ids) = permission.attr("reference").and_then(|id| replacements.get(id)) {
         let tests: Vec<String> = ids.iter().map(|id| format!("@id = '{id}'")).collect();
         permission.rename_attr("reference", "xpath");

@@ -11,13 +11,17 @@ mod tree;
 
 use ha_xml::Document;
 
+use super::TransformError;
 use tree::Tree;
 
 /// The start of every ID that the conversion generates.
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
 /// Returns the converted document, and adds a note for each change of behaviour.
-pub(super) fn convert(document: &Document, notes: &mut Vec<String>) -> Result<Document, String> {
+pub(super) fn convert(
+    document: &Document,
+    notes: &mut Vec<String>,
+) -> Result<Document, TransformError> {
     let mut cib = references::expand(document)?;
     cib.visit(&mut |element| pairs::convert(element, notes));
     cib.visit(&mut |element| rename_legacy(element, notes));
@@ -25,7 +29,7 @@ pub(super) fn convert(document: &Document, notes: &mut Vec<String>) -> Result<Do
     constraints::convert(&mut cib, &ping_nodes, notes);
     resources::remove_unsupported(&mut cib, notes);
     references::restore(&mut cib);
-    cib.to_document().map_err(|error| error.to_string())
+    Ok(cib.to_document()?)
 }
 
 /// Converts the legacy syntax that concerns only one element and its children.

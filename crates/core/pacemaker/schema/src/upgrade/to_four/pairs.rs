@@ -1,4 +1,4 @@
-//! Sets of name-value pairs: their order, duplicates, and the names that schema 4.0 refuses.
+//! Converts attribute sets: their order, duplicate pairs, and the names that schema 4.0 rejects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,14 +15,14 @@ const RENAMED_OPTIONS: [(&str, &str); 3] = [
 
 /// Converts the sets among an element's children.
 pub(super) fn convert(parent: &mut Tree, notes: &mut Vec<String>) {
-    let refused: &[&str] = match parent.name() {
+    let rejected: &[&str] = match parent.name() {
         "op" | "op_defaults" => &["can_fail", "role_after_failure"],
         "template" | "primitive" | "group" | "clone" | "master" | "bundle" | "rsc_defaults" => {
             &["restart-type"]
         }
         _ => &[],
     };
-    // The sort is stable, and other children have no rank.
+    // Other children have no rank, so the stable sort keeps them in order before the sets.
     parent.children.sort_by_key(rank);
     for set in parent.children.iter_mut().filter(|child| SETS.contains(&child.name())) {
         set.children.retain(|pair| !pair.is("nvpair") || pair.attr("value").is_some());
@@ -30,7 +30,7 @@ pub(super) fn convert(parent: &mut Tree, notes: &mut Vec<String>) {
             set.children.iter_mut().for_each(rename_option);
             remove_named(set, &["remove-after-stop"], notes);
         } else if set.is("meta_attributes") {
-            remove_named(set, refused, notes);
+            remove_named(set, rejected, notes);
         }
         remove_duplicates(set);
     }

@@ -6,18 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ha_xml::{Document, NodeRef};
 
-use super::PREFIX;
 use super::tree::Tree;
+use super::{PREFIX, TransformError};
 
-/// References may nest this deep, which also ends a cycle.
+/// The nesting limit of the expansion, which also stops a cycle of references.
 const MAX_DEPTH: usize = 200;
-/// The copies may have this many nodes together.
+/// The limit on the total size of the copies.
 const MAX_COPIED_NODES: usize = 1_000_000;
 
 /// An XPath that matches nothing.
 const NOTHING: &str = "/*[false()]";
 
-pub(super) fn expand(document: &Document) -> Result<Tree, String> {
+pub(super) fn expand(document: &Document) -> Result<Tree, TransformError> {
     let mut expander = Expander { by_id: BTreeMap::new(), copied: 0 };
     for node in document.root().descendants() {
         if let Some(id) = node.attr("id") {
@@ -38,14 +38,14 @@ impl<'d> Expander<'d> {
         node: NodeRef<'d>,
         is_original: bool,
         depth: usize,
-    ) -> Result<Tree, String> {
+    ) -> Result<Tree, TransformError> {
         self.copied += usize::from(!is_original);
         if depth > MAX_DEPTH || self.copied > MAX_COPIED_NODES {
-            return Err(format!(
-                "the references in {} are circular, nested more than {MAX_DEPTH} deep, or expand \
-                 to more than {MAX_COPIED_NODES} elements",
-                node.path()
-            ));
+            return Err(TransformError::ExpansionTooLarge {
+                path: node.path(),
+                max_depth: MAX_DEPTH,
+                max_nodes: MAX_COPIED_NODES,
+            });
         }
         let mut tree = Tree::shallow(node, is_original);
         for child in node.children() {

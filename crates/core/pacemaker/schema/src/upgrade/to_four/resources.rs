@@ -1,4 +1,5 @@
-//! Resources that schema 4.0 writes differently or does not have.
+//! Converts the resources that schema 4.0 writes differently, and removes those that it does not
+//! support.
 
 use std::collections::BTreeSet;
 

@@ -81,7 +81,7 @@ impl Tree {
         self.children.iter().filter(move |child| child.is(name))
     }
 
-    /// This node and all below it, in document order.
+    /// This node and its descendants, in document order.
     pub(super) fn all(&self) -> impl Iterator<Item = &Tree> {
         let mut pending = vec![self];
         std::iter::from_fn(move || {
@@ -91,7 +91,7 @@ impl Tree {
         })
     }
 
-    /// Changes this node and then each child that the change leaves, in document order.
+    /// Applies `change` to this node and then, recursively, to the children that remain.
     pub(super) fn visit(&mut self, change: &mut impl FnMut(&mut Tree)) {
         change(self);
         self.children.iter_mut().for_each(|child| child.visit(change));

@@ -1,9 +1,8 @@
-//! From 2.10 to 3.0: names that changed, options that moved or went.
+//! The transformation from schema 2.10 to 3.0, which renames, moves and drops legacy options.
 //!
-//! Every decision looks at the document as it was, so that the order in which
-//! parts are written does not matter. Where Pacemaker's own step loses
-//! something, so does this one: the two must agree on the result, since nodes
-//! of both may upgrade the same document.
+//! Every decision is based on a snapshot of the original document, so the order of the edits does
+//! not matter. Where Pacemaker's transformation loses a setting, this one does too, because nodes
+//! of both implementations may upgrade the same CIB and must agree.
 
 mod operations;
 mod options;
@@ -12,45 +11,45 @@ mod table;
 
 use ha_xml::{Document, EditError, NodeId, NodeRef};
 
-use table::Rule;
+use table::Migration;
 
 pub(super) fn upgrade(document: &mut Document, notes: &mut Vec<String>) -> Result<(), EditError> {
     let old = document.snapshot();
-    let mut work = Work { document, notes };
+    let mut transform = Transform { document, notes };
     for node in old.root().descendants().filter(|node| node.is_element()) {
         match node.name() {
-            "cluster_property_set" => options::of_set(&mut work, node)?,
-            "node" => of_node(&mut work, node)?,
-            "rsc_colocation" => of_colocation(&mut work, node)?,
-            "primitive" | "template" => resources::of_resource(&mut work, node)?,
-            "configuration" => options::of_defaults(&mut work, node)?,
+            "cluster_property_set" => options::convert_set(&mut transform, node)?,
+            "node" => convert_node(&mut transform, node)?,
+            "rsc_colocation" => convert_colocation(&mut transform, node)?,
+            "primitive" | "template" => resources::convert_resource(&mut transform, node)?,
+            "configuration" => options::fill_defaults(&mut transform, node)?,
             _ => {}
         }
     }
     Ok(())
 }
 
-/// The document that is written, and what is said about it.
-struct Work<'d> {
+/// The document that is being edited, and the log messages about the edits.
+struct Transform<'d> {
     document: &'d mut Document,
     notes: &'d mut Vec<String>,
 }
 
-impl Work<'_> {
-    fn note(&mut self, what: impl Into<String>) {
-        self.notes.push(what.into());
+impl Transform<'_> {
+    fn note(&mut self, message: impl Into<String>) {
+        self.notes.push(message.into());
     }
 
-    /// Gives a pair the name, and the value, that a rule says.
-    fn rename(&mut self, pair: NodeId, rule: &Rule, name: &str) -> Result<(), EditError> {
+    /// Renames an nvpair, and replaces its value if the migration has a new one.
+    fn rename(&mut self, pair: NodeId, migration: &Migration, name: &str) -> Result<(), EditError> {
         self.document.set_attr(pair, "name", name)?;
-        if let Some(value) = rule.new_value {
+        if let Some(value) = migration.new_value {
             self.document.set_attr(pair, "value", value)?;
         }
         Ok(())
     }
 
-    /// Takes comments out of a set: what is rebuilt from its pairs has none.
+    /// Removes a set's comments. Pacemaker rebuilds the set from its pairs, which loses them.
     fn drop_comments(&mut self, set: NodeRef<'_>) -> Result<(), EditError> {
         let comments = set.children().filter(|child| child.kind() == ha_xml::Kind::Comment);
         for comment in comments {
@@ -60,26 +59,26 @@ impl Work<'_> {
     }
 }
 
-fn of_node(work: &mut Work<'_>, node: NodeRef<'_>) -> Result<(), EditError> {
+fn convert_node(transform: &mut Transform<'_>, node: NodeRef<'_>) -> Result<(), EditError> {
     if node.attr("type") == Some("normal") {
-        work.document.set_attr(node.id(), "type", "member")?;
+        transform.document.set_attr(node.id(), "type", "member")?;
         let name = node.attr("uname").unwrap_or_default();
-        work.note(format!("node {name}: changing type from normal to member"));
+        transform.note(format!("node {name}: changing type from normal to member"));
     }
     Ok(())
 }
 
-fn of_colocation(work: &mut Work<'_>, node: NodeRef<'_>) -> Result<(), EditError> {
+fn convert_colocation(transform: &mut Transform<'_>, node: NodeRef<'_>) -> Result<(), EditError> {
     for name in ["score-attribute", "score-attribute-mangle"] {
-        if work.document.remove_attr(node.id(), name) {
+        if transform.document.remove_attr(node.id(), name) {
             let id = node.xml_id().unwrap_or_default();
-            work.note(format!("colocation {id}: dropping {name}, which never had an effect"));
+            transform.note(format!("colocation {id}: dropping {name}, which never had an effect"));
         }
     }
     Ok(())
 }
 
-/// Pairs in a set, in order.
+/// The nvpairs of a set, in order.
 fn pairs<'d>(set: NodeRef<'d>) -> impl Iterator<Item = NodeRef<'d>> {
     set.elements().filter(|child| child.is("nvpair"))
 }
@@ -92,7 +91,7 @@ fn has_rule(set: NodeRef<'_>) -> bool {
     set.child("rule").is_some()
 }
 
-/// Whether one of a resource's own sets without a rule has a pair of a name.
+/// Whether the resource sets this meta-attribute in a set without a rule.
 fn resource_has(resource: NodeRef<'_>, name: &str) -> bool {
     let sets = resource.elements().filter(|set| set.is("meta_attributes") && !has_rule(*set));
     sets.into_iter().any(|set| pairs(set).any(|pair| name_of(pair) == name))

@@ -1,29 +1,32 @@
-//! Resources and templates: their parameters and meta-attributes.
+//! Converts the instance attributes and meta-attributes of resources and templates.
 
 use ha_xml::{EditError, NodeId, NodeRef};
 
-use super::table::{META, PARAMETERS, Rule, Target, rule};
-use super::{Work, has_rule, name_of, operations, pairs};
+use super::table::{Action, META, Migration, PARAMETERS, find_migration};
+use super::{Transform, has_rule, name_of, operations, pairs};
 
-/// Fence devices once mapped all arguments in one parameter; the name of the
-/// port is what is left of it.
+/// An obsolete fence device parameter that mapped several arguments. Only a mapping of `port` alone
+/// can be converted, to `pcmk_host_argument`.
 const ARGUMENT_MAP: &str = "pcmk_arg_map";
 const PORT: &str = "port:";
 
-pub(super) fn of_resource(work: &mut Work<'_>, resource: NodeRef<'_>) -> Result<(), EditError> {
+pub(super) fn convert_resource(
+    transform: &mut Transform<'_>,
+    resource: NodeRef<'_>,
+) -> Result<(), EditError> {
     for child in resource.elements() {
         match child.name() {
-            "instance_attributes" => of_parameters(work, resource, child)?,
-            "meta_attributes" => of_meta(work, resource, child)?,
-            "operations" => operations::of_operations(work, resource, child)?,
+            "instance_attributes" => convert_parameters(transform, resource, child)?,
+            "meta_attributes" => convert_meta(transform, resource, child)?,
+            "operations" => operations::convert_operations(transform, resource, child)?,
             _ => {}
         }
     }
-    operations::requirements(work, resource)
+    operations::move_requires(transform, resource)
 }
 
-fn of_parameters(
-    work: &mut Work<'_>,
+fn convert_parameters(
+    transform: &mut Transform<'_>,
     resource: NodeRef<'_>,
     set: NodeRef<'_>,
 ) -> Result<(), EditError> {
@@ -33,76 +36,84 @@ fn of_parameters(
         let (name, value) = (name_of(pair), pair.attr("value").unwrap_or_default());
         if name == ARGUMENT_MAP {
             let Some(port) = value.strip_prefix(PORT).filter(|_| !value.contains(',')) else {
-                work.document.remove(pair.id())?;
-                work.note(format!("{owner}: dropping {name}, use pcmk_host_argument"));
+                transform.document.remove(pair.id())?;
+                transform.note(format!("{owner}: dropping {name}, use pcmk_host_argument"));
                 continue;
             };
-            work.document.set_attr(pair.id(), "name", "pcmk_host_argument")?;
-            work.document.set_attr(pair.id(), "value", port)?;
-            work.note(format!("{owner}: renaming {name} to pcmk_host_argument"));
-        } else if let Some(Rule { target: Target::Here(new), .. }) = rule(PARAMETERS, name, value) {
-            work.document.set_attr(pair.id(), "name", new)?;
-            work.note(format!("{owner}: renaming {name} to {new}"));
+            transform.document.set_attr(pair.id(), "name", "pcmk_host_argument")?;
+            transform.document.set_attr(pair.id(), "value", port)?;
+            transform.note(format!("{owner}: renaming {name} to pcmk_host_argument"));
+        } else if let Some(Migration { action: Action::Rename(new), .. }) =
+            find_migration(PARAMETERS, name, value)
+        {
+            transform.document.set_attr(pair.id(), "name", new)?;
+            transform.note(format!("{owner}: renaming {name} to {new}"));
         }
         is_empty = false;
     }
-    if is_empty { work.document.remove(set.id()) } else { Ok(()) }
+    if is_empty { transform.document.remove(set.id()) } else { Ok(()) }
 }
 
-/// What a pair of meta-attributes becomes.
-enum Meta {
+/// What happens to a meta-attribute.
+enum MetaAction {
     Kept,
-    Renamed(&'static Rule, &'static str),
-    Gone,
+    Renamed(&'static Migration, &'static str),
+    Dropped,
 }
 
-fn meta(pair: NodeRef<'_>) -> Meta {
-    let found = rule(META, name_of(pair), pair.attr("value").unwrap_or_default());
-    match found.map(|rule| (rule, rule.target)) {
-        None => Meta::Kept,
-        Some((rule, Target::Here(new))) => Meta::Renamed(rule, new),
-        Some((_, Target::Gone | Target::Defaults(..))) => Meta::Gone,
+fn meta_action(pair: NodeRef<'_>) -> MetaAction {
+    let found = find_migration(META, name_of(pair), pair.attr("value").unwrap_or_default());
+    match found.map(|migration| (migration, migration.action)) {
+        None => MetaAction::Kept,
+        Some((migration, Action::Rename(new))) => MetaAction::Renamed(migration, new),
+        Some((_, Action::Drop | Action::MoveToDefaults(..))) => MetaAction::Dropped,
     }
 }
 
-fn of_meta(work: &mut Work<'_>, resource: NodeRef<'_>, set: NodeRef<'_>) -> Result<(), EditError> {
+fn convert_meta(
+    transform: &mut Transform<'_>,
+    resource: NodeRef<'_>,
+    set: NodeRef<'_>,
+) -> Result<(), EditError> {
     let owner = resource.xml_id().unwrap_or_default();
     let mut is_empty = true;
     for pair in pairs(set) {
         let name = name_of(pair);
-        match meta(pair) {
-            Meta::Kept => is_empty = false,
-            Meta::Renamed(rule, new) => {
+        match meta_action(pair) {
+            MetaAction::Kept => is_empty = false,
+            MetaAction::Renamed(migration, new) => {
                 is_empty = false;
-                if is_the_one(set, pair.id(), new) {
-                    work.rename(pair.id(), rule, new)?;
-                    let value = rule.new_value.unwrap_or_default();
-                    work.note(format!("{owner}: {name} becomes {new}={value}"));
+                if is_kept_rename(set, pair.id(), new) {
+                    transform.rename(pair.id(), migration, new)?;
+                    let value = migration.new_value.unwrap_or_default();
+                    transform.note(format!("{owner}: {name} becomes {new}={value}"));
                 } else {
-                    work.document.remove(pair.id())?;
+                    transform.document.remove(pair.id())?;
                 }
             }
-            Meta::Gone => {
-                work.document.remove(pair.id())?;
-                work.note(format!("{owner}: dropping {name}, use migration-threshold"));
+            MetaAction::Dropped => {
+                transform.document.remove(pair.id())?;
+                transform.note(format!("{owner}: dropping {name}, use migration-threshold"));
             }
         }
     }
-    if is_empty { work.document.remove(set.id()) } else { Ok(()) }
+    if is_empty { transform.document.remove(set.id()) } else { Ok(()) }
 }
 
-/// Of several pairs that get one name, in a set and those behind it, only the
-/// very first is taken; and, as with Pacemaker, only when nothing that stays
-/// comes before it.
-fn is_the_one(set: NodeRef<'_>, pair: NodeId, new: &str) -> bool {
-    let behind = std::iter::successors(set.next_sibling(), |node| node.next_sibling());
-    let sets = std::iter::once(set).chain(behind.filter(|node| node.is("meta_attributes")));
+/// Whether `pair` is the one that keeps the name `new`. Among this set and the following ones, only
+/// the first pair that is renamed to `new` is kept. As in Pacemaker, even that one is dropped if
+/// another remaining pair precedes it.
+fn is_kept_rename(set: NodeRef<'_>, pair: NodeId, new: &str) -> bool {
+    let following = std::iter::successors(set.next_sibling(), |node| node.next_sibling());
+    let sets = std::iter::once(set).chain(following.filter(|node| node.is("meta_attributes")));
     let mut is_first = true;
     for candidate in sets.filter(|set| !has_rule(*set)).flat_map(pairs) {
-        match meta(candidate) {
-            Meta::Renamed(_, name) if name == new => return is_first && candidate.id() == pair,
-            Meta::Gone => {}
-            Meta::Renamed(..) | Meta::Kept => is_first = false,
+        match meta_action(candidate) {
+            MetaAction::Renamed(_, name) if name == new => {
+                return is_first && candidate.id() == pair;
+            }
+            MetaAction::Dropped => {}
+            MetaAction::Renamed(..) | MetaAction::Kept => is_first = false,
         }
     }
     true

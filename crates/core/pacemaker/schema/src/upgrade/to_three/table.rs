@@ -1,45 +1,51 @@
-//! What changed its name or place between 2.10 and 3.0, as data.
+//! The tables of nvpairs that are renamed, moved or dropped between schema 2.10 and 3.0.
 
-/// Where a pair goes.
+/// What happens to a pair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Target {
-    /// It stays, under this name.
-    Here(&'static str),
-    /// Into the defaults of this element, under this name.
-    Defaults(&'static str, &'static str),
-    /// Nowhere.
-    Gone,
+pub(super) enum Action {
+    /// It stays in its set, under this name.
+    Rename(&'static str),
+    /// It moves to this defaults section, under this name.
+    MoveToDefaults(&'static str, &'static str),
+    /// It is dropped.
+    Drop,
 }
 
-/// One change.
+/// The change to the nvpairs with one name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Rule {
+pub(super) struct Migration {
     pub(super) name: &'static str,
-    /// For these values only; the rules without are for all others.
+    /// The values that the migration applies to, separated by `|`. A migration without values
+    /// applies to all others.
     pub(super) values: Option<&'static str>,
-    pub(super) target: Target,
+    pub(super) action: Action,
     pub(super) new_value: Option<&'static str>,
 }
 
-const fn to(name: &'static str, new: &'static str) -> Rule {
-    Rule { name, values: None, target: Target::Here(new), new_value: None }
+const fn renamed(name: &'static str, new: &'static str) -> Migration {
+    Migration { name, values: None, action: Action::Rename(new), new_value: None }
 }
 
-const fn into(defaults: &'static str, name: &'static str, new: &'static str) -> Rule {
-    Rule { name, values: None, target: Target::Defaults(defaults, new), new_value: None }
+const fn moved(defaults: &'static str, name: &'static str, new: &'static str) -> Migration {
+    Migration { name, values: None, action: Action::MoveToDefaults(defaults, new), new_value: None }
 }
 
-const fn gone(name: &'static str) -> Rule {
-    Rule { name, values: None, target: Target::Gone, new_value: None }
+const fn dropped(name: &'static str) -> Migration {
+    Migration { name, values: None, action: Action::Drop, new_value: None }
 }
 
-const fn stopped(name: &'static str) -> Rule {
-    Rule { name, values: None, target: Target::Here("target-role"), new_value: Some("Stopped") }
+const fn stopped(name: &'static str) -> Migration {
+    Migration {
+        name,
+        values: None,
+        action: Action::Rename("target-role"),
+        new_value: Some("Stopped"),
+    }
 }
 
-/// Failures that forbid a node at once are a threshold of one.
-const fn threshold(name: &'static str, target: Target) -> Rule {
-    Rule { name, values: Some("-INFINITY"), target, new_value: Some("1") }
+/// A failure stickiness of `-INFINITY` becomes a migration threshold of 1.
+const fn threshold(name: &'static str, action: Action) -> Migration {
+    Migration { name, values: Some("-INFINITY"), action, new_value: Some("1") }
 }
 
 const OP: &str = "op_defaults";
@@ -47,75 +53,79 @@ const RSC: &str = "rsc_defaults";
 const THRESHOLD: &str = "migration-threshold";
 
 /// Cluster options.
-pub(super) const OPTIONS: &[Rule] = &[
-    Rule {
+pub(super) const OPTIONS: &[Migration] = &[
+    Migration {
         name: "cluster-infrastructure",
         values: Some("heartbeat|openais|classic openais|classic openais (with plugin)|cman"),
-        target: Target::Gone,
+        action: Action::Drop,
         new_value: None,
     },
-    to("cluster_recheck_interval", "cluster-recheck-interval"),
-    to("dc_deadtime", "dc-deadtime"),
-    into(OP, "default-action-timeout", "timeout"),
-    into(OP, "default_action_timeout", "timeout"),
-    gone("default-migration-threshold"),
-    gone("default_migration_threshold"),
-    into(RSC, "default-resource-stickiness", "resource-stickiness"),
-    into(RSC, "default_resource_stickiness", "resource-stickiness"),
-    threshold("default-resource-failure-stickiness", Target::Defaults(RSC, THRESHOLD)),
-    gone("default-resource-failure-stickiness"),
-    threshold("default_resource_failure_stickiness", Target::Defaults(RSC, THRESHOLD)),
-    gone("default_resource_failure_stickiness"),
-    to("election_timeout", "election-timeout"),
-    gone("expected-quorum-votes"),
-    into(RSC, "is-managed-default", "is-managed"),
-    into(RSC, "is_managed_default", "is-managed"),
-    to("no_quorum_policy", "no-quorum-policy"),
-    gone("notification-agent"),
-    gone("notification-recipient"),
-    to("remove_after_stop", "remove-after-stop"),
-    to("shutdown_escalation", "shutdown-escalation"),
-    to("startup_fencing", "startup-fencing"),
-    to("stonith_action", "stonith-action"),
-    to("stonith_enabled", "stonith-enabled"),
-    to("stop_orphan_actions", "stop-orphan-actions"),
-    to("stop_orphan_resources", "stop-orphan-resources"),
-    to("symmetric_cluster", "symmetric-cluster"),
-    to("transition_idle_timeout", "cluster-delay"),
+    renamed("cluster_recheck_interval", "cluster-recheck-interval"),
+    renamed("dc_deadtime", "dc-deadtime"),
+    moved(OP, "default-action-timeout", "timeout"),
+    moved(OP, "default_action_timeout", "timeout"),
+    dropped("default-migration-threshold"),
+    dropped("default_migration_threshold"),
+    moved(RSC, "default-resource-stickiness", "resource-stickiness"),
+    moved(RSC, "default_resource_stickiness", "resource-stickiness"),
+    threshold("default-resource-failure-stickiness", Action::MoveToDefaults(RSC, THRESHOLD)),
+    dropped("default-resource-failure-stickiness"),
+    threshold("default_resource_failure_stickiness", Action::MoveToDefaults(RSC, THRESHOLD)),
+    dropped("default_resource_failure_stickiness"),
+    renamed("election_timeout", "election-timeout"),
+    dropped("expected-quorum-votes"),
+    moved(RSC, "is-managed-default", "is-managed"),
+    moved(RSC, "is_managed_default", "is-managed"),
+    renamed("no_quorum_policy", "no-quorum-policy"),
+    dropped("notification-agent"),
+    dropped("notification-recipient"),
+    renamed("remove_after_stop", "remove-after-stop"),
+    renamed("shutdown_escalation", "shutdown-escalation"),
+    renamed("startup_fencing", "startup-fencing"),
+    renamed("stonith_action", "stonith-action"),
+    renamed("stonith_enabled", "stonith-enabled"),
+    renamed("stop_orphan_actions", "stop-orphan-actions"),
+    renamed("stop_orphan_resources", "stop-orphan-resources"),
+    renamed("symmetric_cluster", "symmetric-cluster"),
+    renamed("transition_idle_timeout", "cluster-delay"),
 ];
 
-/// Parameters of resources, but `pcmk_arg_map`.
-pub(super) const PARAMETERS: &[Rule] = &[
-    to("pcmk_list_cmd", "pcmk_list_action"),
-    to("pcmk_monitor_cmd", "pcmk_monitor_action"),
-    to("pcmk_off_cmd", "pcmk_off_action"),
-    to("pcmk_on_cmd", "pcmk_on_action"),
-    to("pcmk_reboot_cmd", "pcmk_reboot_action"),
-    to("pcmk_status_cmd", "pcmk_status_action"),
+/// Resource parameters, except for `pcmk_arg_map`.
+pub(super) const PARAMETERS: &[Migration] = &[
+    renamed("pcmk_list_cmd", "pcmk_list_action"),
+    renamed("pcmk_monitor_cmd", "pcmk_monitor_action"),
+    renamed("pcmk_off_cmd", "pcmk_off_action"),
+    renamed("pcmk_on_cmd", "pcmk_on_action"),
+    renamed("pcmk_reboot_cmd", "pcmk_reboot_action"),
+    renamed("pcmk_status_cmd", "pcmk_status_action"),
 ];
 
-/// Meta-attributes of resources. Isolation wrappers are no more: a resource that
-/// had one is stopped until it is put into a bundle.
-pub(super) const META: &[Rule] = &[
+/// Resource meta-attributes. Isolation wrappers are not supported, so a resource that had one is
+/// stopped until the administrator puts it into a bundle.
+pub(super) const META: &[Migration] = &[
     stopped("isolation"),
     stopped("isolation-host"),
     stopped("isolation-instance"),
     stopped("isolation-wrapper"),
-    threshold("resource-failure-stickiness", Target::Here(THRESHOLD)),
-    gone("resource-failure-stickiness"),
-    threshold("resource_failure_stickiness", Target::Here(THRESHOLD)),
-    gone("resource_failure_stickiness"),
+    threshold("resource-failure-stickiness", Action::Rename(THRESHOLD)),
+    dropped("resource-failure-stickiness"),
+    threshold("resource_failure_stickiness", Action::Rename(THRESHOLD)),
+    dropped("resource_failure_stickiness"),
 ];
 
-/// Names that operations took from their parameters and take from their
-/// meta-attributes now. (`requires` goes to the resource.)
-pub(super) const OF_OPERATIONS: [&str; 7] =
+/// The names that move from an operation's instance attributes to its meta-attributes. `requires`
+/// moves to the resource instead.
+pub(super) const OPERATION_META: [&str; 7] =
     ["interval-origin", "start-delay", "enabled", "on-fail", "record-pending", "role", "timeout"];
 
-/// The change of a pair, if there is one.
-pub(super) fn rule(table: &'static [Rule], name: &str, value: &str) -> Option<&'static Rule> {
-    let of_name = || table.iter().filter(move |rule| rule.name == name);
-    let holds = |values: &str| format!("|{values}|").contains(&format!("|{value}|"));
-    let special = of_name().find(|rule| rule.values.is_some_and(holds));
-    special.or_else(|| of_name().find(|rule| rule.values.is_none()))
+/// The migration for a pair. One for its specific value takes precedence.
+pub(super) fn find_migration(
+    table: &'static [Migration],
+    name: &str,
+    value: &str,
+) -> Option<&'static Migration> {
+    let of_name = || table.iter().filter(move |migration| migration.name == name);
+    let lists_value = |values: &str| format!("|{values}|").contains(&format!("|{value}|"));
+    let specific = of_name().find(|migration| migration.values.is_some_and(lists_value));
+    specific.or_else(|| of_name().find(|migration| migration.values.is_none()))
 }
